@@ -189,8 +189,8 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
     private async Task TickAsync()
     {
         FollowNow();
-        AntiEntropyMetrics.OldestIs(Oldest, Node);
-        AntiEntropyMetrics.OutOfDateAre(OutOfDate.Select(static pair => pair.Range).Distinct().Count(), Node);
+        KvMetrics.OldestExchange.Record(Oldest.TotalSeconds, KvMetrics.Of(Node));
+        KvMetrics.RangesOutOfDate.Record(OutOfDate.Select(static pair => pair.Range).Distinct().Count(), KvMetrics.Of(Node));
         if (store.Losses.Count is var losses && losses != _losses)
         {
             // There was damage. What it lacks is fetched at once, what it lacks unnoticed is looked for.
@@ -265,12 +265,12 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
             if (_filling.Lacks(pair)) pair.Due = Now;
             _filling.Exchanged(pair.Range, _schedule.Pairs.Where(other => other.Range == pair.Range));
             if (result.Differing > 0) _logger.Exchanged(pair.Range, pair.Peer, result.Differing, result.Pulled, result.Pushed, result.Bytes);
-            AntiEntropyMetrics.Exchanged(result.Differing > 0 ? "repaired" : "equal", result);
+            KvMetrics.Exchanged(result.Differing > 0 ? "repaired" : "equal", result);
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
             _schedule.Interrupted(pair);
-            AntiEntropyMetrics.Exchanged("interrupted", result);
+            KvMetrics.Exchanged("interrupted", result);
         }
         catch (Exception exception)
         {
@@ -283,7 +283,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
             _failing[pair.Peer] = (failing.Since, Now + FailurePause, failing.IsTold || isNews);
             if (isNews) _logger.ExchangeFailed(pair.Range, pair.Peer, reason, result.Pulled + result.Pushed);
             else _logger.ExchangePutOff(pair.Range, pair.Peer, reason);
-            AntiEntropyMetrics.Exchanged("failed", result);
+            KvMetrics.Exchanged("failed", result);
         }
 
         _running--;
@@ -308,7 +308,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
             var reply = await Replica(range, Node).VerifyAsync().AsTask().WaitAsync(VerifyTimeout, _services.Time);
             if (reply.Differing == 0) return;
             _rebuilt++;
-            AntiEntropyMetrics.TreeRebuilt();
+            KvMetrics.RebuiltTrees.Add(1);
         }
         catch (Exception exception)
         {

@@ -5,7 +5,7 @@ namespace OrleansKv.Coordination;
 /// <summary>The metrics of what bounds and speeds up requests, on the one meter.</summary>
 internal static class CoordinationMetrics
 {
-    private static readonly NodeSources<WorkUnderWay> Nodes = new();
+    public static readonly NodeSources<WorkUnderWay> Nodes = new();
 
     public static readonly KnownCounter Refusals = new(
         KvMetrics.Meter, "kv.requests.refused", "{request}", "Requests that a node refused because it had too much to do, by the limit that was reached: requests or bytes.",
@@ -28,6 +28,4 @@ internal static class CoordinationMetrics
             "kv.requests.writing", static () => Nodes.Measure(static requests => requests.Bytes), "By",
             "Bytes of the values that those requests write.");
     }
-
-    public static void Add(string node, WorkUnderWay requests) => Nodes.Add(node, requests);
 }

@@ -58,12 +58,12 @@ internal sealed class ReadRepair(CoordinationOptions options, WorkUnderWay reque
     private void Count(bool isDone)
     {
         Interlocked.Increment(ref (isDone ? ref _done : ref _failed));
-        KvMetrics.ReadRepaired(isDone);
+        KvMetrics.ReadRepairs.Add(1, isDone ? "done" : "failed");
     }
 
     private void Skip()
     {
         Interlocked.Increment(ref _skipped);
-        KvMetrics.ReadRepairSkipped();
+        KvMetrics.ReadRepairs.Add(1, "skipped");
     }
 }

@@ -68,7 +68,7 @@ internal sealed class ValueMerges(ImmutableArray<IValueMerge> merges, int maxVal
         }
         catch (Exception exception)
         {
-            DataMetrics.MergeFailed();
+            KvMetrics.FailedMerges.Add(1);
             logger.MergeFailed(merge.GetType().Name, exception.Reason());
             return null;
         }

@@ -206,7 +206,7 @@ internal sealed class HandOver(
             if (isDrained)
             {
                 logger.Dropped(range, dropped, reply.Keys.Length);
-                HandoffMetrics.Dropped(dropped);
+                KvMetrics.DroppedKeys.Add(dropped);
             }
         }
 

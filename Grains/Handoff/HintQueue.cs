@@ -37,7 +37,7 @@ internal sealed class HintQueue(string target, HandoffOptions options, TimeProvi
     /// <summary>Notes a write, unless too much waits already.</summary>
     public void Add(int range, ObjectKey key, VersionSet set, int n)
     {
-        var bytes = EntryBytes + set.Siblings.Sum(static sibling => (long)sibling.Content.Value.Length);
+        var bytes = EntryBytes + set.ValueBytes();
         lock (_lock)
         {
             if (!_byKey.TryGetValue(key, out var place))
@@ -96,7 +96,7 @@ internal sealed class HintQueue(string target, HandoffOptions options, TimeProvi
         {
             if (hint.Writes != writes || !Remove(hint) || !isDelivered) return;
             _delivered++;
-            KvMetrics.HintDelivered();
+            KvMetrics.Hints.Add(1, "delivered");
         }
     }
 
@@ -153,7 +153,7 @@ internal sealed class HintQueue(string target, HandoffOptions options, TimeProvi
     private void Drop()
     {
         _dropped++;
-        KvMetrics.HintDropped();
+        KvMetrics.Hints.Add(1, "dropped");
     }
 
     /// <summary>When the last write of the key was made. A value that was touched has an older time than that.</summary>

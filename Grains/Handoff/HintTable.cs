@@ -6,20 +6,9 @@ namespace OrleansKv.Handoff;
 /// Which writes this node keeps for nodes that could not be reached (DeCandia et al., "Dynamo", section 4.6). The writes themselves are
 /// durable in the node's replicas, so that after a restart the table is made again from them. Used by all replicas of the silo.
 /// </summary>
-public sealed class HintTable
+public sealed class HintTable(HandoffOptions options, ILocalSiloDetails silo, TimeProvider time, ILogger<HintTable> logger)
 {
     private readonly ConcurrentDictionary<string, HintQueue> _queues = new(StringComparer.Ordinal);
-    private readonly HandoffOptions _options;
-    private readonly ILocalSiloDetails _silo;
-    private readonly TimeProvider _time;
-    private readonly ILogger _logger;
-
-    /// <summary>Made by the silo.</summary>
-    public HintTable(HandoffOptions options, ILocalSiloDetails silo, TimeProvider time, ILogger<HintTable> logger)
-    {
-        (_options, _silo, _time, _logger) = (options, silo, time, logger);
-        HandoffMetrics.Add(silo.Name, this);
-    }
 
     /// <summary>True when there is no hint, and nothing is left of any that <see cref="TakeLeft"/> has not told yet.</summary>
     internal bool IsEmpty => _queues.Values.All(static queue => queue.IsEmpty && !queue.HasLeft);
@@ -28,7 +17,7 @@ public sealed class HintTable
     internal IEnumerable<KeyValuePair<string, HintQueue>> Queues => _queues.OrderBy(static queue => queue.Key, StringComparer.Ordinal);
 
     /// <summary>The hints for a node.</summary>
-    internal HintQueue For(string target) => _queues.GetOrAdd(target, name => new HintQueue(name, _options, _time, _logger));
+    internal HintQueue For(string target) => _queues.GetOrAdd(target, name => new HintQueue(name, options, time, logger));
 
     /// <summary>True when a key is kept for somebody.</summary>
     internal bool Has(ObjectKey key) => _queues.Values.Any(queue => queue.Has(key));
@@ -38,7 +27,7 @@ public sealed class HintTable
     {
         if (standIn is null) return;
         foreach (var target in standIn.Targets)
-            if (target != _silo.Name) For(target).Add(range, key, set, standIn.N);
+            if (target != silo.Name) For(target).Add(range, key, set, standIn.N);
     }
 
     /// <inheritdoc cref="HintQueue.TakeLeft"/>

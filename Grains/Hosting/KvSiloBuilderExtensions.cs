@@ -83,7 +83,8 @@ public static class KvSiloBuilderExtensions
             NodeOf(provider), StoreEpoch.Create(provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<Random>()))));
         services.AddSingleton<NodeStates>();
         services.AddSingleton<StoreFailure>();
-        services.AddSingleton<HintTable>();
+        services.AddSingleton(static provider =>
+            KvMetrics.HintTables.Add(NodeOf(provider), ActivatorUtilities.CreateInstance<HintTable>(provider)));
         services.AddSingleton<OwnReplicas>();
         services.AddSingleton<RangeCompleteness>();
         services.AddSingleton(new CurrentRing(new RingSnapshot(1, new HashRing(options.Members, options.Ring))));
@@ -93,12 +94,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<PlanViews>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<RingJournal>());
         services.AddSingleton<ActiveNodes>();
-        services.AddSingleton(static provider =>
-        {
-            var states = new MemberStates();
-            MembershipMetrics.Add(NodeOf(provider), states);
-            return states;
-        });
+        services.AddSingleton(static provider => KvMetrics.Beliefs.Add(NodeOf(provider), new MemberStates()));
         services.AddSingleton<IMemberStates>(static provider => provider.GetRequiredService<MemberStates>());
     }
 
@@ -114,12 +110,8 @@ public static class KvSiloBuilderExtensions
             if (provider.GetRequiredService<AccessOptions>().Key is { } key) catalog.Access.Join([key], time.GetUtcNow());
             return catalog;
         });
-        services.AddSingleton(provider =>
-        {
-            var requests = new WorkUnderWay(options.Coordination.MaxConcurrentRequests, options.Coordination.MaxRequestBytesInFlight);
-            CoordinationMetrics.Add(NodeOf(provider), requests);
-            return requests;
-        });
+        services.AddSingleton(provider => CoordinationMetrics.Nodes.Add(
+            NodeOf(provider), new WorkUnderWay(options.Coordination.MaxConcurrentRequests, options.Coordination.MaxRequestBytesInFlight)));
         services.AddSingleton<ReadRepair>();
         services.AddSingleton(provider => new OwnZone(NodeOf(provider), options));
         services.AddSingleton<CoordinatorServices>();

@@ -98,16 +98,16 @@ internal sealed class GossipGrain(
             var delta = _state.Receive(reply, Now);
             Settle(isRound: false);
             if (delta is not null) await grain.DeliverAsync(delta);
-            KvMetrics.GossipExchanged("done");
+            KvMetrics.GossipExchanges.Add(1, "done");
         }
         catch (TimeoutException)
         {
-            KvMetrics.GossipExchanged("timed_out");
+            KvMetrics.GossipExchanges.Add(1, "timed_out");
         }
         catch (Exception exception)
         {
             // Whatever kept the peer from answering: that it does not is the failure detector's matter.
-            KvMetrics.GossipExchanged("failed");
+            KvMetrics.GossipExchanges.Add(1, "failed");
             logger.ExchangeFailed(peer, exception.Reason());
         }
         finally
@@ -142,7 +142,7 @@ internal sealed class GossipGrain(
     private void Report(MembershipChange change)
     {
         _history = _history.With(new MembershipEvent(time.GetUtcNow(), change.Kind, change.Node, change.Incarnation));
-        KvMetrics.MembershipChanged(change.Kind);
+        KvMetrics.MembershipEvents.Add(1, change.Kind.ToString().ToLowerInvariant());
         switch (change.Kind)
         {
             case MembershipEventKind.Suspected: logger.Suspected(change.Node, change.Incarnation); break;

@@ -61,7 +61,7 @@ public sealed class ReapGrain(
         {
             _waitsFor = await RunRoundAsync(ring.Snapshot);
             _endedAt = _services.Time.GetTimestamp();
-            ReapMetrics.PendingIs(_pending, Node);
+            KvMetrics.Tombstones.Record(_pending, KvMetrics.Of(Node));
         }
         catch (Exception exception)
         {
@@ -170,7 +170,7 @@ public sealed class ReapGrain(
 
         // Copies that were kept are spread again by the exchanges of the range, and forgotten later.
         _reaped += forgotten;
-        ReapMetrics.Reaped(forgotten);
+        KvMetrics.ReapedKeys.Add(forgotten);
         logger.Reaped(range, forgotten, kept);
     }
 

@@ -2,11 +2,9 @@ using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Runtime.CompilerServices;
 using OrleansKv.AntiEntropy;
-using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
 using OrleansKv.Listing;
 using OrleansKv.Membership;
-using OrleansKv.Reaping;
 
 namespace OrleansKv.Telemetry;
 
@@ -36,34 +34,82 @@ public static class KvMetrics
         Meter, "kv.replica.failures", "{failure}", "Replicas that did not do their part in a read or a write, by status: down, timed_out, failed or refused.",
         "kv.replica.status", "down", "timed_out", "refused", "failed");
 
-    private static readonly KnownCounter ReadRepairs = new(
+    internal static readonly KnownCounter ReadRepairs = new(
         Meter, "kv.read_repairs", "{repair}", "Read repairs, by outcome: done, failed, or skipped because too many were running.", "kv.outcome", "done", "failed", "skipped");
 
-    private static readonly KnownCounter MembershipEvents = new(
+    internal static readonly KnownCounter MembershipEvents = new(
         Meter, "kv.membership.events", "{event}", "What nodes saw happen to members, by kind: suspected, refuted, down, back or left.",
         "kv.membership.event", "suspected", "refuted", "down", "back", "left");
 
-    private static readonly KnownCounter GossipExchanges = new(
+    internal static readonly KnownCounter GossipExchanges = new(
         Meter, "kv.gossip.exchanges", "{exchange}", "Gossip exchanges that a node began, by outcome: done, timed_out or failed.", "kv.outcome", "done", "timed_out", "failed");
 
-    private static readonly KnownCounter Hints = new(
+    internal static readonly KnownCounter Hints = new(
         Meter, "kv.hints", "{hint}", "Writes kept for nodes that could not be reached, by outcome: delivered, or dropped because there were too many or they were too old.",
         "kv.outcome", "delivered", "dropped");
+
+    internal static readonly KnownCounter DroppedKeys = new(
+        Meter, "kv.handoff.dropped", "{key}", "Keys that nodes have dropped since they are no home replica of them any more.");
+
+    internal static readonly KnownCounter ReapedKeys = new(
+        Meter, "kv.reaped", "{key}", "Keys that were deleted or have expired, and that all home replicas have forgotten.");
+
+    internal static readonly Gauge<long> Tombstones = Meter.CreateGauge<long>(
+        "kv.tombstones", "{key}",
+        "Keys that hold nothing but tombstones and values that expire, by the node that is their first home replica.");
+
+    internal static readonly KnownCounter FailedMerges = new(
+        Meter, "kv.merges.failed", "{merge}", "Values that the application's own merge has thrown over, and that were kept as siblings.");
+
+    private static readonly KnownCounter Exchanges = new(
+        Meter, "kv.antientropy.exchanges", "{exchange}",
+        "Exchanges of a range with another home replica, by outcome: equal, repaired, failed or interrupted.",
+        "kv.outcome", "equal", "repaired", "failed", "interrupted");
+
+    private static readonly KnownCounter ExchangedKeys = new(
+        Meter, "kv.antientropy.keys", "{key}",
+        "Version sets that were stored because of an exchange, by direction: pulled from the peer or pushed to it.",
+        "kv.direction", "pulled", "pushed");
+
+    private static readonly KnownCounter ExchangedBytes = new(
+        Meter, "kv.antientropy.moved", "By", "Bytes of the messages of exchanges that a node began.");
+
+    internal static readonly KnownCounter RebuiltTrees = new(
+        Meter, "kv.antientropy.rebuilt", "{tree}", "Merkle trees that did not say what the store has, and were made anew.");
+
+    internal static readonly Gauge<double> OldestExchange = Meter.CreateGauge<double>(
+        "kv.antientropy.oldest", "s",
+        "Age of the last exchange of that range and peer whose last one is the oldest, by node; since the start where there was none.");
+
+    internal static readonly Gauge<long> RangesOutOfDate = Meter.CreateGauge<long>(
+        "kv.antientropy.outofdate", "{range}",
+        "Home ranges of which a node does not know that all home replicas hold the same, because the last exchange failed or there was "
+        + "none, by node.");
+
+    internal static readonly NodeSources<HintTable> HintTables = new();
+    internal static readonly NodeSources<MemberStates> Beliefs = new();
+
+    static KvMetrics()
+    {
+        Meter.CreateObservableGauge(
+            "kv.hints.outstanding", static () => MeasureHints(static hints => hints.Count), "{hint}",
+            "Keys that a node keeps for another one, by node and by the other, the target.");
+        Meter.CreateObservableGauge(
+            "kv.hints.data", static () => MeasureHints(static hints => hints.Bytes), "By", "Bytes of the values of those keys, roughly.");
+        Meter.CreateObservableGauge(
+            "kv.members", static () => Beliefs.Measure(Counts), "{member}",
+            "Members as a node sees them, itself too, by node and status: alive, suspect, down or left.");
+        Meter.CreateObservableGauge(
+            "kv.membership.phi", static () => Beliefs.Measure(Phis), null,
+            "How unlikely a member's silence is for a node, as -log10 of a probability, by node and member; 1000 at most.");
+    }
 
     /// <summary>Has all metrics there before anything happens that they tell of.</summary>
     internal static void Start()
     {
-        Type[] holders =
-        [
-            typeof(KvMetrics), typeof(CoordinationMetrics), typeof(HandoffMetrics), typeof(AntiEntropyMetrics), typeof(ReapMetrics),
-            typeof(ListMetrics), typeof(DataMetrics),
-        ];
-        foreach (var holder in holders) RuntimeHelpers.RunClassConstructor(holder.TypeHandle);
+        RuntimeHelpers.RunClassConstructor(typeof(CoordinationMetrics).TypeHandle);
+        RuntimeHelpers.RunClassConstructor(typeof(ListMetrics).TypeHandle);
     }
-
-    internal static void HintDelivered() => Hints.Add(1, "delivered");
-
-    internal static void HintDropped() => Hints.Add(1, "dropped");
 
     internal static void RequestEnded(KvOperation operation, string outcome, TimeSpan duration)
     {
@@ -77,13 +123,30 @@ public static class KvMetrics
 
     internal static void ReplicaFailed(ReplicaStatus status) => ReplicaFailures.Add(1, StatusOf(status));
 
-    internal static void ReadRepaired(bool succeeded) => ReadRepairs.Add(1, succeeded ? "done" : "failed");
+    internal static void Exchanged(string outcome, ExchangeResult result)
+    {
+        Exchanges.Add(1, outcome);
+        ExchangedKeys.Add(result.Pulled, "pulled");
+        ExchangedKeys.Add(result.Pushed, "pushed");
+        ExchangedBytes.Add(result.Bytes);
+    }
 
-    internal static void ReadRepairSkipped() => ReadRepairs.Add(1, "skipped");
+    /// <summary>The tag of a node's figure.</summary>
+    internal static KeyValuePair<string, object?> Of(string node) => new("kv.node", node);
 
-    internal static void MembershipChanged(MembershipEventKind kind) => MembershipEvents.Add(1, kind.ToString().ToLowerInvariant());
+    private static List<Measurement<long>> MeasureHints(Func<HintsView, long> value) => HintTables.Measure((node, table) =>
+        table.View().Select(hints => new Measurement<long>(value(hints), Of(node), new("kv.target", hints.Target))));
 
-    internal static void GossipExchanged(string outcome) => GossipExchanges.Add(1, outcome);
+    private static IEnumerable<Measurement<long>> Counts(string node, MemberStates states)
+    {
+        var members = states.Current.Members;
+        return Enum.GetValues<MemberStatus>().Select(status => new Measurement<long>(
+            members.Count(member => member.Status == status), Of(node), new("kv.membership.status", status.ToString().ToLowerInvariant())));
+    }
+
+    private static IEnumerable<Measurement<double>> Phis(string node, MemberStates states) => states.Current.Members
+        .Where(member => member.Record.Node != node)
+        .Select(member => new Measurement<double>(Math.Min(MemberView.MaxPhi, member.Phi), Of(node), new("kv.member", member.Record.Node)));
 
     private static string StatusOf(ReplicaStatus status) => status switch
     {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 
 namespace OrleansKv.Telemetry;
@@ -6,36 +7,28 @@ namespace OrleansKv.Telemetry;
 /// <typeparam name="T">Has the figures of a node.</typeparam>
 internal sealed class NodeSources<T> where T : class
 {
-    private readonly Lock _lock = new();
-
     /// <summary>Weak: a node that was killed must not stay for its figures.</summary>
-    private readonly List<(string Node, WeakReference<T> Source)> _sources = [];
+    private readonly ConcurrentDictionary<string, WeakReference<T>> _sources = new(StringComparer.Ordinal);
 
-    /// <summary>Adds a node, in the place of its earlier life.</summary>
-    public void Add(string node, T source)
+    /// <summary>Adds a node, in the place of its earlier life, and returns its source.</summary>
+    public T Add(string node, T source)
     {
-        lock (_lock)
-        {
-            _sources.RemoveAll(entry => entry.Node == node || !entry.Source.TryGetTarget(out _));
-            _sources.Add((node, new WeakReference<T>(source)));
-        }
+        _sources[node] = new WeakReference<T>(source);
+        return source;
     }
 
     /// <summary>Takes away what has no figures any more.</summary>
     public void Remove(T source)
     {
-        lock (_lock) _sources.RemoveAll(entry => !entry.Source.TryGetTarget(out var target) || target == source);
+        foreach (var entry in _sources)
+            if (!entry.Value.TryGetTarget(out var target) || target == source) _sources.TryRemove(entry);
     }
 
     /// <summary>One figure of each node that is left.</summary>
     public List<Measurement<long>> Measure(Func<T, long> figure) =>
-        Measure<long>((node, source) => [new Measurement<long>(figure(source), new KeyValuePair<string, object?>("kv.node", node))]);
+        Measure<long>((node, source) => [new Measurement<long>(figure(source), KvMetrics.Of(node))]);
 
     /// <summary>The figures of all nodes that are left.</summary>
-    public List<Measurement<TValue>> Measure<TValue>(Func<string, T, IEnumerable<Measurement<TValue>>> figures) where TValue : struct
-    {
-        (string Node, WeakReference<T> Source)[] sources;
-        lock (_lock) sources = [.. _sources];
-        return [.. sources.SelectMany(entry => entry.Source.TryGetTarget(out var source) ? figures(entry.Node, source) : [])];
-    }
+    public List<Measurement<TValue>> Measure<TValue>(Func<string, T, IEnumerable<Measurement<TValue>>> figures) where TValue : struct =>
+        [.. _sources.SelectMany(entry => entry.Value.TryGetTarget(out var source) ? figures(entry.Key, source) : [])];
 }
