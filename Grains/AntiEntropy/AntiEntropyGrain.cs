@@ -320,9 +320,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         }
     }
 
-    /// <summary>A replica: the same grain as requests go to, by its other interface.</summary>
-    private IReplicaExchangeGrain Replica(int range, string node) =>
-        GrainFactory.GetGrain<IKeyRangeGrain>(new KeyRangeId(range, node).ToString()).AsReference<IReplicaExchangeGrain>();
+    private IReplicaExchangeGrain Replica(int range, string node) => GrainFactory.Replica<IReplicaExchangeGrain>(range, node);
 
     private async ValueTask<ConflictPolicy?> ConflictOfAsync(string bucket) =>
         (await _buckets.FindAsync(bucket, _services.Time.GetUtcNow() + options.CallTimeout)).Properties?.Conflict;

@@ -92,7 +92,7 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
         if (!_services.Nodes.IsActive(replica.Node)) return NotStored("it is down");
         try
         {
-            var storing = GrainFactory.GetGrain<IKeyRangeGrain>(replica.ToString()).AsReference<IReplicaExchangeGrain>().RepairAsync(merges).AsTask();
+            var storing = GrainFactory.Replica<IReplicaExchangeGrain>(replica.Range, replica.Node).RepairAsync(merges).AsTask();
             var reply = await storing.WaitAsync(CallTimeout, _services.Time);
             return reply.Refusal switch
             {

@@ -74,11 +74,9 @@ internal sealed class BucketLookup(CoordinatorServices services, ILogger<BucketL
         // Time is left to ask others.
         var result = await ReadAsync(bucket, services.Time.GetUtcNow() + ((deadline - services.Time.GetUtcNow()) / 2));
         if (result.Error is null || services.Time.GetUtcNow() >= deadline) return result;
-        var answers = await Task.WhenAll(services.Replicas.Ring.Nodes
-            .Where(node => node == services.Node || services.IsReachable(node))
-            .Select(node => AskAsync(node, ring => ring.FindBucketAsync(bucket), Waits.Replica(services, deadline))));
-        var newest = answers.SelectMany(static answer => answer?.Buckets ?? []).MaxBy(static known => known.Written.Value);
-        if (newest is null && !answers.Any(static answer => answer?.IsAll == true)) return result;
+        var answers = await AskAsync(services.Replicas.Ring.Nodes, ring => ring.FindBucketAsync(bucket), Waits.Replica(services, deadline));
+        var newest = answers.Values.SelectMany(static answer => answer.Buckets).MaxBy(static known => known.Written.Value);
+        if (newest is null && !answers.Values.Any(static answer => answer.IsAll)) return result;
         if (isWhole && IsWhole) logger.BucketTakenFromOthers(bucket, newest is not null);
         services.Buckets.Learn(bucket, newest?.Properties ?? Defaults, newest?.Written ?? default, isCertain: false);
         return new BucketResult(null, newest?.Properties ?? Defaults);
@@ -88,32 +86,19 @@ internal sealed class BucketLookup(CoordinatorServices services, ILogger<BucketL
     public async Task<bool> LearnFromOthersAsync()
     {
         var members = services.Replicas.Ring.Nodes.ToList();
-        var answers = await Task.WhenAll(members.Where(node => node != services.Node && services.IsReachable(node))
-            .Select(node => AskAsync(node, static ring => ring.ListBucketsAsync(), services.Options.ReplicaTimeout)));
-        foreach (var known in answers.SelectMany(static answer => answer?.Buckets ?? [])) services.Buckets.Learn(known.Bucket, known.Properties, known.Written, isCertain: false);
-        services.Buckets.Access.Join(answers.SelectMany(static answer => answer?.AccessKeys ?? []), services.Time.GetUtcNow());
-        return answers.Any(static answer => answer?.IsAll == true) || 1 + answers.Count(static answer => answer is not null) > members.Count / 2;
+        var others = members.Where(node => node != services.Node);
+        var answers = (await AskAsync(others, static ring => ring.ListBucketsAsync(), services.Options.ReplicaTimeout)).Values;
+        foreach (var known in answers.SelectMany(static answer => answer.Buckets))
+            services.Buckets.Learn(known.Bucket, known.Properties, known.Written, isCertain: false);
+        services.Buckets.Access.Join(answers.SelectMany(static answer => answer.AccessKeys ?? []), services.Time.GetUtcNow());
+        return answers.Any(static answer => answer.IsAll) || 1 + answers.Count > members.Count / 2;
     }
 
-    /// <summary>Null when the node does not say.</summary>
-    private async Task<T?> AskAsync<T>(string node, Func<IRingGrain, ValueTask<T>> ask, TimeSpan wait)
-    {
-        try
-        {
-            return await ask(services.Grains.GetGrain<IRingGrain>(node)).AsTask().WaitAsync(wait, services.Time);
-        }
-        catch (Exception exception)
-        {
-            logger.BucketsNotAsked(node, exception.Reason());
-            return default;
-        }
-    }
-
-    private async Task<(string Node, bool? Answer)> AskIfUpAsync(
-        string node, Func<IRingGrain, ValueTask<bool>> ask, DateTimeOffset deadline) =>
-        !services.IsReachable(node)
-            ? (node, null)
-            : (node, await AskAsync<bool?>(node, async ring => await ask(ring), deadline - services.Time.GetUtcNow()));
+    /// <summary>The answers of those nodes that can be reached and that say, this one among them.</summary>
+    private Task<Dictionary<string, T>> AskAsync<T>(IEnumerable<string> nodes, Func<IRingGrain, ValueTask<T>> ask, TimeSpan wait) =>
+        services.AskAllAsync(
+            nodes.Where(node => node == services.Node || services.IsReachable(node)), ask, wait,
+            (node, exception) => logger.BucketsNotAsked(node, exception.Reason()));
 
     /// <summary>
     /// Writes the properties to a quorum, then tells every node that is up. How many home replicas keys have is settled with the first of them: others would be asked for keys that they do not have.
@@ -149,9 +134,9 @@ internal sealed class BucketLookup(CoordinatorServices services, ILogger<BucketL
     /// </summary>
     private async Task<RequestError?> RefuseUnlessKnownAsync(BucketProperties properties, DateTimeOffset deadline)
     {
-        var nodes = services.Replicas.Ring.Nodes.Union(services.Nodes.Names);
-        var answers = await Task.WhenAll(nodes.Select(node => AskIfUpAsync(node, ring => ring.KnowsAsync(properties), deadline)));
-        return answers.FirstOrDefault(static answer => answer.Answer != true).Node is { } other
+        var nodes = services.Replicas.Ring.Nodes.Union(services.Nodes.Names).ToList();
+        var answers = await AskAsync(nodes, ring => ring.KnowsAsync(properties), deadline - services.Time.GetUtcNow());
+        return nodes.Find(node => !answers.GetValueOrDefault(node)) is { } other
             ? new RequestError(
                 KvErrorCode.QuorumNotMet,
                 $"Values can merge only where all nodes know how, and node {other} does not say that it does: it is down, or runs an "
@@ -166,10 +151,10 @@ internal sealed class BucketLookup(CoordinatorServices services, ILogger<BucketL
 #if PLANTED_BUGS
         if (PlantedBug.Is(PlantedBug.NChangesUnderKeys)) return null;
 #endif
-        var answers = await Task.WhenAll(
-            services.Replicas.Ring.Nodes.Select(node => AskIfUpAsync(node, ring => ring.HasKeysAsync(bucket), deadline)));
+        var nodes = services.Replicas.Ring.Nodes.ToList();
+        var answers = await AskAsync(nodes, ring => ring.HasKeysAsync(bucket), deadline - services.Time.GetUtcNow());
         var what = former.N != wanted.N ? "n" : "type";
-        if (answers.Any(static answer => answer.Answer == true))
+        if (answers.ContainsValue(true))
         {
             var present =
                 former.N != wanted.N ? $"n={former.N}" : former.Type is { } type ? $"the type '{OperationPlan.NameOf(type)}'" : "no type";
@@ -179,7 +164,7 @@ internal sealed class BucketLookup(CoordinatorServices services, ILogger<BucketL
                 + "before its first write, and copy the keys.");
         }
 
-        return answers.FirstOrDefault(static answer => answer.Answer is null).Node is { } silent
+        return nodes.Find(node => !answers.ContainsKey(node)) is { } silent
             ? new RequestError(
                 KvErrorCode.QuorumNotMet,
                 $"{what} cannot be changed now: that is for buckets without keys, and node {silent} does not say whether it has some.")

@@ -167,7 +167,7 @@ internal sealed class HandOver(
         var (layout, isDrained) = (ring.Snapshot.LayoutOf(range), IsDrained(range));
         var place = Math.Min(isDrained ? RangeLayout.PlaceIn(layout.To, services.Node) : layout.PlaceOf(services.Node), BucketRules.MaxN);
         var homes = layout.WriteHomes(place).Where(home => !ring.Snapshot.IsRemoved(home)).ToLookup(services.IsReachable);
-        var own = Replica(range, services.Node).AsReference<IReplicaHandOverGrain>();
+        var own = services.Grains.Replica<IReplicaHandOverGrain>(range, services.Node);
         var reply = await WaitAsync(own.ListForeignAsync(held.Version, place, [.. homes[false]], held.IsFound));
         if (reply.Status != ExchangeStatus.Ok) throw new ExchangeFailedException($"its replica cannot list its keys: {reply.Status}");
         if (held.IsFound && !isDrained) _found += reply.Keys.Length + reply.Waiting;
@@ -223,8 +223,8 @@ internal sealed class HandOver(
     /// <summary>Sends a home replica what it lacks.</summary>
     private Task ShareAsync(int range, string home, ExchangeScope scope)
     {
-        var own = Replica(range, services.Node).AsReference<IReplicaExchangeGrain>();
-        var peer = Replica(range, home).AsReference<IReplicaExchangeGrain>();
+        var own = services.Grains.Replica<IReplicaExchangeGrain>(range, services.Node);
+        var peer = services.Grains.Replica<IReplicaExchangeGrain>(range, home);
         return new Exchange(scope, own, peer, conflictOf, pace, options, services.Time, new ExchangeResult(), pushesOnly: true).RunAsync();
     }
 
@@ -238,8 +238,6 @@ internal sealed class HandOver(
 #endif
         return snapshot.Moves(range) && snapshot.LayoutOf(range).IsDrained(services.Node, BucketRules.MaxN);
     }
-
-    private IKeyRangeGrain Replica(int range, string of) => services.Grains.GetGrain<IKeyRangeGrain>(new KeyRangeId(range, of).ToString());
 
     private Task<T> WaitAsync<T>(ValueTask<T> call) => call.AsTask().WaitAsync(options.CallTimeout, services.Time);
 

@@ -38,15 +38,20 @@ internal sealed class HintSender(
         return Task.CompletedTask;
     }
 
+    /// <summary>Sends the oldest hints, some at once, until there is none, or the target does not take one.</summary>
     private async Task SendAllAsync(string target, HintQueue queue)
     {
         if (!_paces.TryGetValue(target, out var pace))
             _paces.Add(target, pace = new BackgroundPace(options.BytesPerSecond, options.MaxSlowdown, foreground, services.Time));
         try
         {
-            while (services.IsReachable(target) && await SendSomeAsync(target, queue, pace))
+            while (services.IsReachable(target) && queue.Due() is { Count: > 0 } some)
             {
-                // As long as it goes well.
+                // Before they go, so that the time that they take counts.
+                var spent = pace.SpendAsync(some.Sum(static hint => Math.Max(hint.Hint.Bytes, LeastBytes)), CancellationToken.None);
+                var delivered = await Task.WhenAll(some.Select(hint => SendAsync(target, queue, hint.Hint, hint.Writes)));
+                await spent;
+                if (delivered.Contains(false)) break;
             }
         }
         catch (Exception exception)
@@ -59,27 +64,15 @@ internal sealed class HintSender(
         }
     }
 
-    /// <summary>Sends the oldest hints, some at once; false when there was none, or the target did not take one.</summary>
-    private async Task<bool> SendSomeAsync(string target, HintQueue queue, BackgroundPace pace)
-    {
-        var some = queue.Due();
-        if (some.Count == 0) return false;
-        // Before they go, so that the time that they take counts.
-        var spent = pace.SpendAsync(some.Sum(static hint => Math.Max(hint.Hint.Bytes, LeastBytes)), CancellationToken.None);
-        var delivered = await Task.WhenAll(some.Select(hint => SendAsync(target, queue, hint.Hint, hint.Writes)));
-        await spent;
-        return delivered.All(static isDelivered => isDelivered);
-    }
-
     private async Task<bool> SendAsync(string target, HintQueue queue, Hint hint, int writes)
     {
         var ringVersion = services.Replicas.Ring.VersionOf(hint.Range);
-        var read = await Replica(hint.Range, services.Node).ReadAsync(hint.Key, ringVersion);
+        var read = await services.Grains.Replica<IKeyRangeGrain>(hint.Range, services.Node).ReadAsync(hint.Key, ringVersion);
 #if PLANTED_BUGS
         if (PlantedBug.Is(PlantedBug.HintDeletedBeforeAck))
         {
             queue.End(hint, writes, isDelivered: true);
-            var own = Replica(hint.Range, services.Node).AsReference<IReplicaHandOverGrain>();
+            var own = services.Grains.Replica<IReplicaHandOverGrain>(hint.Range, services.Node);
             var place = Math.Min(services.Replicas.Ring.LayoutOf(hint.Range).PlaceOf(services.Node), BucketRules.MaxN);
             await own.DropAsync(ringVersion, (await own.ListForeignAsync(ringVersion, place, [], getHints: false)).Keys);
         }
@@ -103,7 +96,8 @@ internal sealed class HintSender(
 #endif
             // Many siblings take their time on the way.
             var patience = services.Options.ReplicaTimeout + TimeSpan.FromSeconds((double)set.ValueBytes() / options.BytesPerSecond);
-            var status = await Replica(hint.Range, target).MergeAsync(merge).AsTask().WaitAsync(patience, services.Time);
+            var replica = services.Grains.Replica<IKeyRangeGrain>(hint.Range, target);
+            var status = await replica.MergeAsync(merge).AsTask().WaitAsync(patience, services.Time);
             if (status != WriteStatus.Stored) logger.HintRefused(target, status);
             return status == WriteStatus.Stored;
         }
@@ -113,7 +107,4 @@ internal sealed class HintSender(
             return false;
         }
     }
-
-    private IKeyRangeGrain Replica(int range, string node) =>
-        services.Grains.GetGrain<IKeyRangeGrain>(new KeyRangeId(range, node).ToString());
 }

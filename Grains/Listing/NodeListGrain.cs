@@ -22,8 +22,7 @@ public sealed class NodeListGrain(INodeStore store, CurrentRing ring, IServicePr
         foreach (var range in await store.ListRangesAsync())
         {
             if (range >= ring.Snapshot.KeyRanges) continue;
-            var replica = GrainFactory.GetGrain<IKeyRangeGrain>(new KeyRangeId(range, this.GetPrimaryKeyString())
-                .ToString()).AsReference<IReplicaListGrain>();
+            var replica = GrainFactory.Replica<IReplicaListGrain>(range, this.GetPrimaryKeyString());
             names.UnionWith((await replica.ListBucketsAsync()).Select(CellNames.OwnerOf).Where(IsAfter));
             while (names.Count > max) names.Remove(names.Max!);
         }

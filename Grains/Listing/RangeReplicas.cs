@@ -88,15 +88,8 @@ internal sealed class RangeReplicas(
             .ThenByDescending(home => home.Node == services.Node).ThenBy(static home => home.Calls.Latency(isLarge: false).Median).ToList();
         foreach (var home in Homes.Where(Counts).Except(homes)) Failed(home.Node, ReplicaStatus.Down, null);
         var asked = homes.Take(Needed.Count).Select(home => AskAsync(home, request, withCells, isHome: true)).ToList();
-        try
-        {
-            await Task.WhenAll(asked).WaitAsync(Patience, services.Time);
-        }
-        catch (TimeoutException)
-        {
-            // Whoever answers first counts.
-        }
-
+        await Waits.EndsWithinAsync(Task.WhenAll(asked), Patience, services.Time);
+        // Whoever answers first counts.
         if (_homesAnswered < Needed.Count)
             asked.AddRange(homes.Skip(Needed.Count).Select(home => AskAsync(home, request, withCells, isHome: true)));
         while (_homesAnswered < Needed.Count && asked.Count > 0) asked.Remove(await Task.WhenAny(asked));
@@ -181,7 +174,7 @@ internal sealed class RangeReplicas(
 
     private Task<TReply> CallAsync<TReply>(string node, Func<IReplicaListGrain, ValueTask<TReply>> call)
     {
-        var replica = services.Grains.GetGrain<IKeyRangeGrain>(new KeyRangeId(range, node).ToString()).AsReference<IReplicaListGrain>();
+        var replica = services.Grains.Replica<IReplicaListGrain>(range, node);
         return _table.Fallback(range, node).Calls.Unanswered.CountAsync(call(replica))
             .WaitAsync(Waits.Replica(services, deadline), services.Time);
     }

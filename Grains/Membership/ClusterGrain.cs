@@ -91,7 +91,7 @@ internal sealed class ClusterGrain(
     private async Task<ReplicaView> AskAsync(
         ReplicaReference home, ObjectKey key, KeyRangeId id, long ringVersion, DateTimeOffset deadline, bool isTyped)
     {
-        if (!services.Nodes.IsActive(home.Node)) return new ReplicaView(home.Node, IsHome: true, ReplicaState.Unreachable, null, 0);
+        if (!services.Nodes.IsActive(home.Node)) return WithoutValue(home.Node, ReplicaState.Unreachable);
         try
         {
             if (isTyped) return await AskForCellsAsync(id, key, ringVersion, deadline);
@@ -101,7 +101,7 @@ internal sealed class ClusterGrain(
         catch (Exception)
         {
             // Whatever kept it from answering, this is what it comes to for a reader.
-            return new ReplicaView(home.Node, IsHome: true, ReplicaState.Unreachable, null, 0);
+            return WithoutValue(home.Node, ReplicaState.Unreachable);
         }
     }
 
@@ -110,29 +110,24 @@ internal sealed class ClusterGrain(
     {
         var request = new HeldNamesRequest(
             CellNames.BucketOf(key.Bucket), CellNames.PrefixOf(key.Key), null, 1, ringVersion, IsGrouped: true);
-        var names = await GrainFactory.GetGrain<IKeyRangeGrain>(id.ToString()).AsReference<IReplicaListGrain>()
-            .ListKeysAsync(request).AsTask()
+        var names = await GrainFactory.Replica<IReplicaListGrain>(id.Range, id.Node).ListKeysAsync(request).AsTask()
             .WaitAsync(Waits.Replica(services, deadline), services.Time);
-        if (names.Status != ExchangeStatus.Ok) return new ReplicaView(id.Node, IsHome: true, ReplicaState.Unreachable, null, 0);
+        if (names.Status != ExchangeStatus.Ok) return WithoutValue(id.Node, ReplicaState.Unreachable);
         var state = HeldName.Unpack(names.Keys.AsSpan()) is not [var any] ? ReplicaState.Missing
             : RecordDigest.MayEnd(any.Digest) ? ReplicaState.Deleted
             : ReplicaState.Present;
         return new ReplicaView(id.Node, IsHome: true, state, null, state == ReplicaState.Present ? 1 : 0);
     }
 
-    private static ReplicaView View(string node, ReadReply reply, DateTimeOffset now)
+    private static ReplicaView View(string node, ReadReply reply, DateTimeOffset now) => reply switch
     {
-        if (reply is not { Status: ReadStatus.Found, Set: { } set })
-        {
-            var state = reply.Status switch
-            {
-                ReadStatus.Corrupt => ReplicaState.Corrupt,
-                ReadStatus.StaleRing => ReplicaState.Unreachable,
-                _ => ReplicaState.Missing,
-            };
-            return new ReplicaView(node, IsHome: true, state, null, 0);
-        }
-        var live = set.Live(now);
-        return new ReplicaView(node, IsHome: true, live.IsEmpty ? ReplicaState.Deleted : ReplicaState.Present, VersionSetTag.Of(set, now), live.Length);
-    }
+        { Status: ReadStatus.Found, Set: { } set } when set.Live(now) is { IsEmpty: false } live =>
+            new(node, IsHome: true, ReplicaState.Present, VersionSetTag.Of(set, now), live.Length),
+        { Status: ReadStatus.Found } => WithoutValue(node, ReplicaState.Deleted),
+        { Status: ReadStatus.Corrupt } => WithoutValue(node, ReplicaState.Corrupt),
+        { Status: ReadStatus.StaleRing } => WithoutValue(node, ReplicaState.Unreachable),
+        _ => WithoutValue(node, ReplicaState.Missing),
+    };
+
+    private static ReplicaView WithoutValue(string node, ReplicaState state) => new(node, IsHome: true, state, null, 0);
 }

@@ -187,7 +187,7 @@ public sealed class ReapGrain(
         }
     }
 
-    private IReplicaReapGrain Replica(int range, string node) => GrainFactory.GetGrain<IKeyRangeGrain>(new KeyRangeId(range, node).ToString()).AsReference<IReplicaReapGrain>();
+    private IReplicaReapGrain Replica(int range, string node) => GrainFactory.Replica<IReplicaReapGrain>(range, node);
 
     private Task<T> WaitAsync<T>(ValueTask<T> call) => call.AsTask().WaitAsync(options.CallTimeout, _services.Time);
 }

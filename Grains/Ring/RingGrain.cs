@@ -151,12 +151,8 @@ internal sealed class RingGrain(
     public async ValueTask<bool> HasKeysAsync(string bucket)
     {
         foreach (var range in await store.ListRangesAsync())
-        {
-            if (range >= ring.Snapshot.KeyRanges) continue;
-            var replica = GrainFactory.GetGrain<IKeyRangeGrain>(new KeyRangeId(range, Node).ToString()).AsReference<IReplicaExchangeGrain>();
-            if (await replica.HasKeysAsync(bucket)) return true;
-        }
-
+            if (range < ring.Snapshot.KeyRanges && await GrainFactory.Replica<IReplicaExchangeGrain>(range, Node).HasKeysAsync(bucket))
+                return true;
         return false;
     }
 

@@ -1,5 +1,4 @@
 using OrleansKv.AntiEntropy;
-using OrleansKv.Membership;
 
 namespace OrleansKv.Ring;
 

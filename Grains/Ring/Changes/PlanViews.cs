@@ -1,6 +1,5 @@
 using OrleansKv.AntiEntropy;
 using OrleansKv.Handoff;
-using OrleansKv.Membership;
 
 namespace OrleansKv.Ring;
 

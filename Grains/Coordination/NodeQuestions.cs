@@ -1,8 +1,12 @@
-namespace OrleansKv.Membership;
+namespace OrleansKv.Coordination;
 
-/// <summary>Asks several nodes the same.</summary>
+/// <summary>How nodes and their replicas are asked.</summary>
 internal static class NodeQuestions
 {
+    /// <summary>A node's replica of a range: the same grain as requests go to, by one of its interfaces.</summary>
+    public static T Replica<T>(this IGrainFactory grains, int range, string node) where T : IGrainWithStringKey =>
+        grains.GetGrain<IKeyRangeGrain>(new KeyRangeId(range, node).ToString()).AsReference<T>();
+
     /// <summary>
     /// Asks nodes at once, each for so long. Returns the answers by node: who is away, fails or is late has none. For the turns of a grain.
     /// </summary>
@@ -15,7 +19,7 @@ internal static class NodeQuestions
         where TGrain : IGrainWithStringKey
     {
         var answers = new Dictionary<string, T>(StringComparer.Ordinal);
-        await Task.WhenAll(nodes.Where(services.Nodes.IsActive).Select(async node =>
+        await Task.WhenAll(nodes.Where(node => node == services.Node || services.Nodes.IsActive(node)).Select(async node =>
         {
             try
             {
