@@ -69,10 +69,5 @@ internal sealed class ReadAnswers(int homes, ConflictPolicy conflict)
         return null;
     }
 
-    private static VersionedValue? Find(VersionSet set, Dot dot)
-    {
-        foreach (var sibling in set.Siblings)
-            if (sibling.Dot == dot) return sibling;
-        return null;
-    }
+    private static VersionedValue? Find(VersionSet set, Dot dot) => set.Siblings.FirstOrDefault(sibling => sibling.Dot == dot);
 }

@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace OrleansKv.Versioning;
 
 /// <summary>
@@ -34,9 +32,9 @@ public static class CausalContexts
     {
         if (AddsNothing(left, right)) return left;
         if (AddsNothing(right, left)) return right;
-        var vector = UnionOfVectors(left.Vector.AsSpan(), right.Vector.AsSpan());
-        var dots = UnionOfDots(vector.AsSpan(), left.Dots.AsSpan(), right.Dots.AsSpan());
-        return new CausalContext(vector, dots, Later(left.LatestWrite, right.LatestWrite));
+        var vector = SortedUnion.Of(left.Vector, right.Vector, static (one, other) => one.Actor.CompareTo(other.Actor), Higher);
+        var dots = SortedUnion.Of(left.Dots, right.Dots, static (one, other) => one.CompareTo(other), static (one, _) => one);
+        return new CausalContext(vector, dots.IsEmpty ? dots : Beyond(vector, dots), Later(left.LatestWrite, right.LatestWrite));
     }
 
     /// <summary>Adds one dot, and nothing below it.</summary>
@@ -89,12 +87,7 @@ public static class CausalContexts
             if (own.Counter < entry.Counter || own.TouchedAt < entry.TouchedAt) return false;
         }
 
-        foreach (ref readonly var dot in addition.Dots.AsSpan())
-        {
-            if (!context.Contains(dot)) return false;
-        }
-
-        return true;
+        return addition.Dots.IsEmpty || addition.Dots.All(context.Contains);
     }
 
     /// <summary>The entry of an actor; the default, with the counter 0, for none. Vectors are short.</summary>
@@ -105,42 +98,9 @@ public static class CausalContexts
         return default;
     }
 
-    private static ImmutableArray<VectorEntry> UnionOfVectors(ReadOnlySpan<VectorEntry> left, ReadOnlySpan<VectorEntry> right)
-    {
-        var merged = new VectorEntry[left.Length + right.Length];
-        int count = 0, l = 0, r = 0;
-        while (l < left.Length && r < right.Length)
-        {
-            var order = left[l].Actor.CompareTo(right[r].Actor);
-            merged[count++] = order < 0 ? left[l++] : order > 0 ? right[r++] : Higher(left[l++], right[r++]);
-        }
-
-        while (l < left.Length) merged[count++] = left[l++];
-        while (r < right.Length) merged[count++] = right[r++];
-        return Trimmed(merged, count);
-    }
-
-    private static VectorEntry Higher(in VectorEntry left, in VectorEntry right) =>
+    private static VectorEntry Higher(VectorEntry left, VectorEntry right) =>
         new(left.Actor, Math.Max(left.Counter, right.Counter), Math.Max(left.TouchedAt, right.TouchedAt));
 
-    private static ImmutableArray<Dot> UnionOfDots(ReadOnlySpan<VectorEntry> vector, ReadOnlySpan<Dot> left, ReadOnlySpan<Dot> right)
-    {
-        if (left.IsEmpty && right.IsEmpty) return [];
-        Dot[] merged = [.. left, .. right];
-        Array.Sort(merged);
-        var count = 0;
-        foreach (var dot in merged)
-        {
-            var isKnown = (count > 0 && merged[count - 1] == dot) || EntryOf(vector, dot.Actor).Counter >= dot.Counter;
-            if (!isKnown) merged[count++] = dot;
-        }
-
-        return Trimmed(merged, count);
-    }
-
-    private static ImmutableArray<T> Trimmed<T>(T[] items, int count)
-    {
-        if (count < items.Length) Array.Resize(ref items, count);
-        return ImmutableCollectionsMarshal.AsImmutableArray(items);
-    }
+    private static ImmutableArray<Dot> Beyond(ImmutableArray<VectorEntry> vector, ImmutableArray<Dot> dots) =>
+        dots.RemoveAll(dot => EntryOf(vector.AsSpan(), dot.Actor).Counter >= dot.Counter);
 }

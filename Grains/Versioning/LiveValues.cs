@@ -43,9 +43,7 @@ public static class LiveValues
     public static DateTimeOffset? EndsAt(this VersionSet set)
     {
         if (!set.MayEnd()) return null;
-        var end = long.MinValue;
-        foreach (var sibling in set.Siblings)
-            end = Math.Max(end, Math.Max(sibling.Written.UnixMilliseconds, sibling.Content.ExpiresAt ?? long.MinValue));
+        var end = set.Siblings.Max(static each => Math.Max(each.Written.UnixMilliseconds, each.Content.ExpiresAt ?? long.MinValue));
         return DateTimeOffset.FromUnixTimeMilliseconds(end);
     }
 
@@ -60,12 +58,8 @@ public static class LiveValues
     };
 
     /// <summary>The bytes of all sibling values together.</summary>
-    public static long ValueBytes(this VersionSet set)
-    {
-        long bytes = 0;
-        foreach (var sibling in set.Siblings) bytes += sibling.Content.Value.Length;
-        return bytes;
-    }
+    public static long ValueBytes(this VersionSet set) =>
+        set.Siblings.Aggregate(0L, static (bytes, sibling) => bytes + sibling.Content.Value.Length);
 
     /// <summary>True when every sibling matches its checksum.</summary>
     public static bool Verify(this VersionSet set) => set.Siblings.All(static sibling => ValueChecksum.Verify(sibling.Content));

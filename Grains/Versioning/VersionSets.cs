@@ -1,5 +1,3 @@
-using System.Runtime.InteropServices;
-
 namespace OrleansKv.Versioning;
 
 /// <summary>
@@ -33,13 +31,8 @@ public static class VersionSets
     public static VersionSet Reduce(VersionSet set, ConflictPolicy policy)
     {
         if (policy != ConflictPolicy.LastWriteWins || set.Siblings.Length < 2) return set;
-        var winner = set.Siblings[0];
-        foreach (var version in set.Siblings)
-        {
-            // Siblings are in ascending order of dots: of equal timestamps the last one wins.
-            if (version.Written.Value >= winner.Written.Value) winner = version;
-        }
-
+        // Siblings are in ascending order of dots: of equal timestamps the last one wins.
+        var winner = set.Siblings.Aggregate(static (latest, version) => version.Written.Value >= latest.Written.Value ? version : latest)!;
         return set with { Siblings = [winner] };
     }
 
@@ -105,12 +98,7 @@ public static class VersionSets
     {
         if (policy == ConflictPolicy.LastWriteWins) return true;
         if (set.Siblings.Length < options.MaxSiblings && set.ValueBytes() < options.MaxSiblingBytes) return true;
-        foreach (var version in set.Siblings)
-        {
-            if (context.Contains(version.Dot)) return true;
-        }
-
-        return false;
+        return set.Siblings.Select(static version => version.Dot).Any(context.Contains);
     }
 
     /// <summary>Tells whether two sets name the same dots, seen and surviving, with the same times.</summary>
@@ -121,33 +109,20 @@ public static class VersionSets
     {
         var mine = left.Siblings.AsSpan();
         var theirs = right.Siblings.AsSpan();
-        var survivors = new VersionedValue[mine.Length + theirs.Length];
-        int count = 0, l = 0, r = 0;
-        while (l < mine.Length || r < theirs.Length)
+        var survivors = ImmutableArray.CreateBuilder<VersionedValue>(mine.Length + theirs.Length);
+        for (int l = 0, r = 0; l < mine.Length || r < theirs.Length;)
         {
             var order = l == mine.Length ? 1 : r == theirs.Length ? -1 : mine[l].Dot.CompareTo(theirs[r].Dot);
-            if (order == 0)
-            {
-                survivors[count++] = mine[l++];
-                r++;
-            }
-            else if (order < 0)
-            {
-                var version = mine[l++];
-                if (!right.Context.Contains(version.Dot)) survivors[count++] = version;
-            }
-            else
-            {
-                var version = theirs[r++];
-                if (!left.Context.Contains(version.Dot)) survivors[count++] = version;
-            }
+            var (version, other) = order <= 0 ? (mine[l], right) : (theirs[r], left);
+            if (order == 0 || !other.Context.Contains(version.Dot)) survivors.Add(version);
+            if (order <= 0) l++;
+            if (order >= 0) r++;
         }
 
 #if PLANTED_BUGS
-        if (mine.Length > 1 && theirs.Length > 1 && count > 1 && PlantedBug.Is(PlantedBug.SyncDropsSibling)) count--;
+        if (mine.Length > 1 && theirs.Length > 1 && survivors.Count > 1 && PlantedBug.Is(PlantedBug.SyncDropsSibling)) survivors.Count--;
 #endif
-        if (count < survivors.Length) Array.Resize(ref survivors, count);
-        return ImmutableCollectionsMarshal.AsImmutableArray(survivors);
+        return survivors.DrainToImmutable();
     }
 
     private static ImmutableArray<VersionedValue> Replace(ImmutableArray<VersionedValue> siblings, CausalContext context, VersionedValue version)
@@ -165,14 +140,6 @@ public static class VersionSets
         return result.DrainToImmutable();
     }
 
-    private static bool SameDots(ImmutableArray<VersionedValue> left, ImmutableArray<VersionedValue> right)
-    {
-        if (left.Length != right.Length) return false;
-        for (var i = 0; i < left.Length; i++)
-        {
-            if (left[i].Dot != right[i].Dot) return false;
-        }
-
-        return true;
-    }
+    private static bool SameDots(ImmutableArray<VersionedValue> left, ImmutableArray<VersionedValue> right) =>
+        left.SequenceEqual(right, static (one, other) => one.Dot == other.Dot);
 }

@@ -1,8 +1,8 @@
 using System.Runtime.InteropServices;
 
-namespace OrleansKv.DataTypes;
+namespace OrleansKv.Versioning;
 
-/// <summary>Joins sorted lists, as all parts of a cell are.</summary>
+/// <summary>Joins sorted lists, such as the vectors of contexts and the parts of cells.</summary>
 internal static class SortedUnion
 {
     /// <summary>The items of two lists in their order; of two that stand at the same place, what they come to together.</summary>
