@@ -11,7 +11,6 @@ namespace OrleansKv.Ring;
 /// </summary>
 internal static class KeyPosition
 {
-    private const int HashBytes = 16;
     private const int StackBytes = 4_096;
 
     /// <summary>MD5 of the bucket in UTF-8, a zero byte and the key in UTF-8, as a big-endian number.</summary>
@@ -23,18 +22,12 @@ internal static class KeyPosition
         var size = Encoding.UTF8.GetMaxByteCount(bucket.Length) + 1 + Encoding.UTF8.GetMaxByteCount(key.Length);
         byte[]? rented = null;
         var buffer = size <= StackBytes ? stackalloc byte[StackBytes] : rented = ArrayPool<byte>.Shared.Rent(size);
-        try
-        {
-            var length = Encoding.UTF8.GetBytes(bucket, buffer);
-            buffer[length++] = 0;
-            length += Encoding.UTF8.GetBytes(key, buffer[length..]);
-            return Hash(buffer[..length]);
-        }
-        finally
-        {
-            if (rented is not null)
-                ArrayPool<byte>.Shared.Return(rented);
-        }
+        var length = Encoding.UTF8.GetBytes(bucket, buffer);
+        buffer[length++] = 0;
+        length += Encoding.UTF8.GetBytes(key, buffer[length..]);
+        var position = Hash(buffer[..length]);
+        if (rented is not null) ArrayPool<byte>.Shared.Return(rented);
+        return position;
     }
 
     /// <summary>The key range that a position lies in: its top log2(<paramref name="keyRanges"/>) bits.</summary>
@@ -45,7 +38,7 @@ internal static class KeyPosition
     /// <summary>The position of MD5 of these bytes.</summary>
     public static UInt128 Hash(ReadOnlySpan<byte> bytes)
     {
-        Span<byte> hash = stackalloc byte[HashBytes];
+        Span<byte> hash = stackalloc byte[MD5.HashSizeInBytes];
         MD5.HashData(bytes, hash);
         return BinaryPrimitives.ReadUInt128BigEndian(hash);
     }

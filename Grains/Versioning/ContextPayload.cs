@@ -91,11 +91,9 @@ internal static class ContextPayload
 
     private static bool TryReadActor(ref ReadOnlySpan<byte> bytes, ref Actor actor)
     {
-        if (!Varint.TryRead(ref bytes, out var nameLength)) return false;
-        if (nameLength > (ulong)bytes.Length || bytes.Length - (int)nameLength < sizeof(ulong)) return false;
-        var node = nameLength == 0 ? actor.Node : Encoding.UTF8.GetString(bytes[..(int)nameLength]);
+        if (!Varint.TryReadBytes(ref bytes, out var name) || bytes.Length < sizeof(ulong)) return false;
+        var node = name.IsEmpty ? actor.Node : Encoding.UTF8.GetString(name);
         if (node is null) return false;
-        bytes = bytes[(int)nameLength..];
         actor = new Actor(node, BinaryPrimitives.ReadUInt64LittleEndian(bytes));
         bytes = bytes[sizeof(ulong)..];
         return true;
@@ -126,19 +124,9 @@ internal static class ContextPayload
         return true;
     }
 
-    private static int WriteActor(Actor actor, string? previousNode, Span<byte> buffer)
+    internal static int WriteActor(Actor actor, string? previousNode, Span<byte> buffer)
     {
-        var at = 0;
-        if (actor.Node == previousNode)
-        {
-            buffer[at++] = 0;
-        }
-        else
-        {
-            at += Varint.Write((ulong)Encoding.UTF8.GetByteCount(actor.Node), buffer);
-            at += Encoding.UTF8.GetBytes(actor.Node, buffer[at..]);
-        }
-
+        var at = Varint.WriteText(actor.Node == previousNode ? "" : actor.Node, buffer);
         BinaryPrimitives.WriteUInt64LittleEndian(buffer[at..], actor.Epoch);
         return at + sizeof(ulong);
     }

@@ -130,13 +130,7 @@ public sealed class ContextTokens
     /// <summary>What is signed but not sent: the object's name, each part with its length, so that no two objects share a prefix.</summary>
     private static int WritePrefix(ObjectKey key, Span<byte> buffer)
     {
-        var at = WriteText(key.Bucket, buffer);
-        return at + WriteText(key.Key, buffer[at..]);
-    }
-
-    private static int WriteText(string text, Span<byte> buffer)
-    {
-        var at = Varint.Write((ulong)Encoding.UTF8.GetByteCount(text), buffer);
-        return at + Encoding.UTF8.GetBytes(text, buffer[at..]);
+        var at = Varint.WriteText(key.Bucket, buffer);
+        return at + Varint.WriteText(key.Key, buffer[at..]);
     }
 }

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace OrleansKv.Versioning;
 
 /// <summary>Unsigned LEB128: seven bits a byte, the lowest first, the high bit on all but the last.</summary>
@@ -33,5 +35,22 @@ internal static class Varint
         }
 
         return false;
+    }
+
+    /// <summary>Writes a text as UTF-8 behind its length.</summary>
+    internal static int WriteText(string text, Span<byte> buffer)
+    {
+        var at = Write((ulong)Encoding.UTF8.GetByteCount(text), buffer);
+        return at + Encoding.UTF8.GetBytes(text, buffer[at..]);
+    }
+
+    /// <summary>Reads bytes that stand behind their length.</summary>
+    internal static bool TryReadBytes(ref ReadOnlySpan<byte> bytes, out ReadOnlySpan<byte> read)
+    {
+        read = default;
+        if (!TryRead(ref bytes, out var length) || length > (ulong)bytes.Length) return false;
+        read = bytes[..(int)length];
+        bytes = bytes[(int)length..];
+        return true;
     }
 }

@@ -10,7 +10,7 @@ namespace OrleansKv.Storage.Log;
 /// </summary>
 internal static class RecordCodec
 {
-    private static readonly UTF8Encoding Text = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+    internal static readonly UTF8Encoding Text = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     /// <summary>Makes the record of a version set in a rented buffer.</summary>
     /// <exception cref="ArgumentException">The key cannot be stored, or the record is longer than is allowed.</exception>
@@ -69,7 +69,8 @@ internal static class RecordCodec
     internal static bool TryReadKey(ReadOnlySpan<byte> bytes, out int range, out ObjectKey key)
     {
         (range, key) = (0, default);
-        if (!Varint.TryRead(ref bytes, out var number) || number > int.MaxValue || !TryReadBytes(ref bytes, out var bucket)) return false;
+        if (!Varint.TryRead(ref bytes, out var number) || number > int.MaxValue) return false;
+        if (!Varint.TryReadBytes(ref bytes, out var bucket)) return false;
         range = (int)number;
         key = new ObjectKey(Text.GetString(bucket), Text.GetString(bytes));
         return true;
@@ -80,16 +81,6 @@ internal static class RecordCodec
     {
         var at = Varint.Write((ulong)Encoding.UTF8.GetByteCount(text) + added, buffer);
         return at + Encoding.UTF8.GetBytes(text, buffer[at..]);
-    }
-
-    /// <summary>Reads bytes that stand behind their length.</summary>
-    internal static bool TryReadBytes(ref ReadOnlySpan<byte> bytes, out ReadOnlySpan<byte> read)
-    {
-        read = default;
-        if (!Varint.TryRead(ref bytes, out var length) || length > (ulong)bytes.Length) return false;
-        read = bytes[..(int)length];
-        bytes = bytes[(int)length..];
-        return true;
     }
 
     /// <summary>Bytes of the key part, but for the two numbers in it.</summary>

@@ -48,16 +48,10 @@ internal sealed record SegmentHeader(
     /// <param name="damagedCopies">How many copies are not whole.</param>
     internal static SegmentHeader? Read(ReadOnlySpan<byte> bytes, out int damagedCopies)
     {
-        damagedCopies = 0;
-        SegmentHeader? header = null;
-        for (var at = 0; at < Bytes; at += BlockBytes)
-        {
-            var read = bytes.Length >= at + BlockBytes ? ReadBlock(bytes.Slice(at, BlockBytes)) : null;
-            if (read is null) damagedCopies++;
-            header ??= read;
-        }
-
-        return header;
+        var first = bytes.Length >= BlockBytes ? ReadBlock(bytes[..BlockBytes]) : null;
+        var second = bytes.Length >= Bytes ? ReadBlock(bytes[BlockBytes..Bytes]) : null;
+        damagedCopies = (first is null ? 1 : 0) + (second is null ? 1 : 0);
+        return first ?? second;
     }
 
     private static SegmentHeader? ReadBlock(ReadOnlySpan<byte> block)

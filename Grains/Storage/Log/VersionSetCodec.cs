@@ -53,7 +53,7 @@ internal static class VersionSetCodec
     internal static bool TryRead(ReadOnlySpan<byte> bytes, out VersionSet set)
     {
         set = VersionSet.Empty;
-        if (!RecordCodec.TryReadBytes(ref bytes, out var payload) || !ContextPayload.TryRead(payload, out var context)) return false;
+        if (!Varint.TryReadBytes(ref bytes, out var payload) || !ContextPayload.TryRead(payload, out var context)) return false;
         if (!Varint.TryRead(ref bytes, out var count) || count > (ulong)(bytes.Length / MinBytesPerSibling)) return false;
         var siblings = new VersionedValue[(int)count];
         for (var i = 0; i < siblings.Length; i++)
@@ -69,7 +69,7 @@ internal static class VersionSetCodec
     /// <summary>What <see cref="LiveValues.MayEnd"/> says of the set that <see cref="Write"/> wrote, without reading all of it.</summary>
     internal static bool MayEnd(ReadOnlySpan<byte> bytes)
     {
-        if (!RecordCodec.TryReadBytes(ref bytes, out _) || !Varint.TryRead(ref bytes, out var count)) return false;
+        if (!Varint.TryReadBytes(ref bytes, out _) || !Varint.TryRead(ref bytes, out var count)) return false;
         for (var i = 0UL; i < count; i++)
         {
             if (!TryReadSibling(ref bytes, default, isWanted: false, out var flags, out _) || (flags & (Tombstone | Expires)) == 0) return false;
@@ -87,7 +87,7 @@ internal static class VersionSetCodec
         BinaryPrimitives.WriteUInt32LittleEndian(buffer[(at + 8)..], content.Checksum);
         at += 12;
         buffer[at++] = FlagsOf(content);
-        if (content.ContentType is { } type) at += RecordCodec.WriteText(type, buffer[at..]);
+        if (content.ContentType is { } type) at += Varint.WriteText(type, buffer[at..]);
         if (content.ExpiresAt is { } expiry)
         {
             BinaryPrimitives.WriteInt64LittleEndian(buffer[at..], expiry);
@@ -110,9 +110,7 @@ internal static class VersionSetCodec
         }
 
         buffer[0] = 0;
-        var at = 1 + RecordCodec.WriteText(actor.Node, buffer[1..]);
-        BinaryPrimitives.WriteUInt64LittleEndian(buffer[at..], actor.Epoch);
-        return at + sizeof(ulong);
+        return 1 + ContextPayload.WriteActor(actor, previousNode: null, buffer[1..]);
     }
 
     /// <summary>Reads a sibling; of one that nobody wants, only the flags. False when its actor is none of the context's vector.</summary>
@@ -124,7 +122,7 @@ internal static class VersionSetCodec
         if (!Varint.TryRead(ref bytes, out var place)) return false;
         if (place == 0)
         {
-            if (!RecordCodec.TryReadBytes(ref bytes, out node) || bytes.Length < sizeof(ulong)) return false;
+            if (!Varint.TryReadBytes(ref bytes, out node) || bytes.Length < sizeof(ulong)) return false;
             epoch = BinaryPrimitives.ReadUInt64LittleEndian(bytes);
             bytes = bytes[sizeof(ulong)..];
         }
@@ -135,7 +133,7 @@ internal static class VersionSetCodec
         flags = bytes[12];
         bytes = bytes[13..];
         if ((flags & ~AllFlags) != 0) return false;
-        if ((flags & HasContentType) != 0 && !RecordCodec.TryReadBytes(ref bytes, out type)) return false;
+        if ((flags & HasContentType) != 0 && !Varint.TryReadBytes(ref bytes, out type)) return false;
         if ((flags & Expires) != 0)
         {
             if (bytes.Length < sizeof(long)) return false;
@@ -143,7 +141,7 @@ internal static class VersionSetCodec
             bytes = bytes[sizeof(long)..];
         }
 
-        if (!RecordCodec.TryReadBytes(ref bytes, out var value)) return false;
+        if (!Varint.TryReadBytes(ref bytes, out var value)) return false;
         if (!isWanted) return true;
         if (place > (ulong)vector.Length) return false;
         var actor = place > 0 ? vector[(int)place - 1].Actor : new Actor(Encoding.UTF8.GetString(node), epoch);

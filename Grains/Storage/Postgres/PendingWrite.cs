@@ -64,15 +64,13 @@ internal static class RecordKey
     /// <summary>Most bytes of a bucket's name and a key: with the rest, an entry of the index has at most about 2,700.</summary>
     internal const int MaxBytes = 2048;
 
-    private static readonly UTF8Encoding Text = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
-
     /// <summary>The key's bytes, as PostgreSQL's own texts cannot hold every key. Null when bucket or key cannot be stored, for which an error of the database would be too late.</summary>
     internal static byte[]? Encode(ObjectKey key)
     {
         try
         {
-            var bytes = Text.GetBytes(key.Key);
-            return key.Bucket.Contains('\0') || Text.GetByteCount(key.Bucket) + bytes.Length > MaxBytes ? null : bytes;
+            var bytes = RecordCodec.Text.GetBytes(key.Key);
+            return key.Bucket.Contains('\0') || RecordCodec.Text.GetByteCount(key.Bucket) + bytes.Length > MaxBytes ? null : bytes;
         }
         catch (EncoderFallbackException)
         {
