@@ -52,9 +52,8 @@ internal sealed class KnownSets(long cacheBytes)
     {
         lock (_lock)
         {
-            for (var i = 0; i < batch.Count; i++)
+            foreach (var write in batch)
             {
-                var write = batch[i];
                 if (write.Set is null) continue;
                 CountOf(write.Range, write.Key)++;
                 _damaged.Remove((write.Range, write.Key));

@@ -89,19 +89,9 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
         var store = new PostgresNodeStore(node, options, time, random, logger);
         try
         {
-            var retries = store.NewRetries();
-            while (store._session is null)
-            {
-                try
-                {
-                    store._session = await store.ConnectAsync(isOpen: false);
-                }
-                catch (Exception exception) when (IsPassing(PostgresFaults.Of(exception)))
-                {
-                    if (!await retries.WaitAsync()) throw;
-                }
-            }
-
+            store._session = await store.RetryAsync(
+                () => store.ConnectAsync(isOpen: false),
+                static async (exception, retries) => IsPassing(PostgresFaults.Of(exception)) && await retries.WaitAsync());
             return store;
         }
         catch (Exception exception)
@@ -146,30 +136,17 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
     /// <exception cref="RecordDamagedException">What it holds is damaged.</exception>
     /// <exception cref="StoreUnavailableException">The time allowed is over.</exception>
     /// <exception cref="StoreFailedException">It is not going to answer.</exception>
-    internal async ValueTask<T> AskAsync<T>(Func<ValueTask<T>> ask)
+    internal ValueTask<T> AskAsync<T>(Func<ValueTask<T>> ask) => RetryAsync(ask, async (exception, retries) =>
     {
-        var retries = NewRetries();
-        while (true)
-        {
-            try
-            {
-                return await ask();
-            }
-            catch (Exception exception) when (exception is not RecordDamagedException and not ObjectDisposedException)
-            {
-                var fault = PostgresFaults.Of(exception);
-                if (fault == PostgresFault.Damaged) throw new RecordDamagedException(PostgresRangeStore.Damaged, exception);
-                // A query can want space, too, for what it does in parallel.
-                if (!IsPassing(fault) && fault != PostgresFault.Full)
-                {
-                    _logger.PostgresStoreFailed(Schema, exception);
-                    throw Writes.Fail(exception);
-                }
-
-                if (!await retries.WaitAsync()) throw Unavailable(retries, exception);
-            }
-        }
-    }
+        if (exception is RecordDamagedException or ObjectDisposedException) return false;
+        var fault = PostgresFaults.Of(exception);
+        if (fault == PostgresFault.Damaged) throw new RecordDamagedException(PostgresRangeStore.Damaged, exception);
+        // A query can want space, too, for what it does in parallel.
+        if (IsPassing(fault) || fault == PostgresFault.Full)
+            return await retries.WaitAsync() ? true : throw Unavailable(retries, exception);
+        _logger.PostgresStoreFailed(Schema, exception);
+        throw Writes.Fail(exception);
+    });
 
     /// <summary>Writes a batch, trying again while that may help. One caller at a time.</summary>
     /// <exception cref="StoreFullException">No space is left; nothing was written.</exception>
@@ -177,23 +154,16 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
     /// <exception cref="Exception">Anything else is not going to pass.</exception>
     private async ValueTask WriteAsync(IReadOnlyList<PendingWrite> batch)
     {
-        var retries = NewRetries();
-        while (true)
+        if (await RetryAsync(SendAsync, FailedAsync) is { } written) Epochs.Confirm(written);
+        Known.Apply(batch);
+
+        async ValueTask<PendingControl?> SendAsync()
         {
-            try
-            {
-                if (IsInDoubt) await LoseSessionAsync();
-                var session = _session ??= await ConnectAsync(isOpen: true);
-                var pending = Epochs.TakePending();
-                await session.WriteAsync(pending, batch);
-                if (pending is not null) Epochs.Confirm(pending);
-                Known.Apply(batch);
-                return;
-            }
-            catch (Exception exception)
-            {
-                await FailedAsync(exception, retries);
-            }
+            if (IsInDoubt) await LoseSessionAsync();
+            var session = _session ??= await ConnectAsync(isOpen: true);
+            var pending = Epochs.TakePending();
+            await session.WriteAsync(pending, batch);
+            return pending;
         }
     }
 
@@ -206,7 +176,22 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
 
     private static bool IsPassing(PostgresFault fault) => fault is PostgresFault.Refused or PostgresFault.ConnectionLost;
 
-    private RetryClock NewRetries() => new(_time, _random, _options.RetryTime);
+    /// <summary>Makes attempts until one succeeds, or <paramref name="goesOn"/>, which waits between them, says no or throws.</summary>
+    private async ValueTask<T> RetryAsync<T>(Func<ValueTask<T>> attempt, Func<Exception, RetryClock, ValueTask<bool>> goesOn)
+    {
+        var retries = new RetryClock(_time, _random, _options.RetryTime);
+        while (true)
+        {
+            try
+            {
+                return await attempt();
+            }
+            catch (Exception exception)
+            {
+                if (!await goesOn(exception, retries)) throw;
+            }
+        }
+    }
 
     private StoreUnavailableException Unavailable(RetryClock retries, Exception exception) =>
         new($"The database did not do what was asked in {retries.Attempts} attempts: {exception.Message}", exception);
@@ -288,7 +273,7 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
         Epochs.Confirm(pending);
     }
 
-    private async ValueTask FailedAsync(Exception exception, RetryClock retries)
+    private async ValueTask<bool> FailedAsync(Exception exception, RetryClock retries)
     {
         var fault = PostgresFaults.Of(exception);
         if (fault == PostgresFault.ConnectionLost || _session is { IsBroken: true }) await LoseSessionAsync();
@@ -305,7 +290,7 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
         }
 
         _logger.WriteAttemptFailed(Schema, retries.Attempts + 1, fault, exception);
-        if (await retries.WaitAsync()) return;
+        if (await retries.WaitAsync()) return true;
         _logger.DatabaseUnavailable(Schema, exception);
         throw Unavailable(retries, exception);
     }

@@ -58,11 +58,8 @@ internal sealed class RecordReader(NpgsqlDataSource source, string schema, Actio
 
     internal async ValueTask<IReadOnlyList<int>> ListRangesAsync()
     {
-        await using var command = source.CreateCommand($"SELECT DISTINCT range FROM {_schema}.records");
-        await using var reader = await command.ExecuteReaderAsync();
-        var ranges = new List<int>();
-        while (await reader.ReadAsync()) ranges.Add(reader.GetInt32(0));
-        return ranges;
+        await using var command = source.CreateCommand($"SELECT ARRAY(SELECT DISTINCT range FROM {_schema}.records)");
+        return (int[])(await command.ExecuteScalarAsync())!;
     }
 
     private static VersionSet? Open(int range, ObjectKey key, byte[] keyBytes, byte[] record, int checksum) =>

@@ -28,12 +28,11 @@ internal static class SchemaFormat
     private static async ValueTask<int> FormatOfAsync(NpgsqlConnection connection, string schema, string quoted)
     {
         await using var tables = new NpgsqlCommand(
-            "SELECT c.relname::text FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE n.nspname = $1", connection)
+            "SELECT ARRAY(SELECT c.relname::text FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE n.nspname = $1)",
+            connection)
         { Parameters = { new() { Value = schema } } };
-        var names = new List<string>();
-        await using (var reader = await tables.ExecuteReaderAsync())
-            while (await reader.ReadAsync()) names.Add(reader.GetString(0));
-        if (names.Count == 0) return 0;
+        var names = (string[])(await tables.ExecuteScalarAsync())!;
+        if (names.Length == 0) return 0;
         if (!names.Contains("format"))
             throw new StoreUnusableException($"The schema {quoted} holds something that is not a store. Choose another schema prefix, or empty the schema.");
         await using var format = new NpgsqlCommand($"SELECT version FROM {quoted}.format", connection);

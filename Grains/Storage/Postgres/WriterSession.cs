@@ -9,22 +9,18 @@ namespace OrleansKv.Storage.Postgres;
 /// The connection that holds a store's lock and does all its writes. The server lets go of the lock when it has ended the
 /// session, and with it whatever the session was doing: who has the lock finds nothing undecided, and nobody without it writes.
 /// </summary>
-internal sealed class WriterSession : IAsyncDisposable
+internal sealed class WriterSession(NpgsqlConnection connection, string schema, ServerState server) : IAsyncDisposable
 {
-    private readonly string _schema;
-    private readonly string _quoted;
-
-    private WriterSession(NpgsqlConnection connection, string schema, ServerState server) =>
-        (Connection, _schema, _quoted, Server) = (connection, schema, SchemaName.Quote(schema), server);
+    private readonly string _quoted = SchemaName.Quote(schema);
 
     /// <summary>What the server said of itself when the session began.</summary>
-    internal ServerState Server { get; }
+    internal ServerState Server => server;
 
     /// <summary>True when nothing can be done over the connection any more.</summary>
     internal bool IsBroken => (Connection.FullState & ConnectionState.Open) == 0;
 
     /// <summary>The connection, for what is done once.</summary>
-    internal NpgsqlConnection Connection { get; }
+    internal NpgsqlConnection Connection => connection;
 
     /// <summary>Connects, without the lock.</summary>
     /// <exception cref="StoreUnusableException">The server cannot hold a store.</exception>
@@ -58,7 +54,7 @@ internal sealed class WriterSession : IAsyncDisposable
 
         try
         {
-            await Connection.ExecuteAsync("SELECT pg_advisory_lock($1)", SchemaName.LockOf(_schema));
+            await Connection.ExecuteAsync("SELECT pg_advisory_lock($1)", SchemaName.LockOf(schema));
             return true;
         }
         catch (PostgresException exception) when (exception.SqlState is PostgresErrorCodes.QueryCanceled or PostgresErrorCodes.LockNotAvailable)
