@@ -71,13 +71,9 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
         if (_entries.Count >= options.MaxCachedBuckets && !_entries.ContainsKey(bucket)) MakeRoom();
         var learnt = new Entry(properties, written, time.GetTimestamp(), isCertain);
         var isKnown = _entries.TryGetValue(bucket, out var known) && known.Written.CompareTo(written) >= 0;
-        _entries.AddOrUpdate(
-            bucket,
-            static (_, learnt) => learnt,
-            static (_, known, learnt) => known.Written.CompareTo(learnt.Written) > 0
-                ? known with { AskedAt = learnt.AskedAt }
-                : learnt with { IsCertain = learnt.IsCertain || (known.IsCertain && known.Written == learnt.Written) },
-            learnt);
+        _entries.AddOrUpdate(bucket, learnt, (_, known) => known.Written.CompareTo(written) > 0
+            ? known with { AskedAt = learnt.AskedAt }
+            : learnt with { IsCertain = isCertain || (known.IsCertain && known.Written == written) });
         return learnt.IsWritten && !isKnown;
     }
 

@@ -28,17 +28,10 @@ public sealed class ActiveNodes(IClusterMembershipService membership)
         return table.Addresses;
     }
 
-    private static FrozenDictionary<string, SiloAddress> Read(ClusterMembershipSnapshot snapshot)
-    {
-        var youngest = new Dictionary<string, SiloAddress>(StringComparer.Ordinal);
-        foreach (var member in snapshot.Members.Values)
-        {
-            if (member.Status != SiloStatus.Active) continue;
-            if (!youngest.TryGetValue(member.Name, out var other) || other.Generation < member.SiloAddress.Generation)
-                youngest[member.Name] = member.SiloAddress;
-        }
-        return youngest.ToFrozenDictionary(StringComparer.Ordinal);
-    }
+    private static FrozenDictionary<string, SiloAddress> Read(ClusterMembershipSnapshot snapshot) => snapshot.Members.Values
+        .Where(static member => member.Status == SiloStatus.Active)
+        .GroupBy(static member => member.Name, static member => member.SiloAddress)
+        .ToFrozenDictionary(static node => node.Key, static node => node.MaxBy(static silo => silo.Generation)!, StringComparer.Ordinal);
 
     private sealed record Table(ClusterMembershipSnapshot? Snapshot, FrozenDictionary<string, SiloAddress> Addresses);
 }

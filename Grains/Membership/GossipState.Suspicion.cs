@@ -114,13 +114,8 @@ public sealed partial class GossipState
     private void StatusChanged(Member member, MemberStatus before, TimeSpan now)
     {
         member.StatusSince = now;
-        var kind = member.Record.Status switch
-        {
-            MemberStatus.Down => MembershipEventKind.Down,
-            _ when before >= MemberStatus.Down => MembershipEventKind.Back,
-            _ => (MembershipEventKind?)null,
-        };
-        if (kind is { } happened) Changed(happened, member.Record);
+        if (member.Record.Status == MemberStatus.Down) Changed(MembershipEventKind.Down, member.Record);
+        else if (before >= MemberStatus.Down) Changed(MembershipEventKind.Back, member.Record);
         if (member.Record.IsLive()) return;
         // Settled: there is nothing left to suspect.
         _opinionsChanged |= member.IsSuspected;

@@ -15,7 +15,6 @@ public sealed partial class GossipState
     private readonly HashSet<string> _forgotten = new(StringComparer.Ordinal);
     private readonly Member _self;
     private TimeSpan _lastTick;
-    private long _digests;
     private bool _opinionsChanged;
 
     /// <summary>The state of a node that starts.</summary>
@@ -115,7 +114,7 @@ public sealed partial class GossipState
         var newer = ImmutableArray.CreateBuilder<MemberDigest>();
         var records = ImmutableArray.CreateBuilder<MemberRecord>();
         var wanted = ImmutableArray.CreateBuilder<string>();
-        _digests++;
+        var unnamed = _members.Count;
         foreach (var received in digest.Members)
         {
             if (!_byName.TryGetValue(received.Node, out var member))
@@ -124,7 +123,7 @@ public sealed partial class GossipState
                 continue;
             }
 
-            member.LastDigest = _digests;
+            unnamed--;
             if (received.Incarnation > member.Record.Incarnation && member != _self)
             {
                 Want(received.Node);
@@ -138,10 +137,10 @@ public sealed partial class GossipState
             else if (received.Status < known.Status || received.Heartbeat < known.Heartbeat) newer.Add(known.Digest());
         }
 
-        if (digest.IsWhole)
+        if (digest.IsWhole && unnamed > 0)
         {
-            foreach (var member in _members)
-                if (member.LastDigest != _digests) Send(member.Record);
+            var named = digest.Members.Select(static member => member.Node);
+            foreach (var member in _members.ExceptBy(named, static member => member.Record.Node)) Send(member.Record);
         }
         Judge(now);
         return new GossipReply(newer.ToImmutable(), records.ToImmutable(), wanted.ToImmutable());

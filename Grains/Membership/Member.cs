@@ -16,8 +16,5 @@ internal sealed class Member(MemberRecord record, PhiAccrualDetector detector, T
     /// <summary>Since when it has had its status.</summary>
     public TimeSpan StatusSince { get; set; } = now;
 
-    /// <summary>The exchange whose digest last named it.</summary>
-    public long LastDigest { get; set; }
-
     public MemberStatus Status => IsSuspected && Record.IsLive() ? MemberStatus.Suspect : Record.Status;
 }

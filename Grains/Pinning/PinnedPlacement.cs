@@ -52,10 +52,7 @@ internal sealed class PinnedGrainDirectory : IGrainDirectory
     public Task<GrainAddress?> Register(GrainAddress address, GrainAddress? previousAddress)
     {
         var kept = _local.AddOrUpdate(
-            address.GrainId,
-            static (_, state) => state.address,
-            static (_, existing, state) => state.previousAddress is { } previous && existing.Matches(previous) ? state.address : existing,
-            (address, previousAddress));
+            address.GrainId, address, (_, existing) => previousAddress is { } previous && existing.Matches(previous) ? address : existing);
         return Task.FromResult<GrainAddress?>(kept);
     }
 

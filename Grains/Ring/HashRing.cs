@@ -44,11 +44,8 @@ public sealed class HashRing
         Members = [.. members.OrderBy(member => member.Node, StringComparer.Ordinal)];
         if (Members.Length is 0 or > MaxMembers)
             throw new ArgumentException($"A ring has 1 to {MaxMembers} members, not {Members.Length}.", nameof(members));
-        for (var i = 1; i < Members.Length; i++)
-        {
-            if (Members[i].Node == Members[i - 1].Node)
-                throw new ArgumentException($"Two members are named '{Members[i].Node}'.", nameof(members));
-        }
+        if (Members.CountBy(static member => member.Node).FirstOrDefault(static name => name.Value > 1).Key is { } twice)
+            throw new ArgumentException($"Two members are named '{twice}'.", nameof(members));
 
         _indexes = Members.Select((member, i) => KeyValuePair.Create(member.Node, i)).ToFrozenDictionary(StringComparer.Ordinal);
         _weights = [.. Members.Select(member => member.Weight)];

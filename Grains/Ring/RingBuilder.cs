@@ -10,7 +10,11 @@ namespace OrleansKv.Ring;
 /// The home replicas of the usual n come first, as a set; then which of them is first and which second; then the places after them.
 /// A level is a number of leading places; load and room are counted per level.
 /// </remarks>
-internal sealed class RingBuilder
+/// <param name="walk">The walk.</param>
+/// <param name="zones">The zone of each node, numbered from 0 without gaps.</param>
+/// <param name="shares">For each level from 0: the fair share of each node, in home replicas per key range.</param>
+/// <param name="parameters">The ring's parameters.</param>
+internal sealed class RingBuilder(RingWalk walk, int[] zones, double[][] shares, RingParameters parameters)
 {
     /// <summary>The number of home replicas for which movement on a membership change is kept smallest.</summary>
     public const int UsualReplicas = 3;
@@ -20,32 +24,14 @@ internal sealed class RingBuilder
 
     private const int FirstSteps = 16;
 
-    private readonly RingWalk _walk;
-    private readonly RingWalk.Step[][] _steps;
-    private readonly int[] _zones;
-    private readonly int _zoneCount;
-    private readonly int _usual;
-    private readonly int[][] _room;
-    private readonly int[][] _load;
-    private readonly int[][] _places;
-    private readonly int[] _filled;
-
-    /// <param name="walk">The walk.</param>
-    /// <param name="zones">The zone of each node, numbered from 0 without gaps.</param>
-    /// <param name="shares">For each level from 0: the fair share of each node, in home replicas per key range.</param>
-    /// <param name="parameters">The ring's parameters.</param>
-    public RingBuilder(RingWalk walk, int[] zones, double[][] shares, RingParameters parameters)
-    {
-        _walk = walk;
-        _zones = zones;
-        _zoneCount = zones.Max() + 1;
-        _usual = Math.Min(UsualReplicas, zones.Length);
-        _room = [.. shares.Select(level => level.Select(share => Room(share, zones.Length, parameters)).ToArray())];
-        _load = [.. shares.Select(_ => new int[zones.Length])];
-        _places = [.. Enumerable.Range(0, parameters.KeyRanges).Select(_ => new int[shares.Length - 1])];
-        _steps = [.. Enumerable.Range(0, parameters.KeyRanges).Select(range => walk.From(range, Math.Min(FirstSteps, zones.Length)))];
-        _filled = new int[parameters.KeyRanges];
-    }
+    private readonly RingWalk.Step[][] _steps =
+        [.. Enumerable.Range(0, parameters.KeyRanges).Select(range => walk.From(range, Math.Min(FirstSteps, zones.Length)))];
+    private readonly int _zoneCount = zones.Max() + 1;
+    private readonly int _usual = Math.Min(UsualReplicas, zones.Length);
+    private readonly int[][] _room = [.. shares.Select(level => level.Select(share => Room(share, zones.Length, parameters)).ToArray())];
+    private readonly int[][] _load = [.. shares.Select(_ => new int[zones.Length])];
+    private readonly int[][] _places = [.. Enumerable.Range(0, parameters.KeyRanges).Select(_ => new int[shares.Length - 1])];
+    private readonly int[] _filled = new int[parameters.KeyRanges];
 
     /// <summary>Assigns the nodes of the leading places of each key range: per key range, one node for each level.</summary>
     public int[][] Assign()
@@ -69,7 +55,7 @@ internal sealed class RingBuilder
     {
         if (level != _usual) _load[level - 1].CopyTo(_load[level], 0);
         // The ranges that a node took on this level, farthest first.
-        var taken = _zones.Select(static _ => new PriorityQueue<int, (double, int)>()).ToArray();
+        var taken = zones.Select(static _ => new PriorityQueue<int, (double, int)>()).ToArray();
         var isStranded = new bool[_places.Length];
         var open = new Stack<int>(Enumerable.Range(0, _places.Length).Reverse());
         while (open.TryPop(out var range))
@@ -125,9 +111,9 @@ internal sealed class RingBuilder
     /// <summary>The walk from a range, taken further as far as it is read.</summary>
     private IEnumerable<RingWalk.Step> Walk(int range)
     {
-        for (var rank = 0; rank < _zones.Length; rank++)
+        for (var rank = 0; rank < zones.Length; rank++)
         {
-            if (rank == _steps[range].Length) _steps[range] = _walk.From(range, Math.Min(rank * 4, _zones.Length));
+            if (rank == _steps[range].Length) _steps[range] = walk.From(range, Math.Min(rank * 4, zones.Length));
             yield return _steps[range][rank];
         }
     }
@@ -150,7 +136,7 @@ internal sealed class RingBuilder
         for (var i = 1; i < nodes.Length; i++)
         {
             var earlier = 0;
-            while (_zones[nodes[earlier]] != _zones[nodes[i]]) earlier++;
+            while (zones[nodes[earlier]] != zones[nodes[i]]) earlier++;
             if (earlier < i) repeated++;
         }
 
@@ -194,7 +180,7 @@ internal sealed class RingBuilder
     /// </summary>
     private bool TryUnload(int overloaded, int level, bool keepSets)
     {
-        var links = new Link?[_zones.Length];
+        var links = new Link?[zones.Length];
         var open = new Queue<int>([overloaded]);
         while (open.TryDequeue(out var from))
         {

@@ -87,7 +87,7 @@ internal sealed class RingWalk
             if (steps.Count == count)
                 reach = distance * MaxStride;
         }
-        steps.Sort();
+        steps.Sort(static (left, right) => (left.Strides, left.Node).CompareTo((right.Strides, right.Node)));
         return [.. steps.Take(count)];
     }
 
@@ -95,12 +95,5 @@ internal sealed class RingWalk
     /// <param name="Node">The node.</param>
     /// <param name="Distance">How far its nearest token is from the end of the key range, where the ring is 2^64 long.</param>
     /// <param name="Strides">The distance in strides of the node: the order of the walk.</param>
-    internal readonly record struct Step(int Node, double Distance, double Strides) : IComparable<Step>
-    {
-        public int CompareTo(Step other)
-        {
-            var order = Strides.CompareTo(other.Strides);
-            return order != 0 ? order : Node.CompareTo(other.Node);
-        }
-    }
+    internal readonly record struct Step(int Node, double Distance, double Strides);
 }

@@ -16,7 +16,7 @@ internal sealed class RingChanges(
     private static readonly TimeSpan AskTime = TimeSpan.FromSeconds(2);
 
     private readonly Random _random = new(random.Next());
-    private readonly Dictionary<long, TimeSpan> _known = [];
+    private Dictionary<long, TimeSpan> _known = [];
 
     /// <summary>What the nodes reported last, while the ring changes.</summary>
     public Dictionary<string, MoveReport> Reports { get; private set; } = [];
@@ -67,13 +67,8 @@ internal sealed class RingChanges(
     private bool IsFirst(RingSnapshot snapshot) => snapshot.State.Target().Members.Select(static member => member.Node)
         .FirstOrDefault(node => node == services.Node || services.IsReachable(node)) == services.Node;
 
-    private void Remember()
-    {
-        var snapshot = ring.Snapshot;
-        var now = services.Time.GetElapsedTime(0);
-        foreach (var run in snapshot.State.Ranges) _known.TryAdd(run.Version, now);
-        foreach (var version in _known.Keys.Where(version => snapshot.State.Ranges.All(run => run.Version != version)).ToList()) _known.Remove(version);
-    }
+    private void Remember() => _known = agreement.State.Ranges.Select(static run => run.Version).Distinct()
+        .ToDictionary(static version => version, version => _known.GetValueOrDefault(version, services.Time.GetElapsedTime(0)));
 
     /// <summary>A node whose data directory is new, or could not be read, has the members take note of that: until they have, it has no vote.</summary>
     private async Task CorrectIdentityAsync()

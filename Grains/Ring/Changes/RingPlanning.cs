@@ -72,13 +72,8 @@ internal static class RingPlanning
     }
 
     /// <summary>Forgets the oldest plans that are over.</summary>
-    public static ImmutableArray<RingPlan> Prune(ImmutableArray<RingPlan> plans, RingState state)
-    {
-        var kept = plans.Count(plan => IsNeeded(plan, state));
-        var room = Math.Max(0, MaxPlans - kept);
-        var over = plans.Where(plan => !IsNeeded(plan, state)).TakeLast(room).ToHashSet();
-        return [.. plans.Where(plan => IsNeeded(plan, state) || over.Contains(plan))];
-    }
+    public static ImmutableArray<RingPlan> Prune(ImmutableArray<RingPlan> plans, RingState state) =>
+        plans.RemoveRange(plans.Where(plan => !IsNeeded(plan, state)).Take(plans.Length - MaxPlans));
 
     private static bool IsNeeded(RingPlan plan, RingState state) =>
         plan.Status is RingPlanStatus.Staged or RingPlanStatus.Committed || state.Ranges.Any(run => run.Target != 0 && run.Target == plan.Membership);
