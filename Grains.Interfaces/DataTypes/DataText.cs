@@ -43,7 +43,9 @@ public static class DataText
                 json.WriteRawValue(value.Json!, skipInputValidation: true);
                 break;
             case DataType.Set:
-                WriteTexts(json, value.Elements);
+                json.WriteStartArray();
+                foreach (var element in value.Elements) json.WriteStringValue(element);
+                json.WriteEndArray();
                 break;
             default:
                 WriteFields(json, value.Fields, WriteValue);
@@ -54,32 +56,16 @@ public static class DataText
     private static void WriteOperation(Utf8JsonWriter json, DataValue value)
     {
         json.WriteStartObject();
-        switch (value.Type)
+        json.WritePropertyName(value.Type switch
         {
-            case DataType.Counter:
-                json.WriteNumber("increment", value.Number);
-                break;
-            case DataType.Register:
-                json.WritePropertyName("assign");
-                json.WriteRawValue(value.Json!, skipInputValidation: true);
-                break;
-            case DataType.Set:
-                json.WritePropertyName("add");
-                WriteTexts(json, value.Elements);
-                break;
-            default:
-                json.WritePropertyName("update");
-                WriteFields(json, value.Fields, WriteOperation);
-                break;
-        }
+            DataType.Counter => "increment",
+            DataType.Register => "assign",
+            DataType.Set => "add",
+            _ => "update",
+        });
+        if (value.Type == DataType.Map) WriteFields(json, value.Fields, WriteOperation);
+        else WriteValue(json, value);
         json.WriteEndObject();
-    }
-
-    private static void WriteTexts(Utf8JsonWriter json, ImmutableArray<string> texts)
-    {
-        json.WriteStartArray();
-        foreach (var text in texts) json.WriteStringValue(text);
-        json.WriteEndArray();
     }
 
     private static void WriteFields(Utf8JsonWriter json, ImmutableArray<DataField> fields, Action<Utf8JsonWriter, DataValue> write)

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Access;
@@ -182,10 +181,9 @@ public enum BackupPart
 internal static class LooseRecords
 {
     /// <summary>Reads all of them; false when they are not whole, or something else is among them.</summary>
-    public static bool TryRead(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out List<KeyVersions>? sets)
+    public static bool TryRead(ReadOnlySpan<byte> bytes, out List<KeyVersions> sets)
     {
-        sets = null;
-        var read = new List<KeyVersions>();
+        sets = [];
         try
         {
             for (var at = 0; at < bytes.Length;)
@@ -194,7 +192,7 @@ internal static class LooseRecords
                 if (!RecordFormat.TryRead(rest, storeId: 0, (ulong)at, out var head) || head.Kind != RecordKind.Set) return false;
                 if (!RecordCodec.TryReadKey(head.KeyOf(rest), out _, out var key)) return false;
                 if (!VersionSetCodec.TryRead(head.BodyOf(rest), out var set) || set.IsNothing) return false;
-                read.Add(new KeyVersions(key, set));
+                sets.Add(new KeyVersions(key, set));
                 at += head.Length;
             }
         }
@@ -204,7 +202,6 @@ internal static class LooseRecords
             return false;
         }
 
-        sets = read;
         return true;
     }
 }

@@ -10,8 +10,9 @@ internal sealed class CounterIds
     public CounterIds(CounterCell first)
     {
         foreach (var part in first.Parts)
-            foreach (var entry in part.Entries) Add(entry.Id);
-        foreach (var past in first.Past) Add(past.Id);
+            foreach (var entry in part.Entries) _ids.Add(entry.Id);
+        foreach (var past in first.Past) _ids.Add(past.Id);
+        foreach (var id in _ids) Digest ^= KeyHash.Mix(id);
     }
 
     /// <summary>Of a counter whose first cell is not there.</summary>
@@ -20,12 +21,7 @@ internal sealed class CounterIds
     /// <summary>
     /// A digest of all of them. A share is stored with its total and this: as long as the first cell has the same ids, the total is right.
     /// </summary>
-    public ulong Digest { get; private set; }
+    public ulong Digest { get; }
 
     public bool Has(ulong id) => _ids.Contains(id);
-
-    private void Add(ulong id)
-    {
-        if (_ids.Add(id)) Digest ^= KeyHash.Mix(id);
-    }
 }

@@ -8,21 +8,13 @@ namespace OrleansKv.DataTypes;
 
 /// <summary>Runs requests for values that merge by themselves, as <see cref="CoordinatorGrain"/> does all others.</summary>
 [StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
-public sealed class DataGrain : Grain, IDataGrain, IOpenToClients
+public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IOpenToClients
 {
     private const int MaxIdLength = 64;
 
-    private readonly CoordinatorServices _services;
-    private readonly RequestRunner _runner;
-    private readonly DataValues _values;
-
-    /// <summary>Made by the silo.</summary>
-    public DataGrain(IServiceProvider services)
-    {
-        _services = services.GetRequiredService<CoordinatorServices>();
-        _runner = services.GetRequiredService<RequestRunner>();
-        _values = services.GetRequiredService<DataValues>();
-    }
+    private readonly CoordinatorServices _services = services.GetRequiredService<CoordinatorServices>();
+    private readonly RequestRunner _runner = services.GetRequiredService<RequestRunner>();
+    private readonly DataValues _values = services.GetRequiredService<DataValues>();
 
     /// <inheritdoc/>
     public ValueTask<DataResult> UpdateAsync(DataUpdate request, CancellationToken cancellationToken) =>

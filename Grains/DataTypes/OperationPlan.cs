@@ -47,8 +47,7 @@ internal sealed class OperationPlan(DataTypeOptions options, int maxJsonBytes, u
         if (operation is null || depth < 0) return 0;
         var bytes = (long)(operation.Json?.Length ?? 0);
         foreach (var text in OrNone(operation.Add)) bytes += text?.Length ?? 0;
-        if (operation.Fields.IsDefaultOrEmpty) return bytes;
-        foreach (var field in operation.Fields) bytes += BytesOf(field?.Operation, depth - 1);
+        foreach (var field in OrNone(operation.Fields)) bytes += BytesOf(field?.Operation, depth - 1);
         return bytes;
     }
 
@@ -92,7 +91,7 @@ internal sealed class OperationPlan(DataTypeOptions options, int maxJsonBytes, u
 
     private bool TryChangeMap(DataOperation operation, string path, string place, int depth)
     {
-        var (fields, remove) = (operation.Fields.IsDefault ? [] : operation.Fields, OrNone(operation.Remove));
+        var (fields, remove) = (OrNone(operation.Fields), OrNone(operation.Remove));
         var named = new HashSet<string>(StringComparer.Ordinal);
         foreach (var field in fields)
         {
@@ -182,5 +181,5 @@ internal sealed class OperationPlan(DataTypeOptions options, int maxJsonBytes, u
         return false;
     }
 
-    private static ImmutableArray<string> OrNone(ImmutableArray<string> texts) => texts.IsDefault ? [] : texts;
+    private static ImmutableArray<T> OrNone<T>(ImmutableArray<T> items) => items.IsDefault ? [] : items;
 }

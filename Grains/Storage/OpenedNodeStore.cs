@@ -26,11 +26,10 @@ internal sealed class OpenedNodeStore(Func<ValueTask<INodeStore>> open) : INodeS
     public ValueTask<IReadOnlyList<Ring.RangeSize>> GetSizesAsync() => Store.GetSizesAsync();
 
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
-        nameof(OpenedNodeStore), ServiceLifecycleStage.RuntimeInitialize, async _ => Volatile.Write(ref _store, await open()), _ => CloseAsync().AsTask());
+        nameof(OpenedNodeStore), ServiceLifecycleStage.RuntimeInitialize,
+        async _ => Volatile.Write(ref _store, await open()), _ => DisposeAsync().AsTask());
 
-    public ValueTask DisposeAsync() => CloseAsync();
-
-    private async ValueTask CloseAsync()
+    public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _store, null) is IAsyncDisposable store) await store.DisposeAsync();
     }
