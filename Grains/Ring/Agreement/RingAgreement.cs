@@ -97,25 +97,21 @@ internal sealed class RingAgreement(
     /// <summary>One attempt; returns what was decided and all are told, the proposal or another, or null for nothing.</summary>
     private async Task<RingState?> TryDecideAsync(RingState state, RingState proposal, DateTimeOffset deadline)
     {
-        var voters = state.Target().Members.Select(static member => member.Node).ToImmutableArray();
         var ballot = new RingBallot(_round = Math.Max(_round, journal.Record.Promised?.Round ?? 0) + 1, services.Node);
-        var promises = await AskAsync(voters, voter => voter.PromiseAsync(state, ballot), deadline);
-        if (await NoteAsync(promises, state)) return null;
-        var given = promises.Where(static vote => vote.IsGiven).ToList();
-        if (given.Count * 2 <= voters.Length) return null;
+        if (await AskAsync(state, voter => voter.PromiseAsync(state, ballot), deadline) is not { } given) return null;
         // What some may have accepted already must be decided before anything else can.
         if (given.Where(static vote => vote.Accepted is not null).MaxBy(static vote => vote.AcceptedBallot, Comparer<RingBallot?>.Create(Compare)) is { Accepted: { } accepted }) proposal = accepted;
-        var votes = await AskAsync(voters, voter => voter.AcceptAsync(state, ballot, proposal), deadline);
-        if (await NoteAsync(votes, state)) return null;
-        if (votes.Count(static vote => vote.IsGiven) * 2 <= voters.Length) return null;
+        if (await AskAsync(state, voter => voter.AcceptAsync(state, ballot, proposal), deadline) is null) return null;
         await LearnAsync(proposal);
         Spread(proposal);
         return proposal;
     }
 
-    /// <summary>Asks all voters; returns the votes when most are given, or all have come or failed.</summary>
-    private async Task<List<RingVote>> AskAsync(ImmutableArray<string> voters, Func<IRingAgreementGrain, ValueTask<RingVote>> ask, DateTimeOffset deadline)
+    /// <summary>Asks all members; returns the votes once most are given. Null when too few are, or the ring has changed.</summary>
+    private async Task<List<RingVote>?> AskAsync(
+        RingState state, Func<IRingAgreementGrain, ValueTask<RingVote>> ask, DateTimeOffset deadline)
     {
+        var voters = state.Target().Members.Select(static member => member.Node).ToImmutableArray();
         var votes = new List<RingVote>();
         var most = new TaskCompletionSource();
         await Task.WhenAny(most.Task, Task.WhenAll(voters.Where(services.Nodes.IsActive).Select(async voter =>
@@ -133,15 +129,11 @@ internal sealed class RingAgreement(
                 if (!most.Task.IsCompleted) logger.NoVote(voter, exception.Reason());
             }
         })));
-        return [.. votes];
-    }
-
-    /// <summary>Takes what answers say of others' proposals; true when the ring has changed meanwhile.</summary>
-    private async Task<bool> NoteAsync(List<RingVote> votes, RingState state)
-    {
+        var given = votes.FindAll(static vote => vote.IsGiven);
+        // The answers tell of others' proposals, too.
         _round = Math.Max(_round, votes.Max(static vote => vote.Promised?.Round) ?? 0);
         if (votes.MaxBy(static vote => vote.Newer?.Version ?? 0)?.Newer is { } newer && newer.Version > state.Version) await LearnAsync(newer);
-        return State.Version > state.Version;
+        return State.Version > state.Version || given.Count * 2 <= voters.Length ? null : given;
     }
 
     /// <summary>Why a proposer gets no vote at all; null when it may.</summary>
