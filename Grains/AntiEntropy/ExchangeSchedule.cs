@@ -11,9 +11,7 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
 {
     private static readonly TimeSpan FirstRetry = TimeSpan.FromSeconds(1);
 
-    private readonly SortedDictionary<(int Range, string Peer), ExchangePair> _pairs =
-        new(Comparer<(int Range, string Peer)>.Create(static (left, right) =>
-            left.Range != right.Range ? left.Range.CompareTo(right.Range) : string.CompareOrdinal(left.Peer, right.Peer)));
+    private readonly List<ExchangePair> _pairs = [];
 
     /// <summary>By so many home replicas the danger is judged in which a range is that lost some.</summary>
     private const int UsualReplicas = 3;
@@ -22,7 +20,7 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
     private int _widest;
 
     /// <summary>Every pair, by range and peer.</summary>
-    public IEnumerable<ExchangePair> Pairs => _pairs.Values;
+    public IEnumerable<ExchangePair> Pairs => _pairs;
 
     /// <summary>The last repair round; null when there was none.</summary>
     public RepairRoundStatus? Round { get; private set; }
@@ -35,7 +33,7 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
     {
         if (ReferenceEquals(ring, _ring) && widest == _widest) return;
         (_ring, _widest) = (ring, widest);
-        var old = _pairs.ToDictionary();
+        var old = _pairs.ToDictionary(static pair => (pair.Range, pair.Peer));
         _pairs.Clear();
         for (var range = 0; range < ring.KeyRanges; range++)
         {
@@ -44,7 +42,7 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
             var place = layout.PlaceOf(node);
             if (place >= most) continue;
             var isFilled = layout.IsFilled(node, most);
-            foreach (var peer in layout.WriteHomes(most))
+            foreach (var peer in layout.WriteHomes(most).Order(StringComparer.Ordinal))
             {
                 if (peer == node || ring.State.IsRemoved(peer)) continue;
                 if (!old.Remove((range, peer), out var pair))
@@ -52,7 +50,7 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
                 (pair.SharedBy, pair.Version) = (Math.Max(place, layout.PlaceOf(peer)) + 1, layout.Version);
                 pair.Copies = isFilled && pair.LastVersion != layout.Version ? layout.From.Take(UsualReplicas).Count(holder => !ring.State.IsRemoved(holder)) : int.MaxValue;
                 if (pair.Copies < int.MaxValue) (pair.Due, pair.Failures) = (now < pair.Due ? now : pair.Due, 0);
-                _pairs.Add((range, pair.Peer), pair);
+                _pairs.Add(pair);
             }
         }
 
@@ -63,14 +61,14 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
     /// <summary>Makes pairs due.</summary>
     public void MakeDue(Func<ExchangePair, bool> which, TimeSpan now)
     {
-        foreach (var pair in _pairs.Values.Where(which)) (pair.Due, pair.Failures) = (now < pair.Due ? now : pair.Due, 0);
+        foreach (var pair in _pairs.Where(which)) (pair.Due, pair.Failures) = (now < pair.Due ? now : pair.Due, 0);
     }
 
     /// <summary>Begins a repair round of one range or of all.</summary>
     public RepairRoundStatus BeginRound(string id, int? range)
     {
-        var part = _pairs.Values.Where(pair => range is null || pair.Range == range).ToHashSet();
-        foreach (var pair in _pairs.Values) pair.IsInRound = part.Contains(pair);
+        var part = _pairs.Where(pair => range is null || pair.Range == range).ToHashSet();
+        foreach (var pair in _pairs) pair.IsInRound = part.Contains(pair);
         return Round = new RepairRoundStatus(id, part.Count, 0, 0, 0, 0);
     }
 
@@ -78,8 +76,8 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
     public ExchangePair? TakeNext(TimeSpan now, Func<string, bool> isUp)
     {
         ExchangePair? next = null;
-        var running = _pairs.Values.Where(static pair => pair.IsRunning).Select(static pair => pair.Range).ToHashSet();
-        foreach (var pair in _pairs.Values)
+        var running = _pairs.Where(static pair => pair.IsRunning).Select(static pair => pair.Range).ToHashSet();
+        foreach (var pair in _pairs)
         {
             // One at a time: two would bring the same.
             if (running.Contains(pair.Range)) continue;

@@ -20,24 +20,12 @@ internal sealed class Fallbacks(CoordinatorServices services, ReplicaTable table
     public ReplicaReference? Next(string replaced)
     {
         if (services.Time.GetUtcNow() >= deadline) return null;
-        string? next = null;
-        foreach (var node in Nodes.AsSpan()[homes.Length..])
-        {
-            if (_taken?.Contains(node) == true || !services.IsReachable(node)) continue;
-            next ??= node;
-            if (isLocal && table.IsLocal(node) != table.IsLocal(replaced)) continue;
-            next = node;
-            break;
-        }
-
+        var free = Nodes.Skip(homes.Length).Where(node => _taken?.Contains(node) != true && services.IsReachable(node));
+        var next = free.FirstOrDefault(node => !isLocal || table.IsLocal(node) == table.IsLocal(replaced)) ?? free.FirstOrDefault();
         return next is not null && (_taken ??= []).Add(next) ? table.Fallback(range, next) : null;
     }
 
     /// <summary>True when enough nodes can be reached for a quorum: then those that are merely suspected need not be waited for.</summary>
-    public bool AreEnough(int needed)
-    {
-        foreach (var node in Nodes)
-            if ((!isLocal || table.IsLocal(node)) && services.IsReachable(node) && --needed <= 0) return true;
-        return false;
-    }
+    public bool AreEnough(int needed) =>
+        Nodes.Where(node => (!isLocal || table.IsLocal(node)) && services.IsReachable(node)).Skip(needed - 1).Any();
 }

@@ -15,8 +15,6 @@ internal sealed class ReplicaListing(KeyRangeId id, KeyRangeGrain replica, Func<
     /// <summary>The most bytes of names in an answer, but for the last one.</summary>
     private const int MaxBytes = 1 << 20;
 
-    private const int ReadsAtOnce = 8;
-
     /// <summary>Cells are gone through in pieces, so that requests to the replica do not wait for all of them.</summary>
     private const int CellsPerTurn = 4_096;
 
@@ -71,13 +69,6 @@ internal sealed class ReplicaListing(KeyRangeId id, KeyRangeGrain replica, Func<
             return Without(ExchangeStatus.StoreFailed);
         }
     }
-
-    /// <inheritdoc cref="IReplicaListGrain.ReadKeysAsync"/>
-    public ValueTask<FetchReply> ReadKeysAsync(string bucket, ImmutableArray<string> keys, bool withValues, int maxBytes) =>
-        replica.ReadAllAsync(keys.Length, i => new ObjectKey(bucket, keys[i]), withValues, maxBytes, ReadsAtOnce);
-
-    /// <inheritdoc cref="IReplicaListGrain.ListBucketsAsync"/>
-    public async ValueTask<ImmutableArray<string>> ListBucketsAsync() => [.. (await replica.Tree.GetAsync()).Buckets];
 
     private static HeldNames Without(ExchangeStatus status) => new(status, [], false, 0);
 }

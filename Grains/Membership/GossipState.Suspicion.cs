@@ -35,7 +35,6 @@ public sealed partial class GossipState
     {
         member.IsSuspected = true;
         member.StatusSince = now;
-        _opinionsChanged = true;
         Changed(MembershipEventKind.Suspected, member.Record);
     }
 
@@ -105,7 +104,6 @@ public sealed partial class GossipState
         var wasSuspect = member.Status == MemberStatus.Suspect;
         member.IsSuspected = false;
         member.SuspectedByMajoritySince = null;
-        _opinionsChanged = true;
         if (!wasSuspect) return;
         member.StatusSince = now;
         Changed(MembershipEventKind.Refuted, member.Record);
@@ -118,7 +116,6 @@ public sealed partial class GossipState
         else if (before >= MemberStatus.Down) Changed(MembershipEventKind.Back, member.Record);
         if (member.Record.IsLive()) return;
         // Settled: there is nothing left to suspect.
-        _opinionsChanged |= member.IsSuspected;
         member.IsSuspected = false;
         member.SuspectedByMajoritySince = null;
     }
@@ -126,8 +123,7 @@ public sealed partial class GossipState
     /// <summary>Brings the suspicions in the node's own record up to date.</summary>
     private void RefreshOpinions()
     {
-        if (!_opinionsChanged) return;
-        _opinionsChanged = false;
+        if (Own.Facts.Suspicions.IsEmpty && !_members.Exists(static member => member.IsSuspected)) return;
         ImmutableArray<Suspicion> suspicions =
             [.. _members.Where(static member => member.Status == MemberStatus.Suspect)
                 .OrderBy(static member => member.Record.Node, StringComparer.Ordinal)

@@ -15,7 +15,6 @@ public sealed partial class GossipState
     private readonly HashSet<string> _forgotten = new(StringComparer.Ordinal);
     private readonly Member _self;
     private TimeSpan _lastTick;
-    private bool _opinionsChanged;
 
     /// <summary>The state of a node that starts.</summary>
     /// <param name="node">The node's name, one of the members'.</param>
@@ -51,11 +50,7 @@ public sealed partial class GossipState
     public void Forget(IEnumerable<string> nodes)
     {
         foreach (var node in nodes)
-        {
-            if (node == _node || !_forgotten.Add(node) || !_byName.Remove(node, out var member)) continue;
-            _members.Remove(member);
-            _opinionsChanged = true;
-        }
+            if (node != _node && _forgotten.Add(node) && _byName.Remove(node, out var member)) _members.Remove(member);
     }
 
     /// <summary>States what the node says of itself; gossiped from the next round on.</summary>

@@ -44,7 +44,7 @@ public sealed partial class KeyRangeGrain
     /// <param name="withValues">False: as for a digest read.</param>
     /// <param name="maxBytes">The most bytes.</param>
     /// <param name="atOnce">How many to read ahead: the disk answers each after a while.</param>
-    internal async ValueTask<FetchReply> ReadAllAsync(int count, Func<int, ObjectKey?> keyAt, bool withValues, int maxBytes, int atOnce)
+    private async ValueTask<FetchReply> ReadAllAsync(int count, Func<int, ObjectKey?> keyAt, bool withValues, int maxBytes, int atOnce)
     {
         try
         {

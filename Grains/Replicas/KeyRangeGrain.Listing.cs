@@ -6,6 +6,8 @@ namespace OrleansKv.Replicas;
 /// <content>What listings ask of the replica.</content>
 public sealed partial class KeyRangeGrain
 {
+    private const int ReadsAtOnce = 8;
+
     /// <inheritdoc/>
     public ValueTask<HeldNames> ListKeysAsync(HeldNamesRequest request) => _listing.ListAsync(request, withCells: false);
 
@@ -14,8 +16,8 @@ public sealed partial class KeyRangeGrain
 
     /// <inheritdoc/>
     public ValueTask<FetchReply> ReadKeysAsync(string bucket, ImmutableArray<string> keys, bool withValues, int maxBytes) =>
-        _listing.ReadKeysAsync(bucket, keys, withValues, maxBytes);
+        ReadAllAsync(keys.Length, i => new ObjectKey(bucket, keys[i]), withValues, maxBytes, ReadsAtOnce);
 
     /// <inheritdoc/>
-    public ValueTask<ImmutableArray<string>> ListBucketsAsync() => _listing.ListBucketsAsync();
+    public async ValueTask<ImmutableArray<string>> ListBucketsAsync() => [.. (await _range.GetAsync()).Buckets];
 }

@@ -32,12 +32,7 @@ public sealed class HybridLogicalClock(TimeProvider time, TimeSpan maxDrift)
         var last = Volatile.Read(ref _last);
         if (remote.Value <= last) return;
         var value = Math.Min(remote.Value, Pack(time.GetUtcNow() + maxDrift));
-        while (last < value)
-        {
-            var seen = Interlocked.CompareExchange(ref _last, value, last);
-            if (seen == last) return;
-            last = seen;
-        }
+        while (last < value && Interlocked.CompareExchange(ref _last, value, last) != last) last = Volatile.Read(ref _last);
     }
 
     private static long Pack(DateTimeOffset instant) => Math.Max(0, instant.ToUnixTimeMilliseconds()) << HybridTimestamp.LogicalBits;

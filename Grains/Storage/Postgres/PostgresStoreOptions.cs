@@ -58,48 +58,31 @@ public sealed partial record PostgresStoreOptions : NodeStoreOptions
         $"{nameof(PostgresStoreOptions)} {{ {nameof(SchemaPrefix)} = {SchemaPrefix}, {nameof(PoolSize)} = {PoolSize}, {nameof(SynchronousCommit)} = {SynchronousCommit} }}";
 
     /// <summary>The connection that writes: one of its own, as it holds the lock.</summary>
-    internal NpgsqlDataSource CreateWriter()
-    {
-        var settings = Create("writes");
-        settings.Pooling = false;
+    internal NpgsqlDataSource CreateWriter() =>
         // A node whose machine is gone lets go of the lock within about half a minute.
-        return Build(settings, $"""
+        Create("writes", isPooled: false, $"""
             SET statement_timeout = {StatementTimeout}; SET synchronous_commit = {(SynchronousCommit ? "on" : "off")};
             SET idle_session_timeout = 0; SET tcp_keepalives_idle = 15; SET tcp_keepalives_interval = 5; SET tcp_keepalives_count = 3
             """);
-    }
 
     /// <summary>The connections that read.</summary>
-    internal NpgsqlDataSource CreateReaders()
-    {
-        var settings = Create("reads");
-        settings.Pooling = true;
-        settings.MinPoolSize = 0;
-        settings.MaxPoolSize = PoolSize;
-        settings.NoResetOnClose = true;
-        return Build(settings, $"SET statement_timeout = {StatementTimeout}");
-    }
+    internal NpgsqlDataSource CreateReaders() => Create("reads", isPooled: true, $"SET statement_timeout = {StatementTimeout}");
 
     /// <summary>The server gives up first: then it is certain that nothing was done.</summary>
     private long StatementTimeout => (long)CommandTimeout.TotalMilliseconds;
 
     /// <summary>Settings of the session are made by a statement, as poolers refuse them in the connection's start.</summary>
-    private static NpgsqlDataSource Build(NpgsqlConnectionStringBuilder settings, string begin)
-    {
-        var builder = new NpgsqlDataSourceBuilder(settings.ConnectionString);
-        builder.UsePhysicalConnectionInitializer(
-            connection =>
-            {
-                using var command = new NpgsqlCommand(begin, connection);
-                command.ExecuteNonQuery();
-            },
-            connection => connection.ExecuteAsync(begin).AsTask());
-        return builder.Build();
-    }
-
-    private NpgsqlConnectionStringBuilder Create(string purpose)
+    private NpgsqlDataSource Create(string purpose, bool isPooled, string begin)
     {
         var settings = Parse();
+        settings.Pooling = isPooled;
+        if (isPooled)
+        {
+            settings.MinPoolSize = 0;
+            settings.MaxPoolSize = PoolSize;
+            settings.NoResetOnClose = true;
+        }
+
         settings.ApplicationName = string.IsNullOrEmpty(settings.ApplicationName) ? $"orleanskv {purpose}" : $"{settings.ApplicationName} {purpose}";
         settings.Timeout = (int)Math.Ceiling(ConnectTimeout.TotalSeconds);
         settings.CommandTimeout = (int)Math.Ceiling(CommandTimeout.TotalSeconds) + 2;
@@ -114,7 +97,15 @@ public sealed partial record PostgresStoreOptions : NodeStoreOptions
         settings.LogParameters = false;
         // Npgsql would try that encryption first, with a library that small images lack.
         if (!settings.ShouldSerialize("GSS Encryption Mode")) settings.GssEncryptionMode = GssEncryptionMode.Disable;
-        return settings;
+        var builder = new NpgsqlDataSourceBuilder(settings.ConnectionString);
+        builder.UsePhysicalConnectionInitializer(
+            connection =>
+            {
+                using var command = new NpgsqlCommand(begin, connection);
+                command.ExecuteNonQuery();
+            },
+            connection => connection.ExecuteAsync(begin).AsTask());
+        return builder.Build();
     }
 
     /// <summary>Without the parser's own words, which repeat what it was given.</summary>
