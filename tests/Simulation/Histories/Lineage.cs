@@ -172,7 +172,7 @@ internal sealed class Lineage
     /// <summary>Whether a version that seems to be gone for no reason has one.</summary>
     public bool MayBeGone(MintedVersion version, SeenVersions seen) =>
         seen.PerhapsReplaced.Contains(version.Dot) || MayBeDeleted(version, seen) || MayBeWithdrawn(version, seen) || !TookEffect(version) || WasForgotten(version.Dot) || WasReaped(version.Dot, TimeSpan.MaxValue)
-        || MayHaveMadeRoom(version) || MayHaveEnded(version, seen);
+        || MayHaveMadeRoom(version) || MayHaveEnded(version, seen) || WasReplacedByForgotten(version.Dot, seen);
 
     /// <summary>True when the version is left in the end, or was replaced, or may have been: what a write whose effect was seen can expect.</summary>
     public bool IsKept(MintedVersion version) =>
@@ -181,7 +181,8 @@ internal sealed class Lineage
         || MayHaveMadeRoom(version) || MayHaveEnded(version, Known)
         || (IsLastWriteWins
             ? Left.Any(left => Find(left) is { } winner && CompareWritten(winner.Version, version.Version) > 0)
-            : Known.PerhapsReplaced.Contains(version.Dot) || MayBeDeleted(version, Known) || MayBeWithdrawn(version, Known) || WasForgotten(version.Dot));
+            : Known.PerhapsReplaced.Contains(version.Dot) || MayBeDeleted(version, Known) || MayBeWithdrawn(version, Known)
+                || WasForgotten(version.Dot) || WasReplacedByForgotten(version.Dot, Known));
 
     /// <summary>A write of a key with as many siblings as are allowed replaces those that were deleted or have expired.</summary>
     private bool MayHaveMadeRoom(MintedVersion version) => HasAnEnd(version.Version) && WasFull;
@@ -211,6 +212,13 @@ internal sealed class Lineage
         return Operations.Any(write => write.Context.Contains(dot)
             && (WasCut(write.Returned, dot) || Of(write).Any(version => WasCut(MintingOf(version)?.Set.Context, dot))));
     }
+
+    /// <summary>
+    /// True when a write replaced the dot, was replaced in turn, and was then cut from a full context. What was seen then has the dot and
+    /// later writes, but no longer says what replaced it.
+    /// </summary>
+    public bool WasReplacedByForgotten(Dot dot, SeenVersions seen) => seen.Contains(dot) && Minted.Any(write =>
+        write.Operation?.Context.Contains(dot) == true && seen.All.Any(later => later.At > write.At) && WasForgotten(write.Dot));
 
     /// <summary>The store write by which a version came into the world.</summary>
     public StoredSet? MintingOf(MintedVersion version) =>
