@@ -13,9 +13,6 @@ internal sealed class BackgroundPace(long bytesPerSecond, double maxSlowdown, Fo
     /// <summary>What work may move in a second where no setting says it: more cores store more keys beside what clients need.</summary>
     internal static readonly long UsualBytesPerSecond = 4L * 1024 * 1024 * Math.Max(2, Environment.ProcessorCount);
 
-    /// <summary>What is moved within so long may come in one go.</summary>
-    private static readonly TimeSpan Burst = TimeSpan.FromMilliseconds(50);
-
     /// <summary>How much longer than usual clients may wait before the work gets slower step by step.</summary>
     private const double Tolerated = 1.2;
 
@@ -28,6 +25,9 @@ internal sealed class BackgroundPace(long bytesPerSecond, double maxSlowdown, Fo
     private TimeSpan? _paidUntil;
     private TimeSpan _stepped;
     private double _factor = 1;
+
+    /// <summary>What is moved within so long may come in one go.</summary>
+    public TimeSpan Burst { get; init; } = TimeSpan.FromMilliseconds(50);
 
     /// <summary>Takes note of bytes that are moved, and completes when more may be.</summary>
     /// <exception cref="OperationCanceledException">The work is to end here.</exception>

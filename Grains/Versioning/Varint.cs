@@ -37,10 +37,10 @@ internal static class Varint
         return false;
     }
 
-    /// <summary>Writes a text as UTF-8 behind its length.</summary>
-    internal static int WriteText(string text, Span<byte> buffer)
+    /// <summary>Writes a text as UTF-8 behind its length, to which something may be added.</summary>
+    internal static int WriteText(string text, Span<byte> buffer, ulong added = 0)
     {
-        var at = Write((ulong)Encoding.UTF8.GetByteCount(text), buffer);
+        var at = Write((ulong)Encoding.UTF8.GetByteCount(text) + added, buffer);
         return at + Encoding.UTF8.GetBytes(text, buffer[at..]);
     }
 

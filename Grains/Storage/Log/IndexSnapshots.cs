@@ -263,8 +263,8 @@ internal static class SnapshotEntries
         while (next < keys.Count && at <= SnapshotBlock.MaxPayloadBytes - MaxEntryBytes)
         {
             var (key, place) = keys[next++];
-            at += key.Bucket == bucket ? Varint.Write(0, block[at..]) : RecordCodec.WriteText(bucket = key.Bucket, block[at..], added: 1);
-            at += RecordCodec.WriteText(key.Key, block[at..]);
+            at += key.Bucket == bucket ? Varint.Write(0, block[at..]) : Varint.WriteText(bucket = key.Bucket, block[at..], added: 1);
+            at += Varint.WriteText(key.Key, block[at..]);
             at += Varint.Write((ulong)place.Segment, block[at..]);
             at += Varint.Write((ulong)place.Offset, block[at..]);
             at += Varint.Write((ulong)place.Length, block[at..]);

@@ -26,7 +26,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     private readonly ConcurrentDictionary<int, LogRangeStore> _ranges = new();
     private readonly Compaction _compaction;
     private readonly IndexSnapshots _snapshots;
-    private readonly BackgroundPace _pace;
+    private readonly BackgroundPace _snapshotPace;
     private readonly CancellationTokenSource _stop = new();
     private Task _maintenance = Task.CompletedTask;
     private bool _isMaintenanceWaiting;
@@ -44,10 +44,12 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
         _log = new SegmentLog(directory, node, storeId, options, _epochs, time, logger);
         foreach (var segment in segments) _log.Add(segment);
         _commits = new GroupCommit<PendingRecord>(directory.RunAsync, WriteAsync, options);
-        _pace = new BackgroundPace(options.CompactionBytesPerSecond, maxSlowdown: 1, foreground: null, time);
+        var pace = new BackgroundPace(options.CompactionBytesPerSecond, maxSlowdown: 1, foreground: null, time);
+        // A snapshot keeps a processor busy, not the disk: requests wait for as long as it goes on without a pause.
+        _snapshotPace = new(options.CompactionBytesPerSecond / 4, maxSlowdown: 1, foreground: null, time) { Burst = TimeSpan.Zero };
         _snapshots = new IndexSnapshots(directory, node, _log, recovered, options, logger);
         _compaction = new Compaction(
-            directory, _log, _commits, () => recovered.Indexes.Keys.Order().Select(RangeOf), _epochs, recovered, options, _pace, logger);
+            directory, _log, _commits, () => recovered.Indexes.Keys.Order().Select(RangeOf), _epochs, recovered, options, pace, logger);
     }
 
     /// <summary>What opening found, and what it dropped.</summary>
@@ -178,7 +180,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
         try
         {
             await _compaction.RunAsync(cancellationToken);
-            await _snapshots.WriteIfDueAsync(_pace, cancellationToken);
+            await _snapshots.WriteIfDueAsync(_snapshotPace, cancellationToken);
             _isMaintenanceWaiting = false;
         }
         catch (Exception exception) when (exception is StoreFullException or StoreOverloadedException)

@@ -76,13 +76,6 @@ internal static class RecordCodec
         return true;
     }
 
-    /// <summary>Writes a text behind its length, to which something may be added.</summary>
-    internal static int WriteText(string text, Span<byte> buffer, ulong added = 0)
-    {
-        var at = Varint.Write((ulong)Encoding.UTF8.GetByteCount(text) + added, buffer);
-        return at + Encoding.UTF8.GetBytes(text, buffer[at..]);
-    }
-
     /// <summary>Bytes of the key part, but for the two numbers in it.</summary>
     internal static int KeyLengthOf(ObjectKey key) => Text.GetByteCount(key.Bucket) + Text.GetByteCount(key.Key);
 
