@@ -11,6 +11,9 @@ public interface IKeyRangeGrain : IGrainWithStringKey
     /// <summary>The longest that a caller waits for an answer, as a time span in words.</summary>
     const string LongestCall = "00:00:10";
 
+    /// <summary>In the answer to a batch: the call is slow, has failed, or has more to say than a status. Make it again alone.</summary>
+    const byte SendAlone = byte.MaxValue;
+
     /// <summary>Mints a dot for a client write, stores the resulting version set and returns it.</summary>
     [Alias("Write"), ResponseTimeout(LongestCall)]
     ValueTask<WriteReply> WriteAsync(WriteCommand command);
@@ -43,6 +46,17 @@ public interface IKeyRangeGrain : IGrainWithStringKey
     /// </summary>
     [Alias("ReadUnless"), ResponseTimeout(LongestCall)]
     ValueTask<ReadReply> ReadUnlessAsync(ObjectKey key, long ringVersion, uint digest);
+
+    /// <summary>Makes many calls of <see cref="MergeAsync"/> on replicas of this node. Returns the status of each.</summary>
+    [Alias("MergeBatch"), ResponseTimeout(LongestCall)]
+    ValueTask<byte[]> MergeBatchAsync([Immutable] byte[] batch);
+
+    /// <summary>
+    /// Compares many digests with what replicas of this node hold. Returns <see cref="ReadStatus.Same"/> where
+    /// <see cref="ReadUnlessAsync"/> would, else <see cref="SendAlone"/>. It reads no value, so that no key holds up the others.
+    /// </summary>
+    [Alias("CompareBatch"), ResponseTimeout(LongestCall)]
+    ValueTask<byte[]> CompareBatchAsync([Immutable] byte[] batch);
 }
 
 /// <summary>A client write for the replica that is to mint its dot.</summary>

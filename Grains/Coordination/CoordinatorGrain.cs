@@ -13,23 +13,13 @@ namespace OrleansKv.Coordination;
 /// for; what it started ends by itself within its deadline.
 /// </summary>
 [StatelessWorker(-1, removeIdleWorkers: false), Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
-public sealed partial class CoordinatorGrain : Grain, ICoordinatorGrain, IOpenToClients
+public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain, ICoordinatorGrain, IOpenToClients
 {
-    private readonly CoordinatorServices _services;
-    private readonly BucketLookup _buckets;
-    private readonly RequestRunner _runner;
-    private readonly DataValues _data;
-    private readonly OwnCoordinators _own;
-
-    /// <summary>Made by the silo.</summary>
-    public CoordinatorGrain(IServiceProvider services)
-    {
-        _services = services.GetRequiredService<CoordinatorServices>();
-        _buckets = services.GetRequiredService<BucketLookup>();
-        _runner = services.GetRequiredService<RequestRunner>();
-        _data = services.GetRequiredService<DataValues>();
-        _own = services.GetRequiredService<OwnCoordinators>();
-    }
+    private readonly CoordinatorServices _services = services.GetRequiredService<CoordinatorServices>();
+    private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
+    private readonly RequestRunner _runner = services.GetRequiredService<RequestRunner>();
+    private readonly DataValues _data = services.GetRequiredService<DataValues>();
+    private readonly OwnCoordinators _own = services.GetRequiredService<OwnCoordinators>();
 
     /// <summary>For callers on the node.</summary>
     internal Turns Turns { get; private set; } = null!;

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using OrleansKv.Configuration;
+using OrleansKv.Coordination.Batches;
 using OrleansKv.DataTypes;
 using OrleansKv.Membership;
 
@@ -21,6 +22,7 @@ internal sealed record CoordinatorServices(
     OwnZone Zone,
     OwnReplicas OwnReplicas,
     ValueMerges Merges,
+    ReadyWork Work,
     RingSync? Sync = null)
 {
     /// <summary>Until now the others took the place of the node itself.</summary>
@@ -65,16 +67,14 @@ internal sealed record CoordinatorServices(
             if (PlantedBug.Is(PlantedBug.DownMovesTheRing) && Members.Current.Members.Any(static member => member.Status == MemberStatus.Down))
                 snapshot = new RingSnapshot(snapshot.Version, new HashRing(snapshot.Ring.Members.Where(member => Members.Current.Find(member.Node) is not { Status: MemberStatus.Down }), snapshot.Ring.Parameters));
 #endif
-            if (!ReferenceEquals(table?.Ring, snapshot)) _replicas = table = new ReplicaTable(snapshot, ReplicaOf, CallsTo, Zone.In(snapshot));
+            if (!ReferenceEquals(table?.Ring, snapshot)) _replicas = table = new ReplicaTable(snapshot, ReplicaOf, Zone.In(snapshot));
             return table!;
         }
     }
 
-    private IKeyRangeGrain ReplicaOf(KeyRangeId id)
-    {
-        var grain = Grains.GetGrain<IKeyRangeGrain>(id.ToString());
-        return id.Node == Node ? OwnReplicas.Get(id.Range, grain) : grain;
-    }
+    private ReplicaReference ReplicaOf(int range, string node) =>
+        new(node, Grains.GetGrain<IKeyRangeGrain>(new KeyRangeId(range, node).ToString()), CallsTo(node), range,
+            node == Node ? OwnReplicas : null);
 
     private NodeCalls CallsTo(string node) => _calls.GetOrAdd(node, static (_, options) => new NodeCalls(options), Options);
 }

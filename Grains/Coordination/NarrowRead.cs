@@ -1,3 +1,5 @@
+using OrleansKv.Coordination.Batches;
+
 namespace OrleansKv.Coordination;
 
 /// <summary>
@@ -40,8 +42,9 @@ internal sealed class NarrowRead(CoordinatorServices services, DataTarget target
         for (var i = calls.Length - 1; i >= 0; i--) calls[i] = AskAsync(asked[i], ringVersion, i == 0 ? null : known);
         // This node's own replica is the first, and has mostly answered by now.
         Task all = calls is [{ IsCompleted: true }, var other] ? other : Task.WhenAll(calls);
+        await all.WaitAsync(patience, services.Time).ConfigureAwait(Waits.InTurn);
         // Longer than usual only when hedges have used up their share.
-        if (!await Waits.EndsWithinAsync(all, patience, services.Time))
+        if (!all.IsCompleted)
         {
             var more = Waits.Replica(services, target.Deadline) - patience;
             if (services.Hedges.TrySpend() || !await Waits.EndsWithinAsync(all, more, services.Time)) return null;
@@ -51,11 +54,11 @@ internal sealed class NarrowRead(CoordinatorServices services, DataTarget target
         for (var i = 0; i < replies.Length; i++) replies[i] = await calls[i];
         // What it held may be damaged, or written over, since: then the others hold what it no longer does.
         if (replies.Any(static reply => reply?.Status == ReadStatus.Same) && services.OwnReplicas.FindDigest(range, target.Key) != known) return null;
-        return Join(replies, homes.Length);
+        return Join(replies, homes.Length, isFirstOwn: asked[0].Node == services.Node);
     }
 
     /// <summary>What the replies come to; null when one of them does not count. Where they differ, what is stale is repaired beside the answer.</summary>
-    private VersionSet? Join(ReadReply?[] replies, int homes)
+    private VersionSet? Join(ReadReply?[] replies, int homes, bool isFirstOwn)
     {
         var answers = new ReadAnswers(replies.Length, target.Bucket.Conflict);
         for (var i = 0; i < replies.Length; i++)
@@ -63,8 +66,8 @@ internal sealed class NarrowRead(CoordinatorServices services, DataTarget target
             if (replies[i] is not { Status: ReadStatus.Found or ReadStatus.Missing or ReadStatus.Same } reply || (!target.IsSloppy && reply.CompleteUpTo < homes)) return null;
             // This node's own replica is the first.
             var set = (reply.Status == ReadStatus.Same ? replies[0]! : reply).Set ?? VersionSet.Empty;
-            // Replicas in one process share their version sets.
-            if (!answers.Has(set) && !set.Verify()) return null;
+            // This node's own replica has just checked its values, and they have not travelled since.
+            if ((i > 0 || !isFirstOwn) && !answers.Has(set) && !set.Verify()) return null;
             answers.Keep(i, set);
         }
 
@@ -129,7 +132,9 @@ internal sealed class NarrowRead(CoordinatorServices services, DataTarget target
         home.Calls.Unanswered.Begin(0);
         try
         {
-            var reply = await (known is { } digest ? home.Grain.ReadUnlessAsync(target.Key, ringVersion, digest) : home.Grain.ReadAsync(target.Key, ringVersion));
+            var reply = known is { } digest
+                ? await home.Calls.Reads.SendAsync(new BatchedRead(home.Grain, new(home.Range, ringVersion, digest, target.Key)), services)
+                : await home.ReadAsync(target.Key, ringVersion);
             home.Calls.Latency(reply.Set?.ValueBytes() >= services.Options.DigestReadFromBytes).Record(services.Time.GetElapsedTime(started));
             return reply;
         }

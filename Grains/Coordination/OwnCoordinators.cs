@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using OrleansKv.Access;
 
 namespace OrleansKv.Coordination;
@@ -46,10 +47,14 @@ internal sealed class OwnCoordinators(IGrainFactory grains) : ICoordinatorGrain
         TRequest request, Func<ICoordinatorGrain, TRequest, CancellationToken, ValueTask<TResult>> call, CancellationToken cancellationToken)
     {
         var key = (int)(Interlocked.Increment(ref _turn) % (uint)_active.Length);
-        return RequestContext.Get(PresentedKey.ContextName) is null && Volatile.Read(ref _active[key]) is { } own
-            ? new(own.Turns.RunAsync(
-                (own, request, call, cancellationToken), static turn => turn.call(turn.own, turn.request, turn.cancellationToken), isFromOutside: true))
-            : call(At(key), request, cancellationToken);
+        if (RequestContext.Get(PresentedKey.ContextName) is not null || Volatile.Read(ref _active[key]) is not { } own)
+            return call(At(key), request, cancellationToken);
+        return new(own.Turns.RunAsync(() =>
+        {
+            // What a caller's trace has to say comes with the call, as with a message.
+            Activity.Current = null;
+            return call(own, request, cancellationToken).AsTask();
+        }));
     }
 
     private ICoordinatorGrain At(int key) => grains.GetGrain<ICoordinatorGrain>(key);

@@ -213,8 +213,7 @@ internal sealed partial class QuorumRead
         var asked = isLate ? _services.Time.GetTimestamp() : _started;
         try
         {
-            var (grain, key) = (target.Grain, _target.Key);
-            var call = forDigest ? grain.ReadDigestAsync(key, _ringVersion) : grain.ReadAsync(key, _ringVersion);
+            var call = forDigest ? target.Grain.ReadDigestAsync(_target.Key, _ringVersion) : target.ReadAsync(_target.Key, _ringVersion);
             // The time of those that are asked first is kept for all of them together.
             var counted = target.Calls.Unanswered.CountAsync(call);
             var reply = isLate ? await counted.WaitAsync(Waits.Replica(_services, _target.Deadline), _services.Time) : await counted;

@@ -1,3 +1,4 @@
+using OrleansKv.Coordination.Batches;
 using OrleansKv.DataTypes;
 
 namespace OrleansKv.Coordination;
@@ -87,7 +88,7 @@ internal sealed class QuorumWrite
                 _late?.Add(reply, isKept: true);
                 _minted = reply;
                 Spread(i, reply);
-                if (storing is not null) _ = AwaitStoreAsync(i, storing);
+                if (storing is not null) _ = AwaitStoreAsync(i, storing, content.Value.Length);
             }
             else if (reply is not null && Refusal(reply.Status) is { } error) return new WriteOutcome(error);
             else if (_services.Time.GetUtcNow() >= _target.Deadline) return Expired();
@@ -174,22 +175,18 @@ internal sealed class QuorumWrite
     {
         Task<WriteReply>? call = null;
         var target = _places[replica].Replica;
-        var bytes = command.Content.Value.Length;
+        var (bytes, isStoring) = (command.Content.Value.Length, false);
         _quorum.Asked(replica);
         target.Calls.Unanswered.Begin(bytes);
         try
         {
-            var early = _mintsAnywhere && target.Grain is OwnReplicas.OwnReplica ? new TaskCompletionSource<WriteReply>() : null;
-            if (early is not null) call = ((OwnReplicas.OwnReplica)target.Grain).TryMintAsync(command, IsOperation, early);
-            var answer = call is null ? null : early!.Task;
+            TaskCompletionSource<WriteReply>? early = null;
+            if (_mintsAnywhere) call = target.Own?.MintAsync(command, IsOperation, early = new());
             call ??= (IsOperation ? target.Grain.ApplyAsync(command) : target.Grain.WriteAsync(command)).AsTask();
-            var reply = await (answer ?? call).WaitAsync(wait, _services.Time);
-            if (answer is not null)
-            {
-                if (reply.Status == WriteStatus.Stored && !call.IsCompleted) return (reply, call);
-                reply = await call;
-            }
-
+            await (early is null ? (Task)call : Task.WhenAny(early.Task, call)).WaitAsync(wait, _services.Time);
+            isStoring = !call.IsCompleted;
+            if (isStoring) return (await early!.Task, call);
+            var reply = await call;
 #if PLANTED_BUGS
             if (reply.Status == WriteStatus.Stored && PlantedBug.Is(PlantedBug.WriteCountedTwice)) _quorum.CountOnceMore();
 #endif
@@ -214,13 +211,15 @@ internal sealed class QuorumWrite
         }
         finally
         {
-            target.Calls.Unanswered.EndAfter(call, bytes);
+            if (!isStoring) target.Calls.Unanswered.EndAfter(call, bytes);
         }
     }
 
     /// <summary>Counts the replica that has minted the dot once the version is durable there.</summary>
-    private async Task AwaitStoreAsync(int replica, Task<WriteReply> storing)
+    private async Task AwaitStoreAsync(int replica, Task<WriteReply> storing, int bytes)
     {
+        await ((Task)storing).ConfigureAwait(Waits.InTurn);
+        _places[replica].Replica.Calls.Unanswered.End(bytes);
         try
         {
             var status = (await storing).Status;
@@ -268,7 +267,9 @@ internal sealed class QuorumWrite
         target.Calls.Unanswered.Begin(_bytes);
         try
         {
-            call = target.Grain.MergeAsync(standIn is null ? _merge! : _merge! with { StandIn = standIn }).AsTask();
+            call = standIn is null && target.Node != _services.Node
+                ? target.Calls.Merges.SendAsync(new BatchedMerge(target.Grain, _range, _merge!), _services)
+                : target.Grain.MergeAsync(_merge! with { StandIn = standIn }).AsTask();
             status = await (isLate ? call.WaitAsync(Waits.Replica(_services, _target.Deadline), _services.Time) : call);
         }
         catch (Exception exception)

@@ -3,14 +3,21 @@ using System.Collections.Concurrent;
 namespace OrleansKv.Coordination;
 
 /// <summary>A replica of a key range, how to call it, and the calls to its node, which all replicas there share.</summary>
-internal sealed record ReplicaReference(string Node, IKeyRangeGrain Grain, NodeCalls Calls)
+internal sealed record ReplicaReference(string Node, IKeyRangeGrain Grain, NodeCalls Calls, int Range = 0, OwnReplicas? OfThisNode = null)
 {
+    /// <summary>The replica itself, where it is active on this node.</summary>
+    public KeyRangeGrain? Own => OfThisNode?.Find(Range);
+
+    /// <summary>Reads a key. This node's own replica answers at once, without a message, what it need not read from the disk.</summary>
+    public ValueTask<ReadReply> ReadAsync(ObjectKey key, long ringVersion) =>
+        Own?.TryRead(key, ringVersion) is { } reply ? new(reply) : Grain.ReadAsync(key, ringVersion);
+
     /// <summary>What the replica has of a key, beside what others answer: nothing where it fails, is late or is damaged.</summary>
     public async Task<VersionSet> ReadBesideAsync(ObjectKey key, long ringVersion, TimeSpan wait, TimeProvider time)
     {
         try
         {
-            var reply = await Calls.Unanswered.CountAsync(Grain.ReadAsync(key, ringVersion)).WaitAsync(wait, time);
+            var reply = await Calls.Unanswered.CountAsync(ReadAsync(key, ringVersion)).WaitAsync(wait, time);
             return reply is { Status: ReadStatus.Found, Set: { } set } && set.Verify() ? set : VersionSet.Empty;
         }
         catch (Exception)
@@ -25,7 +32,7 @@ internal sealed record ReplicaReference(string Node, IKeyRangeGrain Grain, NodeC
 /// The grain references of a ring's replicas, made when first asked for. Making one costs a string
 /// and a look-up, which is too much for every request.
 /// </summary>
-internal sealed class ReplicaTable(RingSnapshot ring, Func<KeyRangeId, IKeyRangeGrain> replicaOf, Func<string, NodeCalls> callsTo, string zone)
+internal sealed class ReplicaTable(RingSnapshot ring, Func<int, string, ReplicaReference> replicaOf, string zone)
 {
     private readonly ImmutableArray<ReplicaReference>[,] _homes = new ImmutableArray<ReplicaReference>[ring.KeyRanges, BucketRules.MaxN + 1];
     private readonly ConcurrentDictionary<(int Range, string Node), ReplicaReference> _fallbacks = new();
@@ -65,10 +72,9 @@ internal sealed class ReplicaTable(RingSnapshot ring, Func<KeyRangeId, IKeyRange
     }
 
     /// <summary>A fallback of a range. Few of those on the preference lists are ever asked.</summary>
-    public ReplicaReference Fallback(int range, string node) => _fallbacks.GetOrAdd((range, node), static (at, table) => table.Make(at.Range, at.Node), this);
+    public ReplicaReference Fallback(int range, string node) =>
+        _fallbacks.GetOrAdd((range, node), static (at, make) => make(at.Range, at.Node), replicaOf);
 
     private ImmutableArray<ReplicaReference> Make(int range, ImmutableArray<string> nodes, int n) =>
-        [.. nodes.Take(n).Select(node => Make(range, node))];
-
-    private ReplicaReference Make(int range, string node) => new(node, replicaOf(new KeyRangeId(range, node)), callsTo(node));
+        [.. nodes.Take(n).Select(node => replicaOf(range, node))];
 }

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace OrleansKv.Coordination;
 
 /// <summary>
@@ -10,37 +8,7 @@ internal sealed class Turns
 {
     private readonly TaskScheduler _scheduler = TaskScheduler.Current;
 
-    /// <summary>Makes a call in a turn.</summary>
-    /// <param name="request">What is asked.</param>
-    /// <param name="call">Answers it.</param>
-    /// <param name="isFromOutside">Whether the caller has no turns, to which he goes back by himself: he is not to go on in this one.</param>
-    public Task<TResult> RunAsync<TRequest, TResult>(TRequest request, Func<TRequest, ValueTask<TResult>> call, bool isFromOutside = false)
-    {
-        var turn = new Turn<TRequest, TResult>(request, call, isFromOutside);
-        _ = Task.Factory.StartNew(
-            static turn => ((Turn<TRequest, TResult>)turn!).RunAsync(), turn, CancellationToken.None, TaskCreationOptions.None, _scheduler);
-        return turn.Task;
-    }
-
-    private sealed class Turn<TRequest, TResult>(TRequest request, Func<TRequest, ValueTask<TResult>> call, bool isFromOutside)
-        : TaskCompletionSource<TResult>(isFromOutside ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None)
-    {
-        public async Task RunAsync()
-        {
-            try
-            {
-                // What a caller's trace has to say comes with the call, as with a message.
-                if (isFromOutside) Activity.Current = null;
-                SetResult(await call(request));
-            }
-            catch (OperationCanceledException exception)
-            {
-                SetCanceled(exception.CancellationToken);
-            }
-            catch (Exception exception)
-            {
-                SetException(exception);
-            }
-        }
-    }
+    /// <summary>Makes a call in a turn. A caller who awaits it goes on on its own scheduler, not in that turn.</summary>
+    public Task<TResult> RunAsync<TResult>(Func<Task<TResult>> call) =>
+        Task.Factory.StartNew(call, CancellationToken.None, TaskCreationOptions.None, _scheduler).Unwrap();
 }

@@ -7,6 +7,7 @@ using OrleansKv.Access;
 using OrleansKv.Access.Clients;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Configuration;
+using OrleansKv.Coordination.Batches;
 using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
 using OrleansKv.Logging;
@@ -114,6 +115,7 @@ public static class KvSiloBuilderExtensions
             NodeOf(provider), new WorkUnderWay(options.Coordination.MaxConcurrentRequests, options.Coordination.MaxRequestBytesInFlight)));
         services.AddSingleton<ReadRepair>();
         services.AddSingleton(provider => new OwnZone(NodeOf(provider), options));
+        services.TryAddSingleton(new ReadyWork(TaskScheduler.Default));
         services.AddSingleton<CoordinatorServices>();
         services.AddSingleton<OwnCoordinators>();
         services.AddSingleton<ICoordinatorGrain>(static provider => provider.GetRequiredService<OwnCoordinators>());

@@ -95,7 +95,7 @@ internal sealed class ClusterGrain(
         try
         {
             if (isTyped) return await AskForCellsAsync(id, key, ringVersion, deadline);
-            var reply = await home.Grain.ReadAsync(key, ringVersion).AsTask().WaitAsync(Waits.Replica(services, deadline), services.Time);
+            var reply = await home.ReadAsync(key, ringVersion).AsTask().WaitAsync(Waits.Replica(services, deadline), services.Time);
             return View(home.Node, reply, services.Time.GetUtcNow());
         }
         catch (Exception)

@@ -11,26 +11,12 @@ public sealed partial class KeyRangeGrain
     private bool _mayTellEarly;
     private bool _tellsEarly;
 
-    /// <summary>Writes in a turn of its own. The version is told of before it is durable, where the store allows that, else with the answer.</summary>
-    internal Task<WriteReply> MintAsync(WriteCommand command, bool isOperation, TaskCompletionSource<WriteReply> minted) =>
-        _turns.RunAsync((this, command, isOperation, minted), static call => call.Item1.MintInTurnAsync(call.command, call.isOperation, call.minted));
+    /// <summary>Writes in a turn of its own. Where the store allows it, the version is told of early, before it is durable.</summary>
+    internal Task<WriteReply> MintAsync(WriteCommand command, bool isOperation, TaskCompletionSource<WriteReply> early) =>
+        _turns.RunAsync(() => (isOperation ? ApplyAsync(command, early) : WriteAsync(command, early)).AsTask());
 
-    private async ValueTask<WriteReply> MintInTurnAsync(WriteCommand command, bool isOperation, TaskCompletionSource<WriteReply> minted)
-    {
-        try
-        {
-            var reply = !isOperation && _buckets.HasType(command.Key.Bucket)
-                ? Refused(WriteStatus.BucketHasType)
-                : await ApplyAsync(command, minted);
-            minted.TrySetResult(reply);
-            return reply;
-        }
-        catch (Exception exception)
-        {
-            minted.TrySetException(exception);
-            throw;
-        }
-    }
+    private ValueTask<WriteReply> WriteAsync(WriteCommand command, TaskCompletionSource<WriteReply>? early) =>
+        _buckets.HasType(command.Key.Bucket) ? new(Refused(WriteStatus.BucketHasType)) : ApplyAsync(command, early);
 
     /// <summary>Makes the version of a write, within one turn; returns why it cannot be made, or null.</summary>
     private WriteStatus? Mint(WriteCommand command, VersionSet current, Surroundings around, out Dot dot, out VersionSet next)

@@ -67,8 +67,7 @@ public sealed partial class KeyRangeGrain(
     }
 
     /// <inheritdoc/>
-    public ValueTask<WriteReply> WriteAsync(WriteCommand command) =>
-        _buckets.HasType(command.Key.Bucket) ? ValueTask.FromResult(Refused(WriteStatus.BucketHasType)) : ApplyAsync(command);
+    public ValueTask<WriteReply> WriteAsync(WriteCommand command) => WriteAsync(command, null);
 
     /// <inheritdoc/>
     public ValueTask<WriteReply> ApplyAsync(WriteCommand command) => ApplyAsync(command, null);
@@ -221,13 +220,17 @@ public sealed partial class KeyRangeGrain(
     }
 
     /// <inheritdoc/>
-    public ValueTask<ReadReply> ReadUnlessAsync(ObjectKey key, long ringVersion, uint digest)
+    public ValueTask<ReadReply> ReadUnlessAsync(ObjectKey key, long ringVersion, uint digest) =>
+        TryAnswerSame(key, ringVersion, digest) is { } same ? new(same) : ReadAsync(key, ringVersion);
+
+    /// <summary>Answers, on any thread, that the replica holds the version set of a digest; null where its index does not say so.</summary>
+    private ReadReply? TryAnswerSame(ObjectKey key, long ringVersion, uint digest)
     {
         // As of before and after the look, as with a read.
         var before = completeness.CompleteUpTo(_id.Range, ringVersion);
-        if (Refuse(ringVersion) is not null || _range.FindDigest(key) != digest) return ReadAsync(key, ringVersion);
+        if (Refuse(ringVersion) is not null || _range.FindDigest(key) != digest) return null;
         var upTo = Math.Min(before, completeness.CompleteUpTo(_id.Range, ringVersion));
-        return new(upTo == int.MaxValue ? Replies.Same : new ReadReply(ReadStatus.Same, null, upTo));
+        return upTo == int.MaxValue ? Replies.Same : new ReadReply(ReadStatus.Same, null, upTo);
     }
 
     /// <summary>The digest of what the replica holds of a key, on any thread; null where that takes more than a look.</summary>

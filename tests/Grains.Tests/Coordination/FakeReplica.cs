@@ -15,6 +15,12 @@ internal sealed class FakeReplica(string node) : IKeyRangeGrain
 
     public List<Call<MergeCommand, WriteStatus>> Merges { get; } = [];
 
+    public List<Call<byte[], byte[]>> Batches { get; } = [];
+
+    public ValueTask<byte[]> MergeBatchAsync(byte[] batch) => Add(Batches, batch);
+
+    public ValueTask<byte[]> CompareBatchAsync(byte[] batch) => Add(Batches, batch);
+
     public ValueTask<WriteReply> WriteAsync(WriteCommand command) => Add(Writes, command);
 
     public ValueTask<WriteReply> ApplyAsync(WriteCommand command) => Add(Writes, command);

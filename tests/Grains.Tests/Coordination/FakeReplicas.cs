@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Configuration;
+using OrleansKv.Coordination.Batches;
 using OrleansKv.DataTypes;
 using OrleansKv.Hosting;
 using OrleansKv.Membership;
@@ -42,13 +43,15 @@ internal sealed class FakeReplicas
         Services = new CoordinatorServices(
             ring, new ActiveNodes(Membership), new FakeMemberStates(Suspected), grains, new BucketCatalog(Options, Time),
             ReadRepairs(), Requests, new ContextTokens(new VersioningOptions(), "test"), Options, new VersioningOptions(), Time, ownZone, new OwnReplicas(),
-            new ValueMerges([], Options.MaxValueBytes, NullLogger<ValueMerges>.Instance));
+            new ValueMerges([], Options.MaxValueBytes, NullLogger<ValueMerges>.Instance), new ReadyWork(Work));
         if (justStarted) return;
         foreach (var home in Homes) _ = Services.Replicas.Fallback(0, home.Node).Calls.MayLag(Time, Services.Nodes.AddressOf(home.Node));
         Time.Advance(Options.CatchUpTime);
     }
 
     public ManualTime Time { get; } = new();
+
+    public HeldWork Work { get; } = new();
 
     public FakeMembership Membership { get; }
 

@@ -1,5 +1,6 @@
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Batches;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
@@ -46,12 +47,12 @@ public sealed class MintingTests : IAsyncDisposable
         var (kv, key) = await StartAsync(1);
         var gate = new TaskCompletionSource();
         _stores["Silo_0"].BeforeWrite = (written, _) => written == key ? gate.Task : Task.CompletedTask;
-        var own = (OwnReplicas.OwnReplica)kv.Service<OwnReplicas>().Get(0, kv.Service<IGrainFactory>().GetGrain<IKeyRangeGrain>("0@Silo_0"));
+        var own = kv.Service<OwnReplicas>().Find(0)!;
         var minted = new TaskCompletionSource<WriteReply>();
-        var stored = own.TryMintAsync(Command(key, "refused"), isOperation: false, minted);
+        var stored = own.MintAsync(Command(key, "refused"), isOperation: false, minted);
         var told = await minted.Task;
         Assert.Equal(WriteStatus.Stored, told.Status);
-        Assert.False(stored!.IsCompleted);
+        Assert.False(stored.IsCompleted);
 
         gate.SetException(new StoreFullException("full"));
         Assert.Equal(WriteStatus.StoreFull, (await stored).Status);
@@ -73,13 +74,32 @@ public sealed class MintingTests : IAsyncDisposable
             hasBegun.TrySetResult();
             return gate.Task;
         };
-        var own = (OwnReplicas.OwnReplica)kv.Service<OwnReplicas>().Get(0, kv.Service<IGrainFactory>().GetGrain<IKeyRangeGrain>("0@Silo_0"));
+        var own = kv.Service<OwnReplicas>().Find(0)!;
         var minted = new TaskCompletionSource<WriteReply>();
-        var stored = own.TryMintAsync(Command(key, "v"), isOperation: false, minted);
+        var stored = own.MintAsync(Command(key, "v"), isOperation: false, minted);
         await hasBegun.Task;
         Assert.False(minted.Task.IsCompleted);
         gate.SetResult();
-        Assert.Equal(await stored!, await minted.Task);
+        Assert.Equal(WriteStatus.Stored, (await stored).Status);
+        Assert.False(minted.Task.IsCompleted);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_merge_that_hangs_or_throws_keeps_no_other_of_its_batch_from_being_acknowledged(bool throws)
+    {
+        var (kv, key) = await StartAsync(1);
+        var gate = new TaskCompletionSource();
+        if (throws) gate.SetException(new ArgumentException("too long"));
+        _stores["Silo_0"].BeforeWrite = (written, _) => written == key ? gate.Task : Task.CompletedTask;
+        var replica = kv.Service<IGrainFactory>().GetGrain<IKeyRangeGrain>("0@Silo_0");
+        var bad = new MergeCommand(key, FakeReplicas.Minted("elsewhere", 1, "v"), ConflictPolicy.Siblings, 1);
+        var good = bad with { Key = key with { Key = "other" } };
+        var batch = CallBatcher<WriteStatus>.Write([new BatchedMerge(replica, 0, bad), new BatchedMerge(replica, 0, good)]);
+        var answers = await replica.MergeBatchAsync(batch);
+        Assert.Equal([IKeyRangeGrain.SendAlone, (byte)WriteStatus.Stored], answers);
+        gate.TrySetResult();
     }
 
     private static ICoordinatorGrain Coordinator(KvTestCluster kv) => kv.ServiceOf<ICoordinatorGrain>("Silo_0");

@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;
+using OrleansKv.Coordination.Batches;
 using OrleansKv.DataTypes;
 using OrleansKv.Simulation.Engine;
 using OrleansKv.Hosting;
@@ -139,6 +140,7 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
             silo.Configure<SiloOptions>(options => options.SiloName = name);
             silo.Services.AddSingleton<TimeProvider>(clock);
             silo.Services.AddSingleton<IExecutor>(process);
+            silo.Services.AddSingleton(new ReadyWork(process));
             silo.Services.AddSingleton(random);
             // By the wall clock: the supervisor has a limit by the world's.
             silo.Services.Configure<HostOptions>(static options => options.ShutdownTimeout = Timeout.InfiniteTimeSpan);

@@ -1,0 +1,129 @@
+using System.Collections.Concurrent;
+using OrleansKv.Cluster;
+using OrleansKv.Configuration;
+using OrleansKv.Coordination.Batches;
+using OrleansKv.Hosting;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Storage.Log;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Coordination;
+
+/// <summary>Counts the messages that one of three nodes sends to the replicas of the others.</summary>
+public sealed class CallsBetweenNodesTests : IAsyncLifetime
+{
+    private const string Entry = "Silo_0";
+    private const string Other = "Silo_1";
+    private const string Merge = nameof(IKeyRangeGrain.MergeAsync);
+    private const string MergeBatch = nameof(IKeyRangeGrain.MergeBatchAsync);
+    private const byte Alone = IKeyRangeGrain.SendAlone;
+    private static readonly ObjectKey[] Keys = [.. Enumerable.Range(0, 20).Select(static i => new ObjectKey("b", $"key-{i}"))];
+
+    private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("calls-");
+    private readonly ConcurrentQueue<string> _calls = [];
+    private KvTestCluster _kv = null!;
+    private volatile bool _failsBatches;
+
+    public async Task InitializeAsync()
+    {
+        _kv = await KvTestCluster.StartAsync(
+            3,
+            static options => options with { Coordination = options.Coordination with { LatencyWindow = 8, MaxHedgedShare = 0 } },
+            configureSilo: (node, silo) => silo
+                .UseLogStore(Path.Combine(_data.FullName, node), new LogStoreOptions())
+                .AddOutgoingGrainCallFilter(context => node == Entry ? CountAsync(context) : context.Invoke()));
+        _kv.EntersByNode = Entry;
+    }
+
+    public async Task DisposeAsync()
+    {
+        await _kv.DisposeAsync();
+        _data.Delete(recursive: true);
+    }
+
+    [Fact]
+    public async Task A_write_takes_one_call_for_each_other_replica_and_a_read_one_for_each_other_that_must_answer()
+    {
+        var (key, _) = await _kv.FindKeyAsync(static homes => homes[0] == Entry);
+        Assert.Equal([Merge, Merge], await CallsOfAsync(() => _kv.PutAsync(key, "v", w: 3)));
+        Assert.Equal(2, (await CallsOfAsync(() => _kv.GetAsync(key, r: 3))).Length);
+        // The first reads, and one in 32, ask all replicas.
+        await TakesAsync(1, () => _kv.GetAsync(key), "a read of two replicas");
+        await TakesAsync(1, () => _kv.GetAsync(key, sloppy: false), "a strict read of two replicas");
+        await TakesAsync(0, () => _kv.GetAsync(key, r: 1), "a read of one replica");
+        await TakesAsync(3, () => _kv.PutAsync(key, "v", precondition: new Precondition(false, ["*"]), w: 3), "a write with a condition");
+        await TakesAsync(3, () => _kv.DeleteAsync(key), "a delete without a context");
+        var context = (await _kv.GetAsync(key)).Context;
+        await TakesAsync(2, () => _kv.DeleteAsync(key, context), "a delete with a context");
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_busy_node_sends_batches_and_does_without_where_the_others_do_not_know_them(bool failsBatches)
+    {
+        _failsBatches = failsBatches;
+        _kv.ServiceOf<WorkUnderWay>(Entry).Begin(0);
+        var written = await Task.WhenAll(Keys.Select(key => _kv.PutAsync(key, key.Key, w: 3)));
+        Assert.All(written, static result => Assert.Null(result.Error));
+        Assert.Contains(MergeBatch, _calls);
+        if (failsBatches) Assert.Equal(2 * Keys.Length, _calls.Count(static call => call == Merge));
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                foreach (var key in Keys) Assert.Equal([key.Key], await _kv.ValuesAsync(key));
+                return _calls.Contains(nameof(IKeyRangeGrain.CompareBatchAsync));
+            },
+            "reads compare digests in a batch");
+    }
+
+    [Fact]
+    public async Task Each_call_of_a_batch_is_answered_by_the_replica_of_its_own_range()
+    {
+        var (first, set) = (ReplicaOf(Keys[0]), FakeReplicas.Minted("elsewhere", 1, "v"));
+        // Every other one goes by a ring that is too old.
+        var merges = Keys.Select((key, i) => new BatchedMerge(first, RangeOf(key), new(key, set, ConflictPolicy.Siblings, i % 2)));
+        Assert.Equal(
+            Keys.Select(static (_, i) => (byte)(i % 2 == 1 ? WriteStatus.Stored : WriteStatus.StaleRing)),
+            await first.MergeBatchAsync(BatchOf(merges)));
+        for (var i = 0; i < Keys.Length; i++)
+            Assert.Equal(i % 2 == 1 ? ReadStatus.Found : ReadStatus.Missing, (await ReplicaOf(Keys[i]).ReadAsync(Keys[i], 1)).Status);
+
+        var same = new CallHead(RangeOf(Keys[1]), 1, RecordCodec.DigestOf(RangeOf(Keys[1]), Keys[1], set), Keys[1]);
+        CallHead[] reads = [same with { Argument = same.Argument ^ 2 }, same, same with { RingVersion = 0 }, same with { Key = Keys[2] }];
+        var answers = await first.CompareBatchAsync(BatchOf(reads.Select(head => new BatchedRead(first, head))));
+        Assert.Equal([Alone, (byte)ReadStatus.Same, Alone, Alone], answers);
+    }
+
+    private static byte[] BatchOf<TAnswer>(IEnumerable<BatchedCall<TAnswer>> calls) => CallBatcher<TAnswer>.Write([.. calls]);
+
+    private int RangeOf(ObjectKey key) => KeySpace.RangeOf(key.Bucket, key.Key, _kv.Service<CurrentRing>().Snapshot.KeyRanges);
+
+    private IKeyRangeGrain ReplicaOf(ObjectKey key) => _kv.Grains.GetGrain<IKeyRangeGrain>($"{RangeOf(key)}@{Other}");
+
+    private Task TakesAsync(int calls, Func<Task> request, string what)
+    {
+        var inARow = 0;
+        return Eventually.TrueAsync(
+            async () => (inARow = (await CallsOfAsync(request)).Length == calls ? inARow + 1 : 0) == 10,
+            $"{what} takes {calls} calls, ten times in a row");
+    }
+
+    private async Task<string[]> CallsOfAsync(Func<Task> request)
+    {
+        _calls.Clear();
+        await request();
+        return [.. _calls];
+    }
+
+    private Task CountAsync(IOutgoingGrainCallContext context)
+    {
+        if (context.InterfaceMethod.DeclaringType != typeof(IKeyRangeGrain)) return context.Invoke();
+        var argument = context.Request.GetArgument(0);
+        // The properties of buckets are read from replicas too, now and then.
+        var isOfRequest = argument is byte[] or ObjectKey { Bucket: "b" } or MergeCommand { Key.Bucket: "b" } or WriteCommand;
+        if (isOfRequest && KeyRangeId.Parse(context.TargetId.Key.ToString()!).Node != Entry) _calls.Enqueue(context.MethodName);
+        return _failsBatches && argument is byte[] ? throw new NotSupportedException("The method is unknown.") : context.Invoke();
+    }
+}
