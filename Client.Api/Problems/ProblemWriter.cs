@@ -61,7 +61,7 @@ internal sealed class ProblemWriter(ApiOptions options)
         json.WriteString("detail", detail);
         if (InstanceOf(context) is { } instance)
             json.WriteString("instance", instance);
-        json.WriteString("traceId", Activity.Current?.Id ?? context.TraceIdentifier);
+        json.WriteString("traceId", TraceIdOf(context));
         if (error is not null && (error.Code == KvErrorCode.QuorumNotMet || !error.Replicas.IsDefaultOrEmpty))
             WriteQuorum(json, error);
         json.WriteEndObject();
@@ -106,4 +106,10 @@ internal sealed class ProblemWriter(ApiOptions options)
         var length = end < 0 ? target.Length : end;
         return length > MaxInstanceLength ? null : target[..length];
     }
+
+    /// <summary>What names a request in its answer and in the log: its span, else the client's, else its connection and number.</summary>
+    public static string TraceIdOf(HttpContext context) => Activity.Current?.Id
+        ?? (context.Request.Headers.TraceParent is [{ } sent] && ActivityContext.TryParse(sent, null, out _)
+            ? sent
+            : context.TraceIdentifier);
 }

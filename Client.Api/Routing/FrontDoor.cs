@@ -125,7 +125,7 @@ internal sealed class FrontDoor(
     {
         if (context.RequestAborted.IsCancellationRequested || exception is ConnectionResetException)
         {
-            logger.ClientGone(context.TraceIdentifier);
+            logger.ClientGone(ProblemWriter.TraceIdOf(context));
             if (!context.Response.HasStarted)
                 context.Response.StatusCode = ClientClosedRequest;
             return Task.CompletedTask;
@@ -133,7 +133,7 @@ internal sealed class FrontDoor(
         if (context.Response.HasStarted)
         {
             // The status is out: only a broken connection can still tell the client that the body is not whole.
-            logger.FailedAfterStart(exception, context.TraceIdentifier);
+            logger.FailedAfterStart(exception, ProblemWriter.TraceIdOf(context));
             context.Abort();
             return Task.CompletedTask;
         }
@@ -148,11 +148,11 @@ internal sealed class FrontDoor(
             case AccessRefusedException:
                 return AccessGate.RefuseUnknownAsync(context, problems);
             case ClusterUnavailableException or OrleansException or TimeoutException or OperationCanceledException:
-                logger.ClusterUnavailable(exception, context.TraceIdentifier);
+                logger.ClusterUnavailable(exception, ProblemWriter.TraceIdOf(context));
                 return problems.WriteAsync(context, ProblemKind.ClusterUnavailable,
                     "The call to the cluster failed before it was answered; a write may have been made nevertheless. Try again.");
             default:
-                logger.Failed(exception, context.TraceIdentifier);
+                logger.Failed(exception, ProblemWriter.TraceIdOf(context));
                 return problems.WriteAsync(context, ProblemKind.Internal,
                     "The server failed to handle the request; its log has the reason under the trace id, or under that of a request that failed alike shortly before.");
         }

@@ -65,7 +65,9 @@ public sealed class ProblemTests : ApiTest
         var response = await PutAsync(Object("k"), [1], null, ("X-Kv-Context", "ctx-0"));
         await ProblemAsync(response, HttpStatusCode.InternalServerError, "internal");
         Assert.DoesNotContain("secret", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
-        Assert.Single(Host.Log.Entries, entry => entry.Event.Id == 5002);
+        var logged = Assert.Single(Host.Log.Entries, entry => entry.Event.Id == 5002);
+        var problem = System.Text.Json.JsonElement.Parse(await response.Content.ReadAsStringAsync());
+        Assert.Contains(problem.GetProperty("traceId").GetString()!, logged.Message, StringComparison.Ordinal);
     }
 
     [Fact]
