@@ -61,6 +61,7 @@ internal static class NodeProcess
             builder.Services.AddSingleton<IHostLifetime, LedLifetime>();
         }
         await using var app = builder.Build();
+        if (settings.Node.BatchScheduling) app.Lifetime.ApplicationStarted.Register(NodeTuning.UseBatchScheduling);
         app.MapKvApi();
         app.MapKvPage();
         using var signals = new StopSignals();
@@ -77,6 +78,7 @@ internal static class NodeProcess
         builder.Logging.AddFilter("Microsoft.Extensions.Hosting.Internal.Host", LogLevel.None);
         FrontDoorApplication.UseDefaultUrl(builder);
         DoorHttps.Add(builder);
+        NodeTuning.AddTo(builder);
     }
 
     private static async Task<int> RunAsync(WebApplication app, ParentLink? parent, TimeSpan stopTimeout, TextWriter error, params CancellationToken[] stops)

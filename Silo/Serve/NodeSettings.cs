@@ -28,4 +28,7 @@ internal sealed record NodeSettings
     /// How long requests under way and the silo get when the process is told to stop: 1 second to 10 minutes, default 25 seconds, less than what an orchestrator waits before it kills.
     /// </summary>
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(25);
+
+    /// <summary>On Linux, whether a thread that wakes up lets running threads go on; see <see cref="NodeTuning"/>. Default true.</summary>
+    public bool BatchScheduling { get; init; } = true;
 }

@@ -12,11 +12,10 @@ kv=${KV_COMMAND:-./kv}
 ready_seconds=60
 stop_seconds=30
 
-# Many processes on few cores: no thread spins for work that another process keeps the core from making, and each heap has one part, not one for each core.
-# Without these, five silos under load keep two cores busy with little else. There are 64 MB for new objects: .NET would go by the size of the processor's
-# cache, which it often cannot read in a virtual machine.
-# Whoever hears of a message goes on with it, instead of waking another thread.
-export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_gcServer=0 DOTNET_GCgen0size=0x4000000 DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS=1
+# Many processes on few cores: each heap has one part, not one for each core. There are 32 MB for new objects: .NET would go by the size
+# of the processor's cache, which it often cannot read in a virtual machine.
+# Code that was compiled ahead is compiled once more, not twice: the compilers of all nodes share the cores with the first requests.
+export DOTNET_gcServer=0 DOTNET_GCgen0size=0x2000000 DOTNET_TieredPGO_InstrumentOnlyHotCode=0
 
 fail() { echo "kv: $*" >&2; exit 1; }
 

@@ -11,6 +11,7 @@ Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
     ["https"] = args => AloneAsync(args, HttpsBenchmark.RunAsync),
     ["cache"] = args => AloneAsync(args, CacheBenchmark.RunAsync),
     ["peers"] = args => AloneAsync(args, PeersBenchmark.RunAsync),
+    ["start"] = args => AloneAsync(args, StartBenchmark.RunAsync),
     ["growth"] = args => AloneAsync(args, GrowthBenchmark.RunAsync),
     ["background"] = args => AloneAsync(args, BackgroundBenchmark.RunAsync),
     ["store"] = StoreBenchmark.RunAsync,

@@ -107,10 +107,9 @@ internal sealed class KvNodes : IAsyncDisposable
             ["ASPNETCORE_URLS"] = $"http://127.0.0.1:{Text(ports[node])}",
             ["Logging__LogLevel__Default"] = "Warning",
             // As `kv cluster` has them, for several nodes on few cores.
-            ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
             ["DOTNET_gcServer"] = "0",
-            ["DOTNET_GCgen0size"] = "0x4000000",
-            ["DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS"] = "1",
+            ["DOTNET_GCgen0size"] = "0x2000000",
+            ["DOTNET_TieredPGO_InstrumentOnlyHotCode"] = "0",
             ["DOTNET_PROCESSOR_COUNT"] = Text((Environment.ProcessorCount + Nodes - 1) / Nodes),
         });
     }

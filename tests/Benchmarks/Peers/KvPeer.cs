@@ -9,7 +9,7 @@ internal sealed class KvPeer : IPeer
     private readonly KvNodes _nodes;
     private int _rounds;
 
-    private KvPeer(KvNodes nodes) => _nodes = nodes;
+    public KvPeer(KvNodes nodes) => _nodes = nodes;
 
     public string Name => "OrleansKv ×3";
 
