@@ -180,9 +180,9 @@ internal sealed class QuorumWrite
         target.Calls.Unanswered.Begin(bytes);
         try
         {
-            TaskCompletionSource<WriteReply>? early = null;
-            if (_mintsAnywhere) call = target.Own?.MintAsync(command, IsOperation, early = new());
-            call ??= (IsOperation ? target.Grain.ApplyAsync(command) : target.Grain.WriteAsync(command)).AsTask();
+            var early = _mintsAnywhere ? new TaskCompletionSource<WriteReply>() : null;
+            call = target.Own?.MintAsync(command, IsOperation, early)
+                ?? (IsOperation ? target.Grain.ApplyAsync(command) : target.Grain.WriteAsync(command)).AsTask();
             await (early is null ? (Task)call : Task.WhenAny(early.Task, call)).WaitAsync(wait, _services.Time);
             isStoring = !call.IsCompleted;
             if (isStoring) return (await early!.Task, call);

@@ -12,7 +12,7 @@ public sealed partial class KeyRangeGrain
     private bool _tellsEarly;
 
     /// <summary>Writes in a turn of its own. Where the store allows it, the version is told of early, before it is durable.</summary>
-    internal Task<WriteReply> MintAsync(WriteCommand command, bool isOperation, TaskCompletionSource<WriteReply> early) =>
+    internal Task<WriteReply> MintAsync(WriteCommand command, bool isOperation, TaskCompletionSource<WriteReply>? early) =>
         _turns.RunAsync(() => (isOperation ? ApplyAsync(command, early) : WriteAsync(command, early)).AsTask());
 
     private ValueTask<WriteReply> WriteAsync(WriteCommand command, TaskCompletionSource<WriteReply>? early) =>

@@ -99,15 +99,16 @@ public sealed class CallBatcherTests
     [Fact]
     public async Task Of_a_batch_of_reads_only_those_that_found_something_else_are_asked_again()
     {
-        SynchronizationContext.SetSynchronizationContext(null);
         var reads = new CallBatcher<ReadReply>();
-        var same = reads.SendAsync(new BatchedRead(_replica, new CallHead(1, 1, 7, new ObjectKey("b", "same"))), _nodes.Services);
-        var other = reads.SendAsync(new BatchedRead(_replica, new CallHead(2, 1, 8, new ObjectKey("b", "other"))), _nodes.Services);
+        var (same, other) = (ReadAsync("same"), ReadAsync("other"));
         _nodes.Work.Run();
         Assert.Single(_replica.Batches).Answer([(byte)ReadStatus.Same, IKeyRangeGrain.SendAlone]);
         Assert.Equal("other", Assert.Single(_replica.Reads).Request.Key);
         _replica.Reads[0].Answer(new ReadReply(ReadStatus.Missing, null));
         Assert.Equal((ReadStatus.Same, ReadStatus.Missing), ((await same).Status, (await other).Status));
+
+        Task<ReadReply> ReadAsync(string key) =>
+            _nodes.Work.BeginAsync(() => reads.SendAsync(new BatchedRead(_replica, new(1, 1, 7, new("b", key))), _nodes.Services));
     }
 
     [Fact]
@@ -145,12 +146,7 @@ public sealed class CallBatcherTests
     private BatchedMerge Merge(string key, string value = "") =>
         new(_replica, 0, new MergeCommand(new ObjectKey("b", key), FakeReplicas.Minted("n", 1, value), ConflictPolicy.Siblings, 1));
 
-    private Task<WriteStatus> SendAsync(BatchedMerge merge)
-    {
-        // Without the test's own context, all that waits goes on on this thread.
-        SynchronizationContext.SetSynchronizationContext(null);
-        return _merges.SendAsync(merge, _nodes.Services);
-    }
+    private Task<WriteStatus> SendAsync(BatchedMerge merge) => _nodes.Work.BeginAsync(() => _merges.SendAsync(merge, _nodes.Services));
 
     private Task<WriteStatus>[] SendTwo()
     {
