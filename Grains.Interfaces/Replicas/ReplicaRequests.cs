@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace OrleansKv.Replicas;
 
 /// <summary>
@@ -49,14 +51,27 @@ public interface IKeyRangeGrain : IGrainWithStringKey
 
     /// <summary>Makes many calls of <see cref="MergeAsync"/> on replicas of this node. Returns the status of each.</summary>
     [Alias("MergeBatch"), ResponseTimeout(LongestCall)]
-    ValueTask<byte[]> MergeBatchAsync([Immutable] byte[] batch);
+    ValueTask<CallBatch> MergeBatchAsync(CallBatch batch);
 
     /// <summary>
     /// Compares many digests with what replicas of this node hold. Returns <see cref="ReadStatus.Same"/> where
     /// <see cref="ReadUnlessAsync"/> would, else <see cref="SendAlone"/>. It reads no value, so that no key holds up the others.
     /// </summary>
     [Alias("CompareBatch"), ResponseTimeout(LongestCall)]
-    ValueTask<byte[]> CompareBatchAsync([Immutable] byte[] batch);
+    ValueTask<CallBatch> CompareBatchAsync(CallBatch batch);
+}
+
+/// <summary>Calls that share a message, or the answers to them.</summary>
+/// <param name="Value">The bytes of the calls, one after the other; in an answer, one byte for each call.</param>
+[GenerateSerializer(IncludePrimaryConstructorParameters = false), Immutable, Alias("kv.CallBatch")]
+public sealed record CallBatch(ImmutableArray<byte> Value)
+{
+    /// <summary>What is sent: Orleans writes an array of bytes in one piece, and an immutable one byte by byte.</summary>
+    [Id(0)]
+    private readonly byte[]? _bytes = ImmutableCollectionsMarshal.AsArray(Value);
+
+    /// <summary>The bytes.</summary>
+    public ImmutableArray<byte> Value => ImmutableCollectionsMarshal.AsImmutableArray(_bytes);
 }
 
 /// <summary>A client write for the replica that is to mint its dot.</summary>

@@ -7,10 +7,10 @@ namespace OrleansKv.Replicas;
 public sealed partial class KeyRangeGrain
 {
     /// <inheritdoc/>
-    public async ValueTask<byte[]> MergeBatchAsync(byte[] batch)
+    public async ValueTask<CallBatch> MergeBatchAsync(CallBatch batch)
     {
         var merges = new List<Task<WriteStatus>>();
-        for (ReadOnlySpan<byte> rest = batch; !rest.IsEmpty;)
+        for (var rest = batch.Value.AsSpan(); !rest.IsEmpty;)
         {
             var (range, command) = BatchedMerge.Read(ref rest);
             if (range == _id.Range) merges.Add(MergeAsync(command).AsTask());
@@ -24,19 +24,19 @@ public sealed partial class KeyRangeGrain
         if (!merges.Exists(static merge => merge.IsCompleted)) await all.ConfigureAwait(Waits.InTurn);
         var answers = new byte[merges.Count];
         for (var i = 0; i < answers.Length; i++) answers[i] = merges[i].IsCompletedSuccessfully ? (byte)await merges[i] : SendAlone;
-        return answers;
+        return new CallBatch([.. answers]);
     }
 
     /// <inheritdoc/>
-    public ValueTask<byte[]> CompareBatchAsync(byte[] batch)
+    public ValueTask<CallBatch> CompareBatchAsync(CallBatch batch)
     {
         var answers = new List<byte>();
-        for (ReadOnlySpan<byte> rest = batch; !rest.IsEmpty;)
+        for (var rest = batch.Value.AsSpan(); !rest.IsEmpty;)
         {
             var (range, ringVersion, digest, key) = CallHead.Read(ref rest);
             answers.Add((byte?)replicas.Find(range)?.TryAnswerSame(key, ringVersion, digest)?.Status ?? SendAlone);
         }
 
-        return new([.. answers]);
+        return new(new CallBatch([.. answers]));
     }
 }

@@ -16,7 +16,7 @@ internal abstract class BatchedCall<TAnswer> : TaskCompletionSource<TAnswer>
     public abstract int Write(Span<byte> buffer);
 
     /// <summary>Sends a batch to this call's replica, which hands each call on within its node.</summary>
-    public abstract ValueTask<byte[]> SendBatchAsync(byte[] batch);
+    public abstract ValueTask<CallBatch> SendBatchAsync(CallBatch batch);
 
     /// <summary>What the call's byte of the answer means.</summary>
     public abstract TAnswer AnswerOf(byte status);
@@ -51,7 +51,7 @@ internal sealed class BatchedMerge(IKeyRangeGrain replica, int range, MergeComma
         return at + length;
     }
 
-    public override ValueTask<byte[]> SendBatchAsync(byte[] batch) => replica.MergeBatchAsync(batch);
+    public override ValueTask<CallBatch> SendBatchAsync(CallBatch batch) => replica.MergeBatchAsync(batch);
 
     public override WriteStatus AnswerOf(byte status) => (WriteStatus)status;
 
@@ -65,7 +65,7 @@ internal sealed class BatchedRead(IKeyRangeGrain replica, CallHead head) : Batch
 
     public override int Write(Span<byte> buffer) => head.Write(buffer);
 
-    public override ValueTask<byte[]> SendBatchAsync(byte[] batch) => replica.CompareBatchAsync(batch);
+    public override ValueTask<CallBatch> SendBatchAsync(CallBatch batch) => replica.CompareBatchAsync(batch);
 
     /// <summary>It does not say that the replica is complete. Only strict reads need that, and they send no digest.</summary>
     public override ReadReply AnswerOf(byte status) => new((ReadStatus)status, null, CompleteUpTo: 0);

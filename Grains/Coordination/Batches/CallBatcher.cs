@@ -52,7 +52,7 @@ internal sealed class CallBatcher<TAnswer>
 
         try
         {
-            var answers = await calls[0].SendBatchAsync(Write(calls));
+            var answers = (await calls[0].SendBatchAsync(Write(calls))).Value;
             for (var i = 0; i < calls.Count; i++)
             {
                 if (answers[i] == IKeyRangeGrain.SendAlone) _ = SendAgainAsync(calls[i]);
@@ -68,11 +68,11 @@ internal sealed class CallBatcher<TAnswer>
         }
     }
 
-    internal static byte[] Write(List<BatchedCall<TAnswer>> calls)
+    internal static CallBatch Write(List<BatchedCall<TAnswer>> calls)
     {
         var (buffer, length) = (ArrayPool<byte>.Shared.Rent(MaxBytes), 0);
         foreach (var call in calls) length += call.Write(buffer.AsSpan(length));
-        var batch = buffer[..length];
+        var batch = new CallBatch([.. buffer.AsSpan(0, length)]);
         ArrayPool<byte>.Shared.Return(buffer);
         return batch;
     }

@@ -21,6 +21,7 @@ public sealed class MessageSizeTests
     private static readonly object[] Messages =
     [
         new BackupRecords(Content.Value),
+        new CallBatch(Content.Value),
         new PutRequest(Key, Content.Value, "text/plain", null, null, null, null),
         new GetResult(null, Set.Siblings, null, null),
         new WriteCommand(Key, Content, CausalContext.Empty, ConflictPolicy.Siblings, null, null, 1, default),
@@ -56,6 +57,7 @@ public sealed class MessageSizeTests
     private static ImmutableArray<byte> ValueIn(object message) => message switch
     {
         BackupRecords records => records.Value,
+        CallBatch batch => batch.Value,
         PutRequest put => put.Value,
         GetResult get => get.Siblings[0].Content.Value,
         WriteCommand write => write.Content.Value,

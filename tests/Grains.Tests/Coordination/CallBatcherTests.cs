@@ -34,7 +34,7 @@ public sealed class CallBatcherTests
     {
         var calls = SendTwo();
         Assert.Equal(["a", "b"], KeysOf(Assert.Single(_replica.Batches).Request));
-        _replica.Batches[0].Answer([(byte)WriteStatus.StaleRing, (byte)WriteStatus.Stored]);
+        _replica.Batches[0].Answer(new([(byte)WriteStatus.StaleRing, (byte)WriteStatus.Stored]));
         Assert.Equal([WriteStatus.StaleRing, WriteStatus.Stored], await Task.WhenAll(calls));
         Assert.Empty(_replica.Merges);
     }
@@ -102,7 +102,7 @@ public sealed class CallBatcherTests
         var reads = new CallBatcher<ReadReply>();
         var (same, other) = (ReadAsync("same"), ReadAsync("other"));
         _nodes.Work.Run();
-        Assert.Single(_replica.Batches).Answer([(byte)ReadStatus.Same, IKeyRangeGrain.SendAlone]);
+        Assert.Single(_replica.Batches).Answer(new([(byte)ReadStatus.Same, IKeyRangeGrain.SendAlone]));
         Assert.Equal("other", Assert.Single(_replica.Reads).Request.Key);
         _replica.Reads[0].Answer(new ReadReply(ReadStatus.Missing, null));
         Assert.Equal((ReadStatus.Same, ReadStatus.Missing), ((await same).Status, (await other).Status));
@@ -141,7 +141,7 @@ public sealed class CallBatcherTests
         return merges;
     }
 
-    private static List<string> KeysOf(byte[] batch) => Read(batch).ConvertAll(static merge => merge.Command.Key.Key);
+    private static List<string> KeysOf(CallBatch batch) => Read(batch.Value.AsSpan()).ConvertAll(static merge => merge.Command.Key.Key);
 
     private BatchedMerge Merge(string key, string value = "") =>
         new(_replica, 0, new MergeCommand(new ObjectKey("b", key), FakeReplicas.Minted("n", 1, value), ConflictPolicy.Siblings, 1));

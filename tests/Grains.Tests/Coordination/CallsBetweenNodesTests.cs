@@ -86,17 +86,17 @@ public sealed class CallsBetweenNodesTests : IAsyncLifetime
         var merges = Keys.Select((key, i) => new BatchedMerge(first, RangeOf(key), new(key, set, ConflictPolicy.Siblings, i % 2)));
         Assert.Equal(
             Keys.Select(static (_, i) => (byte)(i % 2 == 1 ? WriteStatus.Stored : WriteStatus.StaleRing)),
-            await first.MergeBatchAsync(BatchOf(merges)));
+            (await first.MergeBatchAsync(BatchOf(merges))).Value.ToArray());
         for (var i = 0; i < Keys.Length; i++)
             Assert.Equal(i % 2 == 1 ? ReadStatus.Found : ReadStatus.Missing, (await ReplicaOf(Keys[i]).ReadAsync(Keys[i], 1)).Status);
 
         var same = new CallHead(RangeOf(Keys[1]), 1, RecordCodec.DigestOf(RangeOf(Keys[1]), Keys[1], set), Keys[1]);
         CallHead[] reads = [same with { Argument = same.Argument ^ 2 }, same, same with { RingVersion = 0 }, same with { Key = Keys[2] }];
         var answers = await first.CompareBatchAsync(BatchOf(reads.Select(head => new BatchedRead(first, head))));
-        Assert.Equal([Alone, (byte)ReadStatus.Same, Alone, Alone], answers);
+        Assert.Equal([Alone, (byte)ReadStatus.Same, Alone, Alone], answers.Value.ToArray());
     }
 
-    private static byte[] BatchOf<TAnswer>(IEnumerable<BatchedCall<TAnswer>> calls) => CallBatcher<TAnswer>.Write([.. calls]);
+    private static CallBatch BatchOf<TAnswer>(IEnumerable<BatchedCall<TAnswer>> calls) => CallBatcher<TAnswer>.Write([.. calls]);
 
     private int RangeOf(ObjectKey key) => KeySpace.RangeOf(key.Bucket, key.Key, _kv.Service<CurrentRing>().Snapshot.KeyRanges);
 
@@ -122,8 +122,8 @@ public sealed class CallsBetweenNodesTests : IAsyncLifetime
         if (context.InterfaceMethod.DeclaringType != typeof(IKeyRangeGrain)) return context.Invoke();
         var argument = context.Request.GetArgument(0);
         // The properties of buckets are read from replicas too, now and then.
-        var isOfRequest = argument is byte[] or ObjectKey { Bucket: "b" } or MergeCommand { Key.Bucket: "b" } or WriteCommand;
+        var isOfRequest = argument is CallBatch or ObjectKey { Bucket: "b" } or MergeCommand { Key.Bucket: "b" } or WriteCommand;
         if (isOfRequest && KeyRangeId.Parse(context.TargetId.Key.ToString()!).Node != Entry) _calls.Enqueue(context.MethodName);
-        return _failsBatches && argument is byte[] ? throw new NotSupportedException("The method is unknown.") : context.Invoke();
+        return _failsBatches && argument is CallBatch ? throw new NotSupportedException("The method is unknown.") : context.Invoke();
     }
 }

@@ -15,11 +15,11 @@ internal sealed class FakeReplica(string node) : IKeyRangeGrain
 
     public List<Call<MergeCommand, WriteStatus>> Merges { get; } = [];
 
-    public List<Call<byte[], byte[]>> Batches { get; } = [];
+    public List<Call<CallBatch, CallBatch>> Batches { get; } = [];
 
-    public ValueTask<byte[]> MergeBatchAsync(byte[] batch) => Add(Batches, batch);
+    public ValueTask<CallBatch> MergeBatchAsync(CallBatch batch) => Add(Batches, batch);
 
-    public ValueTask<byte[]> CompareBatchAsync(byte[] batch) => Add(Batches, batch);
+    public ValueTask<CallBatch> CompareBatchAsync(CallBatch batch) => Add(Batches, batch);
 
     public ValueTask<WriteReply> WriteAsync(WriteCommand command) => Add(Writes, command);
 

@@ -98,7 +98,7 @@ public sealed class MintingTests : IAsyncDisposable
         var good = bad with { Key = key with { Key = "other" } };
         var batch = CallBatcher<WriteStatus>.Write([new BatchedMerge(replica, 0, bad), new BatchedMerge(replica, 0, good)]);
         var answers = await replica.MergeBatchAsync(batch);
-        Assert.Equal([IKeyRangeGrain.SendAlone, (byte)WriteStatus.Stored], answers);
+        Assert.Equal([IKeyRangeGrain.SendAlone, (byte)WriteStatus.Stored], answers.Value.ToArray());
         gate.TrySetResult();
     }
 
