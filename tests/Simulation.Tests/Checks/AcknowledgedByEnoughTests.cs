@@ -36,6 +36,20 @@ public sealed class AcknowledgedByEnoughTests
         Assert.Single(builder.End().Judge<AcknowledgedByEnough>());
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_write_that_a_crash_cut_off_counts_once_the_node_has_found_it_in_its_store(bool isFoundInTime)
+    {
+        var builder = new HistoryBuilder();
+        var put = builder.Put();
+        builder.Mint(put, 0);
+        builder.Store(1, builder[0], completes: false);
+        builder.Acknowledge(put);
+        builder.History.Stored[^1].Recovered = put.Ended + TimeSpan.FromTicks(isFoundInTime ? 0 : 1);
+        Assert.Equal(isFoundInTime ? 0 : 1, builder.End().Judge<AcknowledgedByEnough>().Count);
+    }
+
     [Fact]
     public void Two_versions_of_one_write_on_a_replica_each_are_not_one_on_two()
     {

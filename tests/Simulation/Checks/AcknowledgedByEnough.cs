@@ -31,7 +31,7 @@ internal sealed class AcknowledgedByEnough : ICheck
         for (var i = FirstAt(lineage, version.At); i < lineage.Stored.Length && lineage.Stored[i].At <= write.Ended && nodes.Count < write.Needed; i++)
         {
             var stored = lineage.Stored[i];
-            if (stored.Completed <= write.Ended && !nodes.Contains(stored.Node) && stored.Set.Context.Contains(version.Dot)) nodes.Add(stored.Node);
+            if ((stored.Completed ?? stored.Recovered) <= write.Ended && stored.Set.Context.Contains(version.Dot)) nodes.Add(stored.Node);
         }
         return nodes.Count;
     }

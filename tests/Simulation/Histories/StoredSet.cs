@@ -21,6 +21,12 @@ internal sealed class StoredSet(TimeSpan at, string node, int life, ObjectKey ke
     /// <summary>When the store said that it was durable; null when it never did.</summary>
     public TimeSpan? Completed { get; set; }
 
+    /// <summary>
+    /// When a later life of the node first read it from the store, although the write never completed. A store makes durable what it finds
+    /// when it opens.
+    /// </summary>
+    public TimeSpan? Recovered { get; set; }
+
     /// <summary>True when the store said that it failed: the replica goes on from what it had before.</summary>
     public bool HasFailed { get; set; }
 }

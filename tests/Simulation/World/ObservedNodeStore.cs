@@ -19,7 +19,9 @@ internal sealed class ObservedNodeStore : INodeStore
     public ObservedNodeStore(INodeStore store, SimulatedWorld world, TimeProvider clock, string node, int life)
     {
         _store = store;
-        _observe = range => new ObservedRange(range, world, clock, node, life);
+        var unfinished = world.History.Stored.Where(stored => stored.Node == node && stored.Completed is null)
+            .ToLookup(static stored => stored.Key);
+        _observe = range => new ObservedRange(range, world, clock, node, life, unfinished);
     }
 
     public Actor Actor => _store.Actor;
@@ -39,7 +41,9 @@ internal sealed class ObservedNodeStore : INodeStore
 
     public ValueTask<IReadOnlyList<int>> ListRangesAsync() => _store.ListRangesAsync();
 
-    private sealed class ObservedRange(IRangeStore range, SimulatedWorld world, TimeProvider clock, string node, int life) : IRangeStore, IDotCounter
+    private sealed class ObservedRange(
+        IRangeStore range, SimulatedWorld world, TimeProvider clock, string node, int life, ILookup<ObjectKey, StoredSet> unfinished)
+        : IRangeStore, IDotCounter
     {
         private readonly HashSet<Dot> _new = [];
 
@@ -61,6 +65,9 @@ internal sealed class ObservedNodeStore : INodeStore
         public async ValueTask<VersionSet?> ReadAsync(ObjectKey key)
         {
             var set = await range.ReadAsync(key);
+            // A replica acknowledges a merge of what it finds in its store without writing it again.
+            foreach (var stored in unfinished[key])
+                if (stored.Set.Context.Equals(set?.Context)) stored.Recovered ??= world.Now;
             if (set is not null && world.NextReadTime(set.ValueBytes()) is var time && time > TimeSpan.Zero) await clock.DelayAsync(time);
             return set;
         }
