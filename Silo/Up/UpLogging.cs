@@ -21,8 +21,8 @@ internal static class UpLogging
     {
         logging.ClearProviders();
         logging.SetMinimumLevel(LogLevel.Warning);
-        // One filter: of several, that with the longest category would be asked alone.
-        logging.AddFilter((category, level) => level >= LeastOf(category) && !isSilent());
+        // One filter: of several, that with the longest category would be asked alone. Orleans asks it several times for each message.
+        logging.AddFilter((category, level) => level >= LogLevel.Warning && level >= LeastOf(category) && !isSilent());
         logging.AddSimpleConsole(console =>
         {
             console.SingleLine = true;
