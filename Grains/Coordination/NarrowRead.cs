@@ -112,6 +112,9 @@ internal sealed class NarrowRead(CoordinatorServices services, DataTarget target
         var chosen = ImmutableArray.CreateBuilder<ReplicaReference>(count);
         if (own >= 0) chosen.Add(homes[own]);
         var others = homes.Length - chosen.Count;
+        // A read that joins a batch costs no message.
+        for (var i = 0; i < homes.Length; i++)
+            if (i != own && homes[i].Calls.Reads.IsGathering) turn = (uint)(own >= 0 && i > own ? i - 1 : i);
         foreach (var isSlow in (ReadOnlySpan<bool>)[false, true])
         {
             for (var i = 0; i < others && chosen.Count < count; i++)

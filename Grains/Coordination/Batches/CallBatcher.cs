@@ -19,6 +19,9 @@ internal sealed class CallBatcher<TAnswer>
     private long _openBytes;
     private long? _failedAt;
 
+    /// <summary>True while a batch waits to be sent, and takes more calls.</summary>
+    public bool IsGathering => Volatile.Read(ref _open) is not null;
+
     /// <summary>Makes a call. It goes alone, and at once, if it is large or the node runs no other request.</summary>
     public Task<TAnswer> SendAsync(BatchedCall<TAnswer> call, CoordinatorServices services)
     {

@@ -1,3 +1,4 @@
+using OrleansKv.Coordination.Batches;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
@@ -32,6 +33,19 @@ public sealed class NarrowReadTests
         }
 
         Assert.Equal([1, 2], asked.Distinct().Order());
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Of_replicas_that_are_as_fast_the_one_is_asked_for_whose_node_a_batch_waits(int waiting)
+    {
+        _replicas.Requests.Begin(0);
+        _replicas.Requests.Begin(0);
+        var replica = _replicas.Services.Replicas.Fallback(0, _replicas.Homes[waiting].Node);
+        _ = replica.Calls.Reads.SendAsync(new BatchedRead(replica.Grain, new CallHead(0, 1, 0, new("b", "k"))), _replicas.Services);
+        for (var i = 0; i < 6; i++) _ = Read();
+        Assert.Equal((6, 0), (Asked()[waiting], Asked()[3 - waiting]));
     }
 
     [Fact]
