@@ -13,6 +13,8 @@ internal sealed class VersionSetCache(long maxBytes, bool isForHotKeys = false)
     /// <summary>What an entry takes beside the bytes as stored, roughly.</summary>
     internal const int EntryBytes = 256;
 
+    private const int HashesPerPlace = 4;
+
     /// <summary>Hashes of keys that came lately and were not kept.</summary>
     private readonly ulong[] _lately = new ulong[isForHotKeys ? 4_096 : 0];
 
@@ -62,9 +64,11 @@ internal sealed class VersionSetCache(long maxBytes, bool isForHotKeys = false)
     {
         // The same in every process, as the simulator needs it.
         var hash = KeyHash.Of(key);
-        ref var last = ref _lately[hash % (ulong)_lately.Length];
-        if (last == hash) return true;
-        last = hash;
+        // Several share a place: else two hot keys that come in turn would push each other out for ever.
+        var place = _lately.AsSpan((int)(hash % (ulong)(_lately.Length / HashesPerPlace)) * HashesPerPlace, HashesPerPlace);
+        if (place.Contains(hash)) return true;
+        place[..^1].CopyTo(place[1..]);
+        place[0] = hash;
         return false;
     }
 

@@ -69,6 +69,15 @@ public sealed class VersionSetCacheTests
     }
 
     [Fact]
+    public void Hot_keys_that_come_in_turn_do_not_keep_each_other_out()
+    {
+        var cache = new VersionSetCache(1 << 20, isForHotKeys: true);
+        for (var time = 0; time < 3; time++)
+            for (var key = 0; key < 600; key++) cache.Put(0, LogStores.Key(key), LogStores.SetOf("hot"), 100);
+        Assert.InRange(Enumerable.Range(0, 600).Count(key => cache.Find(0, LogStores.Key(key)) is not null), 590, 600);
+    }
+
+    [Fact]
     public void A_set_that_has_become_too_large_is_not_left_as_it_was()
     {
         var cache = new VersionSetCache(MaxBytes);
