@@ -17,7 +17,7 @@ internal static class BlockingCalls
 
     internal static Task<T> RunAsync<T>(Func<T> call) => DiskThread.IsCurrent ? Task.FromResult(Translated(call)) : RunInPoolAsync(call);
 
-    /// <summary>Runs a call never on the thread for batches.</summary>
+    /// <summary>Runs a call never on a thread for batches.</summary>
     [SuppressMessage("ApiDesign", "RS0030:Do not use banned APIs", Justification = Reason)]
     internal static Task<T> RunInPoolAsync<T>(Func<T> call) => Task.Run(() => Translated(call));
 
@@ -55,13 +55,16 @@ internal static class BlockingCalls
 }
 
 /// <summary>
-/// The process's thread for batches of writes: one after the other, whichever store they are for. What waits for it meanwhile
-/// gathers in larger batches, the pool's few threads stay free for requests, and a sync costs no more changes of threads than
-/// there and back. A process has one node's store, except where several nodes share a machine and its disk anyway.
+/// The process's threads for batches of writes, whichever store they are for. The pool's few threads stay free for requests, and a sync
+/// costs no more changes of threads than there and back. A store has one batch under way at a time. Where several nodes share a process,
+/// one thread works while the other waits for the disk; more threads would only make the batches smaller.
 /// </summary>
 internal static class DiskThread
 {
     private const int Yields = 3;
+
+    /// <summary>How many threads there are.</summary>
+    internal static readonly int Count = Math.Min(2, Environment.ProcessorCount);
 
     private static readonly Queue<Batch> Waiting = new();
     private static readonly Lazy<bool> IsStarted = new(Start);
@@ -69,10 +72,10 @@ internal static class DiskThread
     [ThreadStatic]
     private static bool _isCurrent;
 
-    /// <summary>True on the thread itself: calls of the system may block it.</summary>
+    /// <summary>True on such a thread: calls of the system may block it.</summary>
     internal static bool IsCurrent => _isCurrent;
 
-    /// <summary>Runs work on the thread, after what was there before. The number of those that wait is that of the stores.</summary>
+    /// <summary>Runs work on one of the threads, in the order in which it came. The number of those that wait is that of the stores.</summary>
     internal static Task RunAsync(Func<ValueTask> work)
     {
         _ = IsStarted.Value;
@@ -80,7 +83,8 @@ internal static class DiskThread
         lock (Waiting)
         {
             Waiting.Enqueue(batch);
-            Monitor.Pulse(Waiting);
+            // A thread that begins its store's next batch is about to be free for it.
+            if (!IsCurrent) Monitor.Pulse(Waiting);
         }
 
         return batch.Task;
@@ -89,7 +93,7 @@ internal static class DiskThread
     [SuppressMessage("ApiDesign", "RS0030:Do not use banned APIs", Justification = "As in BlockingCalls: a simulated disk takes its place.")]
     private static bool Start()
     {
-        new Thread(Serve) { IsBackground = true, Name = "Store commits" }.UnsafeStart();
+        for (var i = 0; i < Count; i++) new Thread(Serve) { IsBackground = true, Name = "Store commits" }.UnsafeStart();
         return true;
     }
 

@@ -15,6 +15,12 @@ namespace OrleansKv.Storage.Log;
 internal sealed class IndexSnapshots(
     IStoreDirectory directory, string node, SegmentLog log, RecoveredLog state, LogStoreOptions options, ILogger logger)
 {
+    /// <summary>Each snapshot has all keys again. Snapshots come further apart as they grow, so that writes cost about the same.</summary>
+    private const int LogBytesPerSnapshotByte = 16;
+
+    /// <summary>An opening reads so much log in a few seconds. It is to read more only where the snapshot itself is larger.</summary>
+    private const long QuickLogBytes = 512L * 1024 * 1024;
+
     private int _triedFor;
 
     /// <summary>Writes a snapshot when enough of the log is not covered; a failure is said, and the next full segment brings another try.</summary>
@@ -25,8 +31,8 @@ internal sealed class IndexSnapshots(
         var segments = log.Sealed();
         if (segments.Count == 0 || segments[^1].Number <= Math.Max(state.Covers, _triedFor)) return;
         var uncovered = segments.Where(segment => segment.Number > state.Covers).Sum(static segment => (long)segment.DataBytes);
-        // As many as the last snapshot has are to be saved at the next opening.
-        if (uncovered < Math.Max(options.SnapshotAfterBytes, state.SnapshotBytes)) return;
+        // Without a pace the store is being closed: no request waits, and the next opening gains.
+        if (uncovered < Math.Max(options.SnapshotAfterBytes, pace is null ? state.SnapshotBytes : LogBytesAfter(state.SnapshotBytes))) return;
         _triedFor = segments[^1].Number;
         try
         {
@@ -43,6 +49,10 @@ internal sealed class IndexSnapshots(
             await DeleteAsync(SnapshotHeader.NameOf(_triedFor) + Segment.UnfinishedSuffix);
         }
     }
+
+    /// <summary>How much log is written after a snapshot of so many bytes before the next one is due.</summary>
+    internal static long LogBytesAfter(long snapshotBytes) =>
+        Math.Max(snapshotBytes, Math.Min(LogBytesPerSnapshotByte * snapshotBytes, QuickLogBytes));
 
     private async ValueTask WriteAsync(int covers, BackgroundPace? pace, CancellationToken cancellationToken)
     {

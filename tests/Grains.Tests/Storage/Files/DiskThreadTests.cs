@@ -1,23 +1,33 @@
+using System.Collections.Concurrent;
+
 namespace OrleansKv.Storage.Files;
 
 public sealed class DiskThreadTests
 {
     [Fact]
-    public async Task Work_runs_one_after_the_other_on_one_thread_where_calls_may_block()
+    public async Task Work_runs_on_a_few_threads_where_calls_may_block()
     {
-        var threads = new List<int>();
-        var running = 0;
+        var threads = new ConcurrentBag<int>();
         await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => DiskThread.RunAsync(() =>
         {
-            Assert.Equal(1, Interlocked.Increment(ref running));
             Assert.True(DiskThread.IsCurrent);
             threads.Add(Environment.CurrentManagedThreadId);
-            Interlocked.Decrement(ref running);
             return default;
         })));
         Assert.False(DiskThread.IsCurrent);
         Assert.Equal(100, threads.Count);
-        Assert.Single(threads.Distinct());
+        Assert.InRange(threads.Distinct().Count(), 1, DiskThread.Count);
+    }
+
+    [Fact]
+    public async Task A_batch_that_waits_for_the_disk_leaves_the_other_thread_to_the_other_stores()
+    {
+        using var all = new Barrier(DiskThread.Count);
+        await Task.WhenAll(Enumerable.Range(0, DiskThread.Count).Select(_ => DiskThread.RunAsync(() =>
+        {
+            Assert.True(all.SignalAndWait(TimeSpan.FromSeconds(30)));
+            return default;
+        })));
     }
 
     [Fact]

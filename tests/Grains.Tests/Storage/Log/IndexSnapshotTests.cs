@@ -30,6 +30,14 @@ public sealed class IndexSnapshotTests
         await AssertKeysAsync(store);
     }
 
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(31, 496)]
+    [InlineData(33, 512)]
+    [InlineData(513, 513)]
+    public void Snapshots_come_further_apart_as_they_grow_while_an_opening_stays_quick(long snapshotMiB, long logMiB) =>
+        Assert.Equal(logMiB << 20, IndexSnapshots.LogBytesAfter(snapshotMiB << 20));
+
     [Fact]
     public async Task Live_bytes_are_the_same_with_and_without_the_snapshot()
     {
