@@ -23,7 +23,7 @@ public sealed class MerkleTree
     private readonly List<Bucket> _buckets = [];
     private readonly Dictionary<string, int> _numbers = new(StringComparer.Ordinal);
 
-    /// <summary>The hashes of the leaves of each tree, by the number of home replicas.</summary>
+    /// <summary>The sums of each leaf over the buckets with exactly so many home replicas. A write changes one of them.</summary>
     private readonly ulong[]?[] _leaves = new ulong[BucketRules.MaxN + 1][];
 
     /// <summary>The number of keys.</summary>
@@ -93,9 +93,13 @@ public sealed class MerkleTree
     /// <summary>The hash of a node of the tree of buckets with so many home replicas or more; 0 where nothing is below.</summary>
     public ulong Hash(int sharedBy, int level, int index)
     {
-        if (_leaves[sharedBy] is not { } leaves) return 0;
-        if (level == LeafLevel) return leaves[index];
         var (hash, isEmpty) = (0UL, true);
+        if (level == LeafLevel)
+        {
+            foreach (var leaves in _leaves.AsSpan(sharedBy)) hash = unchecked(hash + (leaves?[index] ?? 0));
+            return hash;
+        }
+
         foreach (var child in ChildrenOf(level, index))
         {
             var below = Hash(sharedBy, level + 1, child);
@@ -169,12 +173,9 @@ public sealed class MerkleTree
 #if PLANTED_BUGS
         if (PlantedBug.Is(PlantedBug.MerkleLeafNotUpdated)) return;
 #endif
-        var difference = unchecked((ulong)sign * KeyHash.Mix(hash ^ KeyHash.Mix(entry.Digest + 1UL)));
-        for (var sharedBy = 1; sharedBy <= _buckets[entry.Bucket].Replicas; sharedBy++)
-        {
-            ref var leaf = ref (_leaves[sharedBy] ??= new ulong[Leaves])[LeafOf(hash)];
-            leaf = unchecked(leaf + difference);
-        }
+        if (_buckets[entry.Bucket].Replicas is not (> 0 and var replicas)) return;
+        ref var leaf = ref (_leaves[replicas] ??= new ulong[Leaves])[LeafOf(hash)];
+        leaf = unchecked(leaf + ((ulong)sign * KeyHash.Mix(hash ^ KeyHash.Mix(entry.Digest + 1UL))));
     }
 
     private readonly record struct Entry(uint Digest, int Bucket);

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
@@ -315,7 +316,7 @@ public sealed partial class KeyRangeGrain(
 
     private WriteInFlight Enter(ObjectKey key)
     {
-        if (!_inFlight.TryGetValue(key, out var flight)) _inFlight.Add(key, flight = new WriteInFlight());
+        var flight = CollectionsMarshal.GetValueRefOrAddDefault(_inFlight, key, out _) ??= new WriteInFlight();
         flight.Users++;
         return flight;
     }

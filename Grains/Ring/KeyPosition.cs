@@ -21,7 +21,7 @@ internal static class KeyPosition
             throw new ArgumentException("A bucket contains no NUL.", nameof(bucket));
         var size = Encoding.UTF8.GetMaxByteCount(bucket.Length) + 1 + Encoding.UTF8.GetMaxByteCount(key.Length);
         byte[]? rented = null;
-        var buffer = size <= StackBytes ? stackalloc byte[StackBytes] : rented = ArrayPool<byte>.Shared.Rent(size);
+        var buffer = size <= StackBytes ? stackalloc byte[size] : rented = ArrayPool<byte>.Shared.Rent(size);
         var length = Encoding.UTF8.GetBytes(bucket, buffer);
         buffer[length++] = 0;
         length += Encoding.UTF8.GetBytes(key, buffer[length..]);

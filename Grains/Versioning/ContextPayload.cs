@@ -75,7 +75,7 @@ internal static class ContextPayload
         if (!Varint.TryRead(ref bytes, out var actors) || actors > (ulong)(bytes.Length / MinBytesPerActor)) return false;
         if (latestWrite < 0) return false;
         var vector = ImmutableArray.CreateBuilder<VectorEntry>((int)actors);
-        var dots = ImmutableArray.CreateBuilder<Dot>();
+        var dots = ImmutableArray.CreateBuilder<Dot>(initialCapacity: 0);
         var actor = default(Actor);
         for (ulong i = 0; i < actors; i++)
         {
