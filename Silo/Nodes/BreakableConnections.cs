@@ -22,7 +22,14 @@ internal sealed class BreakableConnections
     public void Break()
     {
         _areBroken = true;
-        foreach (var connection in _open.Keys) connection.Abort();
+        foreach (var connection in _open.Keys) Break(connection);
+    }
+
+    /// <summary>A connection through memory would hear of its socket's end only a moment later.</summary>
+    private static void Break(ConnectionContext connection)
+    {
+        connection.Abort();
+        connection.Transport.Input.CancelPendingRead();
     }
 
     private void Add(IConnectionBuilder builder) => builder.Use(next => async connection =>
@@ -30,7 +37,7 @@ internal sealed class BreakableConnections
         _open[connection] = true;
         try
         {
-            if (_areBroken) connection.Abort();
+            if (_areBroken) Break(connection);
             await next(connection);
         }
         finally

@@ -19,7 +19,7 @@ internal sealed class LocalNode : IRunningNode
     private readonly TaskCompletionSource _killed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isSilent;
 
-    private LocalNode(UpNode node, KvNodeOptions options, StoreSettings store, string tables)
+    private LocalNode(UpNode node, KvNodeOptions options, StoreSettings store, string tables, MemoryLinks links)
     {
         _tables = new SiloTables(tables);
         _directory = new KillableDirectory(new SystemStoreDirectory(store.DirectoryOf(node.Name)));
@@ -35,6 +35,7 @@ internal sealed class LocalNode : IRunningNode
             _tables.AddTo(silo);
             NodeReminders.AddTo(silo);
             _connections.AddTo(silo);
+            links.AddTo(silo);
             silo.AddOrleansKv(options with { Joining = node.Joining });
             store.Use(silo, _directory);
         });
@@ -64,9 +65,10 @@ internal sealed class LocalNode : IRunningNode
     public INodeFaults? Faults => null;
 
     /// <summary>Starts it.</summary>
-    public static async Task<IRunningNode> StartAsync(UpNode node, KvNodeOptions options, StoreSettings store, string tables, CancellationToken cancellationToken)
+    public static async Task<IRunningNode> StartAsync(
+        UpNode node, KvNodeOptions options, StoreSettings store, string tables, MemoryLinks links, CancellationToken cancellationToken)
     {
-        var started = new LocalNode(node, options, store, tables);
+        var started = new LocalNode(node, options, store, tables, links);
         try
         {
             await started._host.StartAsync(cancellationToken);

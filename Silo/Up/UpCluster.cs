@@ -20,6 +20,7 @@ internal sealed partial class UpCluster : IAsyncDisposable
     private readonly StoreSettings _store;
     private readonly ILoggerFactory _logs = LoggerFactory.Create(UpLogging.Configure);
     private readonly ILogger _logger;
+    private readonly MemoryLinks _links = new();
     private readonly SemaphoreSlim _changes = new(1);
     private readonly CancellationTokenSource _stopping = new();
     private ImmutableArray<UpNode> _nodes;
@@ -168,7 +169,7 @@ internal sealed partial class UpCluster : IAsyncDisposable
     {
         var running = node.Running = HasFaults
             ? await ChildNode.StartAsync(node, _options, _store, Tables, cancellationToken)
-            : await LocalNode.StartAsync(node, _options, _store, Tables, cancellationToken);
+            : await LocalNode.StartAsync(node, _options, _store, Tables, _links, cancellationToken);
         running.Ring?.Became += ring => NoteRemoved(RemovedNode.AllOf(ring));
         _ = FollowAsync(node, running);
     }
