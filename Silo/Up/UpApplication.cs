@@ -18,6 +18,8 @@ namespace OrleansKv.Silo.Up;
 /// <summary>A cluster and its front door, running.</summary>
 internal sealed class UpApplication : IAsyncDisposable
 {
+    private const int SpareThreads = 2;
+
     /// <summary>Requests under way when a stop is asked for get this long.</summary>
     private static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(2);
 
@@ -71,6 +73,9 @@ internal sealed class UpApplication : IAsyncDisposable
     /// <param name="map">Endpoints to map beside the API's, on the same server.</param>
     public static async Task<UpApplication> StartAsync(UpSettings settings, CancellationToken cancellationToken, Action<WebApplication>? map = null)
     {
+        // The pool begins with a thread for each core. Stores keep some waiting for the disk, and requests would stand still meanwhile.
+        ThreadPool.GetMinThreads(out var workers, out var ports);
+        ThreadPool.SetMinThreads(Math.Max(workers, Environment.ProcessorCount + SpareThreads), ports);
         var options = new KvNodeOptions { Members = UpCluster.Members(settings.Nodes) };
         options = settings.Configure?.Invoke(options) ?? options;
         // Keys stay in force, also when the next start does not ask for them.
