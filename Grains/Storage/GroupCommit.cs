@@ -97,7 +97,7 @@ internal sealed class GroupCommit<TWrite>(
             failure = exception is StoreFullException or StoreUnavailableException ? exception : Fail(exception);
         }
 
-        var goesOn = Release(batch, failure);
+        Release(batch, failure);
         foreach (var append in batch)
         {
             // Otherwise what was given up, a connection for one, may still look at it.
@@ -105,6 +105,9 @@ internal sealed class GroupCommit<TWrite>(
             append.Complete(failure is null ? null : CopyOf(failure));
         }
 
+        // Only now may another batch begin: replicas rely on it that writes complete in the order in which they came.
+        bool goesOn;
+        lock (_lock) goesOn = _isRunning = _queue.Count > 0;
         if (goesOn) _ = run(CommitAsync).AsTask();
     }
 
@@ -132,10 +135,8 @@ internal sealed class GroupCommit<TWrite>(
         }
     }
 
-    /// <summary>
-    /// Ends a batch, together with what waited behind one that failed, unless for want of space: it waited as long. True when the next one begins.
-    /// </summary>
-    private bool Release(List<TWrite> batch, Exception? failure)
+    /// <summary>Ends a batch, together with what waited behind one that failed, unless for want of space: it waited as long.</summary>
+    private void Release(List<TWrite> batch, Exception? failure)
     {
         lock (_lock)
         {
@@ -146,7 +147,6 @@ internal sealed class GroupCommit<TWrite>(
             }
 
             foreach (var append in batch) _queuedBytes -= append.Length;
-            return _isRunning = _queue.Count > 0;
         }
     }
 }
