@@ -31,7 +31,7 @@ internal sealed class Compaction(
     private const long BytesAtOnce = 16 * 1024 * 1024;
 
     /// <summary>Removed keys that are always remembered sooner than the log is rewritten for them.</summary>
-    private const int LeastRemoved = 1000;
+    internal const int LeastRemoved = 1000;
 
     private readonly List<PendingRecord> _copies = [];
     private int _waitingBytes;

@@ -31,8 +31,8 @@ internal sealed class IndexSnapshots(
         var segments = log.Sealed();
         if (segments.Count == 0 || segments[^1].Number <= Math.Max(state.Covers, _triedFor)) return;
         var uncovered = segments.Where(segment => segment.Number > state.Covers).Sum(static segment => (long)segment.DataBytes);
-        // Without a pace the store is being closed: no request waits, and the next opening gains.
-        if (uncovered < Math.Max(options.SnapshotAfterBytes, pace is null ? state.SnapshotBytes : LogBytesAfter(state.SnapshotBytes))) return;
+        var removed = state.Indexes.Values.Sum(static index => (long)index.RemovedCount);
+        if (uncovered < Math.Max(options.SnapshotAfterBytes, LogBytesAfter(state.SnapshotBytes, removed))) return;
         _triedFor = segments[^1].Number;
         try
         {
@@ -50,9 +50,10 @@ internal sealed class IndexSnapshots(
         }
     }
 
-    /// <summary>How much log is written after a snapshot of so many bytes before the next one is due.</summary>
-    internal static long LogBytesAfter(long snapshotBytes) =>
-        Math.Max(snapshotBytes, Math.Min(LogBytesPerSnapshotByte * snapshotBytes, QuickLogBytes));
+    /// <summary>How much log follows a snapshot until the next is due. Removed keys are forgotten only once a snapshot has them.</summary>
+    internal static long LogBytesAfter(long snapshotBytes, long removedKeys) => removedKeys > Compaction.LeastRemoved
+        ? snapshotBytes
+        : Math.Max(snapshotBytes, Math.Min(LogBytesPerSnapshotByte * snapshotBytes, QuickLogBytes));
 
     private async ValueTask WriteAsync(int covers, BackgroundPace? pace, CancellationToken cancellationToken)
     {

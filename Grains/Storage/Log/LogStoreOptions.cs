@@ -24,7 +24,7 @@ public sealed record LogStoreOptions : NodeStoreOptions
     public TimeSpan MaintenanceInterval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Bytes of full segments without an index snapshot above which one is written, or those of the last snapshot if they are more. An opening reads the
+    /// The least bytes of full segments between two index snapshots; large snapshots come further apart. An opening reads the
     /// snapshot and later segments; a store with less is read and verified whole. 4 KiB to 1 TiB; default 16 MiB.
     /// </summary>
     public long SnapshotAfterBytes { get; init; } = 16 * 1024 * 1024;
