@@ -11,6 +11,10 @@ internal sealed class NarrowRead(CoordinatorServices services, DataTarget target
     /// <summary>A 32nd of all numbers is below it.</summary>
     private const uint AllBelow = 1u << 27;
 
+    /// <summary>One in 256, while a node runs <see cref="BusyFrom"/> requests or more: these reads are in no batch, and cost several others.</summary>
+    private const uint AllBelowWhenBusy = AllBelow / BusyFrom;
+    internal const int BusyFrom = 8;
+
     private readonly UInt128 _position = KeySpace.PositionOf(target.Key.Bucket, target.Key.Key);
 
     /// <summary>
@@ -21,8 +25,9 @@ internal sealed class NarrowRead(CoordinatorServices services, DataTarget target
     {
         var needed = target.R;
         var turn = services.NextRead();
+        var allBelow = services.Requests.Pieces >= BusyFrom ? AllBelowWhenBusy : AllBelow;
         // Spread by the golden ratio, so that it is not always the same keys of a client that reads some in turn.
-        if (needed.IsLocal || turn * 2_654_435_769 < AllBelow) return null;
+        if (needed.IsLocal || turn * 2_654_435_769 < allBelow) return null;
         var table = services.Replicas;
         var range = KeySpace.RangeOf(_position, table.Ring.KeyRanges);
         var homes = table.HomeReplicas(range, target.Bucket.N);

@@ -143,15 +143,23 @@ public sealed class NarrowReadTests
         Assert.Equal(2, replicas.Homes.Sum(static home => home.Reads.Count));
     }
 
-    [Fact]
-    public void One_read_in_32_asks_all()
+    [Theory]
+    [InlineData(NarrowRead.BusyFrom - 1, 32)]
+    [InlineData(NarrowRead.BusyFrom, 256)]
+    public void One_read_in_32_asks_all_and_fewer_on_a_busy_node(int requests, int oneIn)
     {
+        for (var i = 0; i < requests; i++) _replicas.Requests.Begin(0);
         var wide = 0;
-        for (var i = 0; i < 640; i++)
+        for (var i = 0; i < 20 * oneIn; i++)
         {
             var before = Asked().Sum();
             _ = Read();
             if (Asked().Sum() - before == 3) wide++;
+            foreach (var home in _replicas.Homes.Where(static home => home.Reads.Count > 0))
+            {
+                home.Reads[0].Answer(Old);
+                home.Reads.Clear();
+            }
         }
 
         Assert.InRange(wide, 18, 22);
