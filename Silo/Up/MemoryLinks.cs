@@ -16,7 +16,7 @@ internal sealed class MemoryLinks
     private static readonly PipeOptions Options =
         new(readerScheduler: PipeScheduler.Inline, pauseWriterThreshold: 0, useSynchronizationContext: false);
 
-    private readonly ConcurrentDictionary<(int Caller, int Listener), (Pipe There, Pipe Back)> _links = new();
+    private readonly ConcurrentDictionary<(EndPoint? Caller, EndPoint? Listener), (Pipe There, Pipe Back)> _links = new();
 
     /// <summary>Takes in a silo's connections to other silos.</summary>
     public void AddTo(ISiloBuilder silo) => silo.Configure<SiloConnectionOptions>(options =>
@@ -25,12 +25,12 @@ internal sealed class MemoryLinks
         options.ConfigureSiloInboundConnection(builder => builder.Use(next => connection => RunAsync(connection, next, isCaller: false)));
     });
 
-    /// <summary>Runs one end of a connection. Both ends know the two ports, and find their link by them.</summary>
+    /// <summary>Runs one end of a connection. Both ends know the two addresses, and find their link by them.</summary>
     internal async Task RunAsync(ConnectionContext connection, ConnectionDelegate next, bool isCaller)
     {
-        var (own, other) = (((IPEndPoint)connection.LocalEndPoint!).Port, ((IPEndPoint)connection.RemoteEndPoint!).Port);
-        var ports = isCaller ? (own, other) : (other, own);
-        var link = _links.GetOrAdd(ports, static _ => (new Pipe(Options), new Pipe(Options)));
+        var (own, other) = (connection.LocalEndPoint, connection.RemoteEndPoint);
+        var addresses = isCaller ? (own, other) : (other, own);
+        var link = _links.GetOrAdd(addresses, static _ => (new Pipe(Options), new Pipe(Options)));
         var ends = isCaller ? new Ends(link.Back.Reader, link.There.Writer) : new Ends(link.There.Reader, link.Back.Writer);
         _ = WatchAsync(connection.Transport, ends.Input);
         connection.Transport = ends;
@@ -40,7 +40,7 @@ internal sealed class MemoryLinks
         }
         finally
         {
-            _links.TryRemove(KeyValuePair.Create(ports, link));
+            _links.TryRemove(KeyValuePair.Create(addresses, link));
         }
     }
 
