@@ -16,8 +16,8 @@ stop_seconds=30
 # of the processor's cache, which it often cannot read in a virtual machine.
 # Code that was compiled ahead is compiled once more, not twice: the compilers of all nodes share the cores with the first requests.
 export DOTNET_gcServer=0 DOTNET_GCgen0size=0x2000000 DOTNET_TieredPGO_InstrumentOnlyHotCode=0
-# A thread that spins while it waits for work would take time from the other processes.
-export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
+# A thread that spins while it waits for work would take time from the other processes. So would the threads that the pool adds on trial.
+export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_HillClimbing_Disable=1
 
 fail() { echo "kv: $*" >&2; exit 1; }
 

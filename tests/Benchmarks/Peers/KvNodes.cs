@@ -108,6 +108,7 @@ internal sealed class KvNodes : IAsyncDisposable
             ["Logging__LogLevel__Default"] = "Warning",
             // As `kv cluster` has them, for several nodes on few cores.
             ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
+            ["DOTNET_HillClimbing_Disable"] = "1",
             ["DOTNET_gcServer"] = "0",
             ["DOTNET_GCgen0size"] = "0x2000000",
             ["DOTNET_TieredPGO_InstrumentOnlyHotCode"] = "0",
