@@ -11,8 +11,8 @@ internal sealed class NarrowRead(CoordinatorServices services, DataTarget target
     /// <summary>A 32nd of all numbers is below it.</summary>
     private const uint AllBelow = 1u << 27;
 
-    /// <summary>One in 256, while a node runs <see cref="BusyFrom"/> requests or more: these reads are in no batch, and cost several others.</summary>
-    private const uint AllBelowWhenBusy = AllBelow / BusyFrom;
+    /// <summary>A 256th, for a node that runs <see cref="BusyFrom"/> requests or more: a read of all joins no batch.</summary>
+    private const uint AllBelowWhenBusy = 1u << 24;
     internal const int BusyFrom = 8;
 
     private readonly UInt128 _position = KeySpace.PositionOf(target.Key.Bucket, target.Key.Key);

@@ -44,7 +44,7 @@ internal sealed class MemoryLinks
         }
     }
 
-    /// <summary>Nothing comes through the socket. So its read ends only when the connection does, and the link's read must end with it.</summary>
+    /// <summary>Nothing comes through the socket: its read ends when the connection does. The link's read must end with it.</summary>
     private static async Task WatchAsync(IDuplexPipe socket, PipeReader link)
     {
         try

@@ -75,7 +75,7 @@ internal static class DiskThread
     /// <summary>True on such a thread: calls of the system may block it.</summary>
     internal static bool IsCurrent => _isCurrent;
 
-    /// <summary>Runs work on one of the threads, in the order in which it came. The number of those that wait is that of the stores.</summary>
+    /// <summary>Runs work on one of the threads, in the order in which it came. At most one piece waits for each store.</summary>
     internal static Task RunAsync(Func<ValueTask> work)
     {
         _ = IsStarted.Value;

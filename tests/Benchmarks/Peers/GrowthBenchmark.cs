@@ -35,18 +35,19 @@ internal static class GrowthBenchmark
                 var (get, getErrors) = await CostAsync(nodes, () => nodes.GetAsync("growth", size, Connections, LoadTime), cancellationToken);
                 var (put, putErrors) = await CostAsync(nodes, () => nodes.PutAsync($"more-{size}", 0, ValueBytes, Connections, LoadTime), cancellationToken);
                 // With the keys that the writes have added, which the restart has too.
-                var before = Memory(nodes);
+                var before = Math.Max(filled, Memory(nodes));
                 await nodes.StopAsync();
                 await nodes.DisposeAsync();
                 nodes = await KvNodes.StartAsync(data, cancellationToken);
                 var after = await nodes.GetAsync("growth", size, Connections, LoadTime).WaitAsync(cancellationToken);
                 var again = Memory(nodes);
                 costs.Add((get, put));
-                memory = Math.Max(memory, Math.Max(filled, before) / again);
+                memory = Math.Max(memory, before / again);
                 errors += fill.Errors + getErrors + putErrors + after.Errors;
                 Console.WriteLine(string.Create(
                     CultureInfo.InvariantCulture,
-                    $"| {size:N0} | {get:0} | {put:0} | {Math.Max(filled, before):0} | {(filled - empty) * 1e6 / size / nodes.Servers.Count:0} | {nodes.StartTime.TotalSeconds:0.0} | {again:0} | {errors} |"));
+                    $"| {size:N0} | {get:0} | {put:0} | {before:0} | {(filled - empty) * 1e6 / size / nodes.Servers.Count:0} "
+                    + $"| {nodes.StartTime.TotalSeconds:0.0} | {again:0} | {errors} |"));
             }
         }
         finally
