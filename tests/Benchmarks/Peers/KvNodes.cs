@@ -111,7 +111,6 @@ internal sealed class KvNodes : IAsyncDisposable
             ["DOTNET_HillClimbing_Disable"] = "1",
             ["DOTNET_gcServer"] = "0",
             ["DOTNET_GCgen0size"] = "0x2000000",
-            ["DOTNET_TieredPGO_InstrumentOnlyHotCode"] = "0",
             ["DOTNET_PROCESSOR_COUNT"] = Text((Environment.ProcessorCount + Nodes - 1) / Nodes),
         });
     }
