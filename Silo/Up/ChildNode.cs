@@ -178,9 +178,8 @@ internal sealed class ChildNode : IRunningNode, INodeFaults
         yield return ("Kv__Store__ConnectionString", store.ConnectionString);
         yield return ("Kv__Access__AdminKey", options.Access.AdminKey);
         yield return ("ASPNETCORE_URLS", "http://127.0.0.1:0");
-        // Many processes on few cores: no thread spins while it waits for work, and each heap has one part, not one for each core.
+        // Many processes on few cores: each heap has one part, not one for each core.
         // 32 MB for new objects: .NET would go by the size of the processor's cache, which it often cannot read in a virtual machine.
-        yield return ("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0");
         yield return ("DOTNET_gcServer", "0");
         yield return ("DOTNET_GCgen0size", "0x2000000");
     }

@@ -15,8 +15,6 @@ stop_seconds=30
 # Many processes on few cores: each heap has one part, not one for each core. There are 32 MB for new objects: .NET would go by the size
 # of the processor's cache, which it often cannot read in a virtual machine.
 export DOTNET_gcServer=0 DOTNET_GCgen0size=0x2000000
-# A thread that spins while it waits for work would take time from the other processes. So would the threads that the pool adds on trial.
-export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_HillClimbing_Disable=1
 
 fail() { echo "kv: $*" >&2; exit 1; }
 

@@ -107,8 +107,6 @@ internal sealed class KvNodes : IAsyncDisposable
             ["ASPNETCORE_URLS"] = $"http://127.0.0.1:{Text(ports[node])}",
             ["Logging__LogLevel__Default"] = "Warning",
             // As `kv cluster` has them, for several nodes on few cores.
-            ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
-            ["DOTNET_HillClimbing_Disable"] = "1",
             ["DOTNET_gcServer"] = "0",
             ["DOTNET_GCgen0size"] = "0x2000000",
             ["DOTNET_PROCESSOR_COUNT"] = Text((Environment.ProcessorCount + Nodes - 1) / Nodes),
