@@ -1,52 +1,60 @@
-using System.Diagnostics;
-using System.Globalization;
-
 namespace OrleansKv.Benchmarks.Peers;
 
-/// <summary>How soon three new processes reach their speed under the load of <see cref="PeersBenchmark"/>.</summary>
+/// <summary>
+/// How soon three new processes reach their speed under the load of <see cref="PeersBenchmark"/>. They take turns with three that have had
+/// a minute of it, so that a machine that slows down slows both.
+/// </summary>
 internal static class StartBenchmark
 {
     private const int Connections = 64;
+    private const int Starts = 3;
     private const double Least = 0.7;
     private static readonly TimeSpan Early = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Late = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan EarlyRound = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan LateRound = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RoundTime = TimeSpan.FromSeconds(2);
 
     public static Task<int> RunAsync() => PeersBenchmark.RunAsync(async (data, cancellationToken) =>
     {
-        Console.WriteLine($"start: three processes, {Connections} connections from when they are ready; the target is {Least}");
+        Console.WriteLine($"start: three processes, {Connections} connections from when they are ready, {Starts} starts");
         Console.WriteLine();
-        Console.WriteLine("| | ready after, s | requests/s 5 s later | after a minute | ratio | errors |");
+        Console.WriteLine("| | ready after, s | requests/s 5 s later | of others after a minute | ratio | errors |");
         Console.WriteLine("|---|---:|---:|---:|---:|---:|");
-        // Other processes write the keys to read, so that those which are measured have run no request.
-        await using (var first = await KvPeer.StartAsync(data, cancellationToken))
-            await Task.WhenAll(first.Servers.Select(static server => server.StopAsync()));
-        var isGetMet = await MeasureAsync(data, "GET", static kv => kv.GetAsync, cancellationToken);
-        var isPutMet = await MeasureAsync(data.CreateSubdirectory("put"), "PUT", static kv => kv.PutAsync, cancellationToken);
-        return isPutMet && isGetMet ? 0 : 1;
+        var get = await MeasureAsync(data, "GET", static (kv, time) => kv.GetAsync(Connections, time), cancellationToken);
+        var put = await MeasureAsync(data, "PUT", static (kv, time) => kv.PutAsync(Connections, time), cancellationToken);
+        Console.WriteLine();
+        Console.WriteLine(FormattableString.Invariant($"Medians: GET {get.Ratio:0.00}, PUT {put.Ratio:0.00}; target: at least {Least}."));
+        return Math.Min(get.Ratio, put.Ratio) >= Least && get.Errors + put.Errors == 0 ? 0 : 1;
     });
 
-    private static async Task<bool> MeasureAsync(
-        DirectoryInfo data, string request, Func<KvPeer, Func<int, TimeSpan, Task<LoadReport>>> loadOf, CancellationToken cancellationToken)
+    private static async Task<(double Ratio, long Errors)> MeasureAsync(
+        DirectoryInfo data, string request, Func<KvPeer, TimeSpan, Task<LoadReport>> load, CancellationToken cancellationToken)
     {
-        var nodes = await KvNodes.StartAsync(data, cancellationToken);
-        await using var kv = new KvPeer(nodes);
-        var (ready, errors) = (Stopwatch.GetTimestamp(), 0L);
-        await RateAsync(Early);
-        var early = await RateAsync(EarlyRound);
-        await RateAsync(Late - Stopwatch.GetElapsedTime(ready));
-        var late = await RateAsync(LateRound);
-        var ratio = early / late;
-        var verdict = ratio < Least ? ": missed" : "";
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"| {request} | {nodes.StartTime.TotalSeconds:0.0} | {early:0} | {late:0} | {ratio:0.00}{verdict} | {errors} |"));
-        return ratio >= Least && errors == 0;
-
-        async Task<double> RateAsync(TimeSpan time)
+        await using var warm = await KvPeer.StartAsync(data.CreateSubdirectory($"{request}-warm"), cancellationToken);
+        var (ratios, errors) = (new List<double>(), 0L);
+        await RateAsync(warm, Late);
+        for (var start = 1; start <= Starts; start++)
         {
-            var report = await loadOf(kv)(Connections, time).WaitAsync(cancellationToken);
+            var directory = data.CreateSubdirectory($"{request}-{start}");
+            // Other processes write the keys to read, so that those which are measured have run no request.
+            await using (var first = await KvPeer.StartAsync(directory, cancellationToken))
+                await Task.WhenAll(first.Servers.Select(static server => server.StopAsync()));
+            var nodes = await KvNodes.StartAsync(directory, cancellationToken);
+            await using var fresh = new KvPeer(nodes);
+            await RateAsync(fresh, Early);
+            var early = await RateAsync(fresh, RoundTime);
+            // They may still compile, which would slow the others.
+            await nodes.StopAsync();
+            var late = await RateAsync(warm, RoundTime);
+            ratios.Add(early / late);
+            Console.WriteLine(FormattableString.Invariant(
+                $"| {request} | {nodes.StartTime.TotalSeconds:0.0} | {early:0} | {late:0} | {early / late:0.00} | {errors} |"));
+        }
+
+        return (ratios.Order().ElementAt(Starts / 2), errors);
+
+        async Task<double> RateAsync(KvPeer kv, TimeSpan time)
+        {
+            var report = await load(kv, time).WaitAsync(cancellationToken);
             errors += report.Errors;
             return report.Rate;
         }
