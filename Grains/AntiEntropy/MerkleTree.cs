@@ -93,6 +93,7 @@ public sealed class MerkleTree
     /// <summary>The hash of a node of the tree of buckets with so many home replicas or more; 0 where nothing is below.</summary>
     public ulong Hash(int sharedBy, int level, int index)
     {
+        if (Count == 0) return 0;
         var (hash, isEmpty) = (0UL, true);
         if (level == LeafLevel)
         {
