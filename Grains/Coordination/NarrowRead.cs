@@ -8,10 +8,10 @@ namespace OrleansKv.Coordination;
 /// </summary>
 internal sealed class NarrowRead(CoordinatorServices services, DataTarget target)
 {
-    /// <summary>A 32nd of all numbers is below it.</summary>
+    /// <summary>A read asks all replicas if its number, spread over 32 bits, is below this: one read in 32.</summary>
     private const uint AllBelow = 1u << 27;
 
-    /// <summary>A 256th, for a node that runs <see cref="BusyFrom"/> requests or more: a read of all joins no batch.</summary>
+    /// <summary>One read in 256, while the node runs <see cref="BusyFrom"/> requests or more: such a read cannot join a batch.</summary>
     private const uint AllBelowWhenBusy = 1u << 24;
     internal const int BusyFrom = 8;
 
