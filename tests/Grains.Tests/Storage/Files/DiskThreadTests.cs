@@ -31,6 +31,26 @@ public sealed class DiskThreadTests
     }
 
     [Fact]
+    public async Task A_batch_begins_although_work_keeps_waiting_in_the_pool()
+    {
+        var batch = new TaskCompletionSource();
+        for (var i = 0; i < 1_000; i++) QueueUntilDone();
+        try
+        {
+            await DiskThread.RunAsync(static () => default).WaitAsync(TimeSpan.FromSeconds(30));
+        }
+        finally
+        {
+            batch.SetResult();
+        }
+
+        void QueueUntilDone()
+        {
+            if (!batch.Task.IsCompleted) ThreadPool.QueueUserWorkItem(_ => QueueUntilDone());
+        }
+    }
+
+    [Fact]
     public async Task What_work_throws_is_its_callers_and_the_thread_goes_on()
     {
         await Assert.ThrowsAsync<IOException>(() => DiskThread.RunAsync(static () => throw new IOException("at once")));
