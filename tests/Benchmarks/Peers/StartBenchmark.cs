@@ -44,6 +44,8 @@ internal static class StartBenchmark
             var early = await RateAsync(fresh, RoundTime);
             // They may still compile, which would slow the others.
             await nodes.StopAsync();
+            // The others have been idle, and get the same lead-in.
+            await RateAsync(warm, Early);
             var late = await RateAsync(warm, RoundTime);
             ratios.Add(early / late);
             Console.WriteLine(FormattableString.Invariant(
