@@ -3,9 +3,9 @@ using System.Diagnostics.CodeAnalysis;
 namespace OrleansKv.Storage.Files;
 
 /// <summary>
-/// The process's threads for batches of writes, whichever store they are for. The pool's few threads stay free for requests, and a sync
-/// costs no more changes of threads than there and back. A store has one batch under way at a time. Where several nodes share a process,
-/// one thread works while the other waits for the disk; more threads would only make the batches smaller.
+/// The process's threads for batches of writes, whichever store they are for. The pool's few threads stay free for requests.
+/// A store has one batch under way at a time. Where several nodes share a process, one thread works while the other waits for the disk;
+/// more threads would only make the batches smaller.
 /// </summary>
 [SuppressMessage("ApiDesign", "RS0030:Do not use banned APIs", Justification = "As in BlockingCalls: a simulated disk takes its place.")]
 internal static class DiskThread
@@ -62,7 +62,7 @@ internal static class DiskThread
         private int _passes;
 
         /// <summary>
-        /// Hands the batch to a thread. Work that waits in the pool goes first: some of it is about to write, and then shares the sync.
+        /// Hands the batch to a thread. While work waits in the pool, it queues behind that: some of it is about to write too.
         /// </summary>
         public void Execute()
         {
@@ -80,7 +80,7 @@ internal static class DiskThread
             }
         }
 
-        /// <summary>Files answer at once on this thread, so that the work is done when it returns; if not, it is waited for elsewhere.</summary>
+        /// <summary>Files answer at once on this thread, so the work is done when it returns. If not, it is waited for elsewhere.</summary>
         internal async Task RunAsync()
         {
             try
