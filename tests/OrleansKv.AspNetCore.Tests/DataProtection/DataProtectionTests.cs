@@ -170,17 +170,4 @@ public sealed class DataProtectionTests(WebCluster cluster) : IClassFixture<WebC
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
             isAway() ? throw new HttpRequestException(HttpRequestError.ConnectionError) : base.SendAsync(request, cancellationToken);
     }
-
-    /// <summary>Writes of values are made, but their answers do not arrive.</summary>
-    private sealed class LosesAnswer(Func<bool> isLost) : DelegatingHandler(new SocketsHttpHandler { AllowAutoRedirect = false })
-    {
-        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
-        {
-            var answer = await base.SendAsync(request, cancellationToken);
-            var isWrite = request.Method == HttpMethod.Put && request.RequestUri!.AbsolutePath.Contains("/keys/", StringComparison.Ordinal);
-            if (!isWrite || !isLost()) return answer;
-            answer.Dispose();
-            throw new HttpRequestException(HttpRequestError.ResponseEnded);
-        }
-    }
 }

@@ -9,8 +9,7 @@ public sealed class HealthCheckTests(WebCluster cluster) : IClassFixture<WebClus
     [Fact]
     public async Task The_store_is_healthy_as_long_as_a_quorum_answers()
     {
-        await using var services = new ServiceCollection().AddLogging().AddSingleton<IKvClient>(cluster.Client)
-            .AddHealthChecks().AddOrleansKv().Services.BuildServiceProvider();
+        await using var services = Checking(cluster.Client);
         Assert.Equal(HealthStatus.Healthy, await CheckAsync(services));
         await cluster.DoAsync("kill", "node-3");
         Assert.Equal(HealthStatus.Healthy, await CheckAsync(services));
@@ -20,16 +19,6 @@ public sealed class HealthCheckTests(WebCluster cluster) : IClassFixture<WebClus
         await cluster.DoAsync("restart", "node-2");
         await cluster.DoAsync("restart", "node-3");
         await Eventually.TrueAsync(async () => await CheckAsync(services) == HealthStatus.Healthy, "it is healthy again");
-
-        // However often it was checked, one value is there, and nothing in any other bucket. To list takes more nodes than the check, and they
-        // may come back later: this client waits for them.
-        await using var patient = new KvClient(cluster.Options(new KvClientOptions()));
-        var (buckets, keys) = (new List<string>(), new List<string>());
-        await foreach (var bucket in patient.ListBucketsAsync()) buckets.Add(bucket);
-        await foreach (var key in patient.ListKeysAsync("orleanskv-health")) keys.Add(key);
-        Assert.Equal(["orleanskv-health"], buckets);
-        var read = await patient.GetAsync("orleanskv-health", Assert.Single(keys));
-        Assert.InRange(read.Value!.ExpiresAt!.Value - DateTimeOffset.UtcNow, TimeSpan.Zero, TimeSpan.FromMinutes(10));
     }
 
     [Fact]
@@ -46,7 +35,10 @@ public sealed class HealthCheckTests(WebCluster cluster) : IClassFixture<WebClus
         Assert.IsType<KvException>(entry.Exception);
     }
 
-    private static async Task<HealthStatus> CheckAsync(IServiceProvider services) =>
+    internal static ServiceProvider Checking(IKvClient client) =>
+        new ServiceCollection().AddLogging().AddSingleton(client).AddHealthChecks().AddOrleansKv().Services.BuildServiceProvider();
+
+    internal static async Task<HealthStatus> CheckAsync(IServiceProvider services) =>
         (await services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Status;
 
     private sealed class Away : HttpMessageHandler
