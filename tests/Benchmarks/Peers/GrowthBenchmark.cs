@@ -75,13 +75,13 @@ internal static class GrowthBenchmark
         {
             _nodes = await KvNodes.StartAsync(data, cancellationToken);
             _empty = Megabytes;
-            await CountAsync(Nodes.PutAsync(Bucket, 0, ValueBytes, Connections, Timeout.InfiniteTimeSpan, keys));
+            await CountAsync(Nodes.PutAsync(Bucket, ValueBytes, Connections, Timeout.InfiniteTimeSpan, keys));
             _filled = Megabytes;
         }
 
         public Task GetAsync(TimeSpan time) => CountAsync(Nodes.GetAsync(Bucket, keys, Connections, time));
 
-        public Task PutAsync(string bucket) => CountAsync(Nodes.PutAsync(bucket, 0, ValueBytes, Connections, RoundTime));
+        public Task PutAsync(string bucket) => CountAsync(Nodes.PutAsync(bucket, ValueBytes, Connections, RoundTime));
 
         /// <summary>Restarts the nodes, prints their row, and returns how many times the memory they had before.</summary>
         public async Task<double> RestartAsync(double getCost, double putCost)

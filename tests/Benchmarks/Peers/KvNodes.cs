@@ -50,11 +50,11 @@ internal sealed class KvNodes : IAsyncDisposable
         }
     }
 
-    /// <summary>Writes values of so many bytes to keys that follow each other.</summary>
-    public Task<LoadReport> PutAsync(string bucket, int firstKey, int valueBytes, int connections, TimeSpan time, int most = int.MaxValue)
+    /// <summary>Writes values of so many bytes to the keys 0, 1, 2 and so on.</summary>
+    public Task<LoadReport> PutAsync(string bucket, int valueBytes, int connections, TimeSpan time, int most = int.MaxValue)
     {
         byte[] tail = [.. Encoding.ASCII.GetBytes($"Content-Type: text/plain\r\nContent-Length: {valueBytes}\r\n\r\n"), .. PeerValues.Value.AsSpan(0, valueBytes)];
-        return new SocketLoad(_doors, i => [.. Head("PUT", bucket, firstKey + i), .. tail], Read).RunAsync(connections, time, most);
+        return new SocketLoad(_doors, i => [.. Head("PUT", bucket, i), .. tail], Read).RunAsync(connections, time, most);
     }
 
     /// <summary>Has <c>wrk</c> send requests, a third of the connections to each front door.</summary>

@@ -18,7 +18,7 @@ internal sealed class KvPeer : IPeer
     public static async Task<KvPeer> StartAsync(DirectoryInfo data, CancellationToken cancellationToken)
     {
         var nodes = await KvNodes.StartAsync(data, cancellationToken);
-        await nodes.PutAsync("bench", 0, PeerValues.ValueBytes, connections: 1, Timeout.InfiniteTimeSpan, PeerValues.Keys);
+        await nodes.PutAsync("bench", PeerValues.ValueBytes, connections: 1, Timeout.InfiniteTimeSpan, PeerValues.Keys);
         return new KvPeer(nodes);
     }
 
@@ -31,6 +31,9 @@ internal sealed class KvPeer : IPeer
 
     public Task<LoadReport> GetAsync(int connections, TimeSpan time) => _nodes.RunAsync(
         $"'GET /v1/buckets/bench/keys/' .. math.random(0, {PeerValues.Keys - 1}) .. {Quote(" HTTP/1.1\r\nHost: localhost\r\n\r\n")}", connections, time);
+
+    /// <summary>Ends the nodes in order.</summary>
+    public Task StopAsync() => _nodes.StopAsync();
 
     public ValueTask DisposeAsync() => _nodes.DisposeAsync();
 

@@ -12,7 +12,7 @@ internal sealed class ServerProcess : IAsyncDisposable
     /// <summary>Kills the server when nobody holds the other end of its input any more.</summary>
     private const string Keeper = """trap "" INT TERM HUP; exec 2>/dev/null; "$@" </dev/null >"$0" 2>&1 & echo $!; read -r _; kill -9 $!; wait""";
 
-    private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
 
     private readonly Process _keeper;
@@ -62,16 +62,17 @@ internal sealed class ServerProcess : IAsyncDisposable
     {
         for (var started = Stopwatch.GetTimestamp(); !await isReady(); await Task.Delay(Look, cancellationToken))
         {
-            if (!_server.HasExited && Stopwatch.GetElapsedTime(started) < StartTime) continue;
+            if (!_server.HasExited && Stopwatch.GetElapsedTime(started) < Patience) continue;
             throw new InvalidOperationException($"A server did not start:\n{string.Join('\n', (await File.ReadAllLinesAsync(_log, cancellationToken)).TakeLast(LogLines))}");
         }
     }
 
     /// <summary>Tells it to end, and waits until it has.</summary>
+    /// <exception cref="TimeoutException">It has not ended in time.</exception>
     public async Task StopAsync()
     {
         using var kill = Process.Start("kill", [_server.Id.ToString(CultureInfo.InvariantCulture)]);
-        await _server.WaitForExitAsync();
+        await _server.WaitForExitAsync().WaitAsync(Patience);
     }
 
     public async ValueTask DisposeAsync()

@@ -36,8 +36,7 @@ internal static class StartBenchmark
         {
             var directory = data.CreateSubdirectory($"{request}-{start}");
             // Other processes write the keys to read, so that those which are measured have run no request.
-            await using (var first = await KvPeer.StartAsync(directory, cancellationToken))
-                await Task.WhenAll(first.Servers.Select(static server => server.StopAsync()));
+            await using (var first = await KvPeer.StartAsync(directory, cancellationToken)) await first.StopAsync();
             var nodes = await KvNodes.StartAsync(directory, cancellationToken);
             await using var fresh = new KvPeer(nodes);
             await RateAsync(fresh, Early);
