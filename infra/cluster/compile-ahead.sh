@@ -7,11 +7,8 @@ project=$1
 directory=$PWD/artifacts/compiled/$project
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
-# Most of what is left to compile at a start is generic code of the core library over the program's own types. It may be compiled into the program, which checks that the library's code is still the same.
-generics='--opt-cross-module:System.Private.CoreLib%3B--non-local-generics-module:*'
 if ! timeout 300 dotnet publish "$project/$project.csproj" -c Release --use-current-runtime --no-self-contained -p:PublishReadyToRun=true \
-  "-p:PublishReadyToRunCrossgen2ExtraArgs=$generics" -p:UseAppHost=false \
-  -o "$directory" --nologo -v quiet >"$log" 2>&1; then
+  -p:UseAppHost=false -o "$directory" --nologo -v quiet >"$log" 2>&1; then
   echo "kv: $project cannot be compiled ahead of time, so its processes start more slowly: $(grep -m 1 -E 'error|warning' "$log" || echo "dotnet publish failed.")" >&2
   exit 1
 fi
