@@ -13,5 +13,5 @@ internal sealed class OperationIds(Random random)
     public ulong Next() => KeyHash.Mix(Interlocked.Increment(ref _last));
 
     /// <summary>The id that a client has given.</summary>
-    public static ulong Of(string text) => (ulong)KeyPosition.Hash(MemoryMarshal.AsBytes(text.AsSpan()));
+    public static ulong Of(string text) => (ulong)Md5.Of(MemoryMarshal.AsBytes(text.AsSpan()));
 }

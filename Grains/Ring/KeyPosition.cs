@@ -1,7 +1,5 @@
 using System.Buffers;
-using System.Buffers.Binary;
 using System.Numerics;
-using System.Security.Cryptography;
 using System.Text;
 
 namespace OrleansKv.Ring;
@@ -25,7 +23,7 @@ internal static class KeyPosition
         var length = Encoding.UTF8.GetBytes(bucket, buffer);
         buffer[length++] = 0;
         length += Encoding.UTF8.GetBytes(key, buffer[length..]);
-        var position = Hash(buffer[..length]);
+        var position = Md5.Of(buffer[..length]);
         if (rented is not null) ArrayPool<byte>.Shared.Return(rented);
         return position;
     }
@@ -34,12 +32,4 @@ internal static class KeyPosition
     /// <param name="position">A position on the ring.</param>
     /// <param name="keyRanges">The number of key ranges, a power of two over 1.</param>
     public static int RangeOf(UInt128 position, int keyRanges) => (int)(uint)(position >> (128 - BitOperations.Log2((uint)keyRanges)));
-
-    /// <summary>The position of MD5 of these bytes.</summary>
-    public static UInt128 Hash(ReadOnlySpan<byte> bytes)
-    {
-        Span<byte> hash = stackalloc byte[MD5.HashSizeInBytes];
-        MD5.HashData(bytes, hash);
-        return BinaryPrimitives.ReadUInt128BigEndian(hash);
-    }
 }

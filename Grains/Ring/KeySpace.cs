@@ -28,7 +28,7 @@ public static class KeySpace
         CellNames.IsBucket(bucket) ? KeyPosition.Of(CellNames.OwnerOf(bucket), CellNames.ValueOf(key)) : KeyPosition.Of(bucket, key);
 
     /// <summary>The position of a node's token of a number, from 0: MD5 of <c>node#index</c> in UTF-8.</summary>
-    public static UInt128 TokenOf(string node, int index) => KeyPosition.Hash(Encoding.UTF8.GetBytes($"{node}#{index}"));
+    public static UInt128 TokenOf(string node, int index) => Md5.Of(Encoding.UTF8.GetBytes($"{node}#{index}"));
 
     /// <summary>The key range that a position lies in: its top log2(<paramref name="keyRanges"/>) bits.</summary>
     /// <exception cref="ArgumentOutOfRangeException">No cluster is cut into that many key ranges.</exception>
