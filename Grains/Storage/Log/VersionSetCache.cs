@@ -2,7 +2,10 @@ using OrleansKv.AntiEntropy;
 
 namespace OrleansKv.Storage.Log;
 
-/// <summary>The version sets used last, bounded by their bytes as stored. Safe for concurrent use.</summary>
+/// <summary>
+/// The version sets used lately, bounded by their bytes as stored. The oldest one goes first, but gets a second chance if it was used
+/// meanwhile (the CLOCK algorithm). So a hit sets a flag, and moves nothing. Safe for concurrent use.
+/// </summary>
 /// <param name="maxBytes">How many bytes there may be.</param>
 /// <param name="isForHotKeys">
 /// Whether only sets are kept that are used again soon. Where it costs little to read a set again, to keep one that leaves unused costs more, most of
@@ -13,6 +16,9 @@ internal sealed class VersionSetCache(long maxBytes, bool isForHotKeys = false)
     /// <summary>What an entry takes beside the bytes as stored, roughly.</summary>
     internal const int EntryBytes = 256;
 
+    /// <summary>The second chances that one call gives at most: all readers of the store wait for it.</summary>
+    internal const int MaxChances = 64;
+
     private const int HashesPerPlace = 4;
 
     /// <summary>Hashes of keys that came lately and were not kept.</summary>
@@ -20,7 +26,7 @@ internal sealed class VersionSetCache(long maxBytes, bool isForHotKeys = false)
 
     private readonly Lock _lock = new();
     private readonly Dictionary<(int Range, ObjectKey Key), LinkedListNode<Entry>> _entries = [];
-    private readonly LinkedList<Entry> _byUse = [];
+    private readonly LinkedList<Entry> _byAge = [];
 
     internal long Bytes { get; private set; }
 
@@ -29,8 +35,7 @@ internal sealed class VersionSetCache(long maxBytes, bool isForHotKeys = false)
         lock (_lock)
         {
             if (!_entries.TryGetValue((range, key), out var node)) return null;
-            _byUse.Remove(node);
-            _byUse.AddFirst(node);
+            node.ValueRef.IsUsed = true;
             return node.Value.Set;
         }
     }
@@ -45,18 +50,34 @@ internal sealed class VersionSetCache(long maxBytes, bool isForHotKeys = false)
             {
                 // In place, since most writes are of keys that are here.
                 Bytes += bytes - old.Value.Bytes;
-                old.Value = old.Value with { Set = set, Bytes = bytes };
-                _byUse.Remove(old);
-                _byUse.AddFirst(old);
+                old.Value = old.Value with { Set = set, Bytes = bytes, IsUsed = true };
                 if (bytes > maxBytes) Remove(old);
             }
             else if (!onlyInPlace && bytes <= maxBytes && (!isForHotKeys || ComesAgain(key)))
             {
-                _entries.Add((range, key), _byUse.AddFirst(new Entry(range, key, set, bytes)));
+                // Before it is added: if all others were used, the new one would be the first to go.
+                ShrinkTo(maxBytes - bytes);
+                _entries.Add((range, key), _byAge.AddFirst(new Entry(range, key, set, bytes, IsUsed: false)));
                 Bytes += bytes;
             }
 
-            while (Bytes > maxBytes) Remove(_byUse.Last!);
+            ShrinkTo(maxBytes);
+        }
+    }
+
+    private void ShrinkTo(long bytes)
+    {
+        var chances = MaxChances;
+        while (Bytes > bytes)
+        {
+            var oldest = _byAge.Last!;
+            if (oldest.Value.IsUsed && chances-- > 0)
+            {
+                oldest.ValueRef.IsUsed = false;
+                _byAge.RemoveLast();
+                _byAge.AddFirst(oldest);
+            }
+            else Remove(oldest);
         }
     }
 
@@ -74,10 +95,10 @@ internal sealed class VersionSetCache(long maxBytes, bool isForHotKeys = false)
 
     private void Remove(LinkedListNode<Entry> node)
     {
-        _byUse.Remove(node);
+        _byAge.Remove(node);
         _entries.Remove((node.Value.Range, node.Value.Key));
         Bytes -= node.Value.Bytes;
     }
 
-    private readonly record struct Entry(int Range, ObjectKey Key, VersionSet Set, int Bytes);
+    private record struct Entry(int Range, ObjectKey Key, VersionSet Set, int Bytes, bool IsUsed);
 }

@@ -3,7 +3,7 @@ using OrleansKv.Storage.Log;
 namespace OrleansKv.Storage.Postgres;
 
 /// <summary>
-/// What is known of the records without asking the database: the sets used last, and the damage found. Batches are applied outside of readers'
+/// What is known of the records without asking the database: the sets used lately, and the damage found. Batches are applied outside of readers'
 /// turns, so that there is a lock, which almost never finds anybody.
 /// </summary>
 internal sealed class KnownSets(long cacheBytes)

@@ -16,39 +16,57 @@ public sealed class VersionSetCacheTests
         select (key, bytes, replaces)).ArrayOf());
 
     [Fact]
-    public void The_sets_that_were_used_last_are_kept_within_the_bytes_allowed() =>
+    public void It_keeps_only_the_newest_set_of_a_key_and_no_more_bytes_than_allowed() =>
         Prop.ForAll(Steps, static steps =>
         {
             var cache = new VersionSetCache(MaxBytes);
-            List<(int Key, VersionSet Set, int Bytes)> byUse = [];
+            var newest = new Dictionary<int, (VersionSet Set, int Bytes)>();
             foreach (var (key, bytes, replaces) in steps)
             {
-                if (bytes < 0)
+                if (bytes >= 0)
                 {
-                    Use(key);
-                    Assert.Same(byUse.Find(entry => entry.Key == key).Set, cache.Find(0, LogStores.Key(key)));
+                    newest[key] = (LogStores.SetOf($"{key}:{bytes}"), bytes + VersionSetCache.EntryBytes);
+                    cache.Put(0, LogStores.Key(key), newest[key].Set, bytes, onlyInPlace: replaces);
                 }
-                else
-                {
-                    var set = LogStores.SetOf($"{key}:{bytes}");
-                    cache.Put(0, LogStores.Key(key), set, bytes, onlyInPlace: replaces);
-                    if (byUse.RemoveAll(entry => entry.Key == key) == 0 && replaces) continue;
-                    if (bytes + VersionSetCache.EntryBytes <= MaxBytes) byUse.Add((key, set, bytes + VersionSetCache.EntryBytes));
-                    while (byUse.Sum(entry => entry.Bytes) > MaxBytes) byUse.RemoveAt(0);
-                }
+                else if (cache.Find(0, LogStores.Key(key)) is { } found) Assert.Same(newest[key].Set, found);
 
-                Assert.Equal(byUse.Sum(entry => entry.Bytes), cache.Bytes);
+                Assert.InRange(cache.Bytes, 0, MaxBytes);
             }
 
-            Assert.All(Enumerable.Range(0, 5), key => Assert.Same(byUse.Find(entry => entry.Key == key).Set, cache.Find(0, LogStores.Key(key))));
-
-            void Use(int key)
-            {
-                if (byUse.FindIndex(entry => entry.Key == key) is not (>= 0 and var at)) return;
-                byUse.Add(byUse[at]);
-                byUse.RemoveAt(at);
-            }
+            var kept = newest.Where(entry => cache.Find(0, LogStores.Key(entry.Key)) is not null).ToList();
+            Assert.All(kept, entry => Assert.Same(entry.Value.Set, cache.Find(0, LogStores.Key(entry.Key))));
+            Assert.Equal(kept.Sum(static entry => entry.Value.Bytes), cache.Bytes);
         }).QuickCheckThrowOnFailure();
+
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(1, 1)]
+    [InlineData(VersionSetCache.MaxChances, VersionSetCache.MaxChances)]
+    [InlineData(100, VersionSetCache.MaxChances)]
+    public void The_oldest_set_that_was_not_used_again_makes_room_unless_too_many_are_older(int used, int goes)
+    {
+        var cache = Full(100);
+        for (var key = 0; key < used; key++) cache.Find(0, LogStores.Key(key));
+        cache.Put(0, LogStores.Key(100), LogStores.SetOf("new"), 0);
+        Assert.Equal([goes], Missing(cache, 101));
+    }
+
+    [Fact]
+    public void A_new_set_is_kept_when_all_others_were_used_and_their_use_counts_once()
+    {
+        var cache = Full(3);
+        for (var key = 0; key < 3; key++) cache.Put(0, LogStores.Key(key), LogStores.SetOf("again"), 0, onlyInPlace: true);
+        for (var key = 3; key < 5; key++) cache.Put(0, LogStores.Key(key), LogStores.SetOf("new"), 0);
+        Assert.Equal([0, 1], Missing(cache, 5));
+    }
+
+    [Fact]
+    public void A_set_that_is_only_to_replace_another_is_not_kept_by_itself()
+    {
+        var cache = Full(3);
+        cache.Put(0, LogStores.Key(3), LogStores.SetOf("new"), 0, onlyInPlace: true);
+        Assert.Equal([3], Missing(cache, 4));
+    }
 
     [Fact]
     public void A_cache_for_hot_keys_keeps_what_comes_again_soon()
@@ -86,4 +104,14 @@ public sealed class VersionSetCacheTests
         Assert.Null(cache.Find(0, LogStores.Key(1)));
         Assert.Equal(0, cache.Bytes);
     }
+
+    private static VersionSetCache Full(int keys)
+    {
+        var cache = new VersionSetCache(keys * VersionSetCache.EntryBytes);
+        for (var key = 0; key < keys; key++) cache.Put(0, LogStores.Key(key), LogStores.SetOf("old"), 0);
+        return cache;
+    }
+
+    private static int[] Missing(VersionSetCache cache, int keys) =>
+        [.. Enumerable.Range(0, keys).Where(key => cache.Find(0, LogStores.Key(key)) is null)];
 }
