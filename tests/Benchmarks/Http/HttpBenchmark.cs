@@ -13,7 +13,7 @@ namespace OrleansKv.Benchmarks.Http;
 /// </summary>
 internal static class HttpBenchmark
 {
-    private const int Rounds = 3;
+    private const int Rounds = 7;
     private const int Connections = 64;
     private const int Keys = 1_000;
     private const int ValueBytes = 1024;
