@@ -7,7 +7,7 @@ internal sealed class LosesAnswer(Func<bool> isLost) : DelegatingHandler(new Soc
     {
         var answer = await base.SendAsync(request, cancellationToken);
         var isWrite = request.Method == HttpMethod.Put && request.RequestUri!.AbsolutePath.Contains("/keys/", StringComparison.Ordinal);
-        if (!isWrite || !isLost()) return answer;
+        if (!isWrite || !answer.IsSuccessStatusCode || !isLost()) return answer;
         answer.Dispose();
         throw new HttpRequestException(HttpRequestError.ResponseEnded);
     }

@@ -159,9 +159,9 @@ public sealed class DataProtectionTests(WebCluster cluster) : IClassFixture<WebC
 
     private async Task<int> CountAsync()
     {
-        var count = 0;
-        await foreach (var _ in cluster.Client.ListKeysAsync(_bucket)) count++;
-        return count;
+        // A node may just have died or come back: this client tries again.
+        await using var patient = new KvClient(cluster.Options(new KvClientOptions()));
+        return await patient.ListKeysAsync(_bucket).CountAsync();
     }
 
     /// <summary>Reaches nobody while a test says so.</summary>
