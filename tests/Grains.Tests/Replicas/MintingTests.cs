@@ -23,6 +23,8 @@ public sealed class MintingTests : IAsyncDisposable
     public async Task A_write_is_acknowledged_by_others_while_the_node_that_made_the_version_still_stores_it()
     {
         var (kv, key) = await StartAsync(3);
+        // Only a replica that is active tells of a version early.
+        await ReadAsync(kv, key, "Silo_0");
         var (gate, hasBegun) = (new TaskCompletionSource(), new TaskCompletionSource());
         _stores["Silo_0"].BeforeWrite = (written, _) =>
         {
@@ -33,10 +35,12 @@ public sealed class MintingTests : IAsyncDisposable
         var result = await Coordinator(kv).PutAsync(Put(key, "v"), CancellationToken.None);
         Assert.Null(result.Error);
         Assert.True(hasBegun.Task.IsCompleted);
+        // A coordinator that had waited for this replica would have given it up, and had another one make the version.
+        Assert.Equal("Silo_0", Assert.Single((await ReadAsync(kv, key, "Silo_1")).Set!.Siblings).Dot.Actor.Node);
 
         gate.SetResult();
         kv.EntersByNode = "Silo_0";
-        await Eventually.TrueAsync(async () => (await ReadOwnAsync(kv, key)).Status == ReadStatus.Found, "the node has stored it as well");
+        await Eventually.TrueAsync(async () => (await ReadAsync(kv, key, "Silo_0")).Status == ReadStatus.Found, "the node has stored it as well");
         // One write is one version, wherever it was stored first.
         Assert.Equal(["v"], await kv.ValuesAsync(key));
     }
@@ -104,10 +108,10 @@ public sealed class MintingTests : IAsyncDisposable
 
     private static ICoordinatorGrain Coordinator(KvTestCluster kv) => kv.ServiceOf<ICoordinatorGrain>("Silo_0");
 
-    private static ValueTask<ReadReply> ReadOwnAsync(KvTestCluster kv, ObjectKey key)
+    private static ValueTask<ReadReply> ReadAsync(KvTestCluster kv, ObjectKey key, string node)
     {
         var range = KeySpace.RangeOf(key.Bucket, key.Key, kv.Service<CurrentRing>().Snapshot.KeyRanges);
-        return kv.Service<IGrainFactory>().GetGrain<IKeyRangeGrain>($"{range}@Silo_0").ReadAsync(key, 1);
+        return kv.Service<IGrainFactory>().GetGrain<IKeyRangeGrain>($"{range}@{node}").ReadAsync(key, 1);
     }
 
     private static PutRequest Put(ObjectKey key, string value) =>
