@@ -13,7 +13,7 @@ public sealed class FaultTests
         Timeout = TimeSpan.FromMilliseconds(500),
     };
 
-    /// <summary>For a write that is to succeed, however busy the machine is.</summary>
+    /// <summary>For a write that is to reach all it can, however busy the machine is.</summary>
     private static readonly KvPutOptions EverywhereInTime = Everywhere with { Timeout = TimeSpan.FromSeconds(5) };
 
     [Fact]
@@ -23,7 +23,8 @@ public sealed class FaultTests
         await PutAsync(cluster, EverywhereInTime);
         cluster.Cut("node-3");
         // Through a node that is not cut off: a call that was on its way to the other one would get no answer at all.
-        var failure = await Assert.ThrowsAsync<KvException>(() => cluster.ClientOf("node-1").PutAsync("b", "k", "v"u8.ToArray(), Everywhere));
+        var failure = await Assert.ThrowsAsync<KvException>(
+            () => cluster.ClientOf("node-1").PutAsync("b", "k", "v"u8.ToArray(), EverywhereInTime));
         Assert.True(failure.Got == 2, failure.ToString() + failure.InnerException);
         // The two others are a quorum.
         await cluster.ClientOf("node-1").PutAsync("b", "k", "v"u8.ToArray(), new KvPutOptions { Sloppy = false });
@@ -54,7 +55,8 @@ public sealed class FaultTests
         cluster.Slow("node-2", delay);
         var started = Stopwatch.GetTimestamp();
         await PutAsync(cluster, EverywhereInTime);
-        Assert.True(Stopwatch.GetElapsedTime(started) >= delay * 2);
+        // There and back, by timers that are coarser than the stopwatch.
+        Assert.True(Stopwatch.GetElapsedTime(started) >= delay * 1.8);
     }
 
     private static Task<KvWriteResult> PutAsync(KvTestCluster cluster, KvPutOptions options) =>

@@ -57,7 +57,7 @@ public sealed class ClientLimitsTests
     [Fact]
     public async Task Who_tries_keys_does_so_at_the_expense_of_the_address_and_nodes_are_not_asked_beyond_it()
     {
-        await using var host = await ApiHost.StartAsync(new ApiOptions { ClientRequestsPerSecond = 1 });
+        await using var host = await ApiHost.StartAsync(new ApiOptions { ClientRequestsPerSecond = 1 }, time: _time);
         host.Cluster.Keys = GateTests.KeyOf(new AccessGrant("b", AccessRights.Read));
         Assert.Equal(HttpStatusCode.NotFound, await TryAsync(GateTests.Secret));
         var (tried, answer) = (0, HttpStatusCode.Unauthorized);

@@ -37,7 +37,7 @@ public sealed class ApiHost : IAsyncDisposable
 
     public static async Task<ApiHost> StartAsync(
         ApiOptions? options = null, bool kestrel = true, Func<Type, long, object>? getGrain = null, TimeSpan? bodyGrace = null, bool hasGateways = false,
-        bool hasPage = false)
+        bool hasPage = false, TimeProvider? time = null)
     {
         var cluster = new FakeCluster();
         var log = new RecordingLogger();
@@ -46,6 +46,8 @@ public sealed class ApiHost : IAsyncDisposable
         builder.Services.AddSingleton(FakeGrainFactory.For(getGrain ?? ((_, key) => key == 0 ? cluster : throw new ArgumentOutOfRangeException(nameof(key)))));
         if (hasGateways)
             builder.Services.AddFailover(new FailoverOptions());
+        if (time is not null)
+            builder.Services.AddSingleton(time);
         builder.Services.AddKvApi(options ?? new ApiOptions());
         if (kestrel)
             builder.WebHost.UseKestrel(server =>

@@ -24,6 +24,7 @@ public sealed class AntiEntropyTests : IDisposable
     public async Task A_replica_that_lost_its_directory_is_filled_again_without_any_read()
     {
         await using var kv = await StartAsync(Quick);
+        kv.EntersByFirstNode = true;
         for (var i = 0; i < Keys; i++) Assert.Null((await kv.PutAsync(Key(i), $"value {i}", w: new QuorumSize(QuorumKind.All, 0))).Error);
         await kv.KillAsync("Silo_1");
         Directory.Delete(Path.Combine(_directory, "Silo_1"), recursive: true);
@@ -64,6 +65,7 @@ public sealed class AntiEntropyTests : IDisposable
     public async Task Writes_that_a_node_missed_reach_it_without_any_read()
     {
         await using var kv = await StartAsync(Quick);
+        kv.EntersByFirstNode = true;
         Assert.Null((await kv.PutAsync(Key(0), "before")).Error);
         await kv.KillAsync("Silo_2");
         for (var i = 0; i < Keys; i++) Assert.Null((await kv.PutAsync(Key(i), $"value {i}")).Error);
@@ -100,6 +102,7 @@ public sealed class AntiEntropyTests : IDisposable
     public async Task A_round_of_a_range_or_a_node_is_that_range_or_that_node_alone()
     {
         await using var kv = await StartAsync(Quick with { Interval = TimeSpan.FromHours(1) });
+        kv.EntersByFirstNode = true;
         var repair = kv.Grains.GetGrain<IRepairGrain>(0);
         Assert.Equal(3 * 2, (await repair.StartAsync(5, null)).Exchanges);
         Assert.Equal(2 * 128, (await repair.StartAsync(null, "Silo_1")).Exchanges);

@@ -11,6 +11,7 @@ public sealed class FailureTests
     {
         await using var kv = await KvTestCluster.StartAsync(5);
         kv.Sloppy = false;
+        kv.EntersByFirstNode = true;
         const string Victim = "Silo_3";
         var (key, homes) = await kv.FindKeyAsync(homes => homes.Contains(Victim));
         Assert.Null((await kv.PutAsync(key, "before")).Error);
@@ -47,6 +48,7 @@ public sealed class FailureTests
     {
         await using var kv = await KvTestCluster.StartAsync(5);
         kv.Sloppy = false;
+        kv.EntersByFirstNode = true;
         await kv.KillAsync("Silo_2");
         var (key, _) = await kv.FindKeyAsync(homes => !homes.Contains("Silo_2"));
         Assert.Null((await kv.PutAsync(key, "v", w: new QuorumSize(QuorumKind.All, 0))).Error);

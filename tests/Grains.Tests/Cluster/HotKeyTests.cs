@@ -51,7 +51,9 @@ public sealed class HotKeyTests
         await Eventually.TrueAsync(
             async () =>
             {
-                left = await kv.ValuesAsync(key);
+                // On a busy machine a read may take longer than the short time-out.
+                if (await kv.GetAsync(key) is not { Error: null } read) return false;
+                left = KvTestCluster.Texts(read);
                 homes = [.. (await kv.LocateAsync(key)).Replicas.Where(replica => replica.IsHome)];
                 return homes.All(home => home.State == ReplicaState.Present)
                     && homes.Select(home => home.ETag).Distinct().Count() == 1

@@ -100,8 +100,8 @@ internal sealed class KvTestCluster : IAsyncDisposable
     public Task<GetResult> GetAsync(ObjectKey key, QuorumSize? r = null, TimeSpan? timeout = null, bool? sloppy = null) =>
         Coordinator.GetAsync(new GetRequest(key, r, timeout, sloppy ?? Sloppy), CancellationToken.None).AsTask();
 
-    public Task<PutResult> DeleteAsync(ObjectKey key, string? context = null, Precondition? precondition = null) =>
-        Coordinator.DeleteAsync(new DeleteRequest(key, context, precondition, null, null, Sloppy), CancellationToken.None).AsTask();
+    public Task<PutResult> DeleteAsync(ObjectKey key, string? context = null, Precondition? precondition = null, QuorumSize? w = null) =>
+        Coordinator.DeleteAsync(new DeleteRequest(key, context, precondition, w, null, Sloppy), CancellationToken.None).AsTask();
 
     public Task<LocateResult> LocateAsync(ObjectKey key) => Cluster.LocateAsync(key, CancellationToken.None).AsTask();
 

@@ -234,7 +234,7 @@ public sealed class ObjectTests(ObjectTests.FiveNodes nodes) : IClassFixture<Obj
     public async Task A_key_takes_as_many_siblings_as_the_limit_allows_and_then_asks_for_a_resolution()
     {
         var key = Key();
-        for (var i = 0; i < 100; i++) Assert.Null((await Kv.PutAsync(key, $"{i}")).Error);
+        for (var i = 0; i < 100; i++) Assert.Null((await Kv.PutAsync(key, $"{i}", w: 3)).Error);
         Assert.Equal(KvErrorCode.TooManySiblings, (await Kv.PutAsync(key, "one too many")).Error!.Code);
 
         var read = await Kv.GetAsync(key);

@@ -80,8 +80,14 @@ public sealed class SickStoreTests : IAsyncLifetime
 
         using var _ = Hang(homes[2]);
         var clock = Stopwatch.StartNew();
-        Assert.Null((await _kv.GetAsync(key, new QuorumSize(QuorumKind.One, 0))).Error);
-        await Eventually.TrueAsync(async () => await StateAsync(key, homes[1]) == ReplicaState.Present, "the stale replica is repaired");
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                // A read does not repair a write that is younger than the replica time-out.
+                Assert.Null((await _kv.GetAsync(key, new QuorumSize(QuorumKind.One, 0))).Error);
+                return await StateAsync(key, homes[1]) == ReplicaState.Present;
+            },
+            "the stale replica is repaired");
         Assert.InRange(clock.Elapsed, TimeSpan.Zero, 10 * ReplicaTimeout);
     }
 
@@ -89,6 +95,7 @@ public sealed class SickStoreTests : IAsyncLifetime
     public async Task A_write_that_a_slow_replica_stores_after_it_was_given_up_does_not_become_a_second_sibling()
     {
         var (key, homes) = await _kv.FindKeyAsync(_ => true);
+        _kv.EntersByNode = homes[0];
         var slow = new TaskCompletionSource();
         _stores[homes[0]].BeforeWrite = (_, _) => slow.Task;
         Assert.Null((await _kv.PutAsync(key, "once")).Error);
@@ -113,6 +120,7 @@ public sealed class SickStoreTests : IAsyncLifetime
     public async Task A_write_that_reaches_its_minter_after_it_was_given_up_is_not_made()
     {
         var (key, homes) = await _kv.FindKeyAsync(_ => true);
+        _kv.EntersByNode = homes[0];
         var slow = new TaskCompletionSource();
         _stores[homes[0]].BeforeRead = _ => slow.Task;
         var put = _kv.PutAsync(key, "once", timeout: TimeSpan.FromSeconds(30));
@@ -178,9 +186,18 @@ public sealed class SickStoreTests : IAsyncLifetime
         {
             Siblings = [.. set.Siblings.Select(each => each with { Content = each.Content with { Checksum = each.Content.Checksum + 1 } })],
         };
-        store.BeforeWrite = (_, _) => { store.OnRead = null; return Task.CompletedTask; };
-        Assert.Equal(["v"], await _kv.ValuesAsync(key));
-        await Eventually.TrueAsync(async () => await StateAsync(key, homes[0]) == ReplicaState.Present, "the damaged copy is brought back");
+        store.BeforeWrite = (written, _) =>
+        {
+            if (written == key) store.OnRead = null;
+            return Task.CompletedTask;
+        };
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                Assert.Equal(["v"], await _kv.ValuesAsync(key));
+                return await StateAsync(key, homes[0]) == ReplicaState.Present;
+            },
+            "the damaged copy is brought back");
     }
 
     private async Task<ReplicaState> StateAsync(ObjectKey key, string node) =>

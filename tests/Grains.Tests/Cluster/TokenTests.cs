@@ -33,7 +33,7 @@ public sealed class TokenTests(ObjectTests.FiveNodes nodes) : IClassFixture<Obje
         Assert.Equal(second.ETag, (await Kv.GetAsync(_key)).ETag);
 
         // Neither a value that was deleted nor one that has expired is one that a writer could miss.
-        await Kv.DeleteAsync(_key);
+        await Kv.DeleteAsync(_key, w: 3);
         var blind = await Kv.PutAsync(_key, "3");
         Assert.Null((await Kv.PutAsync(_key, "4", precondition: Matches(blind.ETag))).Error);
         Assert.Equal(["4"], await Kv.ValuesAsync(_key));

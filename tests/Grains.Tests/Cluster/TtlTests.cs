@@ -93,11 +93,11 @@ public sealed class TtlTests : IAsyncLifetime
     {
         await PutAsync(Key, "first", Ttl);
         _time.Shift += Ttl;
-        await _kv.PutAsync(Key, "blind");
+        await _kv.PutAsync(Key, "blind", w: 3);
         Assert.Equal(2, (await SetOfAsync(Key)).Siblings.Length);
         var read = await _kv.GetAsync(Key);
         Assert.Equal(["blind"], KvTestCluster.Texts(read));
-        await _kv.PutAsync(Key, "last", read.Context);
+        await _kv.PutAsync(Key, "last", read.Context, w: 3);
         Assert.Single((await SetOfAsync(Key)).Siblings);
     }
 
@@ -162,7 +162,7 @@ public sealed class TtlTests : IAsyncLifetime
     {
         await PutAsync(Key, "v", Ttl);
         _time.Shift += Ttl;
-        Assert.Null((await _kv.DeleteAsync(Key)).Error);
+        Assert.Null((await _kv.DeleteAsync(Key, w: 3)).Error);
         Assert.True(Assert.Single((await SetOfAsync(Key)).Siblings).Content.IsTombstone);
     }
 

@@ -54,7 +54,7 @@ public sealed class DifficultValueTests(DifficultValueTests.SmallLimits nodes) :
     {
         var key = await KeyAsync("large", DataType.Set);
         Assert.Null((await Data.UpdateAsync(new DataUpdate(key, AddMany, W: 3), CancellationToken.None)).Error);
-        Assert.Equal(KvErrorCode.ValueTooLarge, (await Data.ReadAsync(new DataRead(key), CancellationToken.None)).Error?.Code);
+        Assert.Equal(KvErrorCode.ValueTooLarge, (await Data.ReadAsync(new DataRead(key, R: 3), CancellationToken.None)).Error?.Code);
         var read = nodes.CountReads(key);
         Assert.Null((await Data.DeleteAsync(new DataDelete(key, W: 3), CancellationToken.None)).Error);
         Assert.Equal(3 * AddMany.Add.Length, read.Count);
@@ -226,11 +226,7 @@ public sealed class DifficultValueTests(DifficultValueTests.SmallLimits nodes) :
 
         public async Task InitializeAsync() => Kv = await KvTestCluster.StartAsync(
             3,
-            static options => options with
-            {
-                DataTypes = new DataTypeOptions { MaxBytes = 1_024 },
-                Coordination = options.Coordination with { RequestTimeout = TimeSpan.FromSeconds(3) },
-            },
+            static options => options with { DataTypes = new DataTypeOptions { MaxBytes = 1_024 } },
             node =>
             {
                 var store = new FaultyNodeStore(new Actor(node, 1));

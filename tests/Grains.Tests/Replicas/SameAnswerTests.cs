@@ -20,8 +20,8 @@ public sealed class SameAnswerTests : IAsyncLifetime
 
     public async Task InitializeAsync() => _kv = await KvTestCluster.StartAsync(
         3,
-        // As soon as so many reads have been answered, others go to two replicas.
-        options => options with { Coordination = options.Coordination with { LatencyWindow = Window } },
+        // As soon as so many reads have been answered, others go to two replicas. A hedge would ask the third as well.
+        options => options with { Coordination = options.Coordination with { LatencyWindow = Window, MaxHedgedShare = 0 } },
         configureSilo: (node, silo) => silo
             .UseLogStore(Path.Combine(_data.FullName, node), new LogStoreOptions())
             .AddIncomingGrainCallFilter(async context =>

@@ -38,6 +38,7 @@ public sealed class RingGrainTests : IDisposable
     {
         await (await StartAsync(2, null)).DisposeAsync();
         await using var kv = await StartAsync(2, 2);
+        kv.EntersByFirstNode = true;
         var before = await kv.Grains.GetGrain<IRingGrain>("Silo_1").GetHistoryAsync();
         await kv.KillAsync("Silo_1");
         await kv.RestartAsync("Silo_1");

@@ -128,7 +128,8 @@ public sealed class DataProtectionTests(WebCluster cluster) : IClassFixture<WebC
     [Fact]
     public async Task An_application_can_name_the_client()
     {
-        await using var host = new ServiceCollection().AddLogging().AddKeyedSingleton<IKvClient>("keys", cluster.Client)
+        await using var client = new KvClient(cluster.Options(new KvClientOptions()));
+        await using var host = new ServiceCollection().AddLogging().AddKeyedSingleton<IKvClient>("keys", client)
             .AddDataProtection().PersistKeysToOrleansKv(_bucket, client: "keys").Services.BuildServiceProvider();
         Protector(host).Protect("anything");
         Assert.Equal(1, await CountAsync());

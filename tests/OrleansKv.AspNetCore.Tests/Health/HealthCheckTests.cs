@@ -9,7 +9,8 @@ public sealed class HealthCheckTests(WebCluster cluster) : IClassFixture<WebClus
     [Fact]
     public async Task The_store_is_healthy_as_long_as_a_quorum_answers()
     {
-        await using var services = Checking(cluster.Client);
+        await using var client = new KvClient(cluster.Options(new KvClientOptions { MaxRetries = 2 }));
+        await using var services = Checking(client);
         Assert.Equal(HealthStatus.Healthy, await CheckAsync(services));
         await cluster.DoAsync("kill", "node-3");
         Assert.Equal(HealthStatus.Healthy, await CheckAsync(services));

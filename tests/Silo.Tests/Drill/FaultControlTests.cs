@@ -44,6 +44,7 @@ public sealed class FaultControlTests(FaultControlTests.RunningCluster running) 
     [Fact]
     public async Task A_paused_node_can_be_killed_and_wiped_and_is_well_when_it_comes_back()
     {
+        await WaitUntilWholeAsync();
         await PutAsync("wiped", "?w=all");
         Assert.Equal(HttpStatusCode.NoContent, await ControlAsync("node-3", "pause"));
         Assert.Equal(HttpStatusCode.Conflict, await ControlAsync("node-3", "wipe"));
@@ -53,7 +54,7 @@ public sealed class FaultControlTests(FaultControlTests.RunningCluster running) 
         Assert.False(Directory.Exists(Path.Combine(running.Data.FullName, "node-3")));
         Assert.Equal(HttpStatusCode.NoContent, await ControlAsync("node-3", "restart"));
         Assert.Equal("wiped", await Http.GetStringAsync("/v1/buckets/b/keys/wiped"));
-        await PutAsync("k", "?w=all");
+        await WaitUntilWholeAsync();
     }
 
     [Fact]

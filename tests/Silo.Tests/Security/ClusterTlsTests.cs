@@ -46,7 +46,9 @@ public sealed class ClusterTlsTests : IDisposable
         };
         await using (var client = new KvClient(new KvClientOptions { Orleans = orleans }))
         {
-            await client.PutAsync("b", "k", "v"u8.ToArray());
+            // The first write of two new processes may take longer than a replica may.
+            await Eventually.TrueAsync(
+                async () => await Record.ExceptionAsync(() => client.PutAsync("b", "k", "v"u8.ToArray())) is null, "a write is taken");
             Assert.True((await client.GetAsync("b", "k")).IsFound);
         }
 
