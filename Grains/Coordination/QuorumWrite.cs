@@ -33,7 +33,7 @@ internal sealed class QuorumWrite
     private Task<bool>? _syncing;
     private WriteReply? _minted;
     private bool _mayBeMinted;
-    private bool _mintsAnywhere;
+    private bool _spreadsEarly;
     private MergeCommand? _merge;
     private LateMints? _late;
     private long _bytes;
@@ -113,14 +113,16 @@ internal sealed class QuorumWrite
     /// <summary>
     /// The home replica that is asked first: this node's own, which saves a message there and back and the value in it. It is the same one whoever asks where writes of a key are to be put in order, by a
     /// condition or by their times, and where a condition's read need not meet a write that is acknowledged without that one. So it is where many replicas could mint: a key's vector has room for few actors.
+    /// Order by times is the one case in which that replica need not store the version before the others get it.
     /// </summary>
     private int FirstMinter(Wanted wanted)
     {
         var bucket = _target.Bucket;
-        if (wanted.Precondition is not null || bucket.Conflict == ConflictPolicy.LastWriteWins || CellNames.IsOrdered(_target.Key)) return 0;
+        if (wanted.Precondition is not null || CellNames.IsOrdered(_target.Key)) return 0;
         if (_target.W.IsLocal || !QuorumArithmetic.Intersect(_target.R.Count, _target.W.Count, bucket.N)) return 0;
         if (_homes * EpochsOfEach > _services.Versioning.MaxVectorEntries) return 0;
-        _mintsAnywhere = true;
+        _spreadsEarly = true;
+        if (bucket.Conflict == ConflictPolicy.LastWriteWins) return 0;
         for (var i = 0; i < _homes; i++)
             if (_places[i].Replica.Node == _services.Node) return i;
         return 0;
@@ -180,7 +182,7 @@ internal sealed class QuorumWrite
         target.Calls.Unanswered.Begin(bytes);
         try
         {
-            var early = _mintsAnywhere ? new TaskCompletionSource<WriteReply>() : null;
+            var early = _spreadsEarly ? new TaskCompletionSource<WriteReply>() : null;
             call = target.Own?.MintAsync(command, IsOperation, early)
                 ?? (IsOperation ? target.Grain.ApplyAsync(command) : target.Grain.WriteAsync(command)).AsTask();
             await (early is null ? (Task)call : Task.WhenAny(early.Task, call)).WaitAsync(wait, _services.Time);

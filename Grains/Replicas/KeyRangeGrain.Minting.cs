@@ -18,6 +18,13 @@ public sealed partial class KeyRangeGrain
     private ValueTask<WriteReply> WriteAsync(WriteCommand command, TaskCompletionSource<WriteReply>? early) =>
         _buckets.HasType(command.Key.Bucket) ? new(Refused(WriteStatus.BucketHasType)) : ApplyAsync(command, early);
 
+    /// <summary>
+    /// Whether others may get a new version before it is durable here. Under last-write-wins the next write must get a later time, also
+    /// if a crash takes this one from the replica. The clock gives it that, unless this one's time is ahead of the clock.
+    /// </summary>
+    private bool MayTellOf(VersionSet set, ConflictPolicy conflict) =>
+        _tellsEarly && (conflict != ConflictPolicy.LastWriteWins || set.Context.LatestWrite.Time <= time.GetUtcNow());
+
     /// <summary>Makes the version of a write, within one turn; returns why it cannot be made, or null.</summary>
     private WriteStatus? Mint(WriteCommand command, VersionSet current, Surroundings around, out Dot dot, out VersionSet next)
     {

@@ -99,7 +99,7 @@ public sealed partial class KeyRangeGrain(
             flight.Newest = next;
             minted = new WriteReply(WriteStatus.Stored, next, dot);
             var storing = _range.WriteUnnotedAsync(command.Key, next);
-            if (_tellsEarly && !storing.IsCompleted) early?.SetResult(minted);
+            if (!storing.IsCompleted && MayTellOf(next, command.Conflict)) early?.SetResult(minted);
             _range.Note(command.Key, next, await storing);
             _tellsEarly = _mayTellEarly;
             hints.Add(_id.Range, command.Key, next, command.StandIn);

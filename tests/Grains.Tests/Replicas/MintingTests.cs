@@ -19,22 +19,19 @@ public sealed class MintingTests : IAsyncDisposable
         if (_kv is not null) await _kv.DisposeAsync();
     }
 
-    [Fact]
-    public async Task A_write_is_acknowledged_by_others_while_the_node_that_made_the_version_still_stores_it()
+    [Theory]
+    [InlineData(ConflictPolicy.Siblings)]
+    [InlineData(ConflictPolicy.LastWriteWins)]
+    public async Task A_write_is_acknowledged_by_others_while_the_node_that_made_the_version_still_stores_it(ConflictPolicy conflict)
     {
-        var (kv, key) = await StartAsync(3);
+        var (kv, _) = await StartAsync(3, conflict);
+        var (key, _) = await kv.FindKeyAsync(static homes => homes[0] == "Silo_0");
         // Only a replica that is active tells of a version early.
         await ReadAsync(kv, key, "Silo_0");
-        var (gate, hasBegun) = (new TaskCompletionSource(), new TaskCompletionSource());
-        _stores["Silo_0"].BeforeWrite = (written, _) =>
-        {
-            if (written != key) return Task.CompletedTask;
-            hasBegun.TrySetResult();
-            return gate.Task;
-        };
+        var (gate, hasBegun) = HoldWrites(key);
         var result = await Coordinator(kv).PutAsync(Put(key, "v"), CancellationToken.None);
         Assert.Null(result.Error);
-        Assert.True(hasBegun.Task.IsCompleted);
+        Assert.True(hasBegun.IsCompleted);
         // A coordinator that had waited for this replica would have given it up, and had another one make the version.
         Assert.Equal("Silo_0", Assert.Single((await ReadAsync(kv, key, "Silo_1")).Set!.Siblings).Dot.Actor.Node);
 
@@ -43,6 +40,37 @@ public sealed class MintingTests : IAsyncDisposable
         await Eventually.TrueAsync(async () => (await ReadAsync(kv, key, "Silo_0")).Status == ReadStatus.Found, "the node has stored it as well");
         // One write is one version, wherever it was stored first.
         Assert.Equal(["v"], await kv.ValuesAsync(key));
+    }
+
+    [Fact]
+    public async Task In_a_last_write_wins_bucket_the_first_home_replica_makes_the_version_whichever_node_coordinates()
+    {
+        var (kv, _) = await StartAsync(3, ConflictPolicy.LastWriteWins);
+        var (key, _) = await kv.FindKeyAsync(static homes => homes[0] == "Silo_1");
+        Assert.Null((await Coordinator(kv).PutAsync(Put(key, "v"), CancellationToken.None)).Error);
+        Assert.Equal("Silo_1", Assert.Single((await kv.GetAsync(key)).Siblings).Dot.Actor.Node);
+    }
+
+    [Theory]
+    [InlineData(ConflictPolicy.LastWriteWins, 0, true)]
+    [InlineData(ConflictPolicy.LastWriteWins, 1, false)]
+    [InlineData(ConflictPolicy.Siblings, 1, true)]
+    public async Task A_last_write_whose_time_is_ahead_of_the_clock_is_told_of_only_when_it_is_durable(
+        ConflictPolicy conflict, int hoursAhead, bool isToldEarly)
+    {
+        var (kv, key) = await StartAsync(1);
+        var (gate, hasBegun) = HoldWrites(key);
+        var seen = new HybridTimestamp(DateTimeOffset.UtcNow.AddHours(hoursAhead).ToUnixTimeMilliseconds() << HybridTimestamp.LogicalBits);
+        var context = CausalContext.Empty.With(new Dot(new Actor("elsewhere", 1), 1), seen);
+        var minted = new TaskCompletionSource<WriteReply>();
+        var own = kv.Service<OwnReplicas>().Find(0)!;
+        var stored = own.MintAsync(Command(key, "v") with { Context = context, Conflict = conflict }, isOperation: false, minted);
+        await hasBegun;
+        // This call's turn comes after the one in which the write began.
+        await kv.Service<IGrainFactory>().GetGrain<IKeyRangeGrain>("0@Silo_0").ReadAsync(key, 1);
+        Assert.Equal(isToldEarly, minted.Task.IsCompleted);
+        gate.SetResult();
+        Assert.Equal(WriteStatus.Stored, (await stored).Status);
     }
 
     [Fact]
@@ -71,17 +99,11 @@ public sealed class MintingTests : IAsyncDisposable
     public async Task A_version_is_told_of_only_when_it_is_durable_where_a_crash_does_not_end_the_epoch()
     {
         var (kv, key) = await StartAsync(1, beginsEpochAfterCrash: false);
-        var (gate, hasBegun) = (new TaskCompletionSource(), new TaskCompletionSource());
-        _stores["Silo_0"].BeforeWrite = (written, _) =>
-        {
-            if (written != key) return Task.CompletedTask;
-            hasBegun.TrySetResult();
-            return gate.Task;
-        };
+        var (gate, hasBegun) = HoldWrites(key);
         var own = kv.Service<OwnReplicas>().Find(0)!;
         var minted = new TaskCompletionSource<WriteReply>();
         var stored = own.MintAsync(Command(key, "v"), isOperation: false, minted);
-        await hasBegun.Task;
+        await hasBegun;
         Assert.False(minted.Task.IsCompleted);
         gate.SetResult();
         Assert.Equal(WriteStatus.Stored, (await stored).Status);
@@ -120,11 +142,29 @@ public sealed class MintingTests : IAsyncDisposable
     private static WriteCommand Command(ObjectKey key, string value) => new(
         key, FakeReplicas.Content(value), CausalContext.Empty, ConflictPolicy.Siblings, null, null, 1, DateTimeOffset.MaxValue);
 
+    /// <summary>Has the first node's writes of a key wait for a gate.</summary>
+    private (TaskCompletionSource Gate, Task HasBegun) HoldWrites(ObjectKey key)
+    {
+        var (gate, hasBegun) = (new TaskCompletionSource(), new TaskCompletionSource());
+        _stores["Silo_0"].BeforeWrite = (written, _) =>
+        {
+            if (written != key) return Task.CompletedTask;
+            hasBegun.TrySetResult();
+            return gate.Task;
+        };
+        return (gate, hasBegun.Task);
+    }
+
     /// <summary>Starts a cluster whose first node's coordinator and replicas are active.</summary>
-    private async Task<(KvTestCluster Kv, ObjectKey Key)> StartAsync(int nodes, bool beginsEpochAfterCrash = true)
+    private async Task<(KvTestCluster Kv, ObjectKey Key)> StartAsync(
+        int nodes, ConflictPolicy conflict = ConflictPolicy.Siblings, bool beginsEpochAfterCrash = true)
     {
         _kv = await KvTestCluster.StartAsync(
             nodes,
+            options => options with
+            {
+                Coordination = options.Coordination with { DefaultBucket = options.Coordination.DefaultBucket with { Conflict = conflict } },
+            },
             stores: node => _stores[node] = new FaultyNodeStore(new Actor(node, 1)) { BeginsEpochAfterCrash = beginsEpochAfterCrash });
         var written = new ObjectKey("b", "k");
         await _kv.ServiceOf<IGrainFactory>("Silo_0").GetGrain<IKeyRangeGrain>("0@Silo_0").ReadAsync(written, 1);
