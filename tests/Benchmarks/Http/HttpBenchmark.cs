@@ -13,7 +13,7 @@ namespace OrleansKv.Benchmarks.Http;
 /// </summary>
 internal static class HttpBenchmark
 {
-    private const int Rounds = 7;
+    private const int Rounds = 21;
     private const int Connections = 64;
     private const int Keys = 1_000;
     private const int ValueBytes = 1024;
@@ -22,7 +22,8 @@ internal static class HttpBenchmark
     private const double LeastOfGet = 0.40;
     private const double LeastOfPut = 0.20;
     private const double MostOfLargeGet = 8;
-    private static readonly TimeSpan RoundTime = TimeSpan.FromSeconds(5);
+    /// <summary>Short, because the speed of a virtual machine changes within seconds.</summary>
+    private static readonly TimeSpan RoundTime = TimeSpan.FromSeconds(2);
     /// <summary>The code that a load runs is compiled for good only after some ten seconds of it.</summary>
     private static readonly TimeSpan WarmUpTime = TimeSpan.FromSeconds(10);
 
