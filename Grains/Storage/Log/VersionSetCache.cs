@@ -52,6 +52,7 @@ internal sealed class VersionSetCache(long maxBytes, bool isForHotKeys = false)
                 Bytes += bytes - old.Value.Bytes;
                 old.Value = old.Value with { Set = set, Bytes = bytes, IsUsed = true };
                 if (bytes > maxBytes) Remove(old);
+                else ShrinkTo(maxBytes);
             }
             else if (!onlyInPlace && bytes <= maxBytes && (!isForHotKeys || ComesAgain(key)))
             {
@@ -60,8 +61,6 @@ internal sealed class VersionSetCache(long maxBytes, bool isForHotKeys = false)
                 _entries.Add((range, key), _byAge.AddFirst(new Entry(range, key, set, bytes, IsUsed: false)));
                 Bytes += bytes;
             }
-
-            ShrinkTo(maxBytes);
         }
     }
 

@@ -38,6 +38,29 @@ public sealed class VersionSetCacheTests
             Assert.Equal(kept.Sum(static entry => entry.Value.Bytes), cache.Bytes);
         }).QuickCheckThrowOnFailure();
 
+    [Fact]
+    public void Sets_of_one_size_leave_in_the_order_of_the_clock_algorithm() =>
+        Prop.ForAll(Gen.Choose(0, 5).ArrayOf().ToArbitrary(), static reads =>
+        {
+            var cache = Full(3);
+            (int Key, bool IsUsed)[] slots = [(0, false), (1, false), (2, false)];
+            var hand = 0;
+            foreach (var key in reads)
+            {
+                var slot = Array.FindIndex(slots, each => each.Key == key);
+                Assert.Equal(slot >= 0, cache.Find(0, LogStores.Key(key)) is not null);
+                if (slot >= 0)
+                {
+                    slots[slot].IsUsed = true;
+                    continue;
+                }
+
+                cache.Put(0, LogStores.Key(key), LogStores.SetOf("read"), 0);
+                for (; slots[hand % 3].IsUsed; hand++) slots[hand % 3].IsUsed = false;
+                slots[hand++ % 3] = (key, false);
+            }
+        }).QuickCheckThrowOnFailure();
+
     [Theory]
     [InlineData(0, 0)]
     [InlineData(1, 1)]
