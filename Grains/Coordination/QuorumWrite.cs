@@ -111,9 +111,9 @@ internal sealed class QuorumWrite
     }
 
     /// <summary>
-    /// The home replica that is asked first: this node's own, which saves a message there and back and the value in it. It is the same one whoever asks where writes of a key are to be put in order, by a
-    /// condition or by their times, and where a condition's read need not meet a write that is acknowledged without that one. So it is where many replicas could mint: a key's vector has room for few actors.
-    /// Order by times is the one case in which that replica need not store the version before the others get it.
+    /// Chooses the home replica that is asked first, and whether the others may get its version before it has stored it. Usually this is
+    /// the node's own replica, which saves a message. It is the first one where a condition or the times put a key's writes in order, where
+    /// a condition's read could miss a write, and where so many could mint that a key's vector would have no room for them.
     /// </summary>
     private int FirstMinter(Wanted wanted)
     {
@@ -121,8 +121,10 @@ internal sealed class QuorumWrite
         if (wanted.Precondition is not null || CellNames.IsOrdered(_target.Key)) return 0;
         if (_target.W.IsLocal || !QuorumArithmetic.Intersect(_target.R.Count, _target.W.Count, bucket.N)) return 0;
         if (_homes * EpochsOfEach > _services.Versioning.MaxVectorEntries) return 0;
-        _spreadsEarly = true;
-        if (bucket.Conflict == ConflictPolicy.LastWriteWins) return 0;
+        var isByTime = bucket.Conflict == ConflictPolicy.LastWriteWins;
+        // A strong bucket keeps its order also where a clock goes back after a crash.
+        _spreadsEarly = !isByTime || bucket.Consistency != Consistency.Strong;
+        if (isByTime) return 0;
         for (var i = 0; i < _homes; i++)
             if (_places[i].Replica.Node == _services.Node) return i;
         return 0;

@@ -43,12 +43,16 @@ public sealed class MintingTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task In_a_last_write_wins_bucket_the_first_home_replica_makes_the_version_whichever_node_coordinates()
+    public async Task In_a_strong_last_write_wins_bucket_no_version_is_acknowledged_that_its_maker_has_not_stored()
     {
-        var (kv, _) = await StartAsync(3, ConflictPolicy.LastWriteWins);
-        var (key, _) = await kv.FindKeyAsync(static homes => homes[0] == "Silo_1");
+        var (kv, _) = await StartAsync(3, ConflictPolicy.LastWriteWins, Consistency.Strong);
+        var (key, homes) = await kv.FindKeyAsync(static homes => homes[0] == "Silo_0");
+        await ReadAsync(kv, key, "Silo_0");
+        var (gate, hasBegun) = HoldWrites(key);
         Assert.Null((await Coordinator(kv).PutAsync(Put(key, "v"), CancellationToken.None)).Error);
-        Assert.Equal("Silo_1", Assert.Single((await kv.GetAsync(key)).Siblings).Dot.Actor.Node);
+        Assert.True(hasBegun.IsCompleted);
+        Assert.Equal(homes[1], Assert.Single((await ReadAsync(kv, key, homes[1])).Set!.Siblings).Dot.Actor.Node);
+        gate.SetResult();
     }
 
     [Theory]
@@ -157,14 +161,13 @@ public sealed class MintingTests : IAsyncDisposable
 
     /// <summary>Starts a cluster whose first node's coordinator and replicas are active.</summary>
     private async Task<(KvTestCluster Kv, ObjectKey Key)> StartAsync(
-        int nodes, ConflictPolicy conflict = ConflictPolicy.Siblings, bool beginsEpochAfterCrash = true)
+        int nodes, ConflictPolicy conflict = ConflictPolicy.Siblings, Consistency consistency = Consistency.Eventual,
+        bool beginsEpochAfterCrash = true)
     {
+        var bucket = new BucketProperties(3, QuorumSize.Quorum, QuorumSize.Quorum, conflict, consistency);
         _kv = await KvTestCluster.StartAsync(
             nodes,
-            options => options with
-            {
-                Coordination = options.Coordination with { DefaultBucket = options.Coordination.DefaultBucket with { Conflict = conflict } },
-            },
+            options => options with { Coordination = options.Coordination with { DefaultBucket = bucket } },
             stores: node => _stores[node] = new FaultyNodeStore(new Actor(node, 1)) { BeginsEpochAfterCrash = beginsEpochAfterCrash });
         var written = new ObjectKey("b", "k");
         await _kv.ServiceOf<IGrainFactory>("Silo_0").GetGrain<IKeyRangeGrain>("0@Silo_0").ReadAsync(written, 1);
