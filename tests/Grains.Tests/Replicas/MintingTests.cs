@@ -37,7 +37,8 @@ public sealed class MintingTests : IAsyncDisposable
 
         gate.SetResult();
         kv.EntersByNode = "Silo_0";
-        await Eventually.TrueAsync(async () => (await ReadAsync(kv, key, "Silo_0")).Status == ReadStatus.Found, "the node has stored it as well");
+        await Eventually.TrueAsync(
+            async () => (await ReadAsync(kv, key, "Silo_0")).Status == ReadStatus.Found, "the node has stored it as well");
         // One write is one version, wherever it was stored first.
         Assert.Equal(["v"], await kv.ValuesAsync(key));
     }
