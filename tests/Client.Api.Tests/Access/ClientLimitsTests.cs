@@ -98,7 +98,7 @@ public sealed class ClientLimitsTests
     [Fact]
     public async Task Too_many_requests_are_answered_429_and_too_many_bytes_too()
     {
-        await using var host = await ApiHost.StartAsync(new ApiOptions { ClientRequestsPerSecond = 1 });
+        await using var host = await ApiHost.StartAsync(new ApiOptions { ClientRequestsPerSecond = 1 }, time: _time);
         Assert.Equal(HttpStatusCode.NotFound, (await host.Client.GetAsync("/v1/buckets/b/keys/k")).StatusCode);
         using var refused = await host.Client.GetAsync("/v1/buckets/b/keys/k");
         Assert.Equal((HttpStatusCode.TooManyRequests, TimeSpan.FromSeconds(1)), (refused.StatusCode, refused.Headers.RetryAfter!.Delta));
