@@ -53,10 +53,10 @@ public sealed class FaultTests
         await PutAsync(cluster, EverywhereInTime);
         var delay = TimeSpan.FromMilliseconds(100);
         cluster.Slow("node-2", delay);
-        var started = Stopwatch.GetTimestamp();
+        // Timers go by this clock. By the stopwatch, which is finer, they can end a little early.
+        var started = Environment.TickCount64;
         await PutAsync(cluster, EverywhereInTime);
-        // There and back, by timers that are coarser than the stopwatch.
-        Assert.True(Stopwatch.GetElapsedTime(started) >= delay * 1.8);
+        Assert.True(TimeSpan.FromMilliseconds(Environment.TickCount64 - started) >= delay * 2);
     }
 
     private static Task<KvWriteResult> PutAsync(KvTestCluster cluster, KvPutOptions options) =>

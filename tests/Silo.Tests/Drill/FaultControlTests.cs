@@ -55,6 +55,7 @@ public sealed class FaultControlTests(FaultControlTests.RunningCluster running) 
         Assert.Equal(HttpStatusCode.NoContent, await ControlAsync("node-3", "restart"));
         Assert.Equal("wiped", await Http.GetStringAsync("/v1/buckets/b/keys/wiped"));
         await WaitUntilWholeAsync();
+        await PutAsync("k", "?w=all");
     }
 
     [Fact]
