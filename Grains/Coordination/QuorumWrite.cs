@@ -122,7 +122,7 @@ internal sealed class QuorumWrite
         if (_target.W.IsLocal || !QuorumArithmetic.Intersect(_target.R.Count, _target.W.Count, bucket.N)) return 0;
         if (_homes * EpochsOfEach > _services.Versioning.MaxVectorEntries) return 0;
         var isByTime = bucket.Conflict == ConflictPolicy.LastWriteWins;
-        // A strong bucket keeps its order also where a clock goes back after a crash.
+        // In a strong bucket the first replica stores first: the next write then wins even if the clock goes back after a crash.
         _spreadsEarly = !isByTime || bucket.Consistency != Consistency.Strong;
         if (isByTime) return 0;
         for (var i = 0; i < _homes; i++)

@@ -82,8 +82,7 @@ public sealed class MintingTests : IAsyncDisposable
     public async Task A_version_that_others_were_told_of_and_the_store_refused_ends_the_epoch()
     {
         var (kv, key) = await StartAsync(1);
-        var gate = new TaskCompletionSource();
-        _stores["Silo_0"].BeforeWrite = (written, _) => written == key ? gate.Task : Task.CompletedTask;
+        var (gate, _) = HoldWrites(key);
         var own = kv.Service<OwnReplicas>().Find(0)!;
         var minted = new TaskCompletionSource<WriteReply>();
         var stored = own.MintAsync(Command(key, "refused"), isOperation: false, minted);
@@ -121,9 +120,8 @@ public sealed class MintingTests : IAsyncDisposable
     public async Task A_merge_that_hangs_or_throws_keeps_no_other_of_its_batch_from_being_acknowledged(bool throws)
     {
         var (kv, key) = await StartAsync(1);
-        var gate = new TaskCompletionSource();
+        var (gate, _) = HoldWrites(key);
         if (throws) gate.SetException(new ArgumentException("too long"));
-        _stores["Silo_0"].BeforeWrite = (written, _) => written == key ? gate.Task : Task.CompletedTask;
         var replica = kv.Service<IGrainFactory>().GetGrain<IKeyRangeGrain>("0@Silo_0");
         var bad = new MergeCommand(key, FakeReplicas.Minted("elsewhere", 1, "v"), ConflictPolicy.Siblings, 1);
         var good = bad with { Key = key with { Key = "other" } };
