@@ -4,12 +4,16 @@ using OrleansKv.Access;
 namespace OrleansKv.Coordination;
 
 /// <summary>
-/// The node's coordinators for callers in its process, such as its front door: reads, writes and deletes go to them without a message. There is
-/// one for each processor, and calls take them in turn. Calls with an access key, and all others, are messages, which are checked.
+/// The node's coordinators for callers in its process, such as its front door: reads, writes and deletes go to them without a message. Calls take
+/// them in turn. Calls with an access key, and all others, are messages, which are checked.
 /// </summary>
 internal sealed class OwnCoordinators(IGrainFactory grains) : ICoordinatorGrain
 {
-    private readonly CoordinatorGrain?[] _active = new CoordinatorGrain?[Environment.ProcessorCount];
+    /// <summary>
+    /// One for every two processors: coordinators do less than half of a node's work. With fewer of them, more of the answers to a
+    /// batch are for the coordinator that has sent it, and need no turn of their own.
+    /// </summary>
+    private readonly CoordinatorGrain?[] _active = new CoordinatorGrain?[(Environment.ProcessorCount + 1) / 2];
     private uint _turn;
 
     /// <summary>Notes an activation.</summary>
@@ -49,10 +53,11 @@ internal sealed class OwnCoordinators(IGrainFactory grains) : ICoordinatorGrain
         var key = (int)(Interlocked.Increment(ref _turn) % (uint)_active.Length);
         if (RequestContext.Get(PresentedKey.ContextName) is not null || Volatile.Read(ref _active[key]) is not { } own)
             return call(At(key), request, cancellationToken);
+        // As with a message, only the request context comes along. Mostly it is empty, and each await is cheaper without a context.
+        using var flow = RequestContext.Keys.Any() ? default : ExecutionContext.SuppressFlow();
         return new(own.Turns.RunAsync(() =>
         {
-            // What a caller's trace has to say comes with the call, as with a message.
-            Activity.Current = null;
+            if (Activity.Current is not null) Activity.Current = null;
             return call(own, request, cancellationToken).AsTask();
         }));
     }

@@ -16,6 +16,10 @@ public static class VersionSetTag
     private const int StackBytes = 512;
     private const int FixedBytesPerDot = sizeof(ulong) + sizeof(ulong) + sizeof(int);
 
+    /// <summary>To set up a hash costs more than to compute it.</summary>
+    [ThreadStatic]
+    private static IncrementalHash? _hash;
+
     /// <summary>The tag, 16 characters of base64url without quotes; null when no sibling is live.</summary>
     public static string? Of(VersionSet set, DateTimeOffset now)
     {
@@ -31,7 +35,9 @@ public static class VersionSetTag
         byte[]? rented = null;
         var buffer = length <= StackBytes ? stackalloc byte[StackBytes] : rented = ArrayPool<byte>.Shared.Rent(length);
         Span<byte> digest = stackalloc byte[SHA256.HashSizeInBytes];
-        SHA256.HashData(buffer[..WriteDots(set, now, buffer)], digest);
+        var hash = _hash ??= IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        hash.AppendData(buffer[..WriteDots(set, now, buffer)]);
+        hash.GetHashAndReset(digest);
         if (rented is not null) ArrayPool<byte>.Shared.Return(rented);
         return Base64Url.EncodeToString(digest[..DigestBytes]);
     }

@@ -21,8 +21,9 @@ internal static class UpLogging
     {
         logging.ClearProviders();
         logging.SetMinimumLevel(LogLevel.Warning);
-        // One filter: of several, that with the longest category would be asked alone. Orleans asks it several times for each message.
-        logging.AddFilter((category, level) => level >= LogLevel.Warning && level >= LeastOf(category) && !isSilent());
+        // One rule: of several, only that with the longest category would count. Its level spares the filter Orleans' many questions.
+        var rule = new LoggerFilterRule(null, null, LogLevel.Warning, (_, category, level) => level >= LeastOf(category) && !isSilent());
+        logging.Services.Configure<LoggerFilterOptions>(filters => filters.Rules.Add(rule));
         logging.AddSimpleConsole(console =>
         {
             console.SingleLine = true;

@@ -65,7 +65,7 @@ internal sealed class LogRangeStore(
         var isSame = length == place.Length && RecordCodec.DigestOf(record, cached) == place.Digest;
         if (isSame) record.AsSpan(0, length).CopyTo(buffer);
         if (isSame) logger.RecordMadeAgain(index.Range, place.Segment, place.Offset);
-        ArrayPool<byte>.Shared.Return(record);
+        RecordBuffers.Return(record);
         return isSame;
     }
 

@@ -1,5 +1,3 @@
-using System.Buffers;
-
 namespace OrleansKv.Storage.Log;
 
 /// <summary>A record on its way to the disk.</summary>
@@ -27,7 +25,7 @@ internal sealed class PendingRecord : QueuedWrite
     internal PendingRecord(RangeIndex range, ObjectKey key, RecordPlace copied, ReadOnlySpan<byte> record)
     {
         (_range, _key, _copied, Length, Digest) = (range, key, copied, record.Length, copied.Digest);
-        _buffer = ArrayPool<byte>.Shared.Rent(Length);
+        _buffer = RecordBuffers.Rent(Length);
         record.CopyTo(_buffer);
     }
 
@@ -68,6 +66,6 @@ internal sealed class PendingRecord : QueuedWrite
 
     public override void ReturnBuffer()
     {
-        if (_range is not null) ArrayPool<byte>.Shared.Return(_buffer);
+        if (_range is not null) RecordBuffers.Return(_buffer);
     }
 }

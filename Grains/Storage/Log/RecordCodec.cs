@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text;
 
 namespace OrleansKv.Storage.Log;
@@ -12,14 +11,14 @@ internal static class RecordCodec
 {
     internal static readonly UTF8Encoding Text = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    /// <summary>Makes the record of a version set in a rented buffer.</summary>
+    /// <summary>Makes the record of a version set in one of the <see cref="RecordBuffers"/>.</summary>
     /// <exception cref="ArgumentException">The key cannot be stored, or the record is longer than is allowed.</exception>
     internal static (byte[] Buffer, int Length) Set(int range, ObjectKey key, VersionSet set, int maxBytes)
     {
         var most = RecordFormat.HeadBytes + (2 * Varint.MaxLength) + Text.GetMaxByteCount(key.Bucket.Length) + Text.GetMaxByteCount(key.Key.Length)
             + VersionSetCodec.MaxLengthOf(set) + RecordFormat.Alignment;
         if (most > Array.MaxLength) throw TooLong(most, maxBytes);
-        var buffer = ArrayPool<byte>.Shared.Rent((int)most);
+        var buffer = RecordBuffers.Rent((int)most);
         try
         {
             var keyLength = WriteKey(range, key, buffer.AsSpan(RecordFormat.HeadBytes));
@@ -30,7 +29,7 @@ internal static class RecordCodec
         }
         catch
         {
-            ArrayPool<byte>.Shared.Return(buffer);
+            RecordBuffers.Return(buffer);
             throw;
         }
     }
@@ -40,7 +39,7 @@ internal static class RecordCodec
     {
         var (buffer, _) = Set(range, key, set, Array.MaxLength);
         var digest = DigestOf(buffer, set);
-        ArrayPool<byte>.Shared.Return(buffer);
+        RecordBuffers.Return(buffer);
         return digest;
     }
 

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Numerics;
 using System.Runtime.InteropServices;
 using System.Text;
@@ -54,7 +53,7 @@ internal sealed class PendingWrite : QueuedWrite
 
     public override void ReturnBuffer()
     {
-        if (Set is not null) ArrayPool<byte>.Shared.Return(_buffer);
+        if (Set is not null) RecordBuffers.Return(_buffer);
     }
 }
 

@@ -12,6 +12,9 @@ public static class RequestContext
         set => Current.Value = value;
     }
 
+    /// <summary>The names of the values.</summary>
+    public static IEnumerable<string> Keys => Values?.Keys ?? Enumerable.Empty<string>();
+
     /// <summary>The value of that name, or null.</summary>
     public static object? Get(string key) => Values?.GetValueOrDefault(key);
 
