@@ -23,35 +23,15 @@ internal sealed class FrontDoor(
 
     public async Task InvokeAsync(HttpContext context)
     {
-        if (!IsLimited(context))
-        {
-            await RunAsync(context);
-            return;
-        }
-        if (!admission.TryEnter())
+        var isLimited = IsLimited(context);
+        if (isLimited && !admission.TryEnter())
         {
             await problems.WriteAsync(context, ProblemKind.Overloaded, "As many requests are under way as may be. Nothing was asked or written: try again later.");
             return;
         }
         try
         {
-            await RunAsync(context);
-        }
-        finally
-        {
-            admission.Leave();
-        }
-    }
-
-    /// <summary>True for the API's requests; health and metrics are to be seen under any load.</summary>
-    private static bool IsLimited(HttpContext context) =>
-        RawPath.Of(context).Route != RawRoute.None || context.Request.Path.StartsWithSegments("/v1", StringComparison.Ordinal);
-
-    private async Task RunAsync(HttpContext context)
-    {
-        TraceParent.Send();
-        try
-        {
+            TraceParent.Send();
             if (ChooseEndpoint(context) is { } refused)
             {
                 context.Response.Headers.Allow = refused;
@@ -68,9 +48,15 @@ internal sealed class FrontDoor(
         }
         finally
         {
+            if (isLimited)
+                admission.Leave();
             NameSpan(context);
         }
     }
+
+    /// <summary>True for the API's requests; health and metrics are to be seen under any load.</summary>
+    private static bool IsLimited(HttpContext context) =>
+        RawPath.Of(context).Route != RawRoute.None || context.Request.Path.StartsWithSegments("/v1", StringComparison.Ordinal);
 
     /// <summary>Tells the request's span by its route: the path has the key in it.</summary>
     private static void NameSpan(HttpContext context)

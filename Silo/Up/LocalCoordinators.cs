@@ -48,17 +48,18 @@ internal sealed class LocalCoordinators(UpCluster cluster) : ICoordinators
         for (; ; place++)
         {
             var node = cluster.EntryFrom(place) ?? throw new ClusterUnavailableException("No node is running.", null);
+            Task<TResult>? answer = null;
             try
             {
-                var call = send(node, request, cancellationToken);
-                if (call.IsCompletedSuccessfully) return call.Result;
-                var answer = call.AsTask();
-                if (await Task.WhenAny(answer, node.Killed) == answer) return await answer;
-                _ = answer.ContinueWith(static call => call.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+                answer = send(node, request, cancellationToken).AsTask();
+                return await answer.WaitAsync(node.Killed);
             }
-            catch (Exception exception) when (node.Killed.IsCompleted && exception is not OperationCanceledException { CancellationToken.IsCancellationRequested: true })
+            catch (Exception) when (node.Killed.IsCancellationRequested)
             {
-                // It failed for that.
+                // The node was killed. Nobody else would look at the failure of its call.
+                _ = answer?.ContinueWith(
+                    static call => call.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
+                cancellationToken.ThrowIfCancellationRequested();
             }
 
             if (!mayRepeat) throw new ClusterUnavailableException("The node that ran the request was killed.", null);

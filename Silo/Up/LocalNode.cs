@@ -16,7 +16,7 @@ internal sealed class LocalNode : IRunningNode
     private readonly BreakableConnections _connections = new();
     private readonly KillableDirectory _directory;
     private readonly IHost _host;
-    private readonly TaskCompletionSource _killed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CancellationTokenSource _killed = new();
     private volatile bool _isSilent;
 
     private LocalNode(UpNode node, KvNodeOptions options, StoreSettings store, string tables, MemoryLinks links)
@@ -55,8 +55,8 @@ internal sealed class LocalNode : IRunningNode
     /// <summary>Runs operations of clients on this node.</summary>
     public IDataGrain Data { get; }
 
-    /// <summary>Completes when it is killed.</summary>
-    public Task Killed => _killed.Task;
+    /// <summary>Is cancelled when it is killed.</summary>
+    public CancellationToken Killed => _killed.Token;
 
     public Task<NodeEnding> Ending => _ending.Task;
 
@@ -100,7 +100,8 @@ internal sealed class LocalNode : IRunningNode
     public Task KillAsync()
     {
         _isSilent = true;
-        _killed.TrySetResult();
+        // Not on this thread: the requests that go on elsewhere must not hold up the kill.
+        _ = _killed.CancelAsync();
         _tables.Access.CutOff();
         _directory.Kill();
         _connections.Break();
