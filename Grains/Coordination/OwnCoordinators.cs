@@ -53,10 +53,11 @@ internal sealed class OwnCoordinators(IGrainFactory grains) : ICoordinatorGrain
         var key = (int)(Interlocked.Increment(ref _turn) % (uint)_active.Length);
         if (RequestContext.Get(PresentedKey.ContextName) is not null || Volatile.Read(ref _active[key]) is not { } own)
             return call(At(key), request, cancellationToken);
-        // As with a message, only the request context comes along. Mostly it is empty, and each await is cheaper without a context.
+        // Of the caller's async locals the coordinator needs only the request context. Mostly that is empty, and awaits cost less without.
         using var flow = RequestContext.Keys.Any() ? default : ExecutionContext.SuppressFlow();
         return new(own.Turns.RunAsync(() =>
         {
+            // What a caller's trace has to say comes in the request context, as with a message.
             if (Activity.Current is not null) Activity.Current = null;
             return call(own, request, cancellationToken).AsTask();
         }));

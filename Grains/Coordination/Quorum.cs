@@ -66,11 +66,16 @@ internal sealed class Quorum
     /// <summary>The home replicas, a bit each, that fallbacks stood in for lately: they may lack what those keep.</summary>
     public uint Lagging { get; init; }
 
-    /// <summary>Completes, with true, when the quorum is met or every replica has answered or failed; which of the two shows in <see cref="IsMet"/>.</summary>
+    /// <summary>A replica that must have answered or failed before the quorum is decided, even if enough others have answered.</summary>
+    public int? Awaited { get; set; }
+
+    /// <summary>Completes, with true, when the quorum <see cref="IsDecided"/>. <see cref="IsMet"/> says how.</summary>
     public Task<bool> Decided => IsDecided ? Task.FromResult(true) : (_decided ??= new TaskCompletionSource<bool>()).Task;
 
-    /// <summary>True when the quorum is met, or every replica has answered or failed.</summary>
-    public bool IsDecided => _open == 0 || (IsMet && (!WaitsForHomes || !MayAHomeKnowMore()));
+    /// <summary>True when the quorum is met and waits for nobody, or when every replica has answered or failed.</summary>
+    public bool IsDecided => _open == 0 || (IsMet && !IsAwaitedOpen && (!WaitsForHomes || !MayAHomeKnowMore()));
+
+    private bool IsAwaitedOpen => Awaited is { } replica && IsOpen(replica);
 
     private bool IsSecondShort => _gotOfFirst >= _first.Count && _gotOfSecond < _second.Count;
 

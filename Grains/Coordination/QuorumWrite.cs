@@ -33,7 +33,6 @@ internal sealed class QuorumWrite
     private Task<bool>? _syncing;
     private WriteReply? _minted;
     private bool _mayBeMinted;
-    private bool _spreadsEarly;
     private MergeCommand? _merge;
     private LateMints? _late;
     private long _bytes;
@@ -56,6 +55,9 @@ internal sealed class QuorumWrite
     /// <summary>Whether the content is an operation on a cell, and not what is to be stored.</summary>
     private bool IsOperation => _target.Bucket.Conflict == ConflictPolicy.Merge && CellNames.IsBucket(_target.Key.Bucket);
 
+    /// <summary>Whether times decide between writes. The first home replica then mints, so that one clock orders a key's writes.</summary>
+    private bool IsByTime => _target.Bucket.Conflict == ConflictPolicy.LastWriteWins;
+
     /// <summary>
     /// Writes, and waits for the quorum. Where it is missed because replicas go by another ring, the write goes on by that: a version that was minted is spread again, so that it stays the only one.
     /// </summary>
@@ -71,8 +73,9 @@ internal sealed class QuorumWrite
         if (_minted is { } minted) Spread(-1, minted);
         else if (!_quorum.IsWithinReach()) return await MissedAsync("Too few of the key's replicas are up; nothing was written.", wanted, syncWait);
 
+        var storesFirst = MustStoreFirst(wanted);
+        var first = storesFirst || IsByTime ? 0 : OwnPlace();
         // Fallbacks stand behind the home replicas, so that a home replica mints where one can be reached.
-        var first = FirstMinter(wanted);
         for (var turn = 0; _minted is null && turn < _places.Count && _quorum.IsWithinReach(); turn++)
         {
             var i = turn == 0 ? first : turn <= first ? turn - 1 : turn;
@@ -82,11 +85,13 @@ internal sealed class QuorumWrite
             var command = new WriteCommand(
                 _target.Key, content, wanted.Context, _target.Bucket.Conflict, wanted.Precondition, wanted.Known, _ringVersion,
                 _services.Time.GetUtcNow() + wait, _places[i].StandIn, wanted.IsTouch, wanted.KnownDigest);
-            var (reply, storing) = await MintAsync(i, command, wait);
+            var (reply, storing) = await MintAsync(i, command, wait, storesFirst);
             if (reply is { Status: WriteStatus.Stored })
             {
                 _late?.Add(reply, isKept: true);
                 _minted = reply;
+                // Once it has stored this version, its next one gets a later time, even if its clock goes back after a crash.
+                if (IsByTime) _quorum.Awaited = i;
                 Spread(i, reply);
                 if (storing is not null) _ = AwaitStoreAsync(i, storing, content.Value.Length);
             }
@@ -95,14 +100,14 @@ internal sealed class QuorumWrite
         }
 
         if (_minted is null) return await MissedAsync("Too few replicas took the write. It may still exist on some of them.", wanted, syncWait);
-        if (!_quorum.IsMet)
+        if (!_quorum.IsMet || !_quorum.IsDecided)
         {
             _ = _quorum.SettleAsync(_services.Options.ReplicaTimeout, _services.Time, AskInstead);
             var isDecided = await Waits.DecidedAsync(_services, _quorum, _target.Deadline);
 #if PLANTED_BUGS
             if (!isDecided && PlantedBug.Is(PlantedBug.ExpiredDeadlineAcks)) return new WriteOutcome(null, _minted.Set, _minted.Dot);
 #endif
-            if (!isDecided || (!_quorum.IsMet && _services.Time.GetUtcNow() >= _target.Deadline)) return Expired();
+            if (!_quorum.IsMet && (!isDecided || _services.Time.GetUtcNow() >= _target.Deadline)) return Expired();
         }
 
         return _quorum.IsMet
@@ -110,21 +115,20 @@ internal sealed class QuorumWrite
             : await MissedAsync("Too few replicas acknowledged the write. It exists on some of them and may become visible.", wanted, syncWait);
     }
 
-    /// <summary>
-    /// Chooses the home replica that is asked first, and whether the others may get its version before it has stored it. Usually this is
-    /// the node's own replica, which saves a message. It is the first one where a condition or the times put a key's writes in order, where
-    /// a condition's read could miss a write, and where so many could mint that a key's vector would have no room for them.
-    /// </summary>
-    private int FirstMinter(Wanted wanted)
+    /// <summary>True when the first home replica must make the version, and store it before the others get it.</summary>
+    private bool MustStoreFirst(Wanted wanted) =>
+        // One replica puts such writes in order.
+        wanted.Precondition is not null || CellNames.IsOrdered(_target.Key)
+        // A condition's read could miss what another replica made.
+        || _target.W.IsLocal || !QuorumArithmetic.Intersect(_target.R.Count, _target.W.Count, _target.Bucket.N)
+        // The key's vector has no room for all home replicas.
+        || _homes * EpochsOfEach > _services.Versioning.MaxVectorEntries
+        // After a crash, even a write that was never acknowledged must not win against the next one.
+        || (IsByTime && _target.Bucket.Consistency == Consistency.Strong);
+
+    /// <summary>The place of this node's replica, which mints without a message; the first place if the node is no home of the key.</summary>
+    private int OwnPlace()
     {
-        var bucket = _target.Bucket;
-        if (wanted.Precondition is not null || CellNames.IsOrdered(_target.Key)) return 0;
-        if (_target.W.IsLocal || !QuorumArithmetic.Intersect(_target.R.Count, _target.W.Count, bucket.N)) return 0;
-        if (_homes * EpochsOfEach > _services.Versioning.MaxVectorEntries) return 0;
-        var isByTime = bucket.Conflict == ConflictPolicy.LastWriteWins;
-        // In a strong bucket the first replica stores first: the next write then wins even if the clock goes back after a crash.
-        _spreadsEarly = !isByTime || bucket.Consistency != Consistency.Strong;
-        if (isByTime) return 0;
         for (var i = 0; i < _homes; i++)
             if (_places[i].Replica.Node == _services.Node) return i;
         return 0;
@@ -175,7 +179,8 @@ internal sealed class QuorumWrite
     /// Asks one replica to mint the dot; null when it did not answer in time or failed, which the quorum then says. This node's own may tell of the
     /// version while it still stores it: the others then store it at the same time.
     /// </summary>
-    private async Task<(WriteReply? Reply, Task<WriteReply>? Storing)> MintAsync(int replica, WriteCommand command, TimeSpan wait)
+    private async Task<(WriteReply? Reply, Task<WriteReply>? Storing)> MintAsync(
+        int replica, WriteCommand command, TimeSpan wait, bool storesFirst)
     {
         Task<WriteReply>? call = null;
         var target = _places[replica].Replica;
@@ -184,7 +189,7 @@ internal sealed class QuorumWrite
         target.Calls.Unanswered.Begin(bytes);
         try
         {
-            var early = _spreadsEarly ? new TaskCompletionSource<WriteReply>() : null;
+            var early = storesFirst ? null : new TaskCompletionSource<WriteReply>();
             call = target.Own?.MintAsync(command, IsOperation, early)
                 ?? (IsOperation ? target.Grain.ApplyAsync(command) : target.Grain.WriteAsync(command)).AsTask();
             await (early is null ? (Task)call : Task.WhenAny(early.Task, call)).WaitAsync(wait, _services.Time);

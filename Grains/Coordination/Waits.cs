@@ -15,8 +15,8 @@ internal static class Waits
     }
 
     /// <summary>
-    /// Waits until a quorum is met or every replica has answered, failed or used up its time; false when the request's
-    /// deadline came first. The quorum's <see cref="Quorum.SettleAsync"/> must be running.
+    /// Waits until a quorum is decided; false when the request's deadline came first.
+    /// The quorum's <see cref="Quorum.SettleAsync"/> must be running.
     /// </summary>
     public static Task<bool> DecidedAsync(CoordinatorServices services, Quorum quorum, DateTimeOffset deadline)
     {

@@ -19,8 +19,8 @@ public sealed partial class KeyRangeGrain
         _buckets.HasType(command.Key.Bucket) ? new(Refused(WriteStatus.BucketHasType)) : ApplyAsync(command, early);
 
     /// <summary>
-    /// Whether others may get a new version before it is durable here. Under last-write-wins the next write must get a later time. If a
-    /// crash takes this version from the replica, only the clock sees to that. So this version's time must not be ahead of the clock.
+    /// Whether others may get a new version before it is durable here. Under last-write-wins, one whose time is ahead of the clock may not:
+    /// if a crash took it from this replica, the next write would get an earlier time, and lose.
     /// </summary>
     private bool MayTellOf(VersionSet set, ConflictPolicy conflict) =>
         _tellsEarly && (conflict != ConflictPolicy.LastWriteWins || set.Context.LatestWrite.Time <= time.GetUtcNow());

@@ -21,7 +21,8 @@ internal static class UpLogging
     {
         logging.ClearProviders();
         logging.SetMinimumLevel(LogLevel.Warning);
-        // One rule: of several, only that with the longest category would count. Its level spares the filter Orleans' many questions.
+        // One rule: of several, only that with the longest category would count. Orleans checks lower levels several times for each
+        // message. With a least level in the rule, these checks do not call the filter.
         var rule = new LoggerFilterRule(null, null, LogLevel.Warning, (_, category, level) => level >= LeastOf(category) && !isSilent());
         logging.Services.Configure<LoggerFilterOptions>(filters => filters.Rules.Add(rule));
         logging.AddSimpleConsole(console =>

@@ -29,6 +29,23 @@ public sealed class QuorumTests
         Assert.Equal(needed, quorum.Got);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_quorum_that_is_met_waits_for_an_awaited_replica_to_answer_or_fail(bool answers)
+    {
+        var quorum = Of(4, 2);
+        quorum.Awaited = 0;
+        var decided = quorum.Decided;
+        quorum.Succeeded(1);
+        quorum.Succeeded(2);
+        Assert.True(quorum.IsMet);
+        Assert.False(decided.IsCompleted);
+        if (answers) quorum.Succeeded(0);
+        else quorum.Close(0, ReplicaStatus.Failed, null);
+        Assert.True(decided.IsCompleted);
+    }
+
     [Fact]
     public void A_quorum_out_of_reach_is_decided_when_the_last_replica_has_answered()
     {

@@ -19,12 +19,10 @@ public sealed class MintingTests : IAsyncDisposable
         if (_kv is not null) await _kv.DisposeAsync();
     }
 
-    [Theory]
-    [InlineData(ConflictPolicy.Siblings)]
-    [InlineData(ConflictPolicy.LastWriteWins)]
-    public async Task A_write_is_acknowledged_by_others_while_the_node_that_made_the_version_still_stores_it(ConflictPolicy conflict)
+    [Fact]
+    public async Task A_write_is_acknowledged_by_others_while_the_node_that_made_the_version_still_stores_it()
     {
-        var (kv, _) = await StartAsync(3, conflict);
+        var (kv, _) = await StartAsync(3);
         var (key, _) = await kv.FindKeyAsync(static homes => homes[0] == "Silo_0");
         // Only a replica that is active tells of a version early.
         await ReadAsync(kv, key, "Silo_0");
@@ -41,6 +39,44 @@ public sealed class MintingTests : IAsyncDisposable
             async () => (await ReadAsync(kv, key, "Silo_0")).Status == ReadStatus.Found, "the node has stored it as well");
         // One write is one version, wherever it was stored first.
         Assert.Equal(["v"], await kv.ValuesAsync(key));
+    }
+
+    [Fact]
+    public async Task A_last_write_goes_to_all_replicas_at_once_and_its_answer_waits_for_its_maker()
+    {
+        var (kv, _) = await StartAsync(3, ConflictPolicy.LastWriteWins);
+        var (key, homes) = await kv.FindKeyAsync(static homes => homes[0] == "Silo_0");
+        await ReadAsync(kv, key, "Silo_0");
+        var (gate, _) = HoldWrites(key);
+        var put = Coordinator(kv).PutAsync(Put(key, "v"), CancellationToken.None).AsTask();
+        foreach (var other in homes.Skip(1))
+            await Eventually.TrueAsync(async () => (await ReadAsync(kv, key, other)).Status == ReadStatus.Found, $"{other} has stored it");
+        // Both others answer this later write, so their answers to the first one have come too.
+        var later = Put(key with { Key = "later" }, "v") with { W = QuorumSize.All };
+        Assert.Null((await Coordinator(kv).PutAsync(later, CancellationToken.None)).Error);
+        Assert.False(put.IsCompleted);
+
+        gate.SetResult();
+        Assert.Null((await put).Error);
+        Assert.Equal("Silo_0", Assert.Single((await ReadAsync(kv, key, "Silo_0")).Set!.Siblings).Dot.Actor.Node);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_last_write_is_acknowledged_by_the_others_when_its_maker_fails_or_the_deadline_comes(bool fails)
+    {
+        var (kv, _) = await StartAsync(3, ConflictPolicy.LastWriteWins);
+        var (key, homes) = await kv.FindKeyAsync(static homes => homes[0] == "Silo_0");
+        await ReadAsync(kv, key, "Silo_0");
+        var (gate, _) = HoldWrites(key);
+        var timeout = kv.Service<CoordinationOptions>().ReplicaTimeout - TimeSpan.FromSeconds(1);
+        var put = Coordinator(kv).PutAsync(Put(key, "v") with { Timeout = timeout }, CancellationToken.None).AsTask();
+        await Eventually.TrueAsync(async () => (await ReadAsync(kv, key, homes[1])).Status == ReadStatus.Found, "another has stored it");
+        if (fails) gate.SetException(new StoreFullException("full"));
+        Assert.Null((await put).Error);
+        Assert.Equal("Silo_0", Assert.Single((await ReadAsync(kv, key, homes[1])).Set!.Siblings).Dot.Actor.Node);
+        gate.TrySetResult();
     }
 
     [Fact]
