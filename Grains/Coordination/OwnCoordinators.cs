@@ -4,8 +4,8 @@ using OrleansKv.Access;
 namespace OrleansKv.Coordination;
 
 /// <summary>
-/// The node's coordinators for callers in its process, such as its front door: reads, writes and deletes go to them without a message. Calls take
-/// them in turn. Calls with an access key, and all others, are messages, which are checked.
+/// The node's coordinators for callers in its process, such as its front door: reads, writes and deletes go to them without a message.
+/// Calls take them in turn. Calls with an access key, and all others, are messages, which are checked.
 /// </summary>
 internal sealed class OwnCoordinators(IGrainFactory grains) : ICoordinatorGrain
 {
@@ -53,7 +53,7 @@ internal sealed class OwnCoordinators(IGrainFactory grains) : ICoordinatorGrain
         var key = (int)(Interlocked.Increment(ref _turn) % (uint)_active.Length);
         if (RequestContext.Get(PresentedKey.ContextName) is not null || Volatile.Read(ref _active[key]) is not { } own)
             return call(At(key), request, cancellationToken);
-        // Of the caller's async locals the coordinator needs only the request context. Mostly that is empty, and awaits cost less without.
+        // Each await costs more with the caller's async locals. The coordinator needs only the request context, which mostly is empty.
         using var flow = RequestContext.Keys.Any() ? default : ExecutionContext.SuppressFlow();
         return new(own.Turns.RunAsync(() =>
         {

@@ -126,7 +126,7 @@ internal sealed class QuorumWrite
         // After a crash, even a write that was never acknowledged must not win against the next one.
         || (IsByTime && _target.Bucket.Consistency == Consistency.Strong);
 
-    /// <summary>The place of this node's replica, which mints without a message; the first place if the node is no home of the key.</summary>
+    /// <summary>The place of this node's replica, which mints without a message. The first place if the node has none.</summary>
     private int OwnPlace()
     {
         for (var i = 0; i < _homes; i++)

@@ -19,8 +19,8 @@ public sealed partial class KeyRangeGrain
         _buckets.HasType(command.Key.Bucket) ? new(Refused(WriteStatus.BucketHasType)) : ApplyAsync(command, early);
 
     /// <summary>
-    /// Whether others may get a new version before it is durable here. Under last-write-wins, one whose time is ahead of the clock may not:
-    /// if a crash took it from this replica, the next write would get an earlier time, and lose.
+    /// Whether others may get a new version before it is durable here. Under last-write-wins they may not if its time is ahead of the
+    /// clock. If a crash took such a version from this replica, the next write would get an earlier time, and lose.
     /// </summary>
     private bool MayTellOf(VersionSet set, ConflictPolicy conflict) =>
         _tellsEarly && (conflict != ConflictPolicy.LastWriteWins || set.Context.LatestWrite.Time <= time.GetUtcNow());

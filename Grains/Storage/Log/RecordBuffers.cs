@@ -4,7 +4,7 @@ namespace OrleansKv.Storage.Log;
 
 /// <summary>
 /// Buffers for records that wait for a store. Under load hundreds of small ones wait at once. The shared pool keeps only 32 of a size for
-/// each processor, so most of them would be allocated anew.
+/// each processor, so many would be allocated anew.
 /// </summary>
 internal static class RecordBuffers
 {

@@ -52,7 +52,7 @@ public sealed class MintingTests : IAsyncDisposable
         foreach (var other in homes.Skip(1))
             await Eventually.TrueAsync(async () => (await ReadAsync(kv, key, other)).Status == ReadStatus.Found, $"{other} has stored it");
         // Both others answer this later write, so their answers to the first one have come too.
-        var later = Put(key with { Key = "later" }, "v") with { W = QuorumSize.All };
+        var later = Put(key with { Key = "later" }, "v") with { W = 3 };
         Assert.Null((await Coordinator(kv).PutAsync(later, CancellationToken.None)).Error);
         Assert.False(put.IsCompleted);
 
