@@ -90,7 +90,7 @@ internal sealed class QuorumWrite
             {
                 _late?.Add(reply, isKept: true);
                 _minted = reply;
-                // Once it has stored this version, its next one gets a later time, even if its clock goes back after a crash.
+                // Once the minter has stored this version, it gives the next one a later time, even if a crash sets its clock back.
                 if (IsByTime) _quorum.Awaited = i;
                 Spread(i, reply);
                 if (storing is not null) _ = AwaitStoreAsync(i, storing, content.Value.Length);
@@ -100,6 +100,7 @@ internal sealed class QuorumWrite
         }
 
         if (_minted is null) return await MissedAsync("Too few replicas took the write. It may still exist on some of them.", wanted, syncWait);
+        // A quorum that has already failed comes here too: after the deadline, the client gets the deadline's error.
         if (!_quorum.IsMet || !_quorum.IsDecided)
         {
             _ = _quorum.SettleAsync(_services.Options.ReplicaTimeout, _services.Time, AskInstead);
