@@ -41,7 +41,7 @@ internal sealed class ParentLink(IServiceProvider services, SeverableNetwork net
     public async Task RunAsync()
     {
         await output.WriteLineAsync(Done);
-        while (await input.ReadLineAsync() is { } word)
+        while (await ReadWordAsync() is { } word)
         {
             if (word == Cut) network.Cut();
             if (word == Heal) network.Heal();
@@ -50,4 +50,8 @@ internal sealed class ParentLink(IServiceProvider services, SeverableNetwork net
         }
         network.Heal();
     }
+
+    /// <summary>A read of the console blocks its thread, even an asynchronous one. The pool has too few threads for that.</summary>
+    private Task<string?> ReadWordAsync() =>
+        Task.Factory.StartNew(input.ReadLine, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 }

@@ -99,10 +99,13 @@ internal static class UpCommand
     {
         try
         {
-            await Console.OpenStandardInput().CopyToAsync(Stream.Null, stop.Token);
+            // A read of the console blocks its thread, even an asynchronous one. The pool has too few threads for that.
+            await Task.Factory.StartNew(
+                static () => Console.OpenStandardInput().CopyTo(Stream.Null), CancellationToken.None, TaskCreationOptions.LongRunning,
+                TaskScheduler.Default);
             await stop.CancelAsync();
         }
-        catch (Exception exception) when (exception is OperationCanceledException or ObjectDisposedException)
+        catch (ObjectDisposedException)
         {
             // It has stopped already.
         }
