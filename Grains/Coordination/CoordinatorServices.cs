@@ -3,6 +3,7 @@ using OrleansKv.Configuration;
 using OrleansKv.Coordination.Batches;
 using OrleansKv.DataTypes;
 using OrleansKv.Membership;
+using OrleansKv.Pacing;
 
 namespace OrleansKv.Coordination;
 
@@ -23,7 +24,8 @@ internal sealed record CoordinatorServices(
     OwnReplicas OwnReplicas,
     ValueMerges Merges,
     ReadyWork Work,
-    RingSync? Sync = null)
+    RingSync? Sync = null,
+    ProcessLoad? Process = null)
 {
     /// <summary>Until now the others took the place of the node itself.</summary>
     private readonly ConcurrentDictionary<string, NodeCalls> _calls =
@@ -52,6 +54,9 @@ internal sealed record CoordinatorServices(
     public SiblingPace SiblingPace { get; } = new(Time);
 
     public ValueSizes ValueSizes { get; } = new();
+
+    /// <summary>How many client requests run on this node; in its whole process where that has several nodes.</summary>
+    public int RunningRequests => Math.Max(Requests.Pieces, Process?.Requests ?? 0);
 
     /// <summary>This node's name.</summary>
     public string Node => Zone.Node;

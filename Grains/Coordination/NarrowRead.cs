@@ -11,7 +11,7 @@ internal sealed class NarrowRead(CoordinatorServices services, DataTarget target
     /// <summary>A read asks all replicas if its number, spread over 32 bits, is below this: one read in 32.</summary>
     private const uint AllBelow = 1u << 27;
 
-    /// <summary>One read in 256, while the node runs <see cref="BusyFrom"/> requests or more: such a read cannot join a batch.</summary>
+    /// <summary>One read in 256, while <see cref="BusyFrom"/> requests or more are running: such a read cannot join a batch.</summary>
     private const uint AllBelowWhenBusy = 1u << 24;
     internal const int BusyFrom = 8;
 
@@ -25,7 +25,7 @@ internal sealed class NarrowRead(CoordinatorServices services, DataTarget target
     {
         var needed = target.R;
         var turn = services.NextRead();
-        var allBelow = services.Requests.Pieces >= BusyFrom ? AllBelowWhenBusy : AllBelow;
+        var allBelow = services.RunningRequests >= BusyFrom ? AllBelowWhenBusy : AllBelow;
         // Spread by the golden ratio, so that it is not always the same keys of a client that reads some in turn.
         if (needed.IsLocal || turn * 2_654_435_769 < allBelow) return null;
         var table = services.Replicas;

@@ -115,7 +115,7 @@ public static class KvSiloBuilderExtensions
             NodeOf(provider), new WorkUnderWay(options.Coordination.MaxConcurrentRequests, options.Coordination.MaxRequestBytesInFlight)));
         services.AddSingleton<ReadRepair>();
         services.AddSingleton(provider => new OwnZone(NodeOf(provider), options));
-        services.TryAddSingleton(new ReadyWork(TaskScheduler.Default));
+        services.TryAddSingleton(new ReadyWork(IdleQueue.Shared.ForMessages()));
         services.AddSingleton<CoordinatorServices>();
         services.AddSingleton<OwnCoordinators>();
         services.AddSingleton<ICoordinatorGrain>(static provider => provider.GetRequiredService<OwnCoordinators>());

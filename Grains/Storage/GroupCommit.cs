@@ -5,7 +5,7 @@ namespace OrleansKv.Storage;
 
 /// <summary>
 /// Lets one write, or one transaction, serve everything that waits. The first write that finds none under way begins a batch; what comes
-/// meanwhile goes into the next one, which begins when the first has ended. No write waits for a batch to fill up.
+/// meanwhile goes into the next one, which begins after the first has ended. No write waits for a batch to reach a size.
 /// </summary>
 /// <param name="run">Runs work on a batch, where it may block and whatever becomes of those who wait for it.</param>
 /// <param name="write">Writes a batch and makes it durable.</param>

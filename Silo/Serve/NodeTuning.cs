@@ -15,7 +15,7 @@ internal static class NodeTuning
     /// <summary>Sets up the thread pool and the web server.</summary>
     public static void AddTo(WebApplicationBuilder builder)
     {
-        // With one core the pool begins with one thread. Requests would stand still whenever that waits for the disk.
+        // With one core the pool begins with one thread. Requests would stand still whenever that blocks, or computes for long.
         ThreadPool.GetMinThreads(out var workers, out var ports);
         ThreadPool.SetMinThreads(Math.Max(2, workers), ports);
         // The thread that has read a request handles it. That is unsafe for handlers that block, which the front door's do not.

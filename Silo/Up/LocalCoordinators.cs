@@ -49,6 +49,7 @@ internal sealed class LocalCoordinators(UpCluster cluster) : ICoordinators
         {
             var node = cluster.EntryFrom(place) ?? throw new ClusterUnavailableException("No node is running.", null);
             Task<TResult>? answer = null;
+            cluster.Load.Begin();
             try
             {
                 answer = send(node, request, cancellationToken).AsTask();
@@ -60,6 +61,10 @@ internal sealed class LocalCoordinators(UpCluster cluster) : ICoordinators
                 _ = answer?.ContinueWith(
                     static call => call.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
                 cancellationToken.ThrowIfCancellationRequested();
+            }
+            finally
+            {
+                cluster.Load.End();
             }
 
             if (!mayRepeat) throw new ClusterUnavailableException("The node that ran the request was killed.", null);

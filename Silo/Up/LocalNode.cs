@@ -1,6 +1,7 @@
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Hosting;
+using OrleansKv.Pacing;
 using OrleansKv.Ring;
 using OrleansKv.Silo.Nodes;
 using OrleansKv.Silo.Tables;
@@ -19,7 +20,7 @@ internal sealed class LocalNode : IRunningNode
     private readonly CancellationTokenSource _killed = new();
     private volatile bool _isSilent;
 
-    private LocalNode(UpNode node, KvNodeOptions options, StoreSettings store, string tables, MemoryLinks links)
+    private LocalNode(UpNode node, KvNodeOptions options, StoreSettings store, string tables, MemoryLinks links, ProcessLoad load)
     {
         _tables = new SiloTables(tables);
         _directory = new KillableDirectory(new SystemStoreDirectory(store.DirectoryOf(node.Name)));
@@ -27,6 +28,7 @@ internal sealed class LocalNode : IRunningNode
         // Of a node that was killed nothing is heard, as of a process.
         UpLogging.Configure(builder.Logging, () => _isSilent);
         builder.Services.AddSingleton<IHostLifetime, LedLifetime>();
+        builder.Services.AddSingleton(load);
         builder.UseOrleans(silo =>
         {
             NodeSilo.Configure(
@@ -66,9 +68,10 @@ internal sealed class LocalNode : IRunningNode
 
     /// <summary>Starts it.</summary>
     public static async Task<IRunningNode> StartAsync(
-        UpNode node, KvNodeOptions options, StoreSettings store, string tables, MemoryLinks links, CancellationToken cancellationToken)
+        UpNode node, KvNodeOptions options, StoreSettings store, string tables, MemoryLinks links, ProcessLoad load,
+        CancellationToken cancellationToken)
     {
-        var started = new LocalNode(node, options, store, tables, links);
+        var started = new LocalNode(node, options, store, tables, links, load);
         try
         {
             await started._host.StartAsync(cancellationToken);

@@ -18,7 +18,7 @@ namespace OrleansKv.Silo.Up;
 /// <summary>A cluster and its front door, running.</summary>
 internal sealed class UpApplication : IAsyncDisposable
 {
-    private const int SpareThreads = 2;
+    private const int SpareThreads = 1;
 
     /// <summary>Requests under way when a stop is asked for get this long.</summary>
     private static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(2);
@@ -73,7 +73,7 @@ internal sealed class UpApplication : IAsyncDisposable
     /// <param name="map">Endpoints to map beside the API's, on the same server.</param>
     public static async Task<UpApplication> StartAsync(UpSettings settings, CancellationToken cancellationToken, Action<WebApplication>? map = null)
     {
-        // The pool begins with a thread for each core. Stores keep some waiting for the disk, and requests would stand still meanwhile.
+        // The pool begins with a thread for each core. One more keeps the cores busy while a thread reads or writes the silos' tables.
         ThreadPool.GetMinThreads(out var workers, out var ports);
         ThreadPool.SetMinThreads(Math.Max(workers, Environment.ProcessorCount + SpareThreads), ports);
         var options = new KvNodeOptions { Members = UpCluster.Members(settings.Nodes) };

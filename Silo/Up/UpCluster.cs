@@ -5,6 +5,7 @@ using Orleans.Configuration;
 using Orleans.Messaging;
 using OrleansKv.Configuration;
 using OrleansKv.Hosting;
+using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 
@@ -52,6 +53,9 @@ internal sealed partial class UpCluster : IAsyncDisposable
 
     /// <summary>The directory that the nodes' silos share, while the cluster runs.</summary>
     public string Tables => _tables!.FullName;
+
+    /// <summary>The requests that the front door has handed to nodes in this process.</summary>
+    public ProcessLoad Load { get; } = new();
 
     /// <summary>The names of the nodes, running or not.</summary>
     public ImmutableArray<string> Nodes => [.. _nodes.Select(node => node.Name)];
@@ -169,7 +173,7 @@ internal sealed partial class UpCluster : IAsyncDisposable
     {
         var running = node.Running = HasFaults
             ? await ChildNode.StartAsync(node, _options, _store, Tables, cancellationToken)
-            : await LocalNode.StartAsync(node, _options, _store, Tables, _links, cancellationToken);
+            : await LocalNode.StartAsync(node, _options, _store, Tables, _links, Load, cancellationToken);
         running.Ring?.Became += ring => NoteRemoved(RemovedNode.AllOf(ring));
         _ = FollowAsync(node, running);
     }

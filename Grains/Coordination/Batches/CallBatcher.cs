@@ -22,10 +22,10 @@ internal sealed class CallBatcher<TAnswer>
     /// <summary>True while a batch waits to be sent, and takes more calls.</summary>
     public bool IsGathering => Volatile.Read(ref _open) is not null;
 
-    /// <summary>Makes a call. It goes alone, and at once, if it is large or the node runs no other request.</summary>
+    /// <summary>Makes a call. It goes alone, and at once, if it is large or no other request runs.</summary>
     public Task<TAnswer> SendAsync(BatchedCall<TAnswer> call, CoordinatorServices services)
     {
-        if (services.Requests.Pieces <= 1 || call.MaxLength > MaxBytes / 2 || !TryAdd(call, services.Time, out var begun))
+        if (services.RunningRequests <= 1 || call.MaxLength > MaxBytes / 2 || !TryAdd(call, services.Time, out var begun))
             return call.SendAloneAsync().AsTask();
         if (begun is not null) _ = SendBatchAsync(begun, services);
         return call.Task;
@@ -93,10 +93,11 @@ internal sealed class CallBatcher<TAnswer>
     }
 }
 
-/// <summary>The work of the process that waits for a processor: that of the thread pool, unless the simulator gives its own.</summary>
+/// <summary>The work of the process that waits for a processor.</summary>
+/// <param name="scheduler">Runs a task after that work: the <see cref="Pacing.IdleQueue"/>, unless the simulator gives its own.</param>
 internal sealed class ReadyWork(TaskScheduler scheduler)
 {
     /// <summary>Lets all work that is ready go first. <see cref="Task.Yield"/> would do that for the turns of one grain only.</summary>
     public Task YieldAsync() =>
-        Task.Factory.StartNew(static () => { }, CancellationToken.None, TaskCreationOptions.PreferFairness, scheduler);
+        Task.Factory.StartNew(static () => { }, CancellationToken.None, TaskCreationOptions.None, scheduler);
 }

@@ -13,20 +13,37 @@ internal static class BlockingCalls
 {
     private const string Reason = "The real disk is outside of the grains' deterministic world; the simulator replaces it as a whole.";
 
+    /// <summary>Enough for many reads to wait for the disk at once.</summary>
+    private static readonly BlockingThreads Threads = new("Store calls", maxThreads: 32);
+
     internal static Task RunAsync(Action call) => RunAsync(() => { call(); return true; });
 
-    internal static Task<T> RunAsync<T>(Func<T> call) => DiskThread.IsCurrent ? Task.FromResult(Translated(call)) : RunInPoolAsync(call);
+    internal static Task<T> RunAsync<T>(Func<T> call) => DiskThread.IsCurrent ? Task.FromResult(Translated(call)) : RunAsideAsync(call);
 
-    /// <summary>Runs a call never on a thread for batches.</summary>
-    [SuppressMessage("ApiDesign", "RS0030:Do not use banned APIs", Justification = Reason)]
-    internal static Task<T> RunInPoolAsync<T>(Func<T> call) => Task.Run(() => Translated(call));
+    /// <summary>Runs a call on a thread that serves neither requests nor batches.</summary>
+    internal static Task<T> RunAsideAsync<T>(Func<T> call)
+    {
+        var done = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Threads.Run(() =>
+        {
+            try
+            {
+                done.SetResult(Translated(call));
+            }
+            catch (Exception exception)
+            {
+                done.SetException(exception);
+            }
+        });
+        return done.Task;
+    }
 
     /// <summary>Runs work that waits for a server, outside of all turns.</summary>
     [SuppressMessage("ApiDesign", "RS0030:Do not use banned APIs", Justification = Reason)]
     internal static Task RunInPoolAsync(Func<ValueTask> work) => Task.Run(() => work().AsTask());
 
     /// <summary>The store's exception for one of the system's.</summary>
-    internal static IOException Translate(Exception exception) => exception switch
+    private static IOException Translate(Exception exception) => exception switch
     {
         StoreFullException or StoreUnusableException => (IOException)exception,
         IOException io when IsFull(io) => new StoreFullException($"No space is left on the disk: {io.Message}", io),

@@ -130,25 +130,12 @@ internal sealed class SystemStoreFile(SafeFileHandle handle, SafeFileHandle? wri
     public bool TryRead(Memory<byte> buffer, long offset) =>
         MemoryMarshal.TryGetArray<byte>(buffer, out var array) && Posix.ReadCached(handle, array, offset) == buffer.Length;
 
-    public async ValueTask<int> ReadAsync(Memory<byte> buffer, long offset)
+    public async ValueTask<int> ReadAsync(Memory<byte> buffer, long offset) => await BlockingCalls.RunAsync(() =>
     {
         var read = 0;
-        try
-        {
-            while (read < buffer.Length)
-            {
-                var count = await RandomAccess.ReadAsync(handle, buffer[read..], offset + read);
-                if (count == 0) break;
-                read += count;
-            }
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            throw BlockingCalls.Translate(exception);
-        }
-
+        while (read < buffer.Length && RandomAccess.Read(handle, buffer.Span[read..], offset + read) is > 0 and var count) read += count;
         return read;
-    }
+    });
 
     public async ValueTask WriteAsync(IReadOnlyList<ReadOnlyMemory<byte>> buffers, long offset) =>
         await BlockingCalls.RunAsync(() => Write(buffers, offset));
@@ -187,7 +174,7 @@ internal sealed class SystemStoreFile(SafeFileHandle handle, SafeFileHandle? wri
     public async ValueTask PrepareAsync(long offset, int length)
     {
         if (writeThrough is null) return;
-        await BlockingCalls.RunInPoolAsync(() =>
+        await BlockingCalls.RunAsideAsync(() =>
         {
             for (var end = offset + length; offset < end; offset += Zeros.Length)
                 RandomAccess.Write(writeThrough, Zeros.AsSpan(0, (int)Math.Min(Zeros.Length, end - offset)), offset);

@@ -29,6 +29,18 @@ public sealed class CallBatcherTests
         Assert.Empty(_replica.Batches);
     }
 
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(2, 1)]
+    public void The_call_of_a_nodes_only_request_begins_a_batch_while_its_process_runs_another(int ofProcess, int batches)
+    {
+        _nodes.Requests.End();
+        for (var i = 0; i < ofProcess; i++) _nodes.Process.Begin();
+        _ = SendAsync(Merge("a"));
+        _nodes.Work.Run();
+        Assert.Equal((1 - batches, batches), (_replica.Merges.Count, _replica.Batches.Count));
+    }
+
     [Fact]
     public async Task Calls_that_are_ready_together_share_a_message_and_each_gets_its_own_answer()
     {

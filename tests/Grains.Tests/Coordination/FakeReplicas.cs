@@ -5,6 +5,7 @@ using OrleansKv.Coordination.Batches;
 using OrleansKv.DataTypes;
 using OrleansKv.Hosting;
 using OrleansKv.Membership;
+using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Versioning;
@@ -43,7 +44,7 @@ internal sealed class FakeReplicas
         Services = new CoordinatorServices(
             ring, new ActiveNodes(Membership), new FakeMemberStates(Suspected), grains, new BucketCatalog(Options, Time),
             ReadRepairs(), Requests, new ContextTokens(new VersioningOptions(), "test"), Options, new VersioningOptions(), Time, ownZone, new OwnReplicas(),
-            new ValueMerges([], Options.MaxValueBytes, NullLogger<ValueMerges>.Instance), new ReadyWork(Work));
+            new ValueMerges([], Options.MaxValueBytes, NullLogger<ValueMerges>.Instance), new ReadyWork(Work), Process: Process);
         if (justStarted) return;
         foreach (var home in Homes) _ = Services.Replicas.Fallback(0, home.Node).Calls.MayLag(Time, Services.Nodes.AddressOf(home.Node));
         Time.Advance(Options.CatchUpTime);
@@ -61,6 +62,8 @@ internal sealed class FakeReplicas
     public CoordinationOptions Options { get; }
 
     public WorkUnderWay Requests { get; }
+
+    public ProcessLoad Process { get; } = new();
 
     public CoordinatorServices Services { get; }
 

@@ -144,11 +144,13 @@ public sealed class NarrowReadTests
     }
 
     [Theory]
-    [InlineData(NarrowRead.BusyFrom - 1, 32)]
-    [InlineData(NarrowRead.BusyFrom, 256)]
-    public void One_read_in_32_asks_all_and_fewer_on_a_busy_node(int requests, int oneIn)
+    [InlineData(NarrowRead.BusyFrom - 1, NarrowRead.BusyFrom - 1, 32)]
+    [InlineData(NarrowRead.BusyFrom, 0, 256)]
+    [InlineData(1, NarrowRead.BusyFrom, 256)]
+    public void One_read_in_32_asks_all_and_fewer_on_a_busy_node_or_in_a_busy_process(int requests, int ofProcess, int oneIn)
     {
         for (var i = 0; i < requests; i++) _replicas.Requests.Begin(0);
+        for (var i = 0; i < ofProcess; i++) _replicas.Process.Begin();
         var wide = 0;
         for (var i = 0; i < 20 * oneIn; i++)
         {

@@ -1,0 +1,19 @@
+using System.Text.Json.Nodes;
+
+namespace OrleansKv.Tool;
+
+/// <summary>The settings that <c>docs/performance.md</c> lists. Without one, a program only gets slower, which no other test notices.</summary>
+public sealed class RuntimeSettingsTests
+{
+    [Theory]
+    [InlineData("kv", "System.Threading.ThreadPool.HillClimbing.Disable", "true")]
+    [InlineData("kv", "System.GC.DGen0GrowthPercent", "400")]
+    [InlineData("kv", "System.Runtime.TieredCompilation.CallCountThreshold", "1024")]
+    [InlineData("OrleansKv.Silo", "System.Runtime.TieredPGO", "false")]
+    [InlineData("OrleansKv.Silo", "System.Threading.ThreadPool.UnfairSemaphoreSpinLimit", "8")]
+    public async Task A_program_brings_its_settings_of_the_runtime(string program, string setting, string value)
+    {
+        var file = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(AppContext.BaseDirectory, $"{program}.runtimeconfig.json")));
+        Assert.Equal(value, file?["runtimeOptions"]?["configProperties"]?[setting]?.ToJsonString());
+    }
+}
