@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace OrleansKv.Tool;
 
-/// <summary>The settings that <c>docs/performance.md</c> lists. Without one, a program only gets slower, which no other test notices.</summary>
+/// <summary>Without one of these settings a program only gets slower, which no other test notices.</summary>
 public sealed class RuntimeSettingsTests
 {
     [Theory]

@@ -2,7 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace OrleansKv.Storage.Files;
 
-/// <summary>Threads for work that blocks, so that the thread pool stays free for requests. One starts at once, more when all are busy.</summary>
+/// <summary>
+/// Threads for work that blocks, so that the thread pool stays free for requests. One starts at once, more when all are busy.
+/// </summary>
 [SuppressMessage("ApiDesign", "RS0030:Do not use banned APIs", Justification = "As in BlockingCalls: a simulated disk takes its place.")]
 internal sealed class BlockingThreads
 {

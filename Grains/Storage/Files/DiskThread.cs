@@ -17,7 +17,7 @@ internal static class DiskThread
     /// <summary>True on such a thread: calls of the system may block it.</summary>
     internal static bool IsCurrent => Threads.IsCurrent;
 
-    /// <summary>Runs work on one of the threads, once the <see cref="IdleQueue"/> lets it. At most one piece waits for each store.</summary>
+    /// <summary>Runs work on one of the threads, after the <see cref="IdleQueue"/>. At most one piece waits for each store.</summary>
     internal static Task RunAsync(Func<ValueTask> work)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -11,7 +11,8 @@ public sealed class BlockingThreadsTests
         var threads = new BlockingThreads("test", MaxThreads);
         using var together = new Barrier(MaxThreads);
         var work = Enumerable.Range(0, 4 * MaxThreads).Select(_ => new TaskCompletionSource<(bool HasMet, int Thread)>()).ToList();
-        foreach (var done in work) threads.Run(() => done.SetResult((together.SignalAndWait(Patience), Environment.CurrentManagedThreadId)));
+        foreach (var done in work)
+            threads.Run(() => done.SetResult((together.SignalAndWait(Patience), Environment.CurrentManagedThreadId)));
         var results = await Task.WhenAll(work.Select(static done => done.Task));
         Assert.All(results, static result => Assert.True(result.HasMet));
         Assert.Equal(MaxThreads, results.DistinctBy(static result => result.Thread).Count());
@@ -39,7 +40,8 @@ public sealed class BlockingThreadsTests
     [Fact]
     public async Task A_call_of_the_store_blocks_neither_a_thread_of_the_pool_nor_one_for_batches()
     {
-        var (isOfPool, isForBatches) = await BlockingCalls.RunAsync(static () => (Thread.CurrentThread.IsThreadPoolThread, DiskThread.IsCurrent));
+        var (isOfPool, isForBatches) =
+            await BlockingCalls.RunAsync(static () => (Thread.CurrentThread.IsThreadPoolThread, DiskThread.IsCurrent));
         Assert.False(isOfPool);
         Assert.False(isForBatches);
     }
@@ -47,7 +49,8 @@ public sealed class BlockingThreadsTests
     [Fact]
     public async Task What_a_call_throws_reaches_its_caller_and_a_refusal_of_the_system_becomes_an_IO_error()
     {
-        await Assert.ThrowsAsync<ObjectDisposedException>(() => BlockingCalls.RunAsync(static () => throw new ObjectDisposedException("file")));
+        await Assert.ThrowsAsync<ObjectDisposedException>(
+            () => BlockingCalls.RunAsync(static () => throw new ObjectDisposedException("file")));
         await Assert.ThrowsAsync<IOException>(() => BlockingCalls.RunAsync(static () => throw new UnauthorizedAccessException()));
     }
 }
