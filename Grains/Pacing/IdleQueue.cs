@@ -15,8 +15,9 @@ internal sealed class IdleQueue(TimeProvider time, Func<long> countReadyWork, Ac
     internal static readonly TimeSpan MaxWait = TimeSpan.FromMilliseconds(5);
 
     /// <summary>
-    /// A check that runs this soon after it was queued found the shared queue empty. What work is left waits in the local queues of busy
-    /// threads. To check again and again would keep this thread from taking that work.
+    /// The pool has one shared queue, and one queue for each thread. A thread takes work from another thread only when the shared queue is
+    /// empty. A check that runs this soon after it was queued was alone in the shared queue. It counts the pool as idle: more checks would
+    /// keep this thread from helping the others.
     /// </summary>
     internal static readonly TimeSpan EmptyQueueTime = TimeSpan.FromMicroseconds(20);
 

@@ -29,6 +29,6 @@ internal sealed record NodeSettings
     /// </summary>
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(25);
 
-    /// <summary>On Linux, whether a thread that wakes up lets running threads go on; see <see cref="NodeTuning"/>. Default true.</summary>
+    /// <summary>On Linux, whether threads interrupt each other less; see <see cref="ThreadScheduling"/>. Default true.</summary>
     public bool BatchScheduling { get; init; } = true;
 }

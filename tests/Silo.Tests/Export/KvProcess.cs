@@ -31,6 +31,9 @@ internal sealed class KvProcess : IAsyncDisposable
         _process.BeginErrorReadLine();
     }
 
+    /// <summary>Its number in the system.</summary>
+    public int Id => _process.Id;
+
     /// <summary>What it has said, on either way.</summary>
     public string Said => string.Join('\n', _lines);
 
