@@ -61,7 +61,8 @@ internal static class NodeProcess
             builder.Services.AddSingleton<IHostLifetime, LedLifetime>();
         }
         await using var app = builder.Build();
-        if (settings.Node.BatchScheduling) app.Lifetime.ApplicationStarted.Register(ThreadScheduling.UseBatches);
+        if (settings.Node.BatchScheduling)
+            app.Lifetime.ApplicationStarted.Register(() => ThreadScheduling.UseBatches(app.Lifetime.ApplicationStopping));
         app.MapKvApi();
         app.MapKvPage();
         using var signals = new StopSignals();

@@ -23,8 +23,8 @@ internal static class ThreadScheduling
 
     private const string Threads = "/proc/self/task";
 
-    /// <summary><c>SCHED_FLAG_RESET_ON_FORK</c>: threads that this one starts do not inherit its time slice.</summary>
-    private const ulong NotInherited = 1;
+    /// <summary>How often the node looks for new threads. They do not keep the policy of the thread that starts them.</summary>
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     /// <summary>The numbers of <c>sched_getattr</c> and <c>sched_setattr</c>. Most C libraries have no functions for them.</summary>
     private static readonly (int Get, int Set)? Calls = !OperatingSystem.IsLinux() ? null : RuntimeInformation.ProcessArchitecture switch
@@ -35,23 +35,15 @@ internal static class ThreadScheduling
     };
 
     /// <summary>
-    /// Gives the threads <c>SCHED_BATCH</c> and a long time slice, which later threads inherit. One that wakes up then takes a free core,
-    /// but interrupts nobody. Only the disk's threads still interrupt: they need little time, and many writes wait for them.
+    /// Gives the threads <c>SCHED_BATCH</c> and a long time slice, until the node stops. One that wakes up then takes a free core, but
+    /// interrupts nobody. Only the disk's threads still interrupt: they need little time, and many writes wait for them.
     /// </summary>
-    public static void UseBatches()
+    public static void UseBatches(CancellationToken stopping)
     {
-        if (Calls is not { } calls || !Directory.Exists(Threads)) return;
-        foreach (var directory in Directory.GetDirectories(Threads))
-        {
-            var thread = int.Parse(Path.GetFileName(directory), CultureInfo.InvariantCulture);
-            // Any other policy is the operator's choice. The thread keeps its nice value.
-            if (Of(thread) is not { Policy: UsualPolicy } now) continue;
-            var wanted = NameOf(directory) == DiskThreadName
-                ? now with { Flags = NotInherited, SliceNanoseconds = (ulong)ShortSlice.TotalNanoseconds }
-                : now with { Policy = BatchPolicy, SliceNanoseconds = (ulong)LongSlice.TotalNanoseconds };
-            // It fails for a thread that has just ended, and in a sandbox that forbids it. The node then runs as it did.
-            _ = Call(calls.Set, thread, ref wanted, 0, 0);
-        }
+        // Any other policy is the operator's choice.
+        if (Calls is not { } calls || Of(Environment.ProcessId) is not { Policy: UsualPolicy }) return;
+        var timer = new Timer(_ => Schedule(calls.Set), null, TimeSpan.Zero, Interval);
+        stopping.Register(timer.Dispose);
     }
 
     /// <summary>How a thread of any process is scheduled; null if it has ended, or the system does not say.</summary>
@@ -71,6 +63,33 @@ internal static class ThreadScheduling
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             return null;
+        }
+    }
+
+    private static void Schedule(int setCall)
+    {
+        foreach (var directory in ListThreads())
+        {
+            var thread = int.Parse(Path.GetFileName(directory), CultureInfo.InvariantCulture);
+            if (Of(thread) is not { Policy: UsualPolicy or BatchPolicy } now) continue;
+            var (policy, slice) = NameOf(directory) == DiskThreadName ? (UsualPolicy, ShortSlice) : (BatchPolicy, LongSlice);
+            // The thread keeps its nice value.
+            var wanted = now with { Policy = policy, SliceNanoseconds = (ulong)slice.TotalNanoseconds };
+            // It fails for a thread that has just ended, and in a sandbox that forbids it. The node then runs as it did.
+            if (wanted != now) _ = Call(setCall, thread, ref wanted, 0, 0);
+        }
+    }
+
+    private static string[] ListThreads()
+    {
+        try
+        {
+            return Directory.GetDirectories(Threads);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // There is no /proc, or the process has too many open files just now. Only some speed is lost.
+            return [];
         }
     }
 

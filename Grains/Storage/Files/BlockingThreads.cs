@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace OrleansKv.Storage.Files;
 
 /// <summary>
-/// Threads for work that blocks, so that the thread pool stays free for requests. Some start at once, more when all are busy.
+/// Threads for work that blocks, so that the thread pool stays free for requests. One starts at once, more when all are busy.
 /// </summary>
 [SuppressMessage("ApiDesign", "RS0030:Do not use banned APIs", Justification = "As in BlockingCalls: a simulated disk takes its place.")]
 internal sealed class BlockingThreads
@@ -21,11 +21,10 @@ internal sealed class BlockingThreads
     /// <param name="name">The name of each thread.</param>
     /// <param name="maxThreads">When so many are busy, more work waits for one of them.</param>
     /// <param name="start">Starts a thread; null: the system does.</param>
-    /// <param name="minThreads">So many start at once.</param>
-    internal BlockingThreads(string name, int maxThreads, Action<Thread>? start = null, int minThreads = 1)
+    internal BlockingThreads(string name, int maxThreads, Action<Thread>? start = null)
     {
         (_name, _maxThreads, _start) = (name, maxThreads, start ?? (static thread => thread.UnsafeStart()));
-        while (_threads < minThreads) AddThread();
+        AddThread();
     }
 
     /// <summary>True on one of these threads.</summary>

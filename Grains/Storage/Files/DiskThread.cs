@@ -12,8 +12,8 @@ internal static class DiskThread
     /// <summary>How many threads there are.</summary>
     internal static readonly int Count = Math.Min(2, Environment.ProcessorCount);
 
-    /// <summary>All start when the first store opens. The node program then finds them by name, and sets how they are scheduled.</summary>
-    private static readonly BlockingThreads Threads = new("Store commits", Count, minThreads: Count);
+    /// <summary>The node program finds them by this name, and sets how they are scheduled.</summary>
+    private static readonly BlockingThreads Threads = new("Store commits", Count);
 
     /// <summary>True on such a thread: calls of the system may block it.</summary>
     internal static bool IsCurrent => Threads.IsCurrent;
@@ -22,7 +22,7 @@ internal static class DiskThread
     internal static Task RunAsync(Func<ValueTask> work)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        // The first read of this field starts the threads. If that fails, the caller must get the error, not the queue.
+        // The first read of this field starts a thread. If that fails, the caller must get the error, not the queue.
         var threads = Threads;
         IdleQueue.Shared.AddSync(() => threads.Run(() => _ = RunAsync(work, done)));
         return done.Task;

@@ -6,36 +6,50 @@ namespace OrleansKv.Silo.Serve;
 
 public sealed class ThreadSchedulingTests : IDisposable
 {
+    private const string Worker = ".NET TP Worker";
     private static readonly bool HasSlices = Environment.OSVersion.Version >= new Version(6, 12);
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("orleanskv-scheduling-");
 
     public void Dispose() => _data.Delete(recursive: true);
 
     [Fact]
-    public async Task Threads_of_a_node_run_long_without_a_break_and_only_those_of_the_disk_interrupt_them()
+    public async Task Threads_of_the_disk_get_short_slices_and_others_long_ones_even_if_they_start_later()
     {
         var ports = NodePorts.Find(3).Select(static each => each.Silo).ToArray();
+        var url = $"http://127.0.0.1:{ports[0]}";
+        // The pool may have eight threads, and an idle one ends soon.
+        var runtime = new Dictionary<string, string> { ["DOTNET_PROCESSOR_COUNT"] = "8", ["DOTNET_ThreadPool_ThreadTimeoutMs"] = "500" };
         await using var node = KvProcess.Serve(
-            new Dictionary<string, string> { ["DOTNET_PROCESSOR_COUNT"] = "2" }, "--Kv:Members=node-1", "--Kv:Node:Name=node-1",
-            $"--Kv:Store:Directory={_data.FullName}", $"--urls=http://127.0.0.1:{ports[0]}", $"--Kv:Node:SiloPort={ports[1]}",
-            $"--Kv:Node:GatewayPort={ports[2]}", $"--Kv:Clustering:PrimaryPort={ports[1]}");
-        var batch = (ThreadScheduling.BatchPolicy, SliceOrNone(ThreadScheduling.LongSlice.TotalNanoseconds));
-        var disk = (ThreadScheduling.UsualPolicy, SliceOrNone(ThreadScheduling.ShortSlice.TotalNanoseconds));
-
+            runtime, "--Kv:Members=node-1", "--Kv:Node:Name=node-1", $"--Kv:Store:Directory={_data.FullName}", $"--urls={url}",
+            $"--Kv:Node:SiloPort={ports[1]}", $"--Kv:Node:GatewayPort={ports[2]}", $"--Kv:Clustering:PrimaryPort={ports[1]}");
         await Eventually.TrueAsync(
             () => Task.FromResult(
-                SchedulingOf(node, ThreadScheduling.DiskThreadName).SequenceEqual([disk, disk])
-                && SchedulingOf(node, ".NET Sockets").Distinct().SequenceEqual([batch])
-                && SchedulingOf(node, ".NET TP Worker").Contains(batch)),
-            () => $"both threads of the disk have {disk}, and the others {batch}:\n{node.Said}");
+                All(ThreadsOf(node, ThreadScheduling.DiskThreadName), ThreadScheduling.UsualPolicy, ThreadScheduling.ShortSlice)
+                && ThreadsOf(node, Worker) is { Count: <= 4 } workers
+                && All(workers, ThreadScheduling.BatchPolicy, ThreadScheduling.LongSlice)),
+            () => $"the node has scheduled its threads, and half of its pool has ended:\n{node.Said}");
+
+        var earlier = ThreadsOf(node, Worker);
+        using var http = new HttpClient();
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                var reads = Enumerable.Range(0, 32).Select(key => http.GetAsync($"{url}/v1/buckets/b/keys/{key}"));
+                foreach (var answer in await Task.WhenAll(reads)) answer.Dispose();
+                return All([.. ThreadsOf(node, Worker).Except(earlier)], ThreadScheduling.BatchPolicy, ThreadScheduling.LongSlice);
+            },
+            () => $"the pool has new threads, which are scheduled like the earlier ones:\n{node.Said}");
     }
 
-    private static double SliceOrNone(double nanoseconds) => HasSlices ? nanoseconds : 0;
+    /// <summary>True if there are threads, and each has a policy and a time slice.</summary>
+    private static bool All(List<int> threads, uint policy, TimeSpan slice) =>
+        threads.Count > 0 && threads.Select(ThreadScheduling.Of).All(each =>
+            each?.Policy == policy && (!HasSlices || each.Value.SliceNanoseconds == (ulong)slice.TotalNanoseconds));
 
-    private static IEnumerable<(uint Policy, double Slice)> SchedulingOf(KvProcess node, string name) =>
-        from directory in Directory.GetDirectories($"/proc/{node.Id}/task")
-        where ThreadScheduling.NameOf(directory) == name
-        let attributes = ThreadScheduling.Of(int.Parse(Path.GetFileName(directory), CultureInfo.InvariantCulture))
-        where attributes is not null
-        select (attributes.Value.Policy, SliceOrNone(attributes.Value.SliceNanoseconds));
+    private static List<int> ThreadsOf(KvProcess node, string name) =>
+    [
+        .. Directory.GetDirectories($"/proc/{node.Id}/task")
+            .Where(directory => ThreadScheduling.NameOf(directory) == name)
+            .Select(static directory => int.Parse(Path.GetFileName(directory), CultureInfo.InvariantCulture)),
+    ];
 }
