@@ -22,7 +22,7 @@ internal static class DiskThread
     internal static Task RunAsync(Func<ValueTask> work)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        // The first read of this field starts a thread. If that fails, the caller must get the error, not the queue.
+        // The first read of Threads starts a thread. If that fails, the caller must get the error, not the queue.
         var threads = Threads;
         IdleQueue.Shared.AddSync(() => threads.Run(() => _ = RunAsync(work, done)));
         return done.Task;
