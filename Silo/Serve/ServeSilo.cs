@@ -4,6 +4,7 @@ using OrleansKv.Client.Api.Clustering;
 using OrleansKv.Hosting;
 using OrleansKv.Security;
 using OrleansKv.Silo.Nodes;
+using OrleansKv.Silo.Serve.Sockets;
 using OrleansKv.Silo.Tables;
 using OrleansKv.Storage.Files;
 
@@ -27,6 +28,7 @@ internal static class ServeSilo
         builder.UseOrleans(silo =>
         {
             NodeSilo.Configure(silo, (settings.ClusterId, settings.ServiceId), settings.Node.Name, endpoints => Configure(endpoints, settings.Node, advertised), end);
+            DirectSockets.AddTo(silo);
             network?.AddTo(silo);
             if (settings.Tls is { } tls) silo.UseKvTls(tls);
             if (settings.Clustering.Kind == SiloClustering.Localhost) AddTables(silo, settings, network);
