@@ -6,12 +6,15 @@ namespace OrleansKv.Storage.Files;
 /// Threads for work that blocks, so that the thread pool stays free for requests. One starts at once, more when all are busy.
 /// </summary>
 [SuppressMessage("ApiDesign", "RS0030:Do not use banned APIs", Justification = "As in BlockingCalls: a simulated disk takes its place.")]
+[SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable", Justification = "The threads never end.")]
 internal sealed class BlockingThreads
 {
     [ThreadStatic]
     private static BlockingThreads? _current;
 
+    private readonly Lock _lock = new();
     private readonly Queue<Action> _waiting = new();
+    private readonly Semaphore _ready = new(0, int.MaxValue);
     private readonly string _name;
     private readonly int _maxThreads;
     private readonly Action<Thread> _start;
@@ -33,7 +36,7 @@ internal sealed class BlockingThreads
     /// <summary>Has one of the threads run work, which must not throw.</summary>
     internal void Run(Action work)
     {
-        lock (_waiting)
+        lock (_lock)
         {
             try
             {
@@ -45,8 +48,10 @@ internal sealed class BlockingThreads
             }
 
             _waiting.Enqueue(work);
-            Monitor.Pulse(_waiting);
         }
+
+        // Outside the lock: the thread that wakes up may interrupt this one at once, and needs the lock first.
+        _ready.Release();
     }
 
     private void AddThread()
@@ -64,10 +69,10 @@ internal sealed class BlockingThreads
     /// <summary>Waits without spinning, which a blocking collection would do each time, on cores that requests need.</summary>
     private Action Take()
     {
-        lock (_waiting)
+        lock (_lock) _idle++;
+        _ready.WaitOne();
+        lock (_lock)
         {
-            _idle++;
-            while (_waiting.Count == 0) Monitor.Wait(_waiting);
             _idle--;
             return _waiting.Dequeue();
         }
