@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
 namespace OrleansKv.Storage.Log;
@@ -15,6 +14,9 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
 
     /// <summary>Removed keys among those of the index: the log may have older records of them.</summary>
     private int _removed;
+
+    /// <summary>The bucket of the last record. All keys of a bucket share one string.</summary>
+    private string _lastBucket = "";
 
     public int Range { get; } = range;
 
@@ -50,22 +52,18 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
     {
         lock (_lock)
         {
-            ref var known = ref CollectionsMarshal.GetValueRefOrNullRef(_places, key);
-            if (!Unsafe.IsNullRef(ref known))
+            if (key.Bucket != _lastBucket) _lastBucket = buckets.GetOrAdd(key.Bucket, key.Bucket);
+            ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(_places, key with { Bucket = _lastBucket }, out var isKnown);
+            if (isKnown)
             {
                 if (known.Position > place.Position) return;
                 Note(key, known, -1);
-                known = place;
-            }
-            else
-            {
-                // One string for all keys of a bucket.
-                _places.Add(key with { Bucket = buckets.GetOrAdd(key.Bucket, key.Bucket) }, place);
+                // What nobody has read is not worth the place of another: the system's cache has it, and each value that lives on costs
+                // the collector more than a first read.
+                if (set is not null) cache.Put(Range, key, set, place.Length, onlyInPlace: true);
             }
 
-            // What nobody has read is not worth the place of another: the system's cache has it, and each value that lives on costs the collector more than a first
-            // read. A removed key that was forgotten may be there still.
-            if (set is not null) cache.Put(Range, key, set, place.Length, onlyInPlace: true);
+            known = place;
             Note(key, place, 1);
         }
     }
@@ -137,6 +135,7 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
             if (!_places.TryGetValue(key, out var known) || known != place) return;
             Note(key, place, -1);
             _places.Remove(key);
+            cache.Remove(Range, key);
         }
     }
 
@@ -217,8 +216,8 @@ internal sealed class SegmentUsage
     {
         lock (_lock)
         {
-            var use = _uses.GetValueOrDefault(place.Segment);
-            _uses[place.Segment] = new Use(use.LiveBytes + (by * place.Length), use.DamagedKeys + (place.IsDamaged ? by : 0));
+            ref var use = ref CollectionsMarshal.GetValueRefOrAddDefault(_uses, place.Segment, out _);
+            use = new Use(use.LiveBytes + (by * place.Length), use.DamagedKeys + (place.IsDamaged ? by : 0));
         }
     }
 

@@ -64,6 +64,14 @@ internal sealed class VersionSetCache(long maxBytes, bool isForHotKeys = false)
         }
     }
 
+    internal void Remove(int range, ObjectKey key)
+    {
+        lock (_lock)
+        {
+            if (_entries.TryGetValue((range, key), out var node)) Remove(node);
+        }
+    }
+
     private void ShrinkTo(long bytes)
     {
         var chances = MaxChances;

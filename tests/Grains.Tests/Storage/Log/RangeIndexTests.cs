@@ -44,6 +44,10 @@ public sealed class RangeIndexTests
         Assert.True(_index.TryFind(LogStores.Key(1), out var removed, out _));
         _index.Forget(LogStores.Key(1), removed);
         var set = Apply(1);
+        // The empty set has left the cache with its key.
+        Assert.Null(Cached(1));
+        Assert.True(_index.TryFind(LogStores.Key(1), out var written, out _));
+        _index.Keep(LogStores.Key(1), written, set);
         Assert.Same(set, Cached(1));
     }
 
