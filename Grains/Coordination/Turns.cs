@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace OrleansKv.Coordination;
 
 /// <summary>
@@ -11,4 +13,22 @@ internal sealed class Turns
     /// <summary>Makes a call in a turn. A caller who awaits it goes on on its own scheduler, not in that turn.</summary>
     public Task<TResult> RunAsync<TResult>(Func<Task<TResult>> call) =>
         Task.Factory.StartNew(call, CancellationToken.None, TaskCreationOptions.None, _scheduler).Unwrap();
+
+    /// <summary>
+    /// After <c>await turns</c> a method goes on in these turns; at once if it is in one already. For the grain's own methods this is
+    /// cheaper than <see cref="RunAsync"/>, which wraps their task in two more.
+    /// </summary>
+    public Awaiter GetAwaiter() => new(_scheduler);
+
+    /// <summary>What the compiler needs for that <c>await</c>.</summary>
+    internal readonly struct Awaiter(TaskScheduler scheduler) : INotifyCompletion
+    {
+        public bool IsCompleted => TaskScheduler.Current == scheduler;
+
+        public void OnCompleted(Action continuation) => new Task(continuation).Start(scheduler);
+
+        public void GetResult()
+        {
+        }
+    }
 }

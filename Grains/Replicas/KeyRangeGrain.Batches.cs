@@ -13,8 +13,7 @@ public sealed partial class KeyRangeGrain
         for (var rest = batch.Value.AsSpan(); !rest.IsEmpty;)
         {
             var (range, command) = BatchedMerge.Read(ref rest);
-            if (range == _id.Range) merges.Add(MergeAsync(command).AsTask());
-            else if (replicas.Find(range) is { } replica) merges.Add(replica._turns.RunAsync(() => replica.MergeAsync(command).AsTask()));
+            if (replicas.Find(range) is { } replica) merges.Add(replica.MergeInTurnAsync(command));
             else merges.Add(GrainFactory.Replica<IKeyRangeGrain>(range, _id.Node).MergeAsync(command).AsTask());
         }
 

@@ -11,7 +11,6 @@ using OrleansKv.Pinning;
 using OrleansKv.Reaping;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
-using OrleansKv.Storage.Log;
 
 namespace OrleansKv.Replicas;
 
@@ -35,6 +34,7 @@ public sealed partial class KeyRangeGrain(
 {
     private readonly Dictionary<ObjectKey, WriteInFlight> _inFlight = [];
     private KeyRangeId _id;
+    private Turns _turns = null!;
     private ReplicaTree _range = null!;
     private ReplicaListing _listing = null!;
     private ReplicaMerging _merging = null!;
@@ -68,62 +68,12 @@ public sealed partial class KeyRangeGrain(
     }
 
     /// <inheritdoc/>
-    public ValueTask<WriteReply> WriteAsync(WriteCommand command) => WriteAsync(command, null);
+    public ValueTask<WriteStatus> MergeAsync(MergeCommand command) => new(MergeInTurnAsync(command));
 
-    /// <inheritdoc/>
-    public ValueTask<WriteReply> ApplyAsync(WriteCommand command) => ApplyAsync(command, null);
-
-    private async ValueTask<WriteReply> ApplyAsync(WriteCommand command, TaskCompletionSource<WriteReply>? early)
+    /// <summary>Merges in a turn of this replica. It may be called on any thread.</summary>
+    private async Task<WriteStatus> MergeInTurnAsync(MergeCommand command)
     {
-        if (Refuse(command.RingVersion) is { } refusal) return Refused(refusal);
-        if (!ValueChecksum.Verify(command.Content) || command.Known?.Verify() == false)
-        {
-            logger.ContentDamagedOnArrival(_id);
-            return Refused(WriteStatus.ChecksumMismatch);
-        }
-
-        var flight = Enter(command.Key);
-        WriteReply? minted = null;
-        try
-        {
-            var around = command.Conflict == ConflictPolicy.Merge ? await _merging.LookAroundAsync(command) : default;
-            var current = flight.Newest ?? await LoadAsync(command.Key, flight);
-            // Looked at last: once the coordinator has given this replica up, it has another one mint the write's dot.
-            if (command.Deadline <= time.GetUtcNow()) return Refused(WriteStatus.DeadlinePassed);
-            if (command.KnownDigest is { } digest && RecordCodec.DigestOf(_id.Range, command.Key, current) != digest)
-                return Refused(WriteStatus.HoldsOther);
-            if (command.Known is { } known) current = VersionSets.Sync(current, known);
-            if (command.Precondition is { } precondition && !PreconditionCheck.Holds(precondition, current, time.GetUtcNow()))
-                return Refused(WriteStatus.PreconditionFailed);
-            if (Mint(command, current, around, out var dot, out var next) is { } reason) return Refused(reason);
-            flight.Newest = next;
-            minted = new WriteReply(WriteStatus.Stored, next, dot);
-            var storing = _range.WriteUnnotedAsync(command.Key, next);
-            if (!storing.IsCompleted && MayTellOf(next, command.Conflict)) early?.SetResult(minted);
-            _range.Note(command.Key, next, await storing);
-            _tellsEarly = _mayTellEarly;
-            hints.Add(_id.Range, command.Key, next, command.StandIn);
-            return minted;
-        }
-        catch (IOException exception)
-        {
-            var status = NotStored(exception);
-            if (minted is null) return Refused(status);
-            // Others may have the version by now, and this replica forgets it: no later dot may count as having seen it.
-            if (early is { Task.IsCompleted: true }) _range.Counter.Renew(minted.Dot.Actor);
-            // Each refusal would cost another epoch, and keys have room for few.
-            _tellsEarly = false;
-            return minted with { Status = status };
-        }
-        finally
-        {
-            Leave(command.Key, flight);
-        }
-    }
-
-    /// <inheritdoc/>
-    public async ValueTask<WriteStatus> MergeAsync(MergeCommand command)
-    {
+        await _turns;
         if (Refuse(command.RingVersion) is { } refusal) return refusal;
         // Who knows of the type may spread what was there before.
         if (command.Conflict != ConflictPolicy.Merge && _buckets.HasType(command.Key.Bucket)) return WriteStatus.BucketHasType;
@@ -330,18 +280,15 @@ public sealed partial class KeyRangeGrain(
     /// The stored version set. Its contents are not checked here: most of them are about to be replaced. A damaged record
     /// counts as missing: the store has begun a new epoch, so that no dot minted now claims to have seen what was in it.
     /// </summary>
-    private async ValueTask<VersionSet> LoadAsync(ObjectKey key, WriteInFlight flight)
-    {
-        var loading = flight.Loading;
-        if (loading is null)
-        {
-            var read = ReadStoredAsync(key);
-            if (read.IsCompletedSuccessfully) return flight.SetLoaded(read.Result);
-            flight.Loading = loading = read.AsTask();
-        }
+    private ValueTask<VersionSet> LoadAsync(ObjectKey key, WriteInFlight flight) =>
+        flight.Loading is null && _range.TryRead(key, out var set)
+            ? new(flight.SetLoaded(set ?? VersionSet.Empty))
+            : WaitForLoadAsync(key, flight);
 
+    private async ValueTask<VersionSet> WaitForLoadAsync(ObjectKey key, WriteInFlight flight)
+    {
+        var stored = await (flight.Loading ??= ReadStoredAsync(key).AsTask());
         // Whoever continues first sets it; a write that follows at once is what the others must then build on.
-        var stored = await loading;
         return flight.Newest ?? flight.SetLoaded(stored);
     }
 

@@ -75,17 +75,17 @@ internal static class ContextPayload
         if (!Varint.TryRead(ref bytes, out var actors) || actors > (ulong)(bytes.Length / MinBytesPerActor)) return false;
         if (latestWrite < 0) return false;
         var vector = ImmutableArray.CreateBuilder<VectorEntry>((int)actors);
-        var dots = ImmutableArray.CreateBuilder<Dot>(initialCapacity: 0);
+        ImmutableArray<Dot>.Builder? dots = null;
         var actor = default(Actor);
         for (ulong i = 0; i < actors; i++)
         {
             var previous = actor;
             if (!TryReadActor(ref bytes, ref actor) || (i > 0 && previous.CompareTo(actor) >= 0)) return false;
-            if (!TryReadCounters(ref bytes, actor, latestTouch, vector, dots)) return false;
+            if (!TryReadCounters(ref bytes, actor, latestTouch, vector, ref dots)) return false;
         }
 
         if (!bytes.IsEmpty) return false;
-        context = new CausalContext(vector.DrainToImmutable(), dots.DrainToImmutable(), new HybridTimestamp(latestWrite));
+        context = new CausalContext(vector.DrainToImmutable(), dots?.DrainToImmutable() ?? [], new HybridTimestamp(latestWrite));
         return true;
     }
 
@@ -104,7 +104,7 @@ internal static class ContextPayload
         Actor actor,
         long latestTouch,
         ImmutableArray<VectorEntry>.Builder vector,
-        ImmutableArray<Dot>.Builder dots)
+        ref ImmutableArray<Dot>.Builder? dots)
     {
         if (!Varint.TryRead(ref bytes, out var counter)) return false;
         if (counter > 0)
@@ -118,7 +118,7 @@ internal static class ContextPayload
         {
             if (!Varint.TryRead(ref bytes, out var distance) || distance == 0 || distance > ulong.MaxValue - counter) return false;
             counter += distance;
-            dots.Add(new Dot(actor, counter));
+            (dots ??= ImmutableArray.CreateBuilder<Dot>()).Add(new Dot(actor, counter));
         }
 
         return true;

@@ -15,6 +15,8 @@ public static class VersionSets
     public static VersionSet Sync(VersionSet left, VersionSet right)
     {
         if (ReferenceEquals(left, right)) return left;
+        // The first write of a key.
+        if (ReferenceEquals(left, VersionSet.Empty) && !right.Siblings.IsEmpty) return right;
         var context = left.Context.Union(right.Context);
         var siblings = SameDots(left.Siblings, right.Siblings) ? left.Siblings : Survivors(left, right);
         if (ReferenceEquals(context, left.Context) && SameDots(siblings, left.Siblings)) return left;
