@@ -32,21 +32,14 @@ internal sealed class RestoreEndpoint(ClusterGrains grains, FrontDoorAdmission a
 
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
             limit.MaxRequestBodySize = 2L * MaxBytes;
-        var bytes = BodyReader.MostBytes(context.Request, MaxBytes);
-        if (!admission.TryReserve(bytes))
+        using var room = admission.Reserve(BodyReader.MostBytes(context.Request, MaxBytes));
+        if (room is null)
         {
             await problems.WriteAsync(
                 context, ProblemKind.Overloaded, "The front door holds as many bytes as it may. Nothing was stored: try again later.");
             return;
         }
-        try
-        {
-            await StoreAsync(context);
-        }
-        finally
-        {
-            admission.Release(bytes);
-        }
+        await StoreAsync(context);
     }
 
     private async Task StoreAsync(HttpContext context)

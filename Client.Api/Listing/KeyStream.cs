@@ -141,17 +141,30 @@ internal sealed class KeyStream(ICoordinators coordinators, FrontDoorAdmission a
     private async Task WriteAsync(HttpContext context, StreamPage page, bool withValues)
     {
         var bytes = page.Keys.Sum(static listed => listed.ValueBytes());
-        for (var started = time.GetTimestamp(); !admission.TryReserve(bytes); await Task.Delay(Look, time, context.RequestAborted))
-            if (time.GetElapsedTime(started) > Patience)
-                throw new ClusterUnavailableException("A list of keys could not be completed: requests hold as many bytes as they may.", null);
+        using var room = await WaitForRoomAsync(bytes, context.RequestAborted);
         try
         {
             await WriteLinesAsync(context, page.Keys, (json, listed) => WriteKey(json, listed, withValues));
         }
         finally
         {
-            admission.Release(bytes);
             limits.Spend(context, bytes);
+        }
+    }
+
+    private async ValueTask<FrontDoorAdmission.Room> WaitForRoomAsync(long bytes, CancellationToken cancellationToken)
+    {
+        var started = time.GetTimestamp();
+        while (true)
+        {
+            if (admission.Reserve(bytes) is { } room) return room;
+            if (time.GetElapsedTime(started) > Patience)
+            {
+                throw new ClusterUnavailableException(
+                    "A list of keys could not be completed: requests hold as many bytes as they may.", null);
+            }
+
+            await Task.Delay(Look, time, cancellationToken);
         }
     }
 

@@ -12,11 +12,15 @@ internal sealed partial class ObjectEndpoints
     private const int MaxIdLength = 64;
 
     /// <summary>POST.</summary>
-    public Task UpdateAsync(HttpContext context) => RunInBoundsAsync(context, static (self, context) => self.UpdateInBoundsAsync(context));
-
-    private async Task UpdateInBoundsAsync(HttpContext context)
+    public async Task UpdateAsync(HttpContext context)
     {
         var request = context.Request;
+        using var room = admission.Reserve(BodyReader.MostBytes(request, options.MaxValueBytes));
+        if (room is null)
+        {
+            await RefuseOverloadAsync(context);
+            return;
+        }
         if (!RawPath.Of(context).TryGetKey(out var key, out var problem)
             || !ObjectQuery.TryParse(request.QueryString.Value, ObjectQuery.OfUpdate, out var query, out problem)
             || !RequestHeaders.TryCheckDocument(request.Headers, "an operation", out problem)

@@ -49,19 +49,8 @@ internal sealed partial class ObjectEndpoints(
         long bytes = 0;
         foreach (var version in result.Siblings.IsDefault ? [] : result.Siblings)
             bytes += version.Content.Value.Length;
-        if (!admission.TryReserve(bytes))
-        {
-            await RefuseOverloadAsync(context);
-            return;
-        }
-        try
-        {
-            await AnswerAsync(context, result, sibling, bytes);
-        }
-        finally
-        {
-            admission.Release(bytes);
-        }
+        using var room = admission.Reserve(bytes);
+        await (room is null ? RefuseOverloadAsync(context) : AnswerAsync(context, result, sibling, bytes));
     }
 
     /// <param name="context">The request.</param>
@@ -155,30 +144,15 @@ internal sealed partial class ObjectEndpoints(
         DateTimeOffset.FromUnixTimeMilliseconds(unixMilliseconds).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
     /// <summary>PUT.</summary>
-    public Task PutAsync(HttpContext context) => RunInBoundsAsync(context, static (self, context) => self.PutInBoundsAsync(context));
-
-    /// <summary>Runs a request whose body is held in memory, if there is room for it.</summary>
-    private async Task RunInBoundsAsync(HttpContext context, Func<ObjectEndpoints, HttpContext, Task> run)
+    public async Task PutAsync(HttpContext context)
     {
-        var bytes = BodyReader.MostBytes(context.Request, options.MaxValueBytes);
-        if (!admission.TryReserve(bytes))
+        var request = context.Request;
+        using var room = admission.Reserve(BodyReader.MostBytes(request, options.MaxValueBytes));
+        if (room is null)
         {
             await RefuseOverloadAsync(context);
             return;
         }
-        try
-        {
-            await run(this, context);
-        }
-        finally
-        {
-            admission.Release(bytes);
-        }
-    }
-
-    private async Task PutInBoundsAsync(HttpContext context)
-    {
-        var request = context.Request;
         Precondition? condition = null;
         var neverHolds = false;
         if (!RawPath.Of(context).TryGetKey(out var key, out var problem)

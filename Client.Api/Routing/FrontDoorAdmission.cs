@@ -16,15 +16,18 @@ internal sealed class FrontDoorAdmission(ApiOptions options)
     /// <summary>Notes that a request has been answered.</summary>
     public void Leave() => _requests.End();
 
-    /// <summary>Takes room for a value, to be given back with <see cref="Release"/>; false when there is none.</summary>
-    public bool TryReserve(long bytes) => _requests.TryHold(bytes) || Refuse("bytes");
-
-    /// <summary>Gives room back.</summary>
-    public void Release(long bytes) => _requests.Release(bytes);
+    /// <summary>Takes room for a value; null when there is none.</summary>
+    public Room? Reserve(long bytes) => _requests.TryHold(bytes) || Refuse("bytes") ? new Room(_requests, bytes) : null;
 
     private static bool Refuse(string limit)
     {
         ApiMeter.Refusals.Add(1, limit);
         return false;
+    }
+
+    /// <summary>Room for a value. To be disposed once, which gives it back.</summary>
+    public readonly struct Room(WorkUnderWay requests, long bytes) : IDisposable
+    {
+        public void Dispose() => requests.Release(bytes);
     }
 }
