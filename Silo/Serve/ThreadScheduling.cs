@@ -36,7 +36,8 @@ internal static class ThreadScheduling
 
     /// <summary>
     /// Gives the threads <c>SCHED_BATCH</c> and a long time slice, until the node stops. One that wakes up then takes a free core, but
-    /// interrupts nobody. Only the disk's threads still interrupt: they need little time, and many writes wait for them.
+    /// interrupts nobody. Only the threads that write the log still interrupt: they need little time, and many writes wait for them.
+    /// This starts a timer, which does the same for threads that begin later.
     /// </summary>
     public static void UseBatches(CancellationToken stopping)
     {

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Reflection;
 using OrleansKv.Client.Api;
+using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo.Export;
 
@@ -40,9 +41,6 @@ internal sealed class KvProcess : IAsyncDisposable
     /// <summary>The files that it has loaded.</summary>
     public string LoadedFiles => File.ReadAllText($"/proc/{_process.Id}/maps");
 
-    /// <summary>The number of Linux' scheduling policy for its first thread.</summary>
-    public string SchedulingPolicy => File.ReadAllText($"/proc/{_process.Id}/stat").Split(' ')[40];
-
     /// <summary>A cluster of one node with a front door, which ends with its standard input.</summary>
     public static KvProcess Up(IReadOnlyDictionary<string, string> environment, params string[] more) =>
         new(typeof(KvCommandLine).Assembly, environment,
@@ -51,6 +49,16 @@ internal sealed class KvProcess : IAsyncDisposable
     /// <summary>A node.</summary>
     public static KvProcess Serve(IReadOnlyDictionary<string, string> environment, params string[] settings) =>
         new(typeof(KvCommandLine).Assembly, environment, ["serve", .. settings]);
+
+    /// <summary>The only node of a cluster, on free ports, and the address of its front door.</summary>
+    public static (KvProcess Node, string Url) ServeAlone(IReadOnlyDictionary<string, string> environment, params string[] settings)
+    {
+        var ports = NodePorts.Find(3).Select(static each => each.Silo).ToArray();
+        var url = $"http://127.0.0.1:{ports[0]}";
+        string[] names = ["--Kv:Members=node-1", "--Kv:Node:Name=node-1", $"--urls={url}"];
+        string[] silo = [$"--Kv:Node:SiloPort={ports[1]}", $"--Kv:Node:GatewayPort={ports[2]}", $"--Kv:Clustering:PrimaryPort={ports[1]}"];
+        return (Serve(environment, [.. names, .. silo, .. settings]), url);
+    }
 
     /// <summary>A front door without a node.</summary>
     public static KvProcess FrontDoor(IReadOnlyDictionary<string, string> environment, params string[] settings) =>

@@ -1,7 +1,6 @@
 using System.Net.Http.Json;
 using System.Text.Json;
 using OrleansKv.Silo.Export;
-using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo.Serve;
 
@@ -10,24 +9,23 @@ public sealed class NodeTuningTests
     private const string Trace = "00-0123456789abcdef0123456789abcdef-0123456789abcdef-01";
 
     [Theory]
-    [InlineData(true, "3")]
-    [InlineData(false, "0")]
-    public async Task A_node_is_scheduled_as_it_is_told_and_names_the_trace_of_a_client_without_making_a_span(bool isBatch, string policy)
+    [InlineData(true, ThreadScheduling.BatchPolicy)]
+    [InlineData(false, ThreadScheduling.UsualPolicy)]
+    public async Task A_node_is_scheduled_as_it_is_told_and_names_the_trace_of_a_client_without_making_a_span(bool isBatch, uint policy)
     {
-        var ports = NodePorts.Find(3).Select(static each => each.Silo).ToArray();
-        var url = $"http://127.0.0.1:{ports[0]}";
-        await using var node = KvProcess.Serve(
-            new Dictionary<string, string>(), "--Kv:Members=node-1", "--Kv:Node:Name=node-1", "--Kv:Store:Kind=Memory", $"--urls={url}",
-            $"--Kv:Node:SiloPort={ports[1]}", $"--Kv:Node:GatewayPort={ports[2]}", $"--Kv:Clustering:PrimaryPort={ports[1]}",
-            $"--Kv:Node:BatchScheduling={isBatch}");
+        var (process, url) = KvProcess.ServeAlone(
+            new Dictionary<string, string>(), "--Kv:Store:Kind=Memory", $"--Kv:Node:BatchScheduling={isBatch}");
+        await using var node = process;
         await Eventually.TrueAsync(
-            () => Task.FromResult(node.Said.Contains("Application started", StringComparison.Ordinal) && node.SchedulingPolicy == policy),
+            () => Task.FromResult(node.Said.Contains("Application started", StringComparison.Ordinal) && PolicyOf(node) == policy),
             () => $"it has started, with policy {policy}:\n{node.Said}");
 
         Assert.Equal(Trace, await TraceIdAsync(url, Trace));
         Assert.Matches("^[0-9A-Z]+:[0-9A-F]+$", await TraceIdAsync(url, "no trace"));
-        Assert.Equal(policy, node.SchedulingPolicy);
+        Assert.Equal(policy, PolicyOf(node));
     }
+
+    private static uint? PolicyOf(KvProcess node) => ThreadScheduling.Of(node.Id)?.Policy;
 
     private static async Task<string?> TraceIdAsync(string url, string sent)
     {

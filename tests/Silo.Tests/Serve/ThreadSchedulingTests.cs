@@ -1,6 +1,5 @@
 using System.Globalization;
 using OrleansKv.Silo.Export;
-using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo.Serve;
 
@@ -15,18 +14,15 @@ public sealed class ThreadSchedulingTests : IDisposable
     [Fact]
     public async Task Threads_of_the_disk_get_short_slices_and_others_long_ones_even_if_they_start_later()
     {
-        var ports = NodePorts.Find(3).Select(static each => each.Silo).ToArray();
-        var url = $"http://127.0.0.1:{ports[0]}";
         // The pool may have eight threads, and an idle one ends soon.
         var runtime = new Dictionary<string, string> { ["DOTNET_PROCESSOR_COUNT"] = "8", ["DOTNET_ThreadPool_ThreadTimeoutMs"] = "500" };
-        await using var node = KvProcess.Serve(
-            runtime, "--Kv:Members=node-1", "--Kv:Node:Name=node-1", $"--Kv:Store:Directory={_data.FullName}", $"--urls={url}",
-            $"--Kv:Node:SiloPort={ports[1]}", $"--Kv:Node:GatewayPort={ports[2]}", $"--Kv:Clustering:PrimaryPort={ports[1]}");
+        var (process, url) = KvProcess.ServeAlone(runtime, $"--Kv:Store:Directory={_data.FullName}");
+        await using var node = process;
         await Eventually.TrueAsync(
             () => Task.FromResult(
-                All(ThreadsOf(node, ThreadScheduling.DiskThreadName), ThreadScheduling.UsualPolicy, ThreadScheduling.ShortSlice)
+                AreScheduled(ThreadsOf(node, ThreadScheduling.DiskThreadName), ThreadScheduling.UsualPolicy, ThreadScheduling.ShortSlice)
                 && ThreadsOf(node, Worker) is { Count: <= 4 } workers
-                && All(workers, ThreadScheduling.BatchPolicy, ThreadScheduling.LongSlice)),
+                && AreScheduled(workers, ThreadScheduling.BatchPolicy, ThreadScheduling.LongSlice)),
             () => $"the node has scheduled its threads, and half of its pool has ended:\n{node.Said}");
 
         var earlier = ThreadsOf(node, Worker);
@@ -36,13 +32,13 @@ public sealed class ThreadSchedulingTests : IDisposable
             {
                 var reads = Enumerable.Range(0, 32).Select(key => http.GetAsync($"{url}/v1/buckets/b/keys/{key}"));
                 foreach (var answer in await Task.WhenAll(reads)) answer.Dispose();
-                return All([.. ThreadsOf(node, Worker).Except(earlier)], ThreadScheduling.BatchPolicy, ThreadScheduling.LongSlice);
+                return AreScheduled([.. ThreadsOf(node, Worker).Except(earlier)], ThreadScheduling.BatchPolicy, ThreadScheduling.LongSlice);
             },
             () => $"the pool has new threads, which are scheduled like the earlier ones:\n{node.Said}");
     }
 
     /// <summary>True if there are threads, and each has a policy and a time slice.</summary>
-    private static bool All(List<int> threads, uint policy, TimeSpan slice) =>
+    private static bool AreScheduled(List<int> threads, uint policy, TimeSpan slice) =>
         threads.Count > 0 && threads.Select(ThreadScheduling.Of).All(each =>
             each?.Policy == policy && (!HasSlices || each.Value.SliceNanoseconds == (ulong)slice.TotalNanoseconds));
 
