@@ -280,15 +280,18 @@ public sealed partial class KeyRangeGrain(
     /// The stored version set. Its contents are not checked here: most of them are about to be replaced. A damaged record
     /// counts as missing: the store has begun a new epoch, so that no dot minted now claims to have seen what was in it.
     /// </summary>
-    private ValueTask<VersionSet> LoadAsync(ObjectKey key, WriteInFlight flight) =>
-        flight.Loading is null && _range.TryRead(key, out var set)
-            ? new(flight.SetLoaded(set ?? VersionSet.Empty))
-            : WaitForLoadAsync(key, flight);
-
-    private async ValueTask<VersionSet> WaitForLoadAsync(ObjectKey key, WriteInFlight flight)
+    private async ValueTask<VersionSet> LoadAsync(ObjectKey key, WriteInFlight flight)
     {
-        var stored = await (flight.Loading ??= ReadStoredAsync(key).AsTask());
+        var loading = flight.Loading;
+        if (loading is null)
+        {
+            var read = ReadStoredAsync(key);
+            if (read.IsCompletedSuccessfully) return flight.SetLoaded(read.Result);
+            flight.Loading = loading = read.AsTask();
+        }
+
         // Whoever continues first sets it; a write that follows at once is what the others must then build on.
+        var stored = await loading;
         return flight.Newest ?? flight.SetLoaded(stored);
     }
 
