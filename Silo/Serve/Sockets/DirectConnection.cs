@@ -7,7 +7,7 @@ namespace OrleansKv.Silo.Serve.Sockets;
 
 /// <summary>
 /// A connection whose socket Orleans' message loops read and write themselves. Orleans' own connection hands all bytes to another thread,
-/// and receives 4 KiB with each call of the system. Here a batch of calls mostly takes one.
+/// and receives 4 KiB at a time. Here one system call mostly sends or receives a whole message.
 /// </summary>
 internal sealed class DirectConnection : ConnectionContext, IDuplexPipe
 {
@@ -65,7 +65,7 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe
 
         public override void CancelPendingRead() => input.CancelPendingRead();
 
-        /// <summary>The buffer does not go back to its pool: under TLS the socket may still be receiving into it.</summary>
+        /// <summary>Leaves the buffer to the garbage collector. If a read is pending, the socket may still receive into it.</summary>
         public override void Complete(Exception? exception = null)
         {
         }
@@ -85,7 +85,10 @@ internal sealed class DirectConnection : ConnectionContext, IDuplexPipe
         /// <summary>Nobody knows how much of a cancelled send has gone out, so nothing may follow it.</summary>
         public override void CancelPendingFlush() => close();
 
-        /// <summary>What was not flushed is dropped. To send it would block the thread while the other end does not read.</summary>
+        /// <summary>
+        /// Closes the connection in both directions, and drops what was not flushed. To send that would block the thread while the other
+        /// end does not read.
+        /// </summary>
         public override void Complete(Exception? exception = null) => close();
     }
 }

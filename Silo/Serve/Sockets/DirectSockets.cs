@@ -67,15 +67,23 @@ internal sealed class DirectSockets(IOptions<SocketConnectionOptions> options) :
     {
         var tcp = options.Value;
         socket.NoDelay = tcp.NoDelay;
-        if (tcp.KeepAlive)
+        if (tcp.KeepAlive) KeepAlive(socket, tcp);
+        return new DirectConnection(socket);
+    }
+
+    private static void KeepAlive(Socket socket, SocketConnectionOptions tcp)
+    {
+        try
         {
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
             socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, tcp.KeepAliveTimeSeconds);
             socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, tcp.KeepAliveIntervalSeconds);
             socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, tcp.KeepAliveRetryCount);
         }
-
-        return new DirectConnection(socket);
+        catch (SocketException)
+        {
+            // Some systems and sandboxes lack these options. The connection works without them, and Orleans probes silos itself.
+        }
     }
 
     private sealed class Listener(Socket listening, Func<Socket, DirectConnection> open) : IConnectionListener
@@ -84,7 +92,7 @@ internal sealed class DirectSockets(IOptions<SocketConnectionOptions> options) :
 
         public EndPoint EndPoint { get; } = listening.LocalEndPoint!;
 
-        /// <summary>The next connection; null once the listener is closed. After an exception Orleans would accept no more.</summary>
+        /// <summary>The next connection; null once the listener is closed. If it threw, Orleans would stop accepting.</summary>
         public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
         {
             while (!_isClosed)
@@ -97,7 +105,7 @@ internal sealed class DirectSockets(IOptions<SocketConnectionOptions> options) :
                 }
                 catch (Exception exception) when (exception is SocketException or IOException or ObjectDisposedException)
                 {
-                    // The caller has gone already, or the listener was closed.
+                    // The caller has gone already, the process has too many open files, or the listener was closed.
                     socket?.Dispose();
                 }
             }

@@ -137,6 +137,17 @@ public sealed class DirectSocketsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Connections_work_where_the_system_refuses_to_keep_them_alive()
+    {
+        var sockets = new DirectSockets(Options.Create(new SocketConnectionOptions { KeepAliveRetryCount = -1 }));
+        await using var listener = await sockets.BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
+        await using var caller = await sockets.ConnectAsync(listener.EndPoint);
+        await using var called = await listener.AcceptAsync().AsTask().WaitAsync(Patience);
+        await WriteAsync(caller, [7]);
+        Assert.Equal([7], await ReadAsync(called!, 1));
+    }
+
+    [Fact]
     public async Task A_listener_that_is_closed_stops_accepting_and_callers_are_refused()
     {
         var accepting = _listener.AcceptAsync().AsTask();
