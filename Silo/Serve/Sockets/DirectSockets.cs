@@ -67,8 +67,10 @@ internal sealed class DirectSockets(IOptions<SocketConnectionOptions> options) :
     {
         var tcp = options.Value;
         socket.NoDelay = tcp.NoDelay;
+        // First: after a refused option .NET may say that the socket is not connected, and would make no stream of it.
+        var connection = new DirectConnection(socket);
         if (tcp.KeepAlive) KeepAlive(socket, tcp);
-        return new DirectConnection(socket);
+        return connection;
     }
 
     private static void KeepAlive(Socket socket, SocketConnectionOptions tcp)
