@@ -41,6 +41,9 @@ internal sealed class KvProcess : IAsyncDisposable
     /// <summary>The files that it has loaded.</summary>
     public string LoadedFiles => File.ReadAllText($"/proc/{_process.Id}/maps");
 
+    /// <summary>The number of Linux' scheduling policy for its first thread.</summary>
+    public string SchedulingPolicy => File.ReadAllText($"/proc/{_process.Id}/stat").Split(' ')[40];
+
     /// <summary>A cluster of one node with a front door, which ends with its standard input.</summary>
     public static KvProcess Up(IReadOnlyDictionary<string, string> environment, params string[] more) =>
         new(typeof(KvCommandLine).Assembly, environment,

@@ -9,23 +9,21 @@ public sealed class NodeTuningTests
     private const string Trace = "00-0123456789abcdef0123456789abcdef-0123456789abcdef-01";
 
     [Theory]
-    [InlineData(true, ThreadScheduling.BatchPolicy)]
-    [InlineData(false, ThreadScheduling.UsualPolicy)]
-    public async Task A_node_is_scheduled_as_it_is_told_and_names_the_trace_of_a_client_without_making_a_span(bool isBatch, uint policy)
+    [InlineData(true, "3")]
+    [InlineData(false, "0")]
+    public async Task A_node_is_scheduled_as_it_is_told_and_names_the_trace_of_a_client_without_making_a_span(bool isBatch, string policy)
     {
         var (process, url) = KvProcess.ServeAlone(
             new Dictionary<string, string>(), "--Kv:Store:Kind=Memory", $"--Kv:Node:BatchScheduling={isBatch}");
         await using var node = process;
         await Eventually.TrueAsync(
-            () => Task.FromResult(node.Said.Contains("Application started", StringComparison.Ordinal) && PolicyOf(node) == policy),
+            () => Task.FromResult(node.Said.Contains("Application started", StringComparison.Ordinal) && node.SchedulingPolicy == policy),
             () => $"it has started, with policy {policy}:\n{node.Said}");
 
         Assert.Equal(Trace, await TraceIdAsync(url, Trace));
         Assert.Matches("^[0-9A-Z]+:[0-9A-F]+$", await TraceIdAsync(url, "no trace"));
-        Assert.Equal(policy, PolicyOf(node));
+        Assert.Equal(policy, node.SchedulingPolicy);
     }
-
-    private static uint? PolicyOf(KvProcess node) => ThreadScheduling.Of(node.Id)?.Policy;
 
     private static async Task<string?> TraceIdAsync(string url, string sent)
     {
