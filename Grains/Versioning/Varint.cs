@@ -38,7 +38,7 @@ internal static class Varint
     }
 
     /// <summary>Writes a text as UTF-8 behind its length, to which something may be added.</summary>
-    internal static int WriteText(string text, Span<byte> buffer, ulong added = 0)
+    internal static int WriteText(ReadOnlySpan<char> text, Span<byte> buffer, ulong added = 0)
     {
         var at = Write((ulong)Encoding.UTF8.GetByteCount(text) + added, buffer);
         return at + Encoding.UTF8.GetBytes(text, buffer[at..]);

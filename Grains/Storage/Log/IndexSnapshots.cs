@@ -69,7 +69,7 @@ internal sealed class IndexSnapshots(
             await AddAsync(SnapshotBlock.Header, header.Length);
             foreach (var (range, index) in state.Indexes.OrderBy(static entry => entry.Key))
             {
-                var entries = index.Where(place => place.Segment <= covers);
+                var entries = index.UpTo(covers);
                 for (var next = 0; next < entries.Count;)
                 {
                     var length = SnapshotEntries.Write(range, entries, ref next, payload.Span);
@@ -266,7 +266,7 @@ internal static class SnapshotEntries
     private const int MaxEntryBytes = RecordFormat.MaxKeyBytes + 64;
 
     /// <summary>Writes keys from a position in the list on, as many as fit, and says where the next block goes on. Returns the payload's length.</summary>
-    internal static int Write(int range, List<(ObjectKey Key, RecordPlace Place)> keys, ref int next, Span<byte> block)
+    internal static int Write(int range, List<(KeyText Key, RecordPlace Place)> keys, ref int next, Span<byte> block)
     {
         var at = Varint.Write((ulong)range, block);
         at += Varint.Write((ulong)keys.Count, block[at..]);
@@ -275,7 +275,7 @@ internal static class SnapshotEntries
         {
             var (key, place) = keys[next++];
             at += key.Bucket == bucket ? Varint.Write(0, block[at..]) : Varint.WriteText(bucket = key.Bucket, block[at..], added: 1);
-            at += Varint.WriteText(key.Key, block[at..]);
+            at += Varint.WriteText(key.Key.Span, block[at..]);
             at += Varint.Write((ulong)place.Segment, block[at..]);
             at += Varint.Write((ulong)place.Offset, block[at..]);
             at += Varint.Write((ulong)place.Length, block[at..]);

@@ -10,7 +10,7 @@ namespace OrleansKv.Storage.Log;
 internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage usage, ConcurrentDictionary<string, string> buckets)
 {
     private readonly Lock _lock = new();
-    private readonly Dictionary<ObjectKey, RecordPlace> _places = [];
+    private readonly KeyPlaces _places = new();
 
     /// <summary>Removed keys among those of the index: the log may have older records of them.</summary>
     private int _removed;
@@ -24,7 +24,7 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
     public int Count { get { lock (_lock) return _places.Count - _removed; } }
 
     /// <summary>Bytes of the keys' newest records.</summary>
-    public long LiveBytes { get { lock (_lock) return _places.Values.Sum(static place => (long)place.Length); } }
+    public long LiveBytes { get { lock (_lock) return _places.Places.Sum(static place => (long)place.Length); } }
 
     /// <summary>The keys that were removed, and are remembered for that.</summary>
     public int RemovedCount { get { lock (_lock) return _removed; } }
@@ -32,7 +32,7 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
     /// <summary>The place of a key's newest record.</summary>
     public bool TryFind(ObjectKey key, out RecordPlace place)
     {
-        lock (_lock) return _places.TryGetValue(key, out place);
+        lock (_lock) return _places.TryFind(key, out place);
     }
 
     /// <summary>The place of a key's newest record, and its set if that is in the cache.</summary>
@@ -41,7 +41,7 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
         lock (_lock)
         {
             cached = null;
-            if (!_places.TryGetValue(key, out place)) return false;
+            if (!_places.TryFind(key, out place)) return false;
             if (!place.IsDamaged) cached = cache.Find(Range, key);
             return true;
         }
@@ -53,7 +53,7 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
         lock (_lock)
         {
             if (key.Bucket != _lastBucket) _lastBucket = buckets.GetOrAdd(key.Bucket, key.Bucket);
-            ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(_places, key with { Bucket = _lastBucket }, out var isKnown);
+            ref var known = ref _places.FindOrAdd(key with { Bucket = _lastBucket }, out var isKnown);
             if (isKnown)
             {
                 if (known.Position > place.Position) return;
@@ -73,7 +73,7 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
     {
         lock (_lock)
         {
-            if (_places.TryGetValue(key, out var known) && known == place) cache.Put(Range, key, set, place.Length);
+            if (_places.TryFind(key, out var known) && known == place) cache.Put(Range, key, set, place.Length);
         }
     }
 
@@ -82,7 +82,7 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
     {
         lock (_lock)
         {
-            if (!_places.TryGetValue(key, out var known) || known != place) return false;
+            if (!_places.TryFind(key, out var known) || known != place) return false;
             Replace(key, known, place with { Length = 0 });
             return true;
         }
@@ -91,7 +91,7 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
     /// <summary>True when a key's newest record is there, and not known to be damaged.</summary>
     public bool IsAt(ObjectKey key, RecordPlace place)
     {
-        lock (_lock) return _places.TryGetValue(key, out var known) && known == place;
+        lock (_lock) return _places.TryFind(key, out var known) && known == place;
     }
 
     /// <summary>Makes a copy what reads see, unless the key has been written since. Damage found meanwhile at the old place matters no more.</summary>
@@ -99,14 +99,33 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
     {
         lock (_lock)
         {
-            if (_places.TryGetValue(key, out var known) && known.Position == from.Position) Replace(key, known, to);
+            if (_places.TryFind(key, out var known) && known.Position == from.Position) Replace(key, known, to);
         }
     }
 
     /// <summary>The keys whose newest record is at one of some places.</summary>
     public List<(ObjectKey Key, RecordPlace Place)> Where(Func<RecordPlace, bool> isWanted)
     {
-        lock (_lock) return [.. _places.Where(entry => isWanted(entry.Value)).Select(static entry => (entry.Key, entry.Value))];
+        var found = new List<(ObjectKey, RecordPlace)>();
+        lock (_lock)
+        {
+            foreach (var (key, place) in _places)
+                if (isWanted(place)) found.Add((key.ToKey(), place));
+        }
+
+        return found;
+    }
+
+    /// <summary>The keys whose newest record is in a segment up to one. That is most of them, so they get no strings.</summary>
+    public List<(KeyText Key, RecordPlace Place)> UpTo(int segment)
+    {
+        lock (_lock)
+        {
+            var found = new List<(KeyText, RecordPlace)>(_places.Count);
+            foreach (var (key, place) in _places)
+                if (place.Segment <= segment) found.Add((key, place));
+            return found;
+        }
     }
 
     /// <summary>The keys that are there and not known to be damaged.</summary>
@@ -115,24 +134,27 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
         lock (_lock)
         {
             var keys = new List<StoredKey>(_places.Count - _removed);
-            foreach (var (key, place) in _places)
+            foreach (var (text, place) in _places)
+            {
+                var key = text.ToKey();
                 if (!place.IsDamaged && !Removal.Is(key, place)) keys.Add(new StoredKey(key, place.Digest));
+            }
+
             return keys;
         }
     }
 
     /// <summary>How many removed keys are remembered because of segments up to one.</summary>
-    public int RemovedUpTo(int segment)
-    {
-        lock (_lock) return _removed == 0 ? 0 : _places.Count(entry => entry.Value.Segment <= segment && Removal.Is(entry.Key, entry.Value));
-    }
+    public int RemovedUpTo(int segment) => RemovedCount == 0
+        ? 0
+        : Where(place => place.Segment <= segment && Removal.MayBe(place)).Count(static entry => Removal.Is(entry.Key, entry.Place));
 
     /// <summary>Forgets a key that was removed, unless it has been written since: no segment has an older record of it any more.</summary>
     public void Forget(ObjectKey key, RecordPlace place)
     {
         lock (_lock)
         {
-            if (!_places.TryGetValue(key, out var known) || known != place) return;
+            if (!_places.TryFind(key, out var known) || known != place) return;
             Note(key, place, -1);
             _places.Remove(key);
             cache.Remove(Range, key);
@@ -141,14 +163,14 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
 
     public void Reserve(int count)
     {
-        lock (_lock) _places.EnsureCapacity(count);
+        lock (_lock) _places.Reserve(count);
     }
 
     private void Replace(ObjectKey key, RecordPlace known, RecordPlace place)
     {
         Note(key, known, -1);
         Note(key, place, 1);
-        _places[key] = place;
+        _places.FindOrAdd(key, out _) = place;
     }
 
     /// <summary>Notes that a record is its key's newest now, or no longer.</summary>
@@ -245,6 +267,8 @@ internal static class Removal
 
     /// <summary>True for the record of an empty set.</summary>
     internal static bool Is(ObjectKey key, RecordPlace place) =>
-        Array.IndexOf(Digests, place.Digest) >= 0 && !place.IsDamaged
-        && place.Length <= RecordFormat.LengthOf(RecordCodec.KeyLengthOf(key) + SlackBytes, EmptyBytes);
+        MayBe(place) && place.Length <= RecordFormat.LengthOf(RecordCodec.KeyLengthOf(key) + SlackBytes, EmptyBytes);
+
+    /// <summary>False for almost all other records. It needs no key.</summary>
+    internal static bool MayBe(RecordPlace place) => Array.IndexOf(Digests, place.Digest) >= 0 && !place.IsDamaged;
 }

@@ -1,0 +1,74 @@
+using System.Runtime.InteropServices;
+
+namespace OrleansKv.Storage.Log;
+
+/// <summary>
+/// A dictionary from keys to the places of their records. It copies the text of its keys into shared arrays. If it kept a string for each
+/// key, the garbage collector would have to find each among the dead objects of its request, and move it twice. Not thread-safe.
+/// </summary>
+internal sealed class KeyPlaces
+{
+    /// <summary>The size of a shared array. A longer key gets an array of its own size.</summary>
+    internal const int ArrayChars = 2_048;
+
+    /// <summary>The text of removed keys stays until it is longer than this, and longer than the text of all other keys.</summary>
+    internal const int MaxDeadChars = 16 * ArrayChars;
+
+    private Dictionary<KeyText, RecordPlace> _places = [];
+    private Memory<char> _free;
+    private long _liveChars;
+    private long _deadChars;
+
+    public int Count => _places.Count;
+
+    public IEnumerable<RecordPlace> Places => _places.Values;
+
+    public bool TryFind(ObjectKey key, out RecordPlace place) => _places.TryGetValue(KeyText.Of(key), out place);
+
+    /// <summary>The place of a key, to be read and set. A new key is added, with the default place.</summary>
+    public ref RecordPlace FindOrAdd(ObjectKey key, out bool isKnown) => ref FindOrAdd(KeyText.Of(key), out isKnown);
+
+    public void Remove(ObjectKey key)
+    {
+        if (!_places.Remove(KeyText.Of(key))) return;
+        _liveChars -= key.Key.Length;
+        _deadChars += key.Key.Length;
+        if (_deadChars > Math.Max(_liveChars, MaxDeadChars)) CopyLiveKeys();
+    }
+
+    public Dictionary<KeyText, RecordPlace>.Enumerator GetEnumerator() => _places.GetEnumerator();
+
+    public void Reserve(int count) => _places.EnsureCapacity(count);
+
+    private ref RecordPlace FindOrAdd(KeyText text, out bool isKnown)
+    {
+        var length = text.Key.Length;
+        if (_free.Length < length) _free = new char[Math.Max(ArrayChars, length)];
+        // The text is copied first, so that one look-up is enough. If the key is known, the next copy overwrites this one.
+        text.Key.CopyTo(_free);
+        ref var place = ref CollectionsMarshal.GetValueRefOrAddDefault(_places, text with { Key = _free[..length] }, out isKnown);
+        if (!isKnown) (_free, _liveChars) = (_free[length..], _liveChars + length);
+        return ref place;
+    }
+
+    /// <summary>One key keeps its whole array alive. After this the collector can free all old arrays.</summary>
+    private void CopyLiveKeys()
+    {
+        var old = _places;
+        (_places, _free, _liveChars, _deadChars) = (new(old.Count), default, 0, 0);
+        foreach (var (text, place) in old) FindOrAdd(text, out _) = place;
+    }
+}
+
+/// <summary>A key whose text may be a part of a larger array. The text never changes.</summary>
+internal readonly record struct KeyText(string Bucket, ReadOnlyMemory<char> Key)
+{
+    public static KeyText Of(ObjectKey key) => new(key.Bucket, key.Key.AsMemory());
+
+    /// <summary>The key with a string of its own.</summary>
+    public ObjectKey ToKey() => new(Bucket, Key.ToString());
+
+    public bool Equals(KeyText other) => Key.Span.SequenceEqual(other.Key.Span) && Bucket == other.Bucket;
+
+    public override int GetHashCode() => HashCode.Combine(Bucket.GetHashCode(StringComparison.Ordinal), string.GetHashCode(Key.Span));
+}
