@@ -15,8 +15,8 @@ internal sealed class Turns
         Task.Factory.StartNew(call, CancellationToken.None, TaskCreationOptions.None, _scheduler).Unwrap();
 
     /// <summary>
-    /// After <c>await turns</c> a method goes on in these turns; at once if it is in one already. For the grain's own methods this is
-    /// cheaper than <see cref="RunAsync"/>, which wraps their task in two more.
+    /// After <c>await turns</c> a method goes on in these turns; at once if it is in one already. The grain's own methods use this:
+    /// <see cref="RunAsync"/> makes two more tasks for each call.
     /// </summary>
     public Awaiter GetAwaiter() => new(_scheduler);
 

@@ -20,7 +20,8 @@ internal sealed class DirectSockets(IOptions<SocketConnectionOptions> options) :
         // Orleans registers its own under keys that are not public. For each key the last registration counts.
         var factories = silo.Services
             .Where(static service => service.IsKeyedService)
-            .Where(static service => typeof(DirectSockets).GetInterfaces().Contains(service.ServiceType))
+            .Where(static service =>
+                service.ServiceType == typeof(IConnectionFactory) || service.ServiceType == typeof(IConnectionListenerFactory))
             .ToList();
         foreach (var factory in factories) silo.Services.AddKeyedSingleton(factory.ServiceType, factory.ServiceKey, typeof(DirectSockets));
     }
@@ -59,7 +60,7 @@ internal sealed class DirectSockets(IOptions<SocketConnectionOptions> options) :
         }
     }
 
-    /// <summary>It does not linger: once it is closed, the system drops what it could not send.</summary>
+    /// <summary>When this socket is closed, the system drops the bytes that it has not sent yet.</summary>
     private static Socket NewSocket(EndPoint endpoint) =>
         new(endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { LingerState = new LingerOption(enable: true, seconds: 0) };
 
@@ -67,7 +68,7 @@ internal sealed class DirectSockets(IOptions<SocketConnectionOptions> options) :
     {
         var tcp = options.Value;
         socket.NoDelay = tcp.NoDelay;
-        // First: after a refused option .NET may say that the socket is not connected, and would make no stream of it.
+        // The connection comes before the options. If the system refuses one, .NET may take the socket for closed, and make no stream.
         var connection = new DirectConnection(socket);
         if (tcp.KeepAlive) KeepAlive(socket, tcp);
         return connection;
