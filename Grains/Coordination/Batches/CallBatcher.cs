@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 
 namespace OrleansKv.Coordination.Batches;
 
@@ -75,9 +76,11 @@ internal sealed class CallBatcher<TAnswer>
     {
         var (buffer, length) = (ArrayPool<byte>.Shared.Rent(MaxBytes), 0);
         foreach (var call in calls) length += call.Write(buffer.AsSpan(length));
-        var batch = new CallBatch([.. buffer.AsSpan(0, length)]);
+        // Not cleared first: the copy fills all of it.
+        var bytes = GC.AllocateUninitializedArray<byte>(length);
+        buffer.AsSpan(0, length).CopyTo(bytes);
         ArrayPool<byte>.Shared.Return(buffer);
-        return batch;
+        return new CallBatch(ImmutableCollectionsMarshal.AsImmutableArray(bytes));
     }
 
     private static async Task SendAgainAsync(BatchedCall<TAnswer> call)
