@@ -17,8 +17,6 @@ internal static class NodeTuning
         // With this variable that would be the one thread that serves all sockets.
         if (Environment.GetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS") != "1")
             builder.Services.Configure<SocketTransportOptions>(static sockets => sockets.UnsafePreferInlineScheduling = true);
-        // Otherwise the web server first waits for bytes without a buffer, and then receives them: two operations for each request.
-        builder.Services.Configure<SocketTransportOptions>(static sockets => sockets.WaitForDataBeforeAllocatingBuffer = false);
         // While this log is on at any level, each request gets a span and a log scope, also where nobody collects traces.
         if (builder.Configuration[$"Logging:LogLevel:{RequestLog}"] is null) builder.Logging.AddFilter(RequestLog, LogLevel.None);
     }

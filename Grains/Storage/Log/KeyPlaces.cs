@@ -21,7 +21,7 @@ internal sealed class KeyPlaces
 
     public int Count => _places.Count;
 
-    public IEnumerable<RecordPlace> Places => _places.Values;
+    public IEnumerable<KeyValuePair<KeyText, RecordPlace>> All => _places;
 
     public bool TryFind(ObjectKey key, out RecordPlace place) => _places.TryGetValue(KeyText.Of(key), out place);
 
@@ -35,8 +35,6 @@ internal sealed class KeyPlaces
         _deadChars += key.Key.Length;
         if (_deadChars > Math.Max(_liveChars, MaxDeadChars)) CopyLiveKeys();
     }
-
-    public Dictionary<KeyText, RecordPlace>.Enumerator GetEnumerator() => _places.GetEnumerator();
 
     public void Reserve(int count) => _places.EnsureCapacity(count);
 

@@ -24,7 +24,7 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
     public int Count { get { lock (_lock) return _places.Count - _removed; } }
 
     /// <summary>Bytes of the keys' newest records.</summary>
-    public long LiveBytes { get { lock (_lock) return _places.Places.Sum(static place => (long)place.Length); } }
+    public long LiveBytes { get { lock (_lock) return _places.All.Sum(static entry => (long)entry.Value.Length); } }
 
     /// <summary>The keys that were removed, and are remembered for that.</summary>
     public int RemovedCount { get { lock (_lock) return _removed; } }
@@ -106,14 +106,9 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
     /// <summary>The keys whose newest record is at one of some places.</summary>
     public List<(ObjectKey Key, RecordPlace Place)> Where(Func<RecordPlace, bool> isWanted)
     {
-        var found = new List<(ObjectKey, RecordPlace)>();
-        lock (_lock)
-        {
-            foreach (var (key, place) in _places)
-                if (isWanted(place)) found.Add((key.ToKey(), place));
-        }
-
-        return found;
+        List<KeyValuePair<KeyText, RecordPlace>> found;
+        lock (_lock) found = [.. _places.All.Where(entry => isWanted(entry.Value))];
+        return found.ConvertAll(static entry => (entry.Key.ToKey(), entry.Value));
     }
 
     /// <summary>The keys whose newest record is in a segment up to one. That is most of them, so they get no strings.</summary>
@@ -122,7 +117,7 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
         lock (_lock)
         {
             var found = new List<(KeyText, RecordPlace)>(_places.Count);
-            foreach (var (key, place) in _places)
+            foreach (var (key, place) in _places.All)
                 if (place.Segment <= segment) found.Add((key, place));
             return found;
         }
@@ -131,23 +126,20 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
     /// <summary>The keys that are there and not known to be damaged.</summary>
     public IReadOnlyList<StoredKey> List()
     {
-        lock (_lock)
-        {
-            var keys = new List<StoredKey>(_places.Count - _removed);
-            foreach (var (text, place) in _places)
-            {
-                var key = text.ToKey();
-                if (!place.IsDamaged && !Removal.Is(key, place)) keys.Add(new StoredKey(key, place.Digest));
-            }
-
-            return keys;
-        }
+        // The strings are made outside the lock, so that reads and writes do not wait for them.
+        var entries = UpTo(int.MaxValue);
+        var keys = new List<StoredKey>(entries.Count);
+        foreach (var (key, place) in entries)
+            if (!place.IsDamaged && !Removal.Is(key, place)) keys.Add(new StoredKey(key.ToKey(), place.Digest));
+        return keys;
     }
 
     /// <summary>How many removed keys are remembered because of segments up to one.</summary>
-    public int RemovedUpTo(int segment) => RemovedCount == 0
-        ? 0
-        : Where(place => place.Segment <= segment && Removal.MayBe(place)).Count(static entry => Removal.Is(entry.Key, entry.Place));
+    public int RemovedUpTo(int segment)
+    {
+        lock (_lock)
+            return _removed == 0 ? 0 : _places.All.Count(entry => entry.Value.Segment <= segment && Removal.Is(entry.Key, entry.Value));
+    }
 
     /// <summary>Forgets a key that was removed, unless it has been written since: no segment has an older record of it any more.</summary>
     public void Forget(ObjectKey key, RecordPlace place)
@@ -266,9 +258,10 @@ internal static class Removal
         [.. Enumerable.Range(0, RecordFormat.Alignment).Select(static length => RecordCodec.DigestOf(0, new ObjectKey("", new string('k', length)), VersionSet.Empty))];
 
     /// <summary>True for the record of an empty set.</summary>
-    internal static bool Is(ObjectKey key, RecordPlace place) =>
-        MayBe(place) && place.Length <= RecordFormat.LengthOf(RecordCodec.KeyLengthOf(key) + SlackBytes, EmptyBytes);
+    internal static bool Is(ObjectKey key, RecordPlace place) => Is(KeyText.Of(key), place);
 
-    /// <summary>False for almost all other records. It needs no key.</summary>
-    internal static bool MayBe(RecordPlace place) => Array.IndexOf(Digests, place.Digest) >= 0 && !place.IsDamaged;
+    /// <inheritdoc cref="Is(ObjectKey, RecordPlace)"/>
+    internal static bool Is(KeyText key, RecordPlace place) =>
+        Array.IndexOf(Digests, place.Digest) >= 0 && !place.IsDamaged
+        && place.Length <= RecordFormat.LengthOf(RecordCodec.KeyLengthOf(key) + SlackBytes, EmptyBytes);
 }

@@ -103,10 +103,11 @@ internal static class StoreBenchmark
         var before = UsedBytes();
         var (time, withStore) = await OpenOnceAsync(path, keys);
         var bytes = (withStore - before) / (double)keys;
-        // A key of 12 characters in a string of UTF-16: what the key itself takes.
-        const int KeyBytes = 22 + (2 * 12);
+        // A key of 12 characters in UTF-16: what the key itself takes.
+        const int KeyBytes = 2 * 12;
         Print("");
-        Print($"open, {keys:N0} keys: {time.TotalSeconds:0.00} s (target at 1 M: 5 s); memory {bytes:0} bytes a key, {bytes - KeyBytes:0} beyond the key's own string (target: 160)");
+        var memory = FormattableString.Invariant($"{bytes:0} bytes a key, {bytes - KeyBytes:0} beyond the key's own text (target: 160)");
+        Print($"open, {keys:N0} keys: {time.TotalSeconds:0.00} s (target at 1 M: 5 s); memory {memory}");
     }
 
     /// <summary>A method of its own, so that nothing of it is left when it has ended.</summary>

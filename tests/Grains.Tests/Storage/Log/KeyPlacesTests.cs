@@ -39,7 +39,7 @@ public sealed class KeyPlacesTests
             }
 
             Assert.Equal(expected.Count, places.Count);
-            foreach (var (text, place) in places) Assert.Equal(expected[text.ToKey()], place);
+            foreach (var (text, place) in places.All) Assert.Equal(expected[text.ToKey()], place);
         }).Check(Config.QuickThrowOnFailure.WithEndSize(400));
 
     [Fact]
@@ -69,6 +69,28 @@ public sealed class KeyPlacesTests
     }
 
     [Fact]
+    public void After_live_keys_have_moved_the_next_removal_does_not_move_them_again()
+    {
+        var dead = new string('d', KeyPlaces.MaxDeadChars + 1);
+        foreach (var key in new[] { "live", "next", dead }) Add(key);
+        _places.Remove(new ObjectKey("b", dead));
+        var moved = ArrayOf("live");
+
+        _places.Remove(new ObjectKey("b", "next"));
+
+        Assert.Same(moved, ArrayOf("live"));
+    }
+
+    /// <summary>The dictionary compares hashes first, so only keys with the same hash would show a wrong answer here.</summary>
+    [Theory]
+    [InlineData("b", "key", true)]
+    [InlineData("c", "key", false)]
+    [InlineData("b", "Key", false)]
+    [InlineData("b", "key!", false)]
+    public void A_part_of_an_array_equals_only_the_same_key_of_the_same_bucket(string bucket, string key, bool isEqual) =>
+        Assert.Equal(isEqual, new KeyText("b", "a key!".ToCharArray().AsMemory(2, 3)).Equals(KeyText.Of(new ObjectKey(bucket, key))));
+
+    [Fact]
     public void A_text_that_was_handed_out_stays_the_same_after_its_key_is_removed()
     {
         Add("first");
@@ -84,12 +106,7 @@ public sealed class KeyPlacesTests
 
     private void Add(string key) => _places.FindOrAdd(new ObjectKey("b", key), out _) = Place(0);
 
-    private KeyText TextOf(string key)
-    {
-        foreach (var (text, _) in _places)
-            if (text.Key.Span.SequenceEqual(key)) return text;
-        throw new KeyNotFoundException(key);
-    }
+    private KeyText TextOf(string key) => _places.All.Single(entry => entry.Key.ToKey().Key == key).Key;
 
     private char[] ArrayOf(string key)
     {
