@@ -5,9 +5,9 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Networking.Shared;
+using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo.Serve.Sockets;
 
@@ -38,10 +38,12 @@ public sealed class DirectSocketsTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_silo_uses_them_to_call_silos_to_accept_silos_and_to_accept_clients()
+    public async Task A_node_uses_them_to_call_silos_to_accept_silos_and_to_accept_clients()
     {
-        var builder = WebApplication.CreateBuilder();
-        builder.UseOrleans(static silo => DirectSockets.AddTo(silo.UseLocalhostClustering()));
+        using var data = new DataDirectory();
+        var builder = WebApplication.CreateBuilder(
+            ["--Kv:Members=node-1", "--Kv:Node:Name=node-1", $"--Kv:Clustering:Directory={data.Info.FullName}", "--Kv:Store:Kind=memory"]);
+        ServeSilo.Add(builder, ServeConfiguration.Read(builder.Configuration), null, static _ => { });
         var factories = builder.Services
             .Where(static service => service.IsKeyedService && service.ServiceType.Namespace == typeof(IConnectionFactory).Namespace)
             .Select(static service => (service.ServiceType, service.ServiceKey)).Distinct().ToList();
