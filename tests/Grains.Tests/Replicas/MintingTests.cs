@@ -9,12 +9,14 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Replicas;
 
 /// <summary>Writes by the coordinator of a node that is home of the key: its replica makes the version.</summary>
-public sealed class MintingTests : IAsyncDisposable
+public sealed class MintingTests : IAsyncLifetime
 {
     private readonly Dictionary<string, FaultyNodeStore> _stores = [];
     private KvTestCluster? _kv;
 
-    public async ValueTask DisposeAsync()
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
     {
         if (_kv is not null) await _kv.DisposeAsync();
     }
