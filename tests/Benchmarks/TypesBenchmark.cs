@@ -91,9 +91,9 @@ internal static class TypesBenchmark
                 CultureInfo.InvariantCulture,
                 $"| {loads[i].Name} | {1 / Median(runs[i]):0} | {loads[loads[i].Beside].Name} | {ratios[i]:0.00} |"));
         Console.WriteLine();
-        return Judge("increments on different keys, of the rate of puts", 1 / ratios[1], LeastOfPut, isLeast: true)
-            & Judge("increments a second on one key", 1 / Median(runs[2]), LeastOnOneKey, isLeast: true)
-            & Judge($"time of an add to a set of {LargeSet:N0}, of one to an empty set", ratios[4], MostOfEmptySet, isLeast: false) ? 0 : 1;
+        return Target.Judge("increments on different keys, of the rate of puts", 1 / ratios[1], LeastOfPut, isLeast: true)
+            & Target.Judge("increments a second on one key", 1 / Median(runs[2]), LeastOnOneKey, isLeast: true)
+            & Target.Judge($"time of an add to a set of {LargeSet:N0}, of one to an empty set", ratios[4], MostOfEmptySet, isLeast: false) ? 0 : 1;
     }
 
     private static async Task PutAsync(IGrainFactory grains, int caller, string key)
@@ -117,15 +117,6 @@ internal static class TypesBenchmark
     private static void Check(RequestError? error)
     {
         if (error is not null) throw new InvalidOperationException($"{error.Code}: {error.Detail}");
-    }
-
-    private static bool Judge(string what, double measured, double target, bool isLeast)
-    {
-        var isMet = isLeast ? measured >= target : measured <= target;
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{(isMet ? "met" : "MISSED")}: {what}: {measured:0.00}; {(isLeast ? "at least" : "at most")} {target:0.0} is the target"));
-        return isMet;
     }
 
     /// <summary>What one call takes, in seconds, with all callers at work.</summary>

@@ -125,7 +125,9 @@ internal static class HttpBenchmark
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"Targets: GET at least {LeastOfGet:0.00} and PUT at least {LeastOfPut:0.00} of the constant endpoint's requests per second; GET of 1 MiB at most {MostOfLargeGet:0} times its processor time."));
-        return RateRatio(Get) >= LeastOfGet && RateRatio(Put) >= LeastOfPut && CpuRatio(LargeGet) <= MostOfLargeGet;
+        return Target.Judge("rate of GET", RateRatio(Get), LeastOfGet, isLeast: true)
+            & Target.Judge("rate of PUT", RateRatio(Put), LeastOfPut, isLeast: true)
+            & Target.Judge("processor time of a GET of 1 MiB", CpuRatio(LargeGet), MostOfLargeGet, isLeast: false);
 
         double Rate(Load load) => Median(runs[load], run => run.Wrk.RequestsPerSecond);
         double Cpu(Load load) => Median(runs[load], run => run.CpuSecondsPerRequest);
