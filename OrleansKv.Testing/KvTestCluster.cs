@@ -202,7 +202,7 @@ public sealed class KvTestCluster : IAsyncDisposable
         var node = NameOf(int.Parse(instance.SiloName.AsSpan(instance.SiloName.IndexOf('_', StringComparison.Ordinal) + 1)));
         // The test host sets its own name after this.
         silo.Services.PostConfigure<SiloOptions>(options => options.SiloName = node);
-        silo.Configure<ClusterMembershipOptions>(DeadSilos.FindSoon);
+        TestSilo.Configure(silo);
         _network.Add(silo, node, instance.SiloPort);
         if (_directory is not null)
             silo.UseLogStore(Path.Combine(_directory.FullName, node));

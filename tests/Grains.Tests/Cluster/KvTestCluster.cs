@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Configuration;
 using Orleans.TestingHost;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
@@ -11,7 +10,7 @@ using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
-using OrleansKv.Testing.Faults;
+using OrleansKv.Testing;
 
 namespace OrleansKv.Cluster;
 
@@ -68,7 +67,7 @@ internal sealed class KvTestCluster : IAsyncDisposable
         var builder = new InProcessTestClusterBuilder((short)nodes);
         builder.ConfigureSilo((node, silo) =>
         {
-            silo.Configure<ClusterMembershipOptions>(DeadSilos.FindSoon);
+            TestSilo.Configure(silo);
             if (stores is not null) silo.Services.AddSingleton(stores(node.SiloName));
             silo.AddOrleansKv(options.Members.Any(member => member.Node == node.SiloName) ? options : options with { Joining = new RingMember(node.SiloName, 1, $"zone-{node.SiloName[5..]}") });
             if (ringVersion is { } version) silo.Services.AddSingleton(new CurrentRing(new RingSnapshot(version, new HashRing(options.Members, options.Ring))));
