@@ -91,9 +91,10 @@ internal static class TypesBenchmark
                 CultureInfo.InvariantCulture,
                 $"| {loads[i].Name} | {1 / Median(runs[i]):0} | {loads[loads[i].Beside].Name} | {ratios[i]:0.00} |"));
         Console.WriteLine();
-        return Target.Judge("increments on different keys, of the rate of puts", 1 / ratios[1], LeastOfPut, isLeast: true)
+        var isMet = Target.Judge("increments on different keys, of the rate of puts", 1 / ratios[1], LeastOfPut, isLeast: true)
             & Target.Judge("increments a second on one key", 1 / Median(runs[2]), LeastOnOneKey, isLeast: true)
-            & Target.Judge($"time of an add to a set of {LargeSet:N0}, of one to an empty set", ratios[4], MostOfEmptySet, isLeast: false) ? 0 : 1;
+            & Target.Judge($"time of an add to a set of {LargeSet:N0}, of one to an empty set", ratios[4], MostOfEmptySet, isLeast: false);
+        return isMet ? 0 : 1;
     }
 
     private static async Task PutAsync(IGrainFactory grains, int caller, string key)

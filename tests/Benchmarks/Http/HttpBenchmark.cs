@@ -122,12 +122,9 @@ internal static class HttpBenchmark
         }
 
         Console.WriteLine();
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"Targets: GET at least {LeastOfGet:0.00} and PUT at least {LeastOfPut:0.00} of the constant endpoint's requests per second; GET of 1 MiB at most {MostOfLargeGet:0} times its processor time."));
-        return Target.Judge("rate of GET", RateRatio(Get), LeastOfGet, isLeast: true)
-            & Target.Judge("rate of PUT", RateRatio(Put), LeastOfPut, isLeast: true)
-            & Target.Judge("processor time of a GET of 1 MiB", CpuRatio(LargeGet), MostOfLargeGet, isLeast: false);
+        return Target.Judge("rate of GET, of the constant's", RateRatio(Get), LeastOfGet, isLeast: true)
+            & Target.Judge("rate of PUT, of the constant's", RateRatio(Put), LeastOfPut, isLeast: true)
+            & Target.Judge("processor time of a GET of 1 MiB, of the constant's", CpuRatio(LargeGet), MostOfLargeGet, isLeast: false);
 
         double Rate(Load load) => Median(runs[load], run => run.Wrk.RequestsPerSecond);
         double Cpu(Load load) => Median(runs[load], run => run.CpuSecondsPerRequest);
