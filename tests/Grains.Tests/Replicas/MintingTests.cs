@@ -12,12 +12,15 @@ namespace OrleansKv.Replicas;
 public sealed class MintingTests : IAsyncLifetime
 {
     private readonly Dictionary<string, FaultyNodeStore> _stores = [];
+    private readonly TaskCompletionSource _gate = new();
     private KvTestCluster? _kv;
 
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
     {
+        // A test that has failed may still hold a write.
+        _gate.TrySetResult();
         if (_kv is not null) await _kv.DisposeAsync();
     }
 
@@ -186,14 +189,14 @@ public sealed class MintingTests : IAsyncLifetime
     /// <summary>Has the first node's writes of a key wait for a gate.</summary>
     private (TaskCompletionSource Gate, Task HasBegun) HoldWrites(ObjectKey key)
     {
-        var (gate, hasBegun) = (new TaskCompletionSource(), new TaskCompletionSource());
+        var hasBegun = new TaskCompletionSource();
         _stores["Silo_0"].BeforeWrite = (written, _) =>
         {
             if (written != key) return Task.CompletedTask;
             hasBegun.TrySetResult();
-            return gate.Task;
+            return _gate.Task;
         };
-        return (gate, hasBegun.Task);
+        return (_gate, hasBegun.Task);
     }
 
     /// <summary>Starts a cluster whose first node's coordinator and replicas are active.</summary>
