@@ -1,4 +1,7 @@
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using OrleansKv.Client;
 
 namespace OrleansKv.Testing;
@@ -72,6 +75,28 @@ public sealed class ClusterTests
         Assert.Equal(["node-1", "node-3"], cluster.Urls.Keys.Order());
         await cluster.RestartAsync("node-2");
         Assert.Equal(before, cluster.Urls["node-2"]);
+    }
+
+    [Fact]
+    public async Task A_silo_caches_10_000_addresses_or_as_many_as_it_is_told_and_finds_the_others_again()
+    {
+        await using var cluster = await KvTestCluster.StartAsync(new KvTestClusterOptions
+        {
+            ConfigureSilo = static (node, silo) =>
+            {
+                if (node == "node-1")
+                    silo.Configure<GrainDirectoryOptions>(static directory => directory.CacheSize = 3);
+            },
+        });
+        Assert.Equal([3, 10_000, 10_000], cluster.Nodes.Select(CacheSizeOf));
+
+        // These keys have far more than three replicas.
+        var (client, keys) = (cluster.ClientOf("node-1"), Enumerable.Range(0, 50).Select(static i => $"{i}").ToList());
+        await Task.WhenAll(keys.Select(key => client.PutAsync("b", key, "v"u8.ToArray(), new KvPutOptions { W = All })));
+        foreach (var key in keys)
+            Assert.True((await client.GetAsync("b", key, new KvGetOptions { R = All })).IsFound);
+
+        int CacheSizeOf(string node) => cluster.ServicesOf(node).GetRequiredService<IOptions<GrainDirectoryOptions>>().Value.CacheSize;
     }
 
     [Fact]
