@@ -16,7 +16,7 @@ public sealed partial class TestClassTests
         IEnumerable<string> NamesOf(Regex pattern) => pattern.Matches(code).Select(static match => match.Groups[1].Value);
     }
 
-    [GeneratedRegex(@"\bclass (\w+)[^{;]*:[^{;]*\bIAsyncDisposable\b")]
+    [GeneratedRegex(@"\bpublic (?:\w+ )*class (\w+)[^{;]*:[^{;]*\bIAsyncDisposable\b")]
     private static partial Regex Disposable();
 
     [GeneratedRegex(@"\bI(?:Class|Collection)Fixture<(?:\w+\.)*(\w+)>")]
