@@ -90,7 +90,7 @@ public sealed class ClusterTests
         });
         Assert.Equal([3, 10_000, 10_000], cluster.Nodes.Select(CacheSizeOf));
 
-        // These keys have far more than three replicas.
+        // These keys lie in many key ranges, so node-1 calls far more grains than its cache holds.
         var (client, keys) = (cluster.ClientOf("node-1"), Enumerable.Range(0, 50).Select(static i => $"{i}").ToList());
         await Task.WhenAll(keys.Select(key => client.PutAsync("b", key, "v"u8.ToArray(), new KvPutOptions { W = All })));
         foreach (var key in keys)

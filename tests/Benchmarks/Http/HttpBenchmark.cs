@@ -122,9 +122,9 @@ internal static class HttpBenchmark
         }
 
         Console.WriteLine();
-        return Target.Judge("rate of GET, of the constant's", RateRatio(Get), LeastOfGet, isLeast: true)
-            & Target.Judge("rate of PUT, of the constant's", RateRatio(Put), LeastOfPut, isLeast: true)
-            & Target.Judge("processor time of a GET of 1 MiB, of the constant's", CpuRatio(LargeGet), MostOfLargeGet, isLeast: false);
+        return Target.Judge("rate of GET / rate of the constant endpoint", RateRatio(Get), LeastOfGet, isLeast: true)
+            & Target.Judge("rate of PUT / rate of the constant endpoint", RateRatio(Put), LeastOfPut, isLeast: true)
+            & Target.Judge("CPU for a GET of 1 MiB / CPU for a constant of 1 MiB", CpuRatio(LargeGet), MostOfLargeGet, isLeast: false);
 
         double Rate(Load load) => Median(runs[load], run => run.Wrk.RequestsPerSecond);
         double Cpu(Load load) => Median(runs[load], run => run.CpuSecondsPerRequest);
