@@ -16,8 +16,10 @@ public sealed class NodeFormatCheckTests
         await using var second = Node(data, "node-2", NodeFormat.Version);
         await second.StartAsync();
 
-        await using var third = Node(data, "node-3", NodeFormat.Version + 1);
+        var third = Node(data, "node-3", NodeFormat.Version + 1);
         var reason = StartFailure.ReasonOf(await Record.ExceptionAsync(() => third.StartAsync()));
+        // Orleans does not stop a silo whose start has failed. Disposed of, such a silo keeps a core busy until the process ends.
+        await third.Services.GetRequiredService<ISiloLifecycleSubject>().OnStop(CancellationToken.None);
 
         Assert.Equal(
             "Node 'node-3' stores and sends data in format 2, and node 'node-1' in format 1. Run a release with format 1.",
