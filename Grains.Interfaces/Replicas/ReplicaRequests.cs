@@ -179,6 +179,12 @@ public enum WriteStatus
 
     /// <summary>The replica holds something else than <see cref="WriteCommand.KnownDigest"/> says; nothing was written.</summary>
     HoldsOther,
+
+    /// <summary>
+    /// Stored, and the replica holds a delete or an expired value that the sender's set lacks. The entity tag of the key depends on it.
+    /// Only a merge with <see cref="MergeCommand.IsNewWrite"/> gets this answer.
+    /// </summary>
+    StoredBesideDelete,
 }
 
 /// <summary>
@@ -196,7 +202,12 @@ public sealed record MergeCommand(
     [property: Id(1)] VersionSet Set,
     [property: Id(2)] ConflictPolicy Conflict,
     [property: Id(3)] long RingVersion,
-    [property: Id(4)] StandIn? StandIn = null);
+    [property: Id(4)] StandIn? StandIn = null)
+{
+    /// <summary>True for the spread of a client's write, whose coordinator has yet to answer the client.</summary>
+    [Id(5)]
+    public bool IsNewWrite { get; init; }
+}
 
 /// <summary>A replica's answer to a read.</summary>
 /// <param name="Status">What was found.</param>

@@ -159,7 +159,20 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
             .RunAsync(content, context, precondition, precondition is null ? null : known);
         if (outcome.Error is not null) return Refused(outcome.Error);
         await _services.SiblingPace.WaitAsync(outcome.Set!, started, target.Deadline);
-        return Written(key, context, outcome.Set!, outcome.Dot);
+        return Written(key, context, outcome.LacksDelete && !isDelete ? await ReadBackAsync(target, outcome) : outcome.Set!, outcome.Dot);
+    }
+
+    /// <summary>
+    /// The version set of a write, joined with what a read quorum knows. The replica that made the version had not got an earlier delete
+    /// yet, so the entity tag of its set would never match. If the read fails, the write has succeeded all the same.
+    /// </summary>
+    private async Task<VersionSet> ReadBackAsync(DataTarget target, WriteOutcome written)
+    {
+        var deadline = _services.Time.GetUtcNow() + Waits.Replica(_services, target.Deadline);
+        var (error, known) = await QuorumRead.RunAsync(_services, target with { Deadline = deadline });
+        var set = error is null ? VersionSets.Sync(written.Set!, known!) : written.Set!;
+        // Another write may have replaced the version already.
+        return set.Siblings.Any(sibling => sibling.Dot == written.Dot) ? set : written.Set!;
     }
 
     /// <summary>

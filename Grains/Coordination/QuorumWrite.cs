@@ -3,8 +3,11 @@ using OrleansKv.DataTypes;
 
 namespace OrleansKv.Coordination;
 
-/// <summary>What became of a quorum write: an error, or the version set after it and the dot it got.</summary>
-internal readonly record struct WriteOutcome(RequestError? Error, VersionSet? Set = null, Dot Dot = default);
+/// <summary>
+/// What became of a quorum write: an error, or the version set after it, the dot it got, and whether that set lacks a delete which another
+/// replica holds.
+/// </summary>
+internal readonly record struct WriteOutcome(RequestError? Error, VersionSet? Set = null, Dot Dot = default, bool LacksDelete = false);
 
 /// <summary>
 /// One write: a home replica mints the dot, then the version set that results goes to the others at
@@ -33,6 +36,7 @@ internal sealed class QuorumWrite
     private Task<bool>? _syncing;
     private WriteReply? _minted;
     private bool _mayBeMinted;
+    private bool _lacksDelete;
     private MergeCommand? _merge;
     private LateMints? _late;
     private long _bytes;
@@ -112,7 +116,7 @@ internal sealed class QuorumWrite
         }
 
         return _quorum.IsMet
-            ? new WriteOutcome(null, _minted.Set, _minted.Dot)
+            ? new WriteOutcome(null, _minted.Set, _minted.Dot, _lacksDelete)
             : await MissedAsync("Too few replicas acknowledged the write. It exists on some of them and may become visible.", wanted, syncWait);
     }
 
@@ -120,6 +124,8 @@ internal sealed class QuorumWrite
     private bool MustStoreFirst(Wanted wanted) =>
         // One replica puts such writes in order.
         wanted.Precondition is not null || CellNames.IsOrdered(_target.Key)
+        // A replica that lacks the last write would give the application's merge a value that was deleted or replaced.
+        || (_target.Bucket.Conflict == ConflictPolicy.Merge && !IsOperation)
         // A condition's read could miss what another replica made.
         || _target.W.IsLocal || !QuorumArithmetic.Intersect(_target.R.Count, _target.W.Count, _target.Bucket.N)
         // The key's vector has no room for all home replicas.
@@ -247,7 +253,8 @@ internal sealed class QuorumWrite
 
     private void Count(int replica, WriteStatus status)
     {
-        if (status == WriteStatus.Stored) _quorum.Succeeded(replica);
+        _lacksDelete |= status == WriteStatus.StoredBesideDelete;
+        if (status is WriteStatus.Stored or WriteStatus.StoredBesideDelete) _quorum.Succeeded(replica);
         else NotTaken(replica, status);
     }
 
@@ -255,7 +262,7 @@ internal sealed class QuorumWrite
 
     private void Spread(int minter, WriteReply minted)
     {
-        _merge = new MergeCommand(_target.Key, minted.Set!, _target.Bucket.Conflict, _ringVersion);
+        _merge = new MergeCommand(_target.Key, minted.Set!, _target.Bucket.Conflict, _ringVersion) { IsNewWrite = true };
         _bytes = minted.Set!.ValueBytes();
         for (int i = 0, asked = _places.Count; i < asked; i++)
             if (i != minter && _quorum.IsOpen(i)) _ = MergeAsync(i);

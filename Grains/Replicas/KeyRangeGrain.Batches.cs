@@ -12,7 +12,9 @@ public sealed partial class KeyRangeGrain
         var merges = new List<Task<WriteStatus>>();
         for (var rest = batch.Value.AsSpan(); !rest.IsEmpty;)
         {
-            var (range, command) = BatchedMerge.Read(ref rest);
+            var (range, merge) = BatchedMerge.Read(ref rest);
+            // Coordinators send only new writes in batches, so the bytes need not say it.
+            var command = merge with { IsNewWrite = true };
             if (replicas.Find(range) is { } replica) merges.Add(replica.MergeInTurnAsync(command));
             else merges.Add(GrainFactory.Replica<IKeyRangeGrain>(range, _id.Node).MergeAsync(command).AsTask());
         }

@@ -105,7 +105,7 @@ public sealed partial class KeyRangeGrain(
             if (ReferenceEquals(next, flight.Loaded))
             {
                 hints.Add(_id.Range, command.Key, next, command.StandIn);
-                return WriteStatus.Stored;
+                return Merged(command, next);
             }
 
             if (!ReferenceEquals(next, current))
@@ -118,7 +118,7 @@ public sealed partial class KeyRangeGrain(
             // Written again even if a write in flight has it already, which may yet fail: only what this call awaits is known to be durable.
             _range.Note(command.Key, next, await _range.WriteUnnotedAsync(command.Key, next));
             hints.Add(_id.Range, command.Key, next, command.StandIn);
-            return WriteStatus.Stored;
+            return Merged(command, next);
         }
         catch (IOException exception)
         {
@@ -128,6 +128,16 @@ public sealed partial class KeyRangeGrain(
         {
             Leave(command.Key, flight);
         }
+    }
+
+    /// <summary>The answer to a merge that is stored. Only among siblings can a delete stay beside a later write.</summary>
+    private WriteStatus Merged(MergeCommand command, VersionSet next)
+    {
+        if (!command.IsNewWrite || command.Conflict != ConflictPolicy.Siblings) return WriteStatus.Stored;
+        foreach (var sibling in next.Siblings)
+            if (!command.Set.Context.Contains(sibling.Dot) && !sibling.Content.IsLive(time.GetUtcNow()))
+                return WriteStatus.StoredBesideDelete;
+        return WriteStatus.Stored;
     }
 
     /// <summary>Answers a read at once, on any thread; null where it takes a turn of its own.</summary>

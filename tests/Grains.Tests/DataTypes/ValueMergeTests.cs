@@ -79,7 +79,7 @@ public sealed class ValueMergeTests
         return BitConverter.GetBytes(sum).Where(static each => each > 0).ToArray();
     }
 
-    private sealed class Union : IValueMerge
+    internal sealed class Union : IValueMerge
     {
         public const string Type = "application/x-union";
 
