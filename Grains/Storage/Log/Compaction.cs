@@ -153,7 +153,8 @@ internal sealed class Compaction(
         var copies = _copies.ToArray();
         _copies.Clear();
         _waitingBytes = 0;
-        await Task.WhenAll(copies.Select(copy => commits.AppendAsync(copy).AsTask()));
+        // AsTask would complete its tasks on the thread pool, which the simulator does not steer. An await stays on this scheduler.
+        await Task.WhenAll(copies.Select(async copy => await commits.AppendAsync(copy)));
         var bytes = copies.Sum(static copy => copy.WrittenBytes);
         _copiedBytes += bytes;
         await pace.SpendAsync(bytes, cancellationToken);
