@@ -44,6 +44,26 @@ public sealed class EventLoopTests
         Assert.Contains("one instant", stalled.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Work_from_another_thread_ends_a_run_although_a_task_swallows_the_error()
+    {
+        var (loop, process) = Create();
+        var signal = new TaskCompletionSource();
+        var done = process.Run(async () => await signal.Task);
+        _ = process.Run(() => Clock(loop, process).DelayAsync(TimeSpan.FromSeconds(5)));
+        Assert.False(loop.RunUntil(() => done.IsCompleted, TimeSpan.FromSeconds(1)));
+
+        var other = new Thread(CompleteFromOutside);
+        other.Start();
+        other.Join();
+
+        var failure = Assert.Throws<InvalidOperationException>(() => loop.RunUntil(() => done.IsCompleted, TimeSpan.FromSeconds(2)));
+        Assert.Contains("outside the world's thread", failure.Message, StringComparison.Ordinal);
+        Assert.Contains(nameof(CompleteFromOutside), failure.Message, StringComparison.Ordinal);
+
+        void CompleteFromOutside() => signal.SetResult();
+    }
+
     private static (EventLoop Loop, SimulatedProcess Process) Create()
     {
         // Continuations are the loop's.

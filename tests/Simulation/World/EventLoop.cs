@@ -18,6 +18,7 @@ internal sealed class EventLoop(Random random, Trace trace)
     private long _now;
     private long _stepsBefore;
     private long _timersMade;
+    private volatile string? _outsideWork;
 
     /// <summary>Virtual time since the start of the world.</summary>
     public TimeSpan Now => TimeSpan.FromTicks(_now);
@@ -50,12 +51,13 @@ internal sealed class EventLoop(Random random, Trace trace)
     public void AfterSteps(int steps, Action action) => _afterSteps.Enqueue(action, Steps + steps);
 
     /// <summary>Runs the world until a condition holds; false when the virtual time came first.</summary>
-    /// <exception cref="InvalidOperationException">Nothing is left that could ever run.</exception>
+    /// <exception cref="InvalidOperationException">Nothing is left that could ever run, or work came from another thread.</exception>
     /// <exception cref="SimulationStalledException">So much runs at one instant that it must be a circle.</exception>
     public bool RunUntil(Func<bool> condition, TimeSpan limit)
     {
         while (!condition())
         {
+            if (_outsideWork is { } outside) throw new InvalidOperationException(outside);
             if (Steps - _stepsBefore > MaxStepsAtOnce) throw new SimulationStalledException($"{MaxStepsAtOnce} pieces of work ran at one instant, and more are ready.");
             if (_afterSteps.TryPeek(out var action, out var due) && (due <= Steps || _ready.Count == 0))
             {
@@ -112,7 +114,9 @@ internal sealed class EventLoop(Random random, Trace trace)
 
     private void CheckThread()
     {
-        if (Environment.CurrentManagedThreadId != _thread)
-            throw new InvalidOperationException("Work came from outside the world's thread: it would make runs differ.");
+        if (Environment.CurrentManagedThreadId == _thread) return;
+        // A task swallows what its scheduler throws, and whatever awaits it waits for ever. So the world's own thread throws too.
+        _outsideWork ??= $"Work came from outside the world's thread: it would make runs differ.\n{Environment.StackTrace}";
+        throw new InvalidOperationException(_outsideWork);
     }
 }
