@@ -18,7 +18,7 @@ public sealed class NodeFormatCheckTests
 
         var third = Node(data, "node-3", NodeFormat.Version + 1);
         var reason = StartFailure.ReasonOf(await Record.ExceptionAsync(() => third.StartAsync()));
-        // Orleans does not stop a silo whose start has failed. Disposed of, such a silo keeps a core busy until the process ends.
+        // Orleans does not stop a silo whose start has failed. If it is only disposed of, it keeps a core busy until the process ends.
         await third.Services.GetRequiredService<ISiloLifecycleSubject>().OnStop(CancellationToken.None);
 
         Assert.Equal(
