@@ -168,7 +168,9 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     /// </summary>
     private async Task<VersionSet> ReadBackAsync(DataTarget target, WriteOutcome written)
     {
-        var deadline = _services.Time.GetUtcNow() + Waits.Replica(_services, target.Deadline);
+        // Half of the time is left for the answer: a client that gives up at the deadline would take the write for failed.
+        var now = _services.Time.GetUtcNow();
+        var deadline = now + Waits.Replica(_services, now + ((target.Deadline - now) / 2));
         var (error, known) = await QuorumRead.RunAsync(_services, target with { Deadline = deadline });
         var set = error is null ? VersionSets.Sync(written.Set!, known!) : written.Set!;
         // Another write may have replaced the version already.

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 using OrleansKv.Cluster;
 using OrleansKv.Configuration;
@@ -21,6 +22,8 @@ public sealed class LateNodeTests : IAsyncLifetime
     private ObjectKey _key;
     private volatile bool _isLate;
     private volatile bool _failsReads;
+    private volatile bool _holdsReads;
+    private volatile bool _firstHangs;
 
     public async Task InitializeAsync()
     {
@@ -30,8 +33,11 @@ public sealed class LateNodeTests : IAsyncLifetime
             configureSilo: (node, silo) => silo.AddIncomingGrainCallFilter(async context =>
             {
                 var isMerge = context.MethodName is nameof(IKeyRangeGrain.MergeAsync) or nameof(IKeyRangeGrain.MergeBatchAsync);
-                if (node == Late && _isLate && isMerge) await _caughtUp.Task;
-                if (_failsReads && context.InterfaceMethod.ReturnType == typeof(ValueTask<ReadReply>)) throw new IOException("unreadable");
+                var isRead = context.InterfaceMethod.ReturnType == typeof(ValueTask<ReadReply>);
+                if ((node == Late && _isLate && isMerge) || (_holdsReads && isRead)) await _caughtUp.Task;
+                var isWrite = isMerge || context.MethodName is nameof(IKeyRangeGrain.WriteAsync);
+                if (node == First && _firstHangs && isWrite) await _caughtUp.Task;
+                if (_failsReads && isRead) throw new IOException("unreadable");
                 await context.Invoke();
             }));
         (_key, _) = await _kv.FindKeyAsync(static homes => homes[0] == First);
@@ -67,6 +73,20 @@ public sealed class LateNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_write_with_w_1_succeeds_while_the_first_node_hangs()
+    {
+        var properties = new BucketProperties(3, 3, 1, ConflictPolicy.Siblings, Consistency.Eventual);
+        Assert.Null((await _kv.Coordinator.PutBucketAsync(_key.Bucket, properties, CancellationToken.None)).Error);
+        _kv.EntersByNode = Late;
+        Assert.Null((await _kv.PutAsync(_key, "old", w: 3)).Error);
+
+        _firstHangs = true;
+        var written = await _kv.PutAsync(_key, "new", timeout: TimeSpan.FromSeconds(4));
+
+        Assert.Null(written.Error);
+    }
+
+    [Fact]
     public async Task The_tag_of_a_write_after_a_delete_does_not_cover_a_value_that_the_writer_has_not_seen()
     {
         _isLate = true;
@@ -99,6 +119,25 @@ public sealed class LateNodeTests : IAsyncLifetime
         Assert.NotEqual((await _kv.GetAsync(_key)).ETag, written.ETag);
         Assert.Null((await _kv.PutAsync(_key, "next", written.Context)).Error);
         Assert.Equal(["next"], await _kv.ValuesAsync(_key));
+    }
+
+    [Fact]
+    public async Task A_write_after_a_delete_is_answered_before_its_deadline_when_the_read_for_its_tag_hangs()
+    {
+        var timeout = TimeSpan.FromSeconds(4);
+        // The late node learns the bucket now, so that the write has no other read to wait for.
+        _kv.EntersByNode = Late;
+        Assert.Empty(await _kv.ValuesAsync(_key));
+        (_kv.EntersByNode, _isLate) = (First, true);
+        Assert.Null((await _kv.PutAsync(_key, "old")).Error);
+        Assert.Null((await _kv.DeleteAsync(_key)).Error);
+
+        (_kv.EntersByNode, _holdsReads) = (Late, true);
+        var clock = Stopwatch.StartNew();
+        var written = await _kv.PutAsync(_key, "new", timeout: timeout);
+
+        Assert.Null(written.Error);
+        Assert.InRange(clock.Elapsed, timeout * 0.4, timeout * 0.95);
     }
 
     [Theory]
