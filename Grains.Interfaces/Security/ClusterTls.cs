@@ -12,7 +12,7 @@ namespace OrleansKv.Security;
 /// Addresses are not compared with the names in them: nodes find each other by addresses that change, and what counts is that the other
 /// one belongs to the cluster. Who refuses somebody logs why.
 /// </summary>
-internal sealed partial class ClusterTls : IDisposable
+internal sealed class ClusterTls : IDisposable
 {
     private const string ForServers = "1.3.6.1.5.5.7.3.1";
     private const string ForClients = "1.3.6.1.5.5.7.3.2";
@@ -99,14 +99,14 @@ internal sealed partial class ClusterTls : IDisposable
     {
         var isTls = await FirstBytes.PeekAsync(connection.Transport.Input, Patience);
         if (isTls == true) await next(connection);
-        else if (isTls == false) LogPlainCaller(_logger, PeerOf(connection));
+        else if (isTls == false) _logger.LogPlainCaller(PeerOf(connection));
     };
 
     /// <summary>Around connections that this process makes: one who does not use TLS ends them, and cannot say why.</summary>
     private ConnectionDelegate NoticePlain(ConnectionDelegate next) => async connection =>
     {
         await next(connection);
-        if (!connection.Items.ContainsKey(HasAnswered)) LogNoAnswer(_logger, PeerOf(connection));
+        if (!connection.Items.ContainsKey(HasAnswered)) _logger.LogNoAnswer(PeerOf(connection));
     };
 
     private bool Takes(ConnectionContext connection, X509Certificate? shown, X509Chain? chain, SslPolicyErrors errors)
@@ -116,7 +116,7 @@ internal sealed partial class ClusterTls : IDisposable
             ? ProblemOf(certificate, chain?.ChainStatus ?? [], _name) : "it shows no certificate.";
         if (problem is null && (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) != SslPolicyErrors.None)
             problem = $"its certificate has a problem: {errors}.";
-        if (problem is not null) LogRefused(_logger, PeerOf(connection), problem);
+        if (problem is not null) _logger.LogRefused(PeerOf(connection), problem);
         return problem is null;
     }
 
@@ -142,18 +142,4 @@ internal sealed partial class ClusterTls : IDisposable
     /// <summary>Who comes has another port each time.</summary>
     private static string PeerOf(ConnectionContext connection) =>
         (connection.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "Somebody";
-
-    [LoggerMessage(
-        5203, LogLevel.Warning,
-        "{Peer} was refused: it does not use TLS, and this process does. It needs Kv:Tls, as all of the cluster do.")]
-    private static partial void LogPlainCaller(ILogger logger, string peer);
-
-    [LoggerMessage(5204, LogLevel.Warning, "{Peer} was refused: {Reason}")]
-    private static partial void LogRefused(ILogger logger, string peer, string reason);
-
-    [LoggerMessage(
-        5208, LogLevel.Warning,
-        "{Peer} ended a connection before TLS began. Unless it was about to stop, it has none: "
-        + "set Kv:Tls on all of the cluster, or on none.")]
-    private static partial void LogNoAnswer(ILogger logger, string peer);
 }

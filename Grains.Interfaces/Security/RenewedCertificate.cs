@@ -7,7 +7,7 @@ namespace OrleansKv.Security;
 /// A certificate that is read again every few seconds: files in a mounted volume, and those behind links, change without telling. New
 /// connections get the new one. What cannot be used leaves the old one in its place.
 /// </summary>
-internal sealed partial class RenewedCertificate : IDisposable
+internal sealed class RenewedCertificate : IDisposable
 {
     /// <summary>How soon a change is seen.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
@@ -35,7 +35,7 @@ internal sealed partial class RenewedCertificate : IDisposable
     {
         (_use, _read, _logger, _time, _current) = (use, read, logger, time, read());
         if (_current.Begins > time.GetUtcNow() || _current.Expires < time.GetUtcNow())
-            LogNotValid(logger, use, _current.Begins, _current.Expires);
+            logger.LogNotValid(use, _current.Begins, _current.Expires);
         lock (Counting) InUse.Add(this);
         _timer = time.CreateTimer(_ => Look(), null, Interval, Timeout.InfiniteTimeSpan);
     }
@@ -60,7 +60,7 @@ internal sealed partial class RenewedCertificate : IDisposable
                 if (read.Begins > _time.GetUtcNow()) throw new ArgumentException($"The new one is valid from {read.Begins:u} only.");
                 if (read.Expires < _time.GetUtcNow()) throw new ArgumentException($"The new one has expired at {read.Expires:u}.");
                 _current = read;
-                LogRenewed(_logger, _use, read.Expires);
+                _logger.LogRenewed(_use, read.Expires);
             }
 
             _trouble = null;
@@ -70,7 +70,7 @@ internal sealed partial class RenewedCertificate : IDisposable
             // The same trouble is told once.
             if (_trouble == exception.Message) return;
             _trouble = exception.Message;
-            LogKept(_logger, _use, _current.Expires, exception.Message);
+            _logger.LogKept(_use, _current.Expires, exception.Message);
         }
         finally
         {
@@ -88,16 +88,4 @@ internal sealed partial class RenewedCertificate : IDisposable
                 new KeyValuePair<string, object?>("kv.certificate", same.Key)))];
         }
     }
-
-    [LoggerMessage(5200, LogLevel.Information, "The certificate for {Use} was renewed. It is valid until {Expires:u}.")]
-    private static partial void LogRenewed(ILogger logger, string use, DateTimeOffset expires);
-
-    [LoggerMessage(
-        5201, LogLevel.Warning,
-        "The certificate for {Use} stays the one that is valid until {Expires:u}, because what its files have now cannot be used. {Reason}")]
-    private static partial void LogKept(ILogger logger, string use, DateTimeOffset expires, string reason);
-
-    [LoggerMessage(
-        5202, LogLevel.Warning, "The certificate for {Use} is valid from {Begins:u} to {Expires:u}. Others refuse it now.")]
-    private static partial void LogNotValid(ILogger logger, string use, DateTimeOffset begins, DateTimeOffset expires);
 }
