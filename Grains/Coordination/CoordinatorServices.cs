@@ -43,8 +43,12 @@ internal sealed record CoordinatorServices(
     public bool IsWorthAsking(string node, Fallbacks? fallbacks, int needed) =>
         Nodes.IsActive(node) && !CallsTo(node).Unanswered.IsFull && (Members.IsReachable(node) || fallbacks?.AreEnough(needed) != true);
 
-    /// <summary>Has this node and one that goes by another ring come to the same one; completes with false when they could not.</summary>
-    public Task<bool> SyncRingAsync(string node) => Sync?.WithAsync(node) ?? Task.FromResult(false);
+    /// <summary>
+    /// Brings this node and another one to the same ring. Returns false if that fails, or is not done by a request's deadline.
+    /// It then goes on for other requests.
+    /// </summary>
+    public async Task<bool> SyncRingAsync(string node, DateTimeOffset deadline) =>
+        Sync?.WithAsync(node) is { } sync && await Waits.EndsWithinAsync(sync, Waits.Replica(this, deadline), Time) && await sync;
 
     /// <summary>Counts reads: what is done with some of them only, or by turns, goes by it.</summary>
     public uint NextRead() => Interlocked.Increment(ref _reads);

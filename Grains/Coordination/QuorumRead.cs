@@ -248,7 +248,7 @@ internal sealed partial class QuorumRead
                 else Quorum.Succeeded(replica);
                 break;
             case ReadStatus.StaleRing:
-                Syncing ??= _services.SyncRingAsync(Quorum.NodeOf(replica));
+                Syncing ??= _services.SyncRingAsync(Quorum.NodeOf(replica), _target.Deadline);
                 Quorum.Close(replica, ReplicaStatus.Refused, "The replica has another ring.");
                 break;
             default:

@@ -333,7 +333,7 @@ internal sealed class QuorumWrite
     private void NotTaken(int replica, WriteStatus status)
     {
         if (status != WriteStatus.StaleRing && _quorum.IsOpen(replica)) AskInstead(replica);
-        if (status == WriteStatus.StaleRing) _syncing ??= _services.SyncRingAsync(_quorum.NodeOf(replica));
+        if (status == WriteStatus.StaleRing) _syncing ??= _services.SyncRingAsync(_quorum.NodeOf(replica), _target.Deadline);
         if (_quorum.IsOpen(replica) && _quorum.Counts(replica) && status == WriteStatus.StoreFull) _full++;
         if (_quorum.IsOpen(replica) && _quorum.Counts(replica) && status == WriteStatus.StoreOverloaded) _overloaded++;
         _quorum.Close(replica, status == WriteStatus.StoreFailed ? ReplicaStatus.Failed : ReplicaStatus.Refused, Describe(status));

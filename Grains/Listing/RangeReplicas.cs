@@ -145,7 +145,7 @@ internal sealed class RangeReplicas(
             if (names.Status != ExchangeStatus.Ok)
             {
                 var isStale = names.Status == ExchangeStatus.StaleRing;
-                if (isStale) _syncing ??= services.SyncRingAsync(replica.Node);
+                if (isStale) _syncing ??= services.SyncRingAsync(replica.Node, deadline);
                 var why = isStale ? "The replica has another ring." : "The replica's store cannot be read.";
                 if (isHome) Failed(replica.Node, ReplicaStatus.Refused, why);
                 return;
