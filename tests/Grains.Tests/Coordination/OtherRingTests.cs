@@ -1,5 +1,8 @@
 using System.Reflection;
 using Microsoft.Extensions.Logging.Abstractions;
+using OrleansKv.AntiEntropy;
+using OrleansKv.DataTypes;
+using OrleansKv.Listing;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Versioning;
@@ -9,22 +12,32 @@ namespace OrleansKv.Coordination;
 /// <summary>Replicas refuse a request because they have another ring, and the coordinator's node is slow to learn that ring.</summary>
 public sealed class OtherRingTests
 {
+    /// <summary>The digest of a value that does not end.</summary>
+    private const uint Lasts = 2;
+
     private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
 
-    private readonly FakeReplicas _replicas = new(3);
+    private readonly FakeReplicas _replicas = new(4);
     private readonly TaskCompletionSource _learned = new();
+    private readonly HashSet<string> _refusing = [];
     private readonly CoordinatorServices _services;
+    private readonly CoordinatorServices _listing;
     private readonly DataTarget _target;
 
     public OtherRingTests()
     {
-        var ring = Stub.Of<IRingGrain>(new ValueTask(_learned.Task));
+        var ring = Stub.Of<IRingGrain>(_ => new ValueTask(_learned.Task));
         var sync = new RingSync(
-            Stub.Of<IGrainFactory>(ring), new LocalNode("node"), _replicas.Options, _replicas.Time, NullLogger<RingSync>.Instance);
+            Stub.Of<IGrainFactory>(_ => ring), new LocalNode("node"), _replicas.Options, _replicas.Time, NullLogger<RingSync>.Instance);
         _services = _replicas.Services with { Sync = sync };
+        _listing = _services with { Grains = Stub.Of<IGrainFactory>(args => ListingReplica(KeyRangeId.Parse((string)args[0]!).Node)) };
         _target = FakeReplicas.Target(FakeReplicas.Bucket(3), new(3), _replicas.Time.GetUtcNow() + Timeout, isSloppy: false);
     }
+
+    /// <summary>The only node that lists a key.</summary>
+    private string Fallback => _replicas.Homes[3].Node;
 
     [Fact]
     public void A_read_ends_at_its_deadline() => Assert.Equal(KvErrorCode.QuorumNotMet, AtDeadline(RefusedRead()).Error!.Code);
@@ -40,7 +53,7 @@ public sealed class OtherRingTests
         _learned.SetResult();
 
         var set = FakeReplicas.Minted("node-0", 1, "v");
-        foreach (var home in _replicas.Homes) home.Reads[1].Answer(new ReadReply(ReadStatus.Found, set));
+        foreach (var home in _replicas.Homes[..3]) home.Reads[1].Answer(new ReadReply(ReadStatus.Found, set));
 
         Assert.Equal(["v"], FakeReplicas.Values(read.Finished().Set!));
     }
@@ -54,15 +67,71 @@ public sealed class OtherRingTests
 
         var set = FakeReplicas.Minted(_replicas.Homes[0].Node, 1, "v");
         _replicas.Homes[0].Writes[1].Answer(new WriteReply(WriteStatus.Stored, set, set.Siblings[0].Dot));
-        foreach (var home in _replicas.Homes[1..]) home.Merges.Single().Answer(WriteStatus.Stored);
+        foreach (var home in _replicas.Homes[1..3]) home.Merges.Single().Answer(WriteStatus.Stored);
 
         Assert.Same(set, write.Finished().Set);
+    }
+
+    [Fact]
+    public void A_list_ends_at_its_deadline()
+    {
+        _refusing.UnionWith(_replicas.Homes.Select(static home => home.Node));
+        Assert.Equal(KvErrorCode.QuorumNotMet, AtDeadline(List()).Error?.Code);
+    }
+
+    [Fact]
+    public void A_read_of_cells_ends_at_its_deadline()
+    {
+        var cells = RefusedCells();
+        Assert.Equal(KvErrorCode.QuorumNotMet, AtDeadline(cells).Error?.Code);
+    }
+
+    [Fact]
+    public void A_list_has_the_keys_of_a_fallback_whose_ring_is_learned_in_time()
+    {
+        _refusing.Add(Fallback);
+        var list = List();
+        _learned.SetResult();
+        _replicas.Time.Advance(FirstPause);
+        Assert.Equal(["kept"], list.Finished().Keys.Select(static listed => listed.Key));
+    }
+
+    [Fact]
+    public void A_list_fails_when_the_ring_of_a_fallback_is_learned_too_late()
+    {
+        _refusing.Add(Fallback);
+        var list = List();
+        _replicas.Time.Advance(Timeout + Moment);
+        _learned.SetResult();
+        _replicas.Time.Advance(FirstPause);
+        Assert.Equal(KvErrorCode.QuorumNotMet, list.Finished().Error?.Code);
+    }
+
+    [Fact]
+    public void A_list_does_not_pause_beyond_its_deadline()
+    {
+        _refusing.Add(Fallback);
+        var list = List();
+        _replicas.Time.Advance(Timeout - Moment);
+        _learned.SetResult();
+        _replicas.Time.Advance(Moment);
+        Assert.Equal(KvErrorCode.QuorumNotMet, list.Finished().Error?.Code);
+    }
+
+    [Fact]
+    public void A_read_of_cells_does_not_pause_beyond_its_deadline()
+    {
+        var cells = RefusedCells();
+        _replicas.Time.Advance(Timeout - Moment);
+        _learned.SetResult();
+        _replicas.Time.Advance(Moment);
+        Assert.Equal(KvErrorCode.QuorumNotMet, cells.Finished().Error?.Code);
     }
 
     private Task<(RequestError? Error, VersionSet? Set)> RefusedRead()
     {
         var read = QuorumRead.RunAsync(_services, _target);
-        foreach (var home in _replicas.Homes) home.Reads.Single().Answer(new ReadReply(ReadStatus.StaleRing, null));
+        foreach (var home in _replicas.Homes[..3]) home.Reads.Single().Answer(new ReadReply(ReadStatus.StaleRing, null));
         return read;
     }
 
@@ -73,6 +142,16 @@ public sealed class OtherRingTests
         return write;
     }
 
+    private Task<(RequestError? Error, IEnumerable<FoundCell> Cells)> RefusedCells()
+    {
+        _refusing.UnionWith(_replicas.Homes.Select(static home => home.Node));
+        return new CellPages(_listing, _target, "", withContent: false).NextAsync();
+    }
+
+    private Task<RangePage> List() =>
+        new RangeListing(_listing, null!, _target.Key.Bucket, _target.Bucket, "", withValues: false, _target.Deadline)
+            .ListAsync(KeySpace.RangeOf(_target.Key.Bucket, _target.Key.Key, _services.Replicas.Ring.KeyRanges), null, 10);
+
     /// <summary>The result of a request that must wait until its deadline, and no longer.</summary>
     private T AtDeadline<T>(Task<T> request)
     {
@@ -82,12 +161,37 @@ public sealed class OtherRingTests
         return request.Finished();
     }
 
-    /// <summary>Answers every call of an interface with the same result. A proxy class can be neither internal nor sealed.</summary>
+    private HeldNames Names(string node) => _refusing.Contains(node) && !_learned.Task.IsCompleted
+        ? new HeldNames(ExchangeStatus.StaleRing, [], true, 0)
+        : new HeldNames(ExchangeStatus.Ok, HeldName.Pack(node == Fallback ? [new("kept", Lasts)] : []), true, int.MaxValue);
+
+    private IKeyRangeGrain ListingReplica(string node)
+    {
+        // A real answer takes time, and a call after the deadline has none.
+        var lists = Stub.Of<IReplicaListGrain>(_ => _replicas.Time.GetUtcNow() < _target.Deadline
+            ? new ValueTask<HeldNames>(Names(node))
+            : new ValueTask<HeldNames>(new TaskCompletionSource<HeldNames>().Task));
+        var runtime = Stub.Of<IGrainReferenceRuntime>(_ => lists);
+        var reference = new Reference(new GrainReferenceShared(default, default, 0, runtime, default, null!, null!, null!));
+        var replica = DispatchProxy.Create<IKeyRangeGrain, CastStub>();
+        ((CastStub)replica).GrainContext = Stub.Of<IGrainContext>(_ => reference);
+        return replica;
+    }
+
+    /// <summary>A grain that Orleans can cast to another interface: it finds the reference in the context.</summary>
+    public class CastStub : Stub, IGrainBase
+    {
+        public IGrainContext GrainContext { get; set; } = null!;
+    }
+
+    private sealed class Reference(GrainReferenceShared shared) : GrainReference(shared, default);
+
+    /// <summary>Answers every call of an interface with one function. A proxy class can be neither internal nor sealed.</summary>
     public class Stub : DispatchProxy
     {
-        private object _answer = null!;
+        private Func<object?[], object> _answer = null!;
 
-        internal static T Of<T>(object answer)
+        internal static T Of<T>(Func<object?[], object> answer)
             where T : class
         {
             var stub = Create<T, Stub>();
@@ -95,6 +199,6 @@ public sealed class OtherRingTests
             return stub;
         }
 
-        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => _answer;
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => _answer(args ?? []);
     }
 }
