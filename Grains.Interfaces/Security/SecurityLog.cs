@@ -11,7 +11,8 @@ internal static partial class SecurityLog
 
     [LoggerMessage(
         5201, LogLevel.Warning,
-        "The certificate for {Use} stays the one that is valid until {Expires:u}, because what its files have now cannot be used. {Reason}")]
+        "The certificate for {Use} stays the one that is valid until {Expires:u}, because what its files have now cannot be used. "
+        + "{Reason}")]
     public static partial void LogKept(this ILogger logger, string use, DateTimeOffset expires, string reason);
 
     [LoggerMessage(
