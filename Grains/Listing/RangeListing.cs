@@ -55,17 +55,14 @@ internal sealed class RangeListing(CoordinatorServices services, DataValues valu
             await replicas.ListAsync(request, asksFallbacks: true);
             var error = replicas.Missed("Too few home replicas of a key range answered. The listing can go on later with the same token.");
             // A fallback with another ring has not said what it keeps. It is passed over only if its ring cannot be learned.
-            if (replicas.IsByOtherRing && (await replicas.MayAnswerLaterAsync() || !HasTimeFor(pause)))
+            if (await replicas.IsRefusedAnswerNeededAsync(pause))
                 error ??= replicas.Failure("A replica has another ring. The listing can go on later with the same token.");
             if (error is null && await (_isTyped ? ReadDataAsync(replicas, max) : ReadAsync(replicas, max)) is { } page) return page;
             error ??= new RequestError(KvErrorCode.QuorumNotMet,
                 "A replica did not say in time what it holds of keys that it had listed. The listing can go on later.");
-            if (!await replicas.MayAnswerLaterAsync() || !HasTimeFor(pause)) return new RangePage([], null, false, error);
-            await Task.Delay(pause, services.Time);
+            if (!await replicas.PauseAsync(pause)) return new RangePage([], null, false, error);
         }
     }
-
-    private bool HasTimeFor(TimeSpan pause) => services.Time.GetUtcNow() + pause < deadline;
 
     /// <summary>Finds out which of the keys have values; null when a replica does not answer.</summary>
     private async Task<RangePage?> ReadAsync(RangeReplicas replicas, int max)

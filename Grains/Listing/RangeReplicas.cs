@@ -39,14 +39,6 @@ internal sealed class RangeReplicas(
     /// <summary>What they have answered.</summary>
     public List<ReplicaNames> Answers { get; } = [];
 
-    /// <summary>
-    /// True when another try may do better: a replica was slow or is being filled, or went by another ring, which this node knows now.
-    /// </summary>
-    public async ValueTask<bool> MayAnswerLaterAsync() => _mayAnswerLater || (IsByOtherRing && await _syncing!);
-
-    /// <summary>True when a replica has refused to answer as it goes by another ring.</summary>
-    public bool IsByOtherRing => _syncing is not null;
-
     private ImmutableArray<ReplicaReference> Homes => _table.HomeReplicas(range, n);
 
     private NeededReplicas Needed => needed.Among(Homes, _table);
@@ -65,6 +57,22 @@ internal sealed class RangeReplicas(
     /// <summary>A failure for which replicas are the reason, in words, with what each of them did.</summary>
     public RequestError Failure(string detail) =>
         new(KvErrorCode.QuorumNotMet, detail, Needed.Count, _homesAnswered, [.. _outcomes]);
+
+    /// <summary>
+    /// True when a replica refused because it has another ring, and its answer is still needed. The answer is given up only when this node
+    /// fails to learn that ring while there is time for another try.
+    /// </summary>
+    /// <param name="pause">The pause before another try.</param>
+    public async ValueTask<bool> IsRefusedAnswerNeededAsync(TimeSpan pause) =>
+        _syncing is not null && (await IsWorthAnotherTryAsync(pause) || !HasTimeFor(pause));
+
+    /// <summary>Pauses before another try. Returns false, without a pause, when that try cannot do better or would be too late.</summary>
+    public async Task<bool> PauseAsync(TimeSpan pause)
+    {
+        if (!await IsWorthAnotherTryAsync(pause)) return false;
+        await Task.Delay(pause, services.Time);
+        return true;
+    }
 
     /// <summary>Asks them, and waits until enough home replicas have answered, or each has answered, failed or used up its time.</summary>
     /// <param name="request">What is wanted. Fallbacks tell also of what is not there any more: others may not know that yet.</param>
@@ -130,6 +138,15 @@ internal sealed class RangeReplicas(
             return null;
         }
     }
+
+    /// <summary>
+    /// Another try may do better when a replica was slow or is being filled, or has another ring that this node has learned. The wait for
+    /// that ring takes time, so the time is checked before and after it.
+    /// </summary>
+    private async ValueTask<bool> IsWorthAnotherTryAsync(TimeSpan pause) =>
+        HasTimeFor(pause) && (_mayAnswerLater || (_syncing is not null && await _syncing)) && HasTimeFor(pause);
+
+    private bool HasTimeFor(TimeSpan pause) => services.Time.GetUtcNow() + pause < deadline;
 
     private bool Counts(ReplicaReference home) => Needed.Counts(home.Node, _table);
 

@@ -128,6 +128,30 @@ public sealed class OtherRingTests
         Assert.Equal(KvErrorCode.QuorumNotMet, cells.Finished().Error?.Code);
     }
 
+    [Fact]
+    public void A_list_without_time_for_a_pause_does_not_wait_for_the_ring()
+    {
+        _refusing.Add(Fallback);
+        _replicas.Time.Advance(Timeout - FirstPause);
+        Assert.Equal(KvErrorCode.QuorumNotMet, List().Finished().Error?.Code);
+    }
+
+    [Fact]
+    public void A_read_of_cells_without_time_for_a_pause_does_not_wait_for_the_ring()
+    {
+        _replicas.Time.Advance(Timeout - FirstPause);
+        Assert.Equal(KvErrorCode.QuorumNotMet, RefusedCells().Finished().Error?.Code);
+    }
+
+    [Fact]
+    public void A_list_passes_over_a_fallback_whose_ring_cannot_be_learned()
+    {
+        _refusing.Add(Fallback);
+        var list = List();
+        _learned.SetException(new TimeoutException());
+        Assert.Null(list.Finished().Error);
+    }
+
     private Task<(RequestError? Error, VersionSet? Set)> RefusedRead()
     {
         var read = QuorumRead.RunAsync(_services, _target);
@@ -167,7 +191,7 @@ public sealed class OtherRingTests
 
     private IKeyRangeGrain ListingReplica(string node)
     {
-        // A real answer takes time, and a call after the deadline has none.
+        // A call that begins at the deadline or later gets no answer: a real one would come too late.
         var lists = Stub.Of<IReplicaListGrain>(_ => _replicas.Time.GetUtcNow() < _target.Deadline
             ? new ValueTask<HeldNames>(Names(node))
             : new ValueTask<HeldNames>(new TaskCompletionSource<HeldNames>().Task));
