@@ -45,7 +45,7 @@ internal sealed record CoordinatorServices(
 
     /// <summary>
     /// Brings this node and another one to the same ring. Returns false if that fails, or is not done by a request's deadline.
-    /// The nodes go on exchanging their rings after the deadline, because later requests need the same ring.
+    /// An exchange of rings that is under way goes on after the deadline, for later requests.
     /// </summary>
     public async Task<bool> SyncRingAsync(string node, DateTimeOffset deadline) =>
         Sync?.WithAsync(node) is { } sync && await Waits.EndsWithinAsync(sync, Waits.Replica(this, deadline), Time) && await sync;

@@ -42,7 +42,7 @@ internal sealed class CellPages(CoordinatorServices services, DataTarget target,
             await replicas.ListAsync(request, withCells: withContent);
             var missed = replicas.Missed("Too few of the key's home replicas answered the read.");
             if (missed is not { } error) return (null, Join(replicas.Answers));
-            if (!await replicas.PauseAsync(pause)) return (error, []);
+            if (!await replicas.TryPauseForRetryAsync(pause)) return (error, []);
         }
     }
 

@@ -54,13 +54,13 @@ internal sealed class RangeListing(CoordinatorServices services, DataValues valu
             var request = new HeldNamesRequest(_held, prefix, from, max, replicas.RingVersion, IsGrouped: _isTyped);
             await replicas.ListAsync(request, asksFallbacks: true);
             var error = replicas.Missed("Too few home replicas of a key range answered. The listing can go on later with the same token.");
-            // A fallback with another ring has not said what it keeps. It is passed over only if its ring cannot be learned.
-            if (await replicas.IsRefusedAnswerNeededAsync(pause))
+            // A fallback with another ring has not said what it keeps. If a home replica has one, the range may have moved.
+            if (!await replicas.MayPassOverRefusalsAsync(pause))
                 error ??= replicas.Failure("A replica has another ring. The listing can go on later with the same token.");
             if (error is null && await (_isTyped ? ReadDataAsync(replicas, max) : ReadAsync(replicas, max)) is { } page) return page;
             error ??= new RequestError(KvErrorCode.QuorumNotMet,
                 "A replica did not say in time what it holds of keys that it had listed. The listing can go on later.");
-            if (!await replicas.PauseAsync(pause)) return new RangePage([], null, false, error);
+            if (!await replicas.TryPauseForRetryAsync(pause)) return new RangePage([], null, false, error);
         }
     }
 

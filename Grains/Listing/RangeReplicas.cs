@@ -59,17 +59,22 @@ internal sealed class RangeReplicas(
         new(KvErrorCode.QuorumNotMet, detail, Needed.Count, _homesAnswered, [.. _outcomes]);
 
     /// <summary>
-    /// True when a replica refused because it has another ring, and its answer is still needed. The answer is given up only when this node
-    /// fails to learn that ring while there is time for another try.
+    /// True when no replica refused because of another ring. Also true when this node could learn the ring of none that did, although it
+    /// had the time. Such replicas count as down.
     /// </summary>
     /// <param name="pause">The pause before another try.</param>
-    public async ValueTask<bool> IsRefusedAnswerNeededAsync(TimeSpan pause) =>
-        _syncing is not null && (await IsWorthAnotherTryAsync(pause) || !HasTimeFor(pause));
+    public async ValueTask<bool> MayPassOverRefusalsAsync(TimeSpan pause) =>
+        _syncing is null || (HasTimeFor(pause) && !await _syncing && HasTimeFor(pause));
 
-    /// <summary>Pauses before another try. Returns false, without a pause, when that try cannot do better or would be too late.</summary>
-    public async Task<bool> PauseAsync(TimeSpan pause)
+    /// <summary>
+    /// Pauses if another try may do better: a replica was slow or is being filled, or has another ring that this node learns. Returns false
+    /// if there is no such hope, or no time for the pause.
+    /// </summary>
+    public async Task<bool> TryPauseForRetryAsync(TimeSpan pause)
     {
-        if (!await IsWorthAnotherTryAsync(pause)) return false;
+        var mayDoBetter = HasTimeFor(pause) && (_mayAnswerLater || (_syncing is not null && await _syncing));
+        // The wait for the ring has taken time.
+        if (!mayDoBetter || !HasTimeFor(pause)) return false;
         await Task.Delay(pause, services.Time);
         return true;
     }
@@ -139,12 +144,9 @@ internal sealed class RangeReplicas(
         }
     }
 
-    /// <summary>
-    /// Another try may do better when a replica was slow or is being filled, or has another ring that this node has learned. The wait for
-    /// that ring takes time, so the time is checked before and after it.
-    /// </summary>
-    private async ValueTask<bool> IsWorthAnotherTryAsync(TimeSpan pause) =>
-        HasTimeFor(pause) && (_mayAnswerLater || (_syncing is not null && await _syncing)) && HasTimeFor(pause);
+    /// <summary>Learns the ring of a node that refused, unless that of one that refused earlier is learned.</summary>
+    private async Task<bool> SyncRingAsync(string node, Task<bool>? earlier) =>
+        (earlier is not null && await earlier) || await services.SyncRingAsync(node, deadline);
 
     private bool HasTimeFor(TimeSpan pause) => services.Time.GetUtcNow() + pause < deadline;
 
@@ -162,7 +164,7 @@ internal sealed class RangeReplicas(
             if (names.Status != ExchangeStatus.Ok)
             {
                 var isStale = names.Status == ExchangeStatus.StaleRing;
-                if (isStale) _syncing ??= services.SyncRingAsync(replica.Node, deadline);
+                if (isStale) _syncing = SyncRingAsync(replica.Node, _syncing);
                 var why = isStale ? "The replica has another ring." : "The replica's store cannot be read.";
                 if (isHome) Failed(replica.Node, ReplicaStatus.Refused, why);
                 return;

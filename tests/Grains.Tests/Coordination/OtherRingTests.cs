@@ -19,16 +19,19 @@ public sealed class OtherRingTests
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
 
-    private readonly FakeReplicas _replicas = new(4);
+    private readonly FakeReplicas _replicas = new(5);
     private readonly TaskCompletionSource _learned = new();
     private readonly HashSet<string> _refusing = [];
+    private readonly HashSet<string> _withholdingRing = [];
+    private readonly HashSet<string> _failing = [];
     private readonly CoordinatorServices _services;
     private readonly CoordinatorServices _listing;
     private readonly DataTarget _target;
 
     public OtherRingTests()
     {
-        var ring = Stub.Of<IRingGrain>(_ => new ValueTask(_learned.Task));
+        var ring = Stub.Of<IRingGrain>(args =>
+            _withholdingRing.Contains((string)args[0]!) ? ValueTask.FromException(new TimeoutException()) : new ValueTask(_learned.Task));
         var sync = new RingSync(
             Stub.Of<IGrainFactory>(_ => ring), new LocalNode("node"), _replicas.Options, _replicas.Time, NullLogger<RingSync>.Instance);
         _services = _replicas.Services with { Sync = sync };
@@ -37,7 +40,7 @@ public sealed class OtherRingTests
     }
 
     /// <summary>The only node that lists a key.</summary>
-    private string Fallback => _replicas.Homes[3].Node;
+    private string Fallback => _replicas.Homes[4].Node;
 
     [Fact]
     public void A_read_ends_at_its_deadline() => Assert.Equal(KvErrorCode.QuorumNotMet, AtDeadline(RefusedRead()).Error!.Code);
@@ -147,9 +150,56 @@ public sealed class OtherRingTests
     public void A_list_passes_over_a_fallback_whose_ring_cannot_be_learned()
     {
         _refusing.Add(Fallback);
+        _withholdingRing.Add(Fallback);
+        Assert.Null(List().Finished().Error);
+    }
+
+    [Fact]
+    public void A_list_passes_over_such_a_fallback_also_when_a_spare_home_replica_fails()
+    {
+        _failing.Add(_replicas.Homes[0].Node);
+        _refusing.Add(Fallback);
+        _withholdingRing.Add(Fallback);
+        Assert.Null(List(FakeReplicas.Bucket(3)).Finished().Error);
+    }
+
+    [Fact]
+    public void A_list_has_the_keys_of_a_fallback_although_the_ring_of_another_one_cannot_be_learned()
+    {
+        _refusing.UnionWith([_replicas.Homes[3].Node, Fallback]);
+        _withholdingRing.Add(_replicas.Homes[3].Node);
         var list = List();
-        _learned.SetException(new TimeoutException());
-        Assert.Null(list.Finished().Error);
+        _learned.SetResult();
+        _replicas.Time.Advance(FirstPause);
+        Assert.Equal(["kept"], list.Finished().Keys.Select(static listed => listed.Key));
+    }
+
+    [Fact]
+    public void A_read_of_cells_is_tried_again_after_a_pause_when_the_ring_is_learned()
+    {
+        var cells = RefusedCells();
+        _learned.SetResult();
+        _replicas.Time.Advance(FirstPause - Moment);
+        Assert.False(cells.IsCompleted);
+        _replicas.Time.Advance(Moment);
+        Assert.Null(cells.Finished().Error);
+    }
+
+    [Fact]
+    public void A_read_of_cells_is_tried_again_after_a_replica_has_failed()
+    {
+        _failing.Add(_replicas.Homes[0].Node);
+        var cells = Cells();
+        _failing.Clear();
+        _replicas.Time.Advance(FirstPause);
+        Assert.Null(cells.Finished().Error);
+    }
+
+    [Fact]
+    public void A_read_of_cells_fails_at_once_when_no_ring_can_be_learned()
+    {
+        _withholdingRing.UnionWith(_replicas.Homes.Select(static home => home.Node));
+        Assert.Equal(KvErrorCode.QuorumNotMet, RefusedCells().Finished().Error?.Code);
     }
 
     private Task<(RequestError? Error, VersionSet? Set)> RefusedRead()
@@ -169,11 +219,14 @@ public sealed class OtherRingTests
     private Task<(RequestError? Error, IEnumerable<FoundCell> Cells)> RefusedCells()
     {
         _refusing.UnionWith(_replicas.Homes.Select(static home => home.Node));
-        return new CellPages(_listing, _target, "", withContent: false).NextAsync();
+        return Cells();
     }
 
-    private Task<RangePage> List() =>
-        new RangeListing(_listing, null!, _target.Key.Bucket, _target.Bucket, "", withValues: false, _target.Deadline)
+    private Task<(RequestError? Error, IEnumerable<FoundCell> Cells)> Cells() =>
+        new CellPages(_listing, _target, "", withContent: false).NextAsync();
+
+    private Task<RangePage> List(BucketProperties? bucket = null) =>
+        new RangeListing(_listing, null!, _target.Key.Bucket, bucket ?? _target.Bucket, "", withValues: false, _target.Deadline)
             .ListAsync(KeySpace.RangeOf(_target.Key.Bucket, _target.Key.Key, _services.Replicas.Ring.KeyRanges), null, 10);
 
     /// <summary>The result of a request that must wait until its deadline, and no longer.</summary>
@@ -185,9 +238,13 @@ public sealed class OtherRingTests
         return request.Finished();
     }
 
-    private HeldNames Names(string node) => _refusing.Contains(node) && !_learned.Task.IsCompleted
-        ? new HeldNames(ExchangeStatus.StaleRing, [], true, 0)
-        : new HeldNames(ExchangeStatus.Ok, HeldName.Pack(node == Fallback ? [new("kept", Lasts)] : []), true, int.MaxValue);
+    private HeldNames Names(string node)
+    {
+        if (_failing.Contains(node)) throw new IOException("The replica fails.");
+        if (_refusing.Contains(node) && (_withholdingRing.Contains(node) || !_learned.Task.IsCompleted))
+            return new HeldNames(ExchangeStatus.StaleRing, [], true, 0);
+        return new HeldNames(ExchangeStatus.Ok, HeldName.Pack(node == Fallback ? [new("kept", Lasts)] : []), true, int.MaxValue);
+    }
 
     private IKeyRangeGrain ListingReplica(string node)
     {
