@@ -43,13 +43,6 @@ internal sealed record CoordinatorServices(
     public bool IsWorthAsking(string node, Fallbacks? fallbacks, int needed) =>
         Nodes.IsActive(node) && !CallsTo(node).Unanswered.IsFull && (Members.IsReachable(node) || fallbacks?.AreEnough(needed) != true);
 
-    /// <summary>
-    /// Brings this node and another one to the same ring. Returns false if that fails, or is not done by a request's deadline.
-    /// An exchange of rings that is under way goes on after the deadline, for later requests.
-    /// </summary>
-    public async Task<bool> SyncRingAsync(string node, DateTimeOffset deadline) =>
-        Sync?.WithAsync(node) is { } sync && await Waits.EndsWithinAsync(sync, Waits.Replica(this, deadline), Time) && await sync;
-
     /// <summary>Counts reads: what is done with some of them only, or by turns, goes by it.</summary>
     public uint NextRead() => Interlocked.Increment(ref _reads);
 

@@ -23,6 +23,7 @@ internal sealed partial class QuorumRead
     private readonly bool _isLarge;
     private readonly long _started;
     private readonly ValueFetch? _fetch;
+    private RingRefusals? _refusals;
     private int _damaged = -1;
 
     /// <summary>
@@ -62,9 +63,6 @@ internal sealed partial class QuorumRead
     /// or home replicas were slow or failed where nobody else knows the key.
     /// </summary>
     public bool MetIncomplete { get; private set; }
-
-    /// <summary>Completes with true when this node and one that has refused to answer, as it goes by another ring, go by the same one; null when none did.</summary>
-    public Task<bool>? Syncing { get; private set; }
 
     /// <summary>
     /// Reads, and waits for the quorum. That there is nothing, home replicas alone can say: where too few of them answered in
@@ -109,7 +107,7 @@ internal sealed partial class QuorumRead
 
             // What the attempt before met says more than that the deadline cut this one off.
             if (error.Code == KvErrorCode.DeadlineExceeded) return (missed is null || read.Quorum.IsMet ? error : missed with { Code = error.Code, Detail = error.Detail }, null);
-            if (read.Syncing is { } syncing && await syncing && services.Time.GetUtcNow() < deadline)
+            if (read._refusals is { } refusals && await refusals.IsRingLearnedAsync() && services.Time.GetUtcNow() < deadline)
             {
                 if (wait == FillRetry) continue;
                 read.MetIncomplete = true;
@@ -248,7 +246,8 @@ internal sealed partial class QuorumRead
                 else Quorum.Succeeded(replica);
                 break;
             case ReadStatus.StaleRing:
-                Syncing ??= _services.SyncRingAsync(Quorum.NodeOf(replica), _target.Deadline);
+                var range = KeySpace.RangeOf(_position, _services.Replicas.Ring.KeyRanges);
+                (_refusals ??= new RingRefusals(_services, range, _ringVersion, _target.Deadline)).Add(Quorum.NodeOf(replica));
                 Quorum.Close(replica, ReplicaStatus.Refused, "The replica has another ring.");
                 break;
             default:

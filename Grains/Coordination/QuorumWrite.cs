@@ -33,7 +33,7 @@ internal sealed class QuorumWrite
     private readonly Fallbacks? _fallbacks;
     private readonly int _homes;
     private readonly List<Place> _places;
-    private Task<bool>? _syncing;
+    private RingRefusals? _refusals;
     private WriteReply? _minted;
     private bool _mayBeMinted;
     private bool _lacksDelete;
@@ -145,8 +145,9 @@ internal sealed class QuorumWrite
     private async Task<WriteOutcome> MissedAsync(string detail, Wanted wanted, TimeSpan syncWait)
     {
         var outcome = Missed(detail);
-        if (outcome.Error is not { Code: KvErrorCode.QuorumNotMet } || _syncing is not { } syncing || this is { _minted: null, _mayBeMinted: true }) return outcome;
-        if (!await syncing || _services.Time.GetUtcNow() + syncWait >= _target.Deadline) return outcome;
+        if (outcome.Error is not { Code: KvErrorCode.QuorumNotMet } || _refusals is null) return outcome;
+        if (_minted is null && _mayBeMinted) return outcome;
+        if (!await _refusals.IsRingLearnedAsync() || _services.Time.GetUtcNow() + syncWait >= _target.Deadline) return outcome;
         if (syncWait > TimeSpan.Zero) await Task.Delay(syncWait, _services.Time);
         var again = new QuorumWrite(_services, _target) { _minted = _minted, _late = _late };
         return await again.RunAsync(wanted, syncWait == TimeSpan.Zero ? SyncRetry : syncWait * 2);
@@ -333,7 +334,8 @@ internal sealed class QuorumWrite
     private void NotTaken(int replica, WriteStatus status)
     {
         if (status != WriteStatus.StaleRing && _quorum.IsOpen(replica)) AskInstead(replica);
-        if (status == WriteStatus.StaleRing) _syncing ??= _services.SyncRingAsync(_quorum.NodeOf(replica), _target.Deadline);
+        if (status == WriteStatus.StaleRing)
+            (_refusals ??= new RingRefusals(_services, _range, _ringVersion, _target.Deadline)).Add(_quorum.NodeOf(replica));
         if (_quorum.IsOpen(replica) && _quorum.Counts(replica) && status == WriteStatus.StoreFull) _full++;
         if (_quorum.IsOpen(replica) && _quorum.Counts(replica) && status == WriteStatus.StoreOverloaded) _overloaded++;
         _quorum.Close(replica, status == WriteStatus.StoreFailed ? ReplicaStatus.Failed : ReplicaStatus.Refused, Describe(status));

@@ -28,7 +28,7 @@ internal sealed class RangeReplicas(
 
     private readonly ReplicaTable _table = services.Replicas;
     private readonly List<ReplicaOutcome> _outcomes = [];
-    private Task<bool>? _syncing;
+    private RingRefusals? _refusals;
     private bool _mayAnswerLater;
     private bool _isOver;
     private int _homesAnswered;
@@ -59,12 +59,12 @@ internal sealed class RangeReplicas(
         new(KvErrorCode.QuorumNotMet, detail, Needed.Count, _homesAnswered, [.. _outcomes]);
 
     /// <summary>
-    /// True when no replica refused because of another ring. Also true when this node could learn the ring of none that did, although it
-    /// had the time. Such replicas count as down.
+    /// True when no replica refused because of another ring. Also true when every attempt to learn their ring has failed, and there is
+    /// still time for a retry. These replicas then count as down.
     /// </summary>
     /// <param name="pause">The pause before another try.</param>
     public async ValueTask<bool> MayPassOverRefusalsAsync(TimeSpan pause) =>
-        _syncing is null || (HasTimeFor(pause) && !await _syncing && HasTimeFor(pause));
+        _refusals is null || (HasTimeFor(pause) && !await _refusals.IsRingLearnedAsync() && HasTimeFor(pause));
 
     /// <summary>
     /// Pauses if another try may do better: a replica was slow or is being filled, or has another ring that this node learns. Returns false
@@ -72,7 +72,7 @@ internal sealed class RangeReplicas(
     /// </summary>
     public async Task<bool> TryPauseForRetryAsync(TimeSpan pause)
     {
-        var mayDoBetter = HasTimeFor(pause) && (_mayAnswerLater || (_syncing is not null && await _syncing));
+        var mayDoBetter = HasTimeFor(pause) && (_mayAnswerLater || (_refusals is not null && await _refusals.IsRingLearnedAsync()));
         // The wait for the ring has taken time.
         if (!mayDoBetter || !HasTimeFor(pause)) return false;
         await Task.Delay(pause, services.Time);
@@ -144,10 +144,6 @@ internal sealed class RangeReplicas(
         }
     }
 
-    /// <summary>Learns the ring of a node that refused, unless that of one that refused earlier is learned.</summary>
-    private async Task<bool> SyncRingAsync(string node, Task<bool>? earlier) =>
-        (earlier is not null && await earlier) || await services.SyncRingAsync(node, deadline);
-
     private bool HasTimeFor(TimeSpan pause) => services.Time.GetUtcNow() + pause < deadline;
 
     private bool Counts(ReplicaReference home) => Needed.Counts(home.Node, _table);
@@ -164,7 +160,7 @@ internal sealed class RangeReplicas(
             if (names.Status != ExchangeStatus.Ok)
             {
                 var isStale = names.Status == ExchangeStatus.StaleRing;
-                if (isStale) _syncing = SyncRingAsync(replica.Node, _syncing);
+                if (isStale) (_refusals ??= new RingRefusals(services, range, RingVersion, deadline)).Add(replica.Node);
                 var why = isStale ? "The replica has another ring." : "The replica's store cannot be read.";
                 if (isHome) Failed(replica.Node, ReplicaStatus.Refused, why);
                 return;

@@ -19,19 +19,19 @@ public sealed class OtherRingTests
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
 
-    private readonly FakeReplicas _replicas = new(5);
+    private readonly FakeReplicas _replicas = new(7);
     private readonly TaskCompletionSource _learned = new();
     private readonly HashSet<string> _refusing = [];
     private readonly HashSet<string> _withholdingRing = [];
+    private readonly HashSet<string> _silentOnRing = [];
     private readonly HashSet<string> _failing = [];
     private readonly CoordinatorServices _services;
     private readonly CoordinatorServices _listing;
-    private readonly DataTarget _target;
+    private DataTarget _target;
 
     public OtherRingTests()
     {
-        var ring = Stub.Of<IRingGrain>(args =>
-            _withholdingRing.Contains((string)args[0]!) ? ValueTask.FromException(new TimeoutException()) : new ValueTask(_learned.Task));
+        var ring = Stub.Of<IRingGrain>(args => new ValueTask(ExchangeRings((string)args[0]!)));
         var sync = new RingSync(
             Stub.Of<IGrainFactory>(_ => ring), new LocalNode("node"), _replicas.Options, _replicas.Time, NullLogger<RingSync>.Instance);
         _services = _replicas.Services with { Sync = sync };
@@ -54,11 +54,7 @@ public sealed class OtherRingTests
         var read = RefusedRead();
         _replicas.Time.Advance(Timeout - Moment);
         _learned.SetResult();
-
-        var set = FakeReplicas.Minted("node-0", 1, "v");
-        foreach (var home in _replicas.Homes[..3]) home.Reads[1].Answer(new ReadReply(ReadStatus.Found, set));
-
-        Assert.Equal(["v"], FakeReplicas.Values(read.Finished().Set!));
+        AssertIsAnsweredByTheNextTry(read);
     }
 
     [Fact]
@@ -67,12 +63,7 @@ public sealed class OtherRingTests
         var write = RefusedWrite();
         _replicas.Time.Advance(Timeout - Moment);
         _learned.SetResult();
-
-        var set = FakeReplicas.Minted(_replicas.Homes[0].Node, 1, "v");
-        _replicas.Homes[0].Writes[1].Answer(new WriteReply(WriteStatus.Stored, set, set.Siblings[0].Dot));
-        foreach (var home in _replicas.Homes[1..3]) home.Merges.Single().Answer(WriteStatus.Stored);
-
-        Assert.Same(set, write.Finished().Set);
+        AssertIsStoredByTheNextTry(write);
     }
 
     [Fact]
@@ -202,6 +193,127 @@ public sealed class OtherRingTests
         Assert.Equal(KvErrorCode.QuorumNotMet, RefusedCells().Finished().Error?.Code);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_list_has_the_keys_of_a_fallback_when_the_node_gets_the_ring_although_the_exchange_times_out(bool spareHomeFails)
+    {
+        UseDefaultDeadline();
+        if (spareHomeFails) _failing.Add(_replicas.Homes[1].Node);
+        _refusing.Add(Fallback);
+        _silentOnRing.Add(Fallback);
+        var list = List(FakeReplicas.Bucket(3));
+
+        // The node goes by the new ring: it has heard of it by gossip, or its store is still saving it.
+        _replicas.Leave(_replicas.Homes[6]);
+        _refusing.Clear();
+        Assert.Equal(["kept"], List(FakeReplicas.Bucket(3)).Finished().Keys.Select(static listed => listed.Key));
+
+        _replicas.Time.Advance(_replicas.Options.RequestTimeout);
+        Assert.Null(list.Finished().Error);
+        Assert.Equal(["kept"], list.Finished().Keys.Select(static listed => listed.Key));
+    }
+
+    [Fact]
+    public void A_list_with_its_quorum_passes_over_many_replicas_whose_exchanges_time_out()
+    {
+        UseDefaultDeadline();
+        _refusing.UnionWith(_replicas.Homes[3..].Add(_replicas.Homes[1]).Select(static replica => replica.Node));
+        _silentOnRing.UnionWith(_refusing);
+        var list = List(FakeReplicas.Bucket(3));
+        _replicas.Time.Advance(_replicas.Options.RequestTimeout);
+        Assert.Null(list.Finished().Error);
+    }
+
+    [Fact]
+    public void A_read_of_cells_learns_the_ring_of_a_second_replica_while_the_first_is_silent()
+    {
+        _target = FakeReplicas.Target(FakeReplicas.Bucket(3), new(2), _target.Deadline, isSloppy: false);
+        _silentOnRing.Add(_replicas.Homes[0].Node);
+        var cells = RefusedCells();
+        _learned.SetResult();
+        _replicas.Time.Advance(Timeout);
+        Assert.Null(cells.Finished().Error);
+    }
+
+    [Fact]
+    public void A_list_has_the_keys_of_a_fallback_although_the_ring_of_a_later_one_cannot_be_learned()
+    {
+        _refusing.UnionWith([Fallback, _replicas.Homes[5].Node]);
+        _withholdingRing.Add(_replicas.Homes[5].Node);
+        var list = List();
+        _learned.SetResult();
+        _replicas.Time.Advance(FirstPause);
+        Assert.Equal(["kept"], list.Finished().Keys.Select(static listed => listed.Key));
+    }
+
+    [Fact]
+    public void A_read_is_tried_again_when_the_first_replica_is_silent_and_another_tells_its_ring()
+    {
+        _target = FakeReplicas.Target(FakeReplicas.Bucket(3), new(2), _target.Deadline, isSloppy: false);
+        _silentOnRing.Add(_replicas.Homes[0].Node);
+        var read = RefusedRead();
+        _learned.SetResult();
+        AssertIsAnsweredByTheNextTry(read);
+    }
+
+    [Fact]
+    public void A_read_is_tried_again_when_the_node_gets_the_ring_although_the_exchanges_time_out()
+    {
+        UseDefaultDeadline();
+        _silentOnRing.UnionWith(_replicas.Homes.Select(static home => home.Node));
+        var read = RefusedRead();
+        _replicas.Leave(_replicas.Homes[6]);
+        _replicas.Time.Advance(_replicas.Options.ReplicaTimeout);
+        AssertIsAnsweredByTheNextTry(read);
+    }
+
+    [Fact]
+    public void A_write_is_tried_again_when_the_first_replica_is_silent_and_another_tells_its_ring()
+    {
+        _target = FakeReplicas.Target(FakeReplicas.Bucket(3), new(2), _target.Deadline, isSloppy: false);
+        _silentOnRing.Add(_replicas.Homes[0].Node);
+        var write = RefusedWrite();
+        _replicas.Homes[1].Writes.Single().Answer(new WriteReply(WriteStatus.StaleRing, null, default));
+        _learned.SetResult();
+        AssertIsStoredByTheNextTry(write);
+    }
+
+    [Fact]
+    public void A_write_is_tried_again_when_the_node_gets_the_ring_although_the_exchange_times_out()
+    {
+        UseDefaultDeadline();
+        _silentOnRing.Add(_replicas.Homes[0].Node);
+        var write = RefusedWrite();
+        _replicas.Leave(_replicas.Homes[6]);
+        _replicas.Time.Advance(_replicas.Options.ReplicaTimeout);
+        AssertIsStoredByTheNextTry(write);
+    }
+
+    private void AssertIsAnsweredByTheNextTry(Task<(RequestError? Error, VersionSet? Set)> read)
+    {
+        var set = FakeReplicas.Minted("node-0", 1, "v");
+        foreach (var home in _replicas.Homes[..3]) home.Reads[1].Answer(new ReadReply(ReadStatus.Found, set));
+        Assert.Equal(["v"], FakeReplicas.Values(read.Finished().Set!));
+    }
+
+    private void AssertIsStoredByTheNextTry(Task<WriteOutcome> write)
+    {
+        var set = FakeReplicas.Minted(_replicas.Homes[0].Node, 1, "v");
+        _replicas.Homes[0].Writes[1].Answer(new WriteReply(WriteStatus.Stored, set, set.Siblings[0].Dot));
+        foreach (var home in _replicas.Homes[1..3]) home.Merges.Single().Answer(WriteStatus.Stored);
+        Assert.Same(set, write.Finished().Set);
+    }
+
+    private void UseDefaultDeadline() =>
+        _target = _target with { Deadline = _replicas.Time.GetUtcNow() + _replicas.Options.RequestTimeout };
+
+    private Task ExchangeRings(string node)
+    {
+        if (_silentOnRing.Contains(node)) return new TaskCompletionSource().Task;
+        return _withholdingRing.Contains(node) ? Task.FromException(new TimeoutException()) : _learned.Task;
+    }
+
     private Task<(RequestError? Error, VersionSet? Set)> RefusedRead()
     {
         var read = QuorumRead.RunAsync(_services, _target);
@@ -241,7 +353,7 @@ public sealed class OtherRingTests
     private HeldNames Names(string node)
     {
         if (_failing.Contains(node)) throw new IOException("The replica fails.");
-        if (_refusing.Contains(node) && (_withholdingRing.Contains(node) || !_learned.Task.IsCompleted))
+        if (_refusing.Contains(node) && (_withholdingRing.Contains(node) || _silentOnRing.Contains(node) || !_learned.Task.IsCompleted))
             return new HeldNames(ExchangeStatus.StaleRing, [], true, 0);
         return new HeldNames(ExchangeStatus.Ok, HeldName.Pack(node == Fallback ? [new("kept", Lasts)] : []), true, int.MaxValue);
     }

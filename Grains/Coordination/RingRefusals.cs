@@ -1,0 +1,40 @@
+namespace OrleansKv.Coordination;
+
+/// <summary>
+/// The replicas that refused one try of a request because they have another ring. This node exchanges rings with all of them at once, so
+/// that a silent one does not hold up the others. Runs in the turns of one activation.
+/// </summary>
+/// <param name="services">What coordinators share.</param>
+/// <param name="range">The request's key range.</param>
+/// <param name="version">The version of that range which the try has named.</param>
+/// <param name="deadline">The request's deadline.</param>
+internal sealed class RingRefusals(CoordinatorServices services, int range, long version, DateTimeOffset deadline)
+{
+    private readonly List<Task<bool>> _exchanges = [];
+
+    /// <summary>Starts an exchange of rings with the node of a replica that refused.</summary>
+    public void Add(string node) => _exchanges.Add(ExchangeAsync(node));
+
+    /// <summary>
+    /// True when the next try may be accepted: an exchange has succeeded, or this node has a newer version of the range. False when all
+    /// exchanges have failed or used up their time.
+    /// </summary>
+    public async Task<bool> IsRingLearnedAsync()
+    {
+        // The ring also comes by gossip, and a node uses it before its store has saved it. So a failed exchange alone proves nothing.
+        while (services.Replicas.Ring.VersionOf(range) == version)
+        {
+            if (_exchanges.Count == 0) return false;
+            var ended = await Task.WhenAny(_exchanges);
+            if (await ended) return true;
+            _exchanges.Remove(ended);
+        }
+
+        return true;
+    }
+
+    /// <summary>An exchange that takes too long for this request goes on, for later ones.</summary>
+    private async Task<bool> ExchangeAsync(string node) =>
+        services.Sync?.WithAsync(node) is { } exchange
+        && await Waits.EndsWithinAsync(exchange, Waits.Replica(services, deadline), services.Time) && await exchange;
+}
