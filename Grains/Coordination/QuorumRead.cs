@@ -53,7 +53,7 @@ internal sealed partial class QuorumRead
         Quorum = new Quorum(table, target.R, _homes, []) { WaitsForHomes = true, Lagging = isSloppy && table.MayMissWrites(target) ? Lagging() : 0 };
         if (isSloppy) _fallbacks = new Fallbacks(services, table, range, _homes, target.Deadline, Quorum.IsLocal);
         if (ChooseSource() is >= 0 and var source)
-            _fetch = new ValueFetch(services, Quorum, _answers, _homes, source, target, _ringVersion);
+            _fetch = new ValueFetch(services, Quorum, _answers, _homes, source, target, _ringVersion, RefusedBy);
     }
 
     public Quorum Quorum { get; }
@@ -226,6 +226,12 @@ internal sealed partial class QuorumRead
         }
     }
 
+    private void RefusedBy(string node)
+    {
+        var range = KeySpace.RangeOf(_position, _services.Replicas.Ring.KeyRanges);
+        (_refusals ??= new RingRefusals(_services, range, _ringVersion, _target.Deadline)).Add(node);
+    }
+
     private void Take(int replica, ReadReply reply, bool isDigest)
     {
         if (!Quorum.IsOpen(replica)) return;
@@ -246,8 +252,7 @@ internal sealed partial class QuorumRead
                 else Quorum.Succeeded(replica);
                 break;
             case ReadStatus.StaleRing:
-                var range = KeySpace.RangeOf(_position, _services.Replicas.Ring.KeyRanges);
-                (_refusals ??= new RingRefusals(_services, range, _ringVersion, _target.Deadline)).Add(Quorum.NodeOf(replica));
+                RefusedBy(Quorum.NodeOf(replica));
                 Quorum.Close(replica, ReplicaStatus.Refused, "The replica has another ring.");
                 break;
             default:

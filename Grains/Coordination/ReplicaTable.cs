@@ -12,12 +12,17 @@ internal sealed record ReplicaReference(string Node, IKeyRangeGrain Grain, NodeC
     public ValueTask<ReadReply> ReadAsync(ObjectKey key, long ringVersion) =>
         Own?.TryRead(key, ringVersion) is { } reply ? new(reply) : Grain.ReadAsync(key, ringVersion);
 
-    /// <summary>What the replica has of a key, beside what others answer: nothing where it fails, is late or is damaged.</summary>
-    public async Task<VersionSet> ReadBesideAsync(ObjectKey key, long ringVersion, TimeSpan wait, TimeProvider time)
+    /// <summary>
+    /// What the replica has of a key, beside what others answer: nothing where it fails, is late or is damaged. If it refuses because it
+    /// has another ring, <paramref name="refusedBy"/> is called with its node.
+    /// </summary>
+    public async Task<VersionSet> ReadBesideAsync(
+        ObjectKey key, long ringVersion, TimeSpan wait, TimeProvider time, Action<string>? refusedBy = null)
     {
         try
         {
             var reply = await Calls.Unanswered.CountAsync(ReadAsync(key, ringVersion)).WaitAsync(wait, time);
+            if (reply.Status == ReadStatus.StaleRing) refusedBy?.Invoke(Node);
             return reply is { Status: ReadStatus.Found, Set: { } set } && set.Verify() ? set : VersionSet.Empty;
         }
         catch (Exception)

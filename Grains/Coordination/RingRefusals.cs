@@ -6,7 +6,7 @@ namespace OrleansKv.Coordination;
 /// </summary>
 /// <param name="services">What coordinators share.</param>
 /// <param name="range">The request's key range.</param>
-/// <param name="version">The version of that range which the try has named.</param>
+/// <param name="version">The range's version that was sent to the replicas.</param>
 /// <param name="deadline">The request's deadline.</param>
 internal sealed class RingRefusals(CoordinatorServices services, int range, long version, DateTimeOffset deadline)
 {
@@ -16,7 +16,7 @@ internal sealed class RingRefusals(CoordinatorServices services, int range, long
     public void Add(string node) => _exchanges.Add(ExchangeAsync(node));
 
     /// <summary>
-    /// True when the next try may be accepted: an exchange has succeeded, or this node has a newer version of the range. False when all
+    /// True when a retry is worthwhile: an exchange has succeeded, or this node has a newer version of the range. False when all
     /// exchanges have failed or used up their time.
     /// </summary>
     public async Task<bool> IsRingLearnedAsync()

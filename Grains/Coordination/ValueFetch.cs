@@ -12,7 +12,8 @@ internal sealed class ValueFetch(
     ImmutableArray<ReplicaReference> homes,
     int source,
     DataTarget target,
-    long ringVersion)
+    long ringVersion,
+    Action<string> refusedBy)
 {
     private readonly long _started = services.Time.GetTimestamp();
     private readonly bool[] _asked = new bool[homes.Length];
@@ -94,7 +95,7 @@ internal sealed class ValueFetch(
     private async Task AskAsync(int replica)
     {
         _asked[replica] = true;
-        var set = await homes[replica].ReadBesideAsync(target.Key, ringVersion, services.Options.ReplicaTimeout, services.Time);
+        var set = await homes[replica].ReadBesideAsync(target.Key, ringVersion, services.Options.ReplicaTimeout, services.Time, refusedBy);
         // One that has lost what it knew must not be taken for having read it: others have counted on it.
         if (ReferenceEquals(VersionSets.Sync(set, answers[replica]!), set)) answers.Keep(replica, set);
     }

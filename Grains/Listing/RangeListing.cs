@@ -55,7 +55,7 @@ internal sealed class RangeListing(CoordinatorServices services, DataValues valu
             await replicas.ListAsync(request, asksFallbacks: true);
             var error = replicas.Missed("Too few home replicas of a key range answered. The listing can go on later with the same token.");
             // A fallback with another ring has not said what it keeps. If a home replica has one, the range may have moved.
-            // So the page is made without them only if their ring cannot be learned.
+            // So the page is made without a replica that refused only if its ring cannot be learned.
             if (!await replicas.MayPassOverRefusalsAsync(pause))
                 error ??= replicas.Failure("A replica has another ring. The listing can go on later with the same token.");
             if (error is null && await (_isTyped ? ReadDataAsync(replicas, max) : ReadAsync(replicas, max)) is { } page) return page;

@@ -290,6 +290,51 @@ public sealed class OtherRingTests
         AssertIsStoredByTheNextTry(write);
     }
 
+    [Fact]
+    public void A_read_is_tried_again_when_the_replica_that_is_asked_for_a_large_value_refuses()
+    {
+        _replicas.WasRead(bytes: _replicas.Options.DigestReadFromBytes);
+        _replicas.Answered(0, Moment, isLarge: true);
+        var read = QuorumRead.RunAsync(_services, _target);
+        var found = new ReadReply(ReadStatus.Found, FakeReplicas.Minted("node-0", 1, "v"));
+        var digest = new ReadReply(ReadStatus.Found, found.Set!.WithoutValues());
+        _replicas.Homes[0].Reads.Single().Answer(new ReadReply(ReadStatus.Missing, null));
+        foreach (var home in _replicas.Homes[1..3]) home.Digests.Single().Answer(digest);
+        foreach (var home in _replicas.Homes[1..3]) home.Reads.Single().Answer(new ReadReply(ReadStatus.StaleRing, null));
+        Assert.False(read.IsCompleted);
+
+        _learned.SetResult();
+        _replicas.Homes[0].Reads[1].Answer(found);
+        foreach (var home in _replicas.Homes[1..3]) home.Digests[1].Answer(digest);
+        Assert.Equal(["v"], FakeReplicas.Values(read.Finished().Set!));
+    }
+
+    [Fact]
+    public void A_write_is_not_tried_again_when_a_replica_may_have_minted_it()
+    {
+        _target = FakeReplicas.Target(FakeReplicas.Bucket(3), new(2), _target.Deadline, isSloppy: false);
+        _learned.SetResult();
+        var write = Write();
+        _replicas.Homes[0].Writes.Single().Fail(new TimeoutException());
+        _replicas.Homes[1].Writes.Single().Answer(new WriteReply(WriteStatus.StaleRing, null, default));
+        Assert.Equal(KvErrorCode.QuorumNotMet, write.Finished().Error?.Code);
+        Assert.Single(_replicas.Homes[0].Writes);
+    }
+
+    [Fact]
+    public void A_write_that_is_tried_again_spreads_the_version_that_was_minted()
+    {
+        var write = Write();
+        var set = FakeReplicas.Minted(_replicas.Homes[0].Node, 1, "v");
+        _replicas.Homes[0].Writes.Single().Answer(new WriteReply(WriteStatus.Stored, set, set.Siblings[0].Dot));
+        foreach (var home in _replicas.Homes[1..3]) home.Merges.Single().Answer(WriteStatus.StaleRing);
+        _learned.SetResult();
+        Assert.All(_replicas.Homes[..3], home => Assert.Same(set, home.Merges[^1].Request.Set));
+        foreach (var home in _replicas.Homes[..3]) home.Merges[^1].Answer(WriteStatus.Stored);
+        Assert.Same(set, write.Finished().Set);
+        Assert.Single(_replicas.Homes[0].Writes);
+    }
+
     private void AssertIsAnsweredByTheNextTry(Task<(RequestError? Error, VersionSet? Set)> read)
     {
         var set = FakeReplicas.Minted("node-0", 1, "v");
@@ -321,9 +366,12 @@ public sealed class OtherRingTests
         return read;
     }
 
+    private Task<WriteOutcome> Write() =>
+        new QuorumWrite(_services, _target).RunAsync(FakeReplicas.Content("v"), CausalContext.Empty, null, null);
+
     private Task<WriteOutcome> RefusedWrite()
     {
-        var write = new QuorumWrite(_services, _target).RunAsync(FakeReplicas.Content("v"), CausalContext.Empty, null, null);
+        var write = Write();
         _replicas.Homes[0].Writes.Single().Answer(new WriteReply(WriteStatus.StaleRing, null, default));
         return write;
     }
@@ -378,20 +426,4 @@ public sealed class OtherRingTests
     }
 
     private sealed class Reference(GrainReferenceShared shared) : GrainReference(shared, default);
-
-    /// <summary>Answers every call of an interface with one function. A proxy class can be neither internal nor sealed.</summary>
-    public class Stub : DispatchProxy
-    {
-        private Func<object?[], object> _answer = null!;
-
-        internal static T Of<T>(Func<object?[], object> answer)
-            where T : class
-        {
-            var stub = Create<T, Stub>();
-            ((Stub)(object)stub)._answer = answer;
-            return stub;
-        }
-
-        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) => _answer(args ?? []);
-    }
 }
