@@ -4,7 +4,8 @@ namespace OrleansKv.GrainStorage.States;
 /// <param name="Current">The write that it has read or made last; null: there was no state.</param>
 /// <param name="Tried">The last write of its own since then, if that may have been made although it failed; else null.</param>
 /// <param name="StoreETag">The store's entity tag of <paramref name="Current"/>; null: there was no state.</param>
-internal sealed record HeldState(WriteId? Current, WriteId? Tried, string? StoreETag)
+/// <param name="LostUpTo">The <see cref="LostMark"/> for a write that replaces what has this entity tag.</param>
+internal sealed record HeldState(WriteId? Current, WriteId? Tried, string? StoreETag, long LostUpTo = 0)
 {
     /// <summary>An entity tag that no state has, for what is no longer stored.</summary>
     public const string NoStoreETag = "none";
@@ -17,7 +18,8 @@ internal sealed record HeldState(WriteId? Current, WriteId? Tried, string? Store
         var parts = etag.Split('/', 3);
         if (parts.Length != 3)
             return new HeldState(new WriteId(0, Guid.AllBitsSet, IsClear: false), null, NoStoreETag);
-        return new HeldState(Write(parts[0]), Write(parts[1]), parts[2].Length > 0 ? parts[2] : null);
+        var (current, lostUpTo) = LostMark.Split(parts[0]);
+        return new HeldState(Write(current), Write(parts[1]), parts[2].Length > 0 ? parts[2] : null, lostUpTo);
 
         static WriteId? Write(string text) => WriteId.TryParse(text, out var write) ? write : null;
     }
@@ -36,5 +38,5 @@ internal sealed record HeldState(WriteId? Current, WriteId? Tried, string? Store
         ? Current is null or { IsClear: true }
         : write == Current || (Tried is { } tried && write.Unique == tried.Unique && write.Revision <= tried.Revision);
 
-    public override string ToString() => $"{Current}/{Tried}/{StoreETag}";
+    public override string ToString() => $"{Current}{LostMark.Of(LostUpTo)}/{Tried}/{StoreETag}";
 }

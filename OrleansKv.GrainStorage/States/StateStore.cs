@@ -58,23 +58,23 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
         string key, HeldState held, WriteId write, ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
     {
         await _bucket.PrepareAsync(cancellationToken);
-        var etag = held.StoreETag;
+        var replaced = held;
         for (var attempt = 1; ; attempt++)
         {
-            var failure = await TryPutAsync(key, write, bytes, etag, cancellationToken);
+            var failure = await TryPutAsync(key, write, bytes, replaced, cancellationToken);
             var found = await FindAsync(key, cancellationToken);
             // Somebody else has written at the same time: give way, unless the other one does so first.
             for (var turn = 1; found.Has(write) && found.RivalOf(write) is { } rival; turn++)
             {
-                var refusal = await TryPutAsync(key, rival.Id, rival.Bytes, found.Held.StoreETag, cancellationToken);
+                var refusal = await TryPutAsync(key, rival.Id, rival.Bytes, found.Held, cancellationToken);
                 if (refusal is null || turn == Attempts)
                     throw Inconsistent(found, held, refusal);
                 found = await FindAsync(key, cancellationToken);
             }
             if (found.Has(write))
-                return new HeldState(write, null, found.Held.StoreETag);
-            // The write was made, and somebody who has read it has written the next revision.
-            if (failure is null && found.Held.Current is { } later && later.Revision > write.Revision)
+                return found.Held;
+            // The write was made, and others have built on it. A later revision alone does not prove that: it may come from a rival.
+            if (failure is null && found.Held.Current?.Revision > write.Revision && found.LostUpTo < write.Revision)
                 return new HeldState(write, null, HeldState.NoStoreETag);
 
             // Two others have written at the same time: one of them gives way.
@@ -86,7 +86,7 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
             // It is still the one that the activation knows, so the write has not been made: try again.
             if (attempt == Attempts)
                 throw failure;
-            etag = found.Held.StoreETag;
+            replaced = found.Held;
         }
     }
 
@@ -107,12 +107,12 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
 
     /// <summary>Writes a state if the store still has what it had. Returns why it did not, or may not have; null when it did.</summary>
     private async Task<KvException?> TryPutAsync(
-        string key, WriteId write, ReadOnlyMemory<byte> bytes, string? etag, CancellationToken cancellationToken)
+        string key, WriteId write, ReadOnlyMemory<byte> bytes, HeldState replaced, CancellationToken cancellationToken)
     {
         var options = new KvPutOptions
         {
-            ContentType = write.ContentType,
-            Condition = etag is null ? KvCondition.Absent : KvCondition.Matches(etag),
+            ContentType = write.ContentType + LostMark.Of(replaced.LostUpTo),
+            Condition = replaced.StoreETag is { } etag ? KvCondition.Matches(etag) : KvCondition.Absent,
             Ttl = write.IsClear ? clearedStateLifetime : TimeSpan.Zero,
             Sloppy = false,
         };

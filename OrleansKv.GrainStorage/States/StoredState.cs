@@ -9,21 +9,25 @@ internal sealed class StoredState(KvGetResult read)
     /// <summary>The writes, the latest first. The store may have one of them twice.</summary>
     private readonly ImmutableArray<(WriteId Id, KvValue Value)> _writes =
     [
-        .. read.Siblings.Select(static sibling => (Id: WriteId.Of(sibling.ContentType), sibling))
+        .. read.Siblings.Select(static sibling => (Id: WriteId.Of(LostMark.Split(sibling.ContentType).Text), sibling))
             .DistinctBy(static write => write.Id)
             .OrderByDescending(static write => write.Id),
     ];
 
     private readonly string? _etag = read.ETag;
+    private readonly long _mark = read.Siblings.Select(static value => LostMark.Split(value.ContentType).Revision).DefaultIfEmpty().Max();
 
     /// <summary>What an activation knows that reads it.</summary>
-    public HeldState Held => new(_writes.IsEmpty ? null : _writes[0].Id, null, _etag);
+    public HeldState Held => new(_writes.IsEmpty ? null : _writes[0].Id, null, _etag, LostUpTo);
 
     /// <summary>The state's bytes; none when there is no state.</summary>
     public ReadOnlyMemory<byte> Bytes => _writes.IsEmpty ? default : _writes[0].Value.Bytes;
 
     /// <summary>True when two activations wrote at once, of which one is about to give way.</summary>
     public bool IsContested => _writes.Length > 1 && _writes[0].Id.Revision == _writes[1].Id.Revision;
+
+    /// <summary>The <see cref="LostMark"/>. Only the latest write counts, so the others have lost too.</summary>
+    public long LostUpTo => Math.Max(_mark, _writes.Length > 1 ? _writes[1].Id.Revision : 0);
 
     public bool Has(WriteId write) => _writes.Any(other => other.Id == write);
 

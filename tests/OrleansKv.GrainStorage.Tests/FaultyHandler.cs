@@ -10,6 +10,9 @@ public sealed class FaultyHandler : DelegatingHandler
     /// <summary>What becomes of the next requests, each once; others arrive.</summary>
     public Queue<Fault> Faults { get; } = [];
 
+    /// <summary>What others do while the next answers are on their way, each once.</summary>
+    public Queue<Func<Task>> Meanwhile { get; } = [];
+
     /// <summary>Lets the writes that were held arrive, long after their sender gave them up.</summary>
     public async Task ReleaseAsync()
     {
@@ -33,7 +36,10 @@ public sealed class FaultyHandler : DelegatingHandler
                 _held.Add(await CopyAsync(request));
                 throw new HttpRequestException("The connection broke.");
             default:
-                return await base.SendAsync(request, cancellationToken);
+                var answer = await base.SendAsync(request, cancellationToken);
+                if (Meanwhile.TryDequeue(out var others))
+                    await others();
+                return answer;
         }
     }
 

@@ -1,0 +1,122 @@
+using Orleans.Storage;
+using OrleansKv.Client;
+
+namespace OrleansKv.GrainStorage;
+
+/// <summary>The store has accepted a write, and others change the state before the writer has read it again.</summary>
+public sealed class RivalTests(StorageCluster cluster) : IClassFixture<StorageCluster>
+{
+    private const string StateName = "stock";
+    private const string Bucket = "grain-state";
+
+    private readonly GrainId _grain = GrainId.Create("inventory", Guid.NewGuid().ToString("N"));
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task A_write_that_others_have_built_on_succeeds(int writes)
+    {
+        var writer = await StartAsync();
+        await writer.WriteAsync(() => OthersWriteAsync(writes));
+        Assert.Equal(100 + writes, (await ReadAsync()).State.Count);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task A_write_fails_when_others_have_built_on_its_rival(int writes)
+    {
+        var writer = await StartAsync();
+        await Assert.ThrowsAsync<InconsistentStateException>(() => writer.WriteAsync(async () =>
+        {
+            await AddRivalAsync(writer);
+            await OthersWriteAsync(writes);
+        }));
+        Assert.Equal(1 + writes, (await ReadAsync()).State.Count);
+    }
+
+    [Fact]
+    public async Task A_write_fails_when_others_build_on_its_rival_before_it_can_give_way()
+    {
+        var writer = await StartAsync();
+        await Assert.ThrowsAsync<InconsistentStateException>(
+            () => writer.WriteAsync(() => AddRivalAsync(writer), () => OthersWriteAsync(1)));
+        Assert.Equal(2, (await ReadAsync()).State.Count);
+    }
+
+    [Fact]
+    public async Task A_write_fails_when_a_later_one_gives_way_to_their_rival()
+    {
+        var first = await StartAsync();
+        await Assert.ThrowsAsync<InconsistentStateException>(() => first.WriteAsync(async () =>
+        {
+            var second = await StartWriterAsync();
+            await Assert.ThrowsAsync<InconsistentStateException>(() => second.WriteAsync(() => AddRivalAsync(first)));
+        }));
+        Assert.Equal(1, (await ReadAsync()).State.Count);
+    }
+
+    [Fact]
+    public async Task A_rival_of_an_earlier_write_does_not_fail_a_later_one()
+    {
+        await AddRivalAsync(await StartAsync());
+        await OthersWriteAsync(1);
+        var writer = await StartWriterAsync();
+        await writer.WriteAsync(() => OthersWriteAsync(1));
+        Assert.Equal(101, (await ReadAsync()).State.Count);
+    }
+
+    /// <summary>Stores the count 1, and returns a writer that has read it.</summary>
+    private async Task<Writer> StartAsync()
+    {
+        await OthersWriteAsync(1);
+        return await StartWriterAsync();
+    }
+
+    private async Task<Writer> StartWriterAsync()
+    {
+        var (network, state) = (new FaultyHandler(), new GrainState<Inventory>());
+        var storage = cluster.OverHttp(options => options with { Endpoints = [options.Endpoints[0]], CreateHttpHandler = () => network });
+        await storage.ReadStateAsync(StateName, _grain, state);
+        return new Writer(_grain, storage, network, state, (await cluster.Kv.Client.GetAsync(Bucket, Key)).Siblings[0].Bytes);
+    }
+
+    private string Key => $"{cluster.ServiceId}/{StateName}/{_grain}";
+
+    /// <summary>Adds what the writer has read as a sibling with a higher revision, as if another node had accepted it meanwhile.</summary>
+    private Task AddRivalAsync(Writer writer) => cluster.Kv.Client.PutAsync(
+        Bucket, Key, writer.BytesRead, new KvPutOptions { ContentType = $"application/x-grain-state;write=9-{Guid.NewGuid():N}" });
+
+    /// <summary>Adds 1 so many times. The first two writes are of one activation, and the third is of one that reads anew.</summary>
+    private async Task OthersWriteAsync(int writes)
+    {
+        var state = await ReadAsync();
+        for (var i = 0; i < writes; i++)
+        {
+            if (i == 2)
+                state = await ReadAsync();
+            state.State.Count++;
+            await cluster.StorageOf("node-2").WriteStateAsync(StateName, _grain, state);
+        }
+    }
+
+    private async Task<GrainState<Inventory>> ReadAsync()
+    {
+        var state = new GrainState<Inventory>();
+        await cluster.StorageOf("node-2").ReadStateAsync(StateName, _grain, state);
+        return state;
+    }
+
+    private sealed record Writer(
+        GrainId Grain, IGrainStorage Storage, FaultyHandler Network, GrainState<Inventory> State, ReadOnlyMemory<byte> BytesRead)
+    {
+        /// <summary>Writes the count 100. Each step of the others runs before the writer gets one more answer.</summary>
+        public Task WriteAsync(params Func<Task>[] others)
+        {
+            foreach (var step in others)
+                Network.Meanwhile.Enqueue(step);
+            State.State.Count = 100;
+            return Storage.WriteStateAsync(StateName, Grain, State);
+        }
+    }
+}
