@@ -3,8 +3,8 @@ using System.Globalization;
 namespace OrleansKv.GrainStorage.States;
 
 /// <summary>
-/// The highest revision of a write that has lost against a concurrent one. Each write passes the mark on, behind its own name. So a writer
-/// that no longer finds its write can tell whether others have built on it. A state whose writes never met has no mark.
+/// The highest revision of a write that has lost against a concurrent one. Each write passes the mark on, behind its own name. If a write
+/// has been replaced and the mark is below its revision, others have built on it. A state that never had concurrent writes has no mark.
 /// </summary>
 internal static class LostMark
 {

@@ -45,6 +45,8 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
     /// <item>While nodes fail, the store can accept two writes at once, and keep both. Say that A and B have read revision 4, and each
     /// writes a revision 5. A finds both states, so it gives way: it replaces them by B's state, and fails. B then finds its own state
     /// alone, and succeeds. If both try to give way, the store lets only the first one do so.</item>
+    /// <item>Others can replace the write before it is read again. It then succeeds only if the <see cref="LostMark"/> proves that they
+    /// have built on it.</item>
     /// </list>
     /// </summary>
     /// <param name="key">The key.</param>
@@ -64,9 +66,10 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
             var failure = await TryPutAsync(key, write, bytes, replaced, cancellationToken);
             var found = await FindAsync(key, cancellationToken);
             // Somebody else has written at the same time: give way, unless the other one does so first.
-            for (var turn = 1; found.Has(write) && found.RivalOf(write) is { } rival; turn++)
+            for (var turn = 1; found.RivalOf(write, held.Current) is { } rival; turn++)
             {
-                var refusal = await TryPutAsync(key, rival.Id, rival.Bytes, found.Held, cancellationToken);
+                var both = found.Held with { LostUpTo = Math.Max(found.LostUpTo, write.Revision) };
+                var refusal = await TryPutAsync(key, rival.Id, rival.Bytes, both, cancellationToken);
                 if (refusal is null || turn == Attempts)
                     throw Inconsistent(found, held, refusal);
                 found = await FindAsync(key, cancellationToken);

@@ -31,12 +31,18 @@ internal sealed class StoredState(KvGetResult read)
 
     public bool Has(WriteId write) => _writes.Any(other => other.Id == write);
 
-    /// <summary>A write of somebody else that did not know of this one, and that is not older; null when there is none.</summary>
-    public (WriteId Id, ReadOnlyMemory<byte> Bytes)? RivalOf(WriteId write)
+    /// <summary>
+    /// Somebody else's write that stands beside this one, or beside a failed one of the same activation before it. Null when there is none.
+    /// </summary>
+    /// <param name="write">The write.</param>
+    /// <param name="basis">The state that it was to replace. Only later revisions are rivals.</param>
+    public (WriteId Id, ReadOnlyMemory<byte> Bytes)? RivalOf(WriteId write, WriteId? basis)
     {
+        if (!_writes.Any(own => own.Id.Unique == write.Unique))
+            return null;
         foreach (var (id, value) in _writes)
         {
-            if (id != write && id.Revision >= write.Revision)
+            if (id.Unique != write.Unique && id.Revision > (basis?.Revision ?? 0))
                 return (id, value.Bytes);
         }
         return null;

@@ -66,6 +66,51 @@ public sealed class RivalTests(StorageCluster cluster) : IClassFixture<StorageCl
         Assert.Equal(101, (await ReadAsync()).State.Count);
     }
 
+    [Fact]
+    public async Task A_write_fails_when_others_have_built_on_a_rival_of_the_same_revision()
+    {
+        var writer = await StartAsync();
+        await Assert.ThrowsAsync<InconsistentStateException>(() => writer.WriteAsync(async () =>
+        {
+            await AddRivalAsync(writer, revision: 2, Guid.AllBitsSet);
+            await OthersWriteAsync(1);
+        }));
+        Assert.Equal(2, (await ReadAsync()).State.Count);
+    }
+
+    /// <summary>The writer cannot tell which of the two the others have built on.</summary>
+    [Fact]
+    public async Task A_write_fails_when_its_rival_arrives_between_two_writes_of_another_activation()
+    {
+        var writer = await StartAsync();
+        await Assert.ThrowsAsync<InconsistentStateException>(() => writer.WriteAsync(async () =>
+        {
+            var (other, storage) = (await ReadAsync(), cluster.StorageOf("node-2"));
+            await storage.WriteStateAsync(StateName, _grain, other);
+            await AddRivalAsync(writer, revision: 2);
+            await storage.WriteStateAsync(StateName, _grain, other);
+        }));
+    }
+
+    [Fact]
+    public async Task A_write_after_one_that_was_not_made_gives_way_to_a_rival_with_a_lower_revision()
+    {
+        var writer = await StartAsync();
+        await writer.FailAsync(Fault.RequestIsLost);
+        await Assert.ThrowsAsync<InconsistentStateException>(() => writer.WriteAsync(() => AddRivalAsync(writer, revision: 2)));
+        Assert.Equal(1, (await ReadAsync()).State.Count);
+    }
+
+    [Fact]
+    public async Task A_write_after_one_that_was_made_but_failed_gives_way_to_the_rival_of_that_one()
+    {
+        var writer = await StartAsync();
+        await writer.FailAsync(Fault.AnswerIsLost);
+        await AddRivalAsync(writer, revision: 2);
+        await Assert.ThrowsAsync<InconsistentStateException>(() => writer.WriteAsync());
+        Assert.Equal(1, (await ReadAsync()).State.Count);
+    }
+
     /// <summary>Stores the count 1, and returns a writer that has read it.</summary>
     private async Task<Writer> StartAsync()
     {
@@ -76,16 +121,17 @@ public sealed class RivalTests(StorageCluster cluster) : IClassFixture<StorageCl
     private async Task<Writer> StartWriterAsync()
     {
         var (network, state) = (new FaultyHandler(), new GrainState<Inventory>());
-        var storage = cluster.OverHttp(options => options with { Endpoints = [options.Endpoints[0]], CreateHttpHandler = () => network });
+        var storage = cluster.OverHttp(
+            options => options with { Endpoints = [options.Endpoints[0]], CreateHttpHandler = () => network, MaxRetries = 0 });
         await storage.ReadStateAsync(StateName, _grain, state);
         return new Writer(_grain, storage, network, state, (await cluster.Kv.Client.GetAsync(Bucket, Key)).Siblings[0].Bytes);
     }
 
     private string Key => $"{cluster.ServiceId}/{StateName}/{_grain}";
 
-    /// <summary>Adds what the writer has read as a sibling with a higher revision, as if another node had accepted it meanwhile.</summary>
-    private Task AddRivalAsync(Writer writer) => cluster.Kv.Client.PutAsync(
-        Bucket, Key, writer.BytesRead, new KvPutOptions { ContentType = $"application/x-grain-state;write=9-{Guid.NewGuid():N}" });
+    /// <summary>Adds what the writer has read as a sibling, as if another node had accepted it meanwhile.</summary>
+    private Task AddRivalAsync(Writer writer, int revision = 9, Guid id = default) => cluster.Kv.Client.PutAsync(
+        Bucket, Key, writer.BytesRead, new KvPutOptions { ContentType = $"application/x-grain-state;write={revision}-{id:N}" });
 
     /// <summary>Adds 1 so many times. The first two writes are of one activation, and the third is of one that reads anew.</summary>
     private async Task OthersWriteAsync(int writes)
@@ -117,6 +163,14 @@ public sealed class RivalTests(StorageCluster cluster) : IClassFixture<StorageCl
                 Network.Meanwhile.Enqueue(step);
             State.State.Count = 100;
             return Storage.WriteStateAsync(StateName, Grain, State);
+        }
+
+        /// <summary>Makes a write that meets a fault, and cannot read what became of it.</summary>
+        public async Task FailAsync(Fault fault)
+        {
+            Network.Faults.Enqueue(fault);
+            Network.Faults.Enqueue(Fault.RequestIsLost);
+            await Assert.ThrowsAsync<KvException>(() => WriteAsync());
         }
     }
 }
