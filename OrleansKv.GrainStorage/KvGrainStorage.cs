@@ -22,7 +22,7 @@ internal sealed class KvGrainStorage(
             (grainState.State, grainState.RecordExists) = (New<T>(), false);
 
         // A write that failed may still show: as long as it has not, it stays known as the activation's own.
-        if (before.Tried is not null && held.Current == before.Current)
+        if (before.Tried is not null && held.Current != before.Tried && before.Knows(held.Current))
             held = held with { Tried = before.Tried };
         grainState.ETag = held == new HeldState(null, null, null) ? null : held.ToString();
     }
@@ -57,10 +57,11 @@ internal sealed class KvGrainStorage(
             var written = await states.ReplaceAsync(states.KeyOf(stateName, grainId), held, write, bytes, cancellationToken);
             grainState.ETag = written.ToString();
         }
-        catch (Exception exception) when (exception is not InconsistentStateException)
+        catch (Exception exception) when (exception is not InconsistentStateException || held.Tried is not null)
         {
             // It may have been made, or be made yet: the activation's next write must not take it for somebody else's. That the last
-            // request was certainly not sent says nothing of those before it.
+            // request was certainly not sent says nothing of those before it. And a write that follows a failed one gets its name from
+            // Tried, so that must move on even after an inconsistent write.
             grainState.ETag = (held with { Tried = write }).ToString();
             throw;
         }

@@ -22,7 +22,7 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
     private readonly PackageBucket _bucket = new(
         client, bucket, static found => found with { Consistency = Consistency.Strong, Conflict = ConflictPolicy.Siblings });
 
-    /// <summary>Reads a state. Of two that were written at once it waits for one to give way.</summary>
+    /// <summary>Reads a state. If it finds the writes of two activations, it waits for one to give way.</summary>
     public async Task<StoredState> ReadAsync(string key, CancellationToken cancellationToken)
     {
         await _bucket.PrepareAsync(cancellationToken);
@@ -41,10 +41,11 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
     /// <list type="bullet">
     /// <item>The answer can be lost. The client then writes a second time, and the store refuses that, because the first time has changed
     /// the state. So a write that seems to have failed may have been made. Its name tells, which the store keeps with the state: no two
-    /// writes have the same <see cref="WriteId"/>.</item>
+    /// writes have the same <see cref="WriteId"/>. But a read also finds what only one replica has. So such a write is made again, and
+    /// succeeds only when the store acknowledges it.</item>
     /// <item>While nodes fail, the store can accept two writes at once, and keep both. Say that A and B have read revision 4, and each
     /// writes a revision 5. A finds both states, so it gives way: it replaces them by B's state, and fails. B then finds its own state
-    /// alone, and succeeds. If both try to give way, the store lets only the first one do so.</item>
+    /// alone, and succeeds. If both try to give way, both fail: neither knows whether its own try takes effect later.</item>
     /// <item>Others can replace the write before it is read again. It then succeeds only if the <see cref="LostMark"/> proves that they
     /// have built on it.</item>
     /// </list>
@@ -60,36 +61,33 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
         string key, HeldState held, WriteId write, ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
     {
         await _bucket.PrepareAsync(cancellationToken);
-        var replaced = held;
+        var (replaced, basis) = (held, held.Current);
         for (var attempt = 1; ; attempt++)
         {
             var failure = await TryPutAsync(key, write, bytes, replaced, cancellationToken);
             var found = await FindAsync(key, cancellationToken);
-            // Somebody else has written at the same time: give way, unless the other one does so first.
-            for (var turn = 1; found.RivalOf(write, held.Current) is { } rival; turn++)
-            {
-                var both = found.Held with { LostUpTo = Math.Max(found.LostUpTo, write.Revision) };
-                var refusal = await TryPutAsync(key, rival.Id, rival.Bytes, both, cancellationToken);
-                if (refusal is null || turn == Attempts)
-                    throw Inconsistent(found, held, refusal);
-                found = await FindAsync(key, cancellationToken);
-            }
-            if (found.Has(write))
+            // Two others have written at the same time: one of them gives way.
+            if (found.IsContested && !found.HasWriteBy(write.Unique))
+                found = await ReadAsync(key, cancellationToken);
+            if (found.RivalOf(write, basis) is not null)
+                throw Inconsistent(found, held, await GiveWayAsync(key, write, basis, found, cancellationToken));
+
+            if (failure is null && found.Has(write))
                 return found.Held;
             // The write was made, and others have built on it. A later revision alone does not prove that: it may come from a rival.
             if (failure is null && found.Held.Current?.Revision > write.Revision && found.LostUpTo < write.Revision)
                 return new HeldState(write, null, HeldState.NoStoreETag);
-
-            // Two others have written at the same time: one of them gives way.
-            if (found.IsContested)
-                found = await ReadAsync(key, cancellationToken);
             // The latest state is somebody else's.
-            if (failure is null || !held.Knows(found.Held.Current))
+            if (failure is null || !(found.Has(write) || held.Knows(found.Held.Current)))
                 throw Inconsistent(found, held, failure);
-            // It is still the one that the activation knows, so the write has not been made: try again.
+
+            // The write has not been made, or perhaps on too few replicas: try again.
             if (attempt == Attempts)
                 throw failure;
             replaced = found.Held;
+            // After a cleared state has expired, others count their revisions from 1 again.
+            if (replaced.Current is null)
+                basis = null;
         }
     }
 
@@ -104,6 +102,22 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
 
     private static InconsistentStateException Inconsistent(StoredState found, HeldState held, Exception? inner) => new(
         "Another activation has written the grain's state since this one read it.", found.Held.ToString(), held.ToString(), inner);
+
+    /// <summary>Replaces a write and its rival by the rival's state. Returns why the last try failed; null when it did not.</summary>
+    private async Task<KvException?> GiveWayAsync(
+        string key, WriteId write, WriteId? basis, StoredState found, CancellationToken cancellationToken)
+    {
+        KvException? failure = null;
+        for (var attempt = 1; found.RivalOf(write, basis) is { } rival; attempt++)
+        {
+            var both = found.Held with { LostUpTo = Math.Max(found.LostUpTo, write.Revision) };
+            failure = await TryPutAsync(key, rival.Id, rival.Bytes, both, cancellationToken);
+            if (failure is null || attempt == Attempts)
+                break;
+            found = await FindAsync(key, cancellationToken);
+        }
+        return failure;
+    }
 
     private async Task<StoredState> FindAsync(string key, CancellationToken cancellationToken) =>
         new(await client.GetAsync(bucket, key, Strict, cancellationToken));

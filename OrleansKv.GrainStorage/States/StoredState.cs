@@ -23,13 +23,16 @@ internal sealed class StoredState(KvGetResult read)
     /// <summary>The state's bytes; none when there is no state.</summary>
     public ReadOnlyMemory<byte> Bytes => _writes.IsEmpty ? default : _writes[0].Value.Bytes;
 
-    /// <summary>True when two activations wrote at once, of which one is about to give way.</summary>
-    public bool IsContested => _writes.Length > 1 && _writes[0].Id.Revision == _writes[1].Id.Revision;
+    /// <summary>True when it has writes of two activations, of which one may be about to give way.</summary>
+    public bool IsContested => _writes.Any(other => other.Id.Unique != _writes[0].Id.Unique);
 
     /// <summary>The <see cref="LostMark"/>. Only the latest write counts, so the others have lost too.</summary>
     public long LostUpTo => Math.Max(_mark, _writes.Length > 1 ? _writes[1].Id.Revision : 0);
 
     public bool Has(WriteId write) => _writes.Any(other => other.Id == write);
+
+    /// <summary>Whether it has a write with this <see cref="WriteId.Unique"/>. A failed write shares that with the next ones.</summary>
+    public bool HasWriteBy(Guid unique) => _writes.Any(own => own.Id.Unique == unique);
 
     /// <summary>
     /// Somebody else's write that stands beside this one, or beside a failed one of the same activation before it. Null when there is none.
@@ -38,7 +41,7 @@ internal sealed class StoredState(KvGetResult read)
     /// <param name="basis">The state that it was to replace. Only later revisions are rivals.</param>
     public (WriteId Id, ReadOnlyMemory<byte> Bytes)? RivalOf(WriteId write, WriteId? basis)
     {
-        if (!_writes.Any(own => own.Id.Unique == write.Unique))
+        if (!HasWriteBy(write.Unique))
             return null;
         foreach (var (id, value) in _writes)
         {

@@ -105,6 +105,42 @@ public sealed class DoubtTests(StorageCluster cluster) : IClassFixture<StorageCl
         Assert.Equal((0, state.ETag), await StoredAsync());
     }
 
+    [Fact]
+    public async Task A_read_between_two_failed_writes_leaves_the_second_the_activations_own()
+    {
+        var (storage, state) = await StartAsync(maxRetries: 0);
+        Fail(Fault.AnswerIsLost, Fault.RequestIsLost);
+        await Assert.ThrowsAsync<KvException>(() => storage.WriteStateAsync(StateName, _grain, state));
+        // The store refuses the first try, because it has the write before.
+        Fail(Fault.None, Fault.None, Fault.RequestIsLate, Fault.RequestIsLost);
+        await Assert.ThrowsAsync<KvException>(() => storage.WriteStateAsync(StateName, _grain, state));
+        await storage.ReadStateAsync(StateName, _grain, state);
+        await _network.ReleaseAsync();
+
+        state.State.Count = 4;
+        await storage.WriteStateAsync(StateName, _grain, state);
+        Assert.Equal((4, state.ETag), await StoredAsync());
+    }
+
+    [Fact]
+    public async Task A_clear_that_failed_and_has_expired_is_the_activations_own()
+    {
+        var (storage, state) = await StartAsync(maxRetries: 0);
+        Fail(Fault.AnswerIsLost, Fault.RequestIsLost);
+        await Assert.ThrowsAsync<KvException>(() => storage.ClearStateAsync(StateName, _grain, state));
+        // The delete stands for the end of ClearedStateLifetime.
+        await cluster.Kv.Client.DeleteAsync("grain-state", $"{cluster.ServiceId}/{StateName}/{_grain}");
+
+        await storage.WriteStateAsync(StateName, _grain, state);
+        Assert.Equal((1, state.ETag), await StoredAsync());
+    }
+
+    private void Fail(params Fault[] faults)
+    {
+        foreach (var fault in faults)
+            _network.Faults.Enqueue(fault);
+    }
+
     /// <summary>A storage behind the faulty network, and a state that it has written.</summary>
     private async Task<(IGrainStorage Storage, GrainState<Inventory> State)> StartAsync(int maxRetries)
     {

@@ -111,6 +111,66 @@ public sealed class RivalTests(StorageCluster cluster) : IClassFixture<StorageCl
         Assert.Equal(1, (await ReadAsync()).State.Count);
     }
 
+    /// <summary>Its put of the rival's state may arrive yet, and undo its own write.</summary>
+    [Fact]
+    public async Task A_write_that_has_begun_to_give_way_fails_although_its_rival_gives_way_first()
+    {
+        var writer = await StartAsync();
+        writer.Expect(Fault.None, Fault.None, Fault.RequestIsLost);
+        await Assert.ThrowsAsync<InconsistentStateException>(
+            () => writer.WriteAsync(() => AddRivalAsync(writer, revision: 2), () => KeepOnlyAsync(rival: false)));
+        Assert.Equal(100, (await ReadAsync()).State.Count);
+    }
+
+    /// <summary>Another activation that has read the first of two writes with one name would replace the second unseen.</summary>
+    [Fact]
+    public async Task A_write_after_an_inconsistent_one_has_a_name_of_its_own()
+    {
+        var writer = await StartAsync();
+        await writer.FailAsync(Fault.RequestIsLost);
+        await Assert.ThrowsAsync<InconsistentStateException>(
+            () => writer.WriteAsync(() => AddRivalAsync(writer, revision: 3), () => KeepOnlyAsync(rival: false)));
+        var other = await ReadAsync();
+
+        writer.State.State.Count = 200;
+        await writer.Storage.WriteStateAsync(StateName, _grain, writer.State);
+        await Assert.ThrowsAsync<InconsistentStateException>(() => cluster.StorageOf("node-2").WriteStateAsync(StateName, _grain, other));
+        Assert.Equal(200, (await ReadAsync()).State.Count);
+    }
+
+    [Fact]
+    public async Task A_late_write_succeeds_when_it_arrives_while_its_writer_waits_for_two_older_ones()
+    {
+        await AddRivalAsync(await StartAsync(), revision: 1);
+        var writer = await StartWriterAsync();
+        writer.Expect(Fault.RequestIsLate);
+        await writer.WriteAsync(writer.Network.ReleaseAsync);
+        Assert.Equal(100, (await ReadAsync()).State.Count);
+    }
+
+    [Fact]
+    public async Task A_read_waits_for_a_write_that_gives_way_to_a_lower_revision()
+    {
+        var reader = await StartAsync();
+        await OthersWriteAsync(2);
+        await AddRivalAsync(reader, revision: 2);
+        reader.Network.Meanwhile.Enqueue(() => KeepOnlyAsync(rival: true));
+        await reader.Storage.ReadStateAsync(StateName, _grain, reader.State);
+        Assert.Equal(1, reader.State.State.Count);
+    }
+
+    [Fact]
+    public async Task A_write_after_a_clear_that_has_expired_gives_way_to_a_first_write()
+    {
+        var writer = await StartAsync();
+        await writer.Storage.ClearStateAsync(StateName, _grain, writer.State);
+        // The delete stands for the end of ClearedStateLifetime. So the store refuses the first try, and the writer reads.
+        await cluster.Kv.Client.DeleteAsync(Bucket, Key);
+        await Assert.ThrowsAsync<InconsistentStateException>(
+            () => writer.WriteAsync(static () => Task.CompletedTask, static () => Task.CompletedTask, () => AddRivalAsync(writer, 1)));
+        Assert.Equal(1, (await ReadAsync()).State.Count);
+    }
+
     /// <summary>Stores the count 1, and returns a writer that has read it.</summary>
     private async Task<Writer> StartAsync()
     {
@@ -132,6 +192,15 @@ public sealed class RivalTests(StorageCluster cluster) : IClassFixture<StorageCl
     /// <summary>Adds what the writer has read as a sibling, as if another node had accepted it meanwhile.</summary>
     private Task AddRivalAsync(Writer writer, int revision = 9, Guid id = default) => cluster.Kv.Client.PutAsync(
         Bucket, Key, writer.BytesRead, new KvPutOptions { ContentType = $"application/x-grain-state;write={revision}-{id:N}" });
+
+    /// <summary>Replaces two siblings by one of them, as the other's writer does when it gives way.</summary>
+    private async Task KeepOnlyAsync(bool rival)
+    {
+        var both = await cluster.Kv.Client.GetAsync(Bucket, Key);
+        var kept = both.Siblings.Single(value => value.ContentType.EndsWith($"-{Guid.Empty:N}", StringComparison.Ordinal) == rival);
+        var options = new KvPutOptions { ContentType = kept.ContentType, Condition = KvCondition.Matches(both.ETag!) };
+        await cluster.Kv.Client.PutAsync(Bucket, Key, kept.Bytes, options);
+    }
 
     /// <summary>Adds 1 so many times. The first two writes are of one activation, and the third is of one that reads anew.</summary>
     private async Task OthersWriteAsync(int writes)
@@ -165,11 +234,17 @@ public sealed class RivalTests(StorageCluster cluster) : IClassFixture<StorageCl
             return Storage.WriteStateAsync(StateName, Grain, State);
         }
 
+        /// <summary>Says what becomes of the writer's next requests.</summary>
+        public void Expect(params Fault[] faults)
+        {
+            foreach (var fault in faults)
+                Network.Faults.Enqueue(fault);
+        }
+
         /// <summary>Makes a write that meets a fault, and cannot read what became of it.</summary>
         public async Task FailAsync(Fault fault)
         {
-            Network.Faults.Enqueue(fault);
-            Network.Faults.Enqueue(Fault.RequestIsLost);
+            Expect(fault, Fault.RequestIsLost);
             await Assert.ThrowsAsync<KvException>(() => WriteAsync());
         }
     }
