@@ -35,7 +35,7 @@ internal sealed record HeldState(WriteId? Current, WriteId? Tried, string? Store
     /// </summary>
     /// <param name="found">The write that was found; null: there is no state.</param>
     public bool Knows(WriteId? found) => found is not { } write
-        ? Current is null or { IsClear: true } || Tried is { IsClear: true }
+        ? Current is null or { IsClear: true }
         : write == Current || (Tried is { } tried && write.Unique == tried.Unique && write.Revision <= tried.Revision);
 
     public override string ToString() => $"{Current}{LostMark.Of(LostUpTo)}/{Tried}/{StoreETag}";

@@ -22,7 +22,7 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
     private readonly PackageBucket _bucket = new(
         client, bucket, static found => found with { Consistency = Consistency.Strong, Conflict = ConflictPolicy.Siblings });
 
-    /// <summary>Reads a state. If it finds the writes of two activations, it waits for one to give way.</summary>
+    /// <summary>Reads a state. Of two that were written at once it waits for one to give way.</summary>
     public async Task<StoredState> ReadAsync(string key, CancellationToken cancellationToken)
     {
         await _bucket.PrepareAsync(cancellationToken);
@@ -61,7 +61,7 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
         string key, HeldState held, WriteId write, ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
     {
         await _bucket.PrepareAsync(cancellationToken);
-        var (replaced, basis) = (held, held.Current);
+        var replaced = held;
         for (var attempt = 1; ; attempt++)
         {
             var failure = await TryPutAsync(key, write, bytes, replaced, cancellationToken);
@@ -69,8 +69,8 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
             // Two others have written at the same time: one of them gives way.
             if (found.IsContested && !found.HasWriteBy(write.Unique))
                 found = await ReadAsync(key, cancellationToken);
-            if (found.RivalOf(write, basis) is not null)
-                throw Inconsistent(found, held, await GiveWayAsync(key, write, basis, found, cancellationToken));
+            if (found.RivalOf(write, held.Current) is not null)
+                throw Inconsistent(found, held, await GiveWayAsync(key, write, held.Current, found, cancellationToken));
 
             if (failure is null && found.Has(write))
                 return found.Held;
@@ -85,9 +85,6 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
             if (attempt == Attempts)
                 throw failure;
             replaced = found.Held;
-            // After a cleared state has expired, others count their revisions from 1 again.
-            if (replaced.Current is null)
-                basis = null;
         }
     }
 

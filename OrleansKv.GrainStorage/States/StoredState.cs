@@ -23,8 +23,8 @@ internal sealed class StoredState(KvGetResult read)
     /// <summary>The state's bytes; none when there is no state.</summary>
     public ReadOnlyMemory<byte> Bytes => _writes.IsEmpty ? default : _writes[0].Value.Bytes;
 
-    /// <summary>True when it has writes of two activations, of which one may be about to give way.</summary>
-    public bool IsContested => _writes.Any(other => other.Id.Unique != _writes[0].Id.Unique);
+    /// <summary>True when two activations wrote at once, of which one is about to give way.</summary>
+    public bool IsContested => _writes.Length > 1 && _writes[0].Id.Revision == _writes[1].Id.Revision;
 
     /// <summary>The <see cref="LostMark"/>. Only the latest write counts, so the others have lost too.</summary>
     public long LostUpTo => Math.Max(_mark, _writes.Length > 1 ? _writes[1].Id.Revision : 0);

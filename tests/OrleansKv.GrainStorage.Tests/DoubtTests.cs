@@ -123,16 +123,15 @@ public sealed class DoubtTests(StorageCluster cluster) : IClassFixture<StorageCl
     }
 
     [Fact]
-    public async Task A_clear_that_failed_and_has_expired_is_the_activations_own()
+    public async Task A_clear_that_failed_does_not_hide_that_somebody_else_has_cleared()
     {
         var (storage, state) = await StartAsync(maxRetries: 0);
-        Fail(Fault.AnswerIsLost, Fault.RequestIsLost);
+        Fail(Fault.RequestIsLost, Fault.RequestIsLost);
         await Assert.ThrowsAsync<KvException>(() => storage.ClearStateAsync(StateName, _grain, state));
-        // The delete stands for the end of ClearedStateLifetime.
+        // The delete stands for somebody else's clear, and the end of its ClearedStateLifetime.
         await cluster.Kv.Client.DeleteAsync("grain-state", $"{cluster.ServiceId}/{StateName}/{_grain}");
 
-        await storage.WriteStateAsync(StateName, _grain, state);
-        Assert.Equal((1, state.ETag), await StoredAsync());
+        await Assert.ThrowsAsync<InconsistentStateException>(() => storage.WriteStateAsync(StateName, _grain, state));
     }
 
     private void Fail(params Fault[] faults)

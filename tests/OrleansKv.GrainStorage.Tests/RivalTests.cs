@@ -118,7 +118,7 @@ public sealed class RivalTests(StorageCluster cluster) : IClassFixture<StorageCl
         var writer = await StartAsync();
         writer.Expect(Fault.None, Fault.None, Fault.RequestIsLost);
         await Assert.ThrowsAsync<InconsistentStateException>(
-            () => writer.WriteAsync(() => AddRivalAsync(writer, revision: 2), () => KeepOnlyAsync(rival: false)));
+            () => writer.WriteAsync(() => AddRivalAsync(writer, revision: 2), RivalGivesWayAsync));
         Assert.Equal(100, (await ReadAsync()).State.Count);
     }
 
@@ -129,7 +129,7 @@ public sealed class RivalTests(StorageCluster cluster) : IClassFixture<StorageCl
         var writer = await StartAsync();
         await writer.FailAsync(Fault.RequestIsLost);
         await Assert.ThrowsAsync<InconsistentStateException>(
-            () => writer.WriteAsync(() => AddRivalAsync(writer, revision: 3), () => KeepOnlyAsync(rival: false)));
+            () => writer.WriteAsync(() => AddRivalAsync(writer, revision: 3), RivalGivesWayAsync));
         var other = await ReadAsync();
 
         writer.State.State.Count = 200;
@@ -148,27 +148,27 @@ public sealed class RivalTests(StorageCluster cluster) : IClassFixture<StorageCl
         Assert.Equal(100, (await ReadAsync()).State.Count);
     }
 
+    /// <summary>A node that returns can bring back such a write. Nobody would give way.</summary>
     [Fact]
-    public async Task A_read_waits_for_a_write_that_gives_way_to_a_lower_revision()
+    public async Task A_read_does_not_wait_beside_a_write_with_a_lower_revision()
     {
         var reader = await StartAsync();
         await OthersWriteAsync(2);
         await AddRivalAsync(reader, revision: 2);
-        reader.Network.Meanwhile.Enqueue(() => KeepOnlyAsync(rival: true));
+        reader.Expect(Fault.None, Fault.NoConnection);
         await reader.Storage.ReadStateAsync(StateName, _grain, reader.State);
-        Assert.Equal(1, reader.State.State.Count);
+        Assert.Equal(3, reader.State.State.Count);
     }
 
     [Fact]
-    public async Task A_write_after_a_clear_that_has_expired_gives_way_to_a_first_write()
+    public async Task A_write_after_a_clear_that_has_expired_does_not_give_way_to_a_state_from_before_the_clear()
     {
         var writer = await StartAsync();
         await writer.Storage.ClearStateAsync(StateName, _grain, writer.State);
         // The delete stands for the end of ClearedStateLifetime. So the store refuses the first try, and the writer reads.
         await cluster.Kv.Client.DeleteAsync(Bucket, Key);
-        await Assert.ThrowsAsync<InconsistentStateException>(
-            () => writer.WriteAsync(static () => Task.CompletedTask, static () => Task.CompletedTask, () => AddRivalAsync(writer, 1)));
-        Assert.Equal(1, (await ReadAsync()).State.Count);
+        await writer.WriteAsync(static () => Task.CompletedTask, static () => Task.CompletedTask, () => AddRivalAsync(writer, revision: 1));
+        Assert.Equal(100, (await ReadAsync()).State.Count);
     }
 
     /// <summary>Stores the count 1, and returns a writer that has read it.</summary>
@@ -193,11 +193,11 @@ public sealed class RivalTests(StorageCluster cluster) : IClassFixture<StorageCl
     private Task AddRivalAsync(Writer writer, int revision = 9, Guid id = default) => cluster.Kv.Client.PutAsync(
         Bucket, Key, writer.BytesRead, new KvPutOptions { ContentType = $"application/x-grain-state;write={revision}-{id:N}" });
 
-    /// <summary>Replaces two siblings by one of them, as the other's writer does when it gives way.</summary>
-    private async Task KeepOnlyAsync(bool rival)
+    /// <summary>Replaces a write and its rival by the write, as the rival's activation would.</summary>
+    private async Task RivalGivesWayAsync()
     {
         var both = await cluster.Kv.Client.GetAsync(Bucket, Key);
-        var kept = both.Siblings.Single(value => value.ContentType.EndsWith($"-{Guid.Empty:N}", StringComparison.Ordinal) == rival);
+        var kept = both.Siblings.Single(static value => !value.ContentType.EndsWith($"-{Guid.Empty:N}", StringComparison.Ordinal));
         var options = new KvPutOptions { ContentType = kept.ContentType, Condition = KvCondition.Matches(both.ETag!) };
         await cluster.Kv.Client.PutAsync(Bucket, Key, kept.Bytes, options);
     }
