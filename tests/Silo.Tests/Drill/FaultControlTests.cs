@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Silo.Tables;
 using OrleansKv.Silo.Up;
 
@@ -103,13 +104,19 @@ public sealed class FaultControlTests(FaultControlTests.RunningCluster running) 
         return (response.StatusCode == HttpStatusCode.NoContent, await response.Content.ReadAsStringAsync());
     }
 
-    /// <summary>Waits until every node writes to every other one: that one is back, after an earlier test, they hear one after the other.</summary>
+    /// <summary>
+    /// Waits until every node can write to every other one. After an earlier test, the nodes hear one after the other that a node is back.
+    /// Each write enters through the front door's next lane, so a retry may reach another node: all lanes must succeed in a row.
+    /// </summary>
     private async Task WaitUntilWholeAsync()
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         using var pause = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
-        for (var i = 0; i < 12; i++)
-            while (!(await TryPutAsync($"k{i}", "?w=all")).IsWritten) await pause.WaitForNextTickAsync(patience.Token);
+        for (var inARow = 0; inARow < Lanes.ForManyGateways;)
+        {
+            inARow = (await TryPutAsync($"whole-{Guid.NewGuid():N}", "?w=all")).IsWritten ? inARow + 1 : 0;
+            if (inARow == 0) await pause.WaitForNextTickAsync(patience.Token);
+        }
     }
 
     private async Task WaitForAsync(Func<string, bool> isReached)
