@@ -22,13 +22,12 @@ public sealed class DoubtTests(StorageCluster cluster) : IClassFixture<StorageCl
     public async Task A_write_that_is_in_doubt_for_a_moment_succeeds(params Fault[] faults)
     {
         var (storage, state) = await StartAsync(maxRetries: 3);
-        foreach (var fault in faults)
-            _network.Faults.Enqueue(fault);
+        _network.Expect(faults);
         state.State.Count = 2;
         await storage.WriteStateAsync(StateName, _grain, state);
         Assert.Equal((2, state.ETag), await StoredAsync());
 
-        _network.Faults.Enqueue(faults[0]);
+        _network.Expect(faults[0]);
         await storage.ClearStateAsync(StateName, _grain, state);
         Assert.Equal((0, state.ETag), await StoredAsync());
     }
@@ -44,8 +43,7 @@ public sealed class DoubtTests(StorageCluster cluster) : IClassFixture<StorageCl
         for (var i = 2; i <= 4; i++)
         {
             state.State.Count = i;
-            _network.Faults.Enqueue(fault);
-            _network.Faults.Enqueue(next);
+            _network.Expect(fault, next);
             await Assert.ThrowsAsync<KvException>(() => storage.WriteStateAsync(StateName, _grain, state));
         }
 
@@ -61,8 +59,7 @@ public sealed class DoubtTests(StorageCluster cluster) : IClassFixture<StorageCl
     {
         var (storage, state) = await StartAsync(maxRetries: 0);
         state.State.Count = 2;
-        _network.Faults.Enqueue(Fault.RequestIsLate);
-        _network.Faults.Enqueue(Fault.RequestIsLost);
+        _network.Expect(Fault.RequestIsLate, Fault.RequestIsLost);
         await Assert.ThrowsAsync<KvException>(() => storage.WriteStateAsync(StateName, _grain, state));
         if (readsAgain)
         {
@@ -81,8 +78,7 @@ public sealed class DoubtTests(StorageCluster cluster) : IClassFixture<StorageCl
     public async Task A_write_that_failed_does_not_hide_that_somebody_else_has_written()
     {
         var (storage, state) = await StartAsync(maxRetries: 0);
-        _network.Faults.Enqueue(Fault.AnswerIsLost);
-        _network.Faults.Enqueue(Fault.RequestIsLost);
+        _network.Expect(Fault.AnswerIsLost, Fault.RequestIsLost);
         await Assert.ThrowsAsync<KvException>(() => storage.WriteStateAsync(StateName, _grain, state));
 
         var other = new GrainState<Inventory>();
@@ -98,8 +94,7 @@ public sealed class DoubtTests(StorageCluster cluster) : IClassFixture<StorageCl
     {
         var (storage, state) = (Storage(maxRetries: 0), new GrainState<Inventory>());
         await storage.ReadStateAsync(StateName, _grain, state);
-        _network.Faults.Enqueue(Fault.AnswerIsLost);
-        _network.Faults.Enqueue(Fault.RequestIsLost);
+        _network.Expect(Fault.AnswerIsLost, Fault.RequestIsLost);
         await Assert.ThrowsAsync<KvException>(() => storage.WriteStateAsync(StateName, _grain, state));
         await storage.WriteStateAsync(StateName, _grain, state);
         Assert.Equal((0, state.ETag), await StoredAsync());
@@ -109,10 +104,10 @@ public sealed class DoubtTests(StorageCluster cluster) : IClassFixture<StorageCl
     public async Task A_read_between_two_failed_writes_leaves_the_second_the_activations_own()
     {
         var (storage, state) = await StartAsync(maxRetries: 0);
-        Fail(Fault.AnswerIsLost, Fault.RequestIsLost);
+        _network.Expect(Fault.AnswerIsLost, Fault.RequestIsLost);
         await Assert.ThrowsAsync<KvException>(() => storage.WriteStateAsync(StateName, _grain, state));
         // The store refuses the first try, because it has the write before.
-        Fail(Fault.None, Fault.None, Fault.RequestIsLate, Fault.RequestIsLost);
+        _network.Expect(Fault.None, Fault.None, Fault.RequestIsLate, Fault.RequestIsLost);
         await Assert.ThrowsAsync<KvException>(() => storage.WriteStateAsync(StateName, _grain, state));
         await storage.ReadStateAsync(StateName, _grain, state);
         await _network.ReleaseAsync();
@@ -126,18 +121,12 @@ public sealed class DoubtTests(StorageCluster cluster) : IClassFixture<StorageCl
     public async Task A_clear_that_failed_does_not_hide_that_somebody_else_has_cleared()
     {
         var (storage, state) = await StartAsync(maxRetries: 0);
-        Fail(Fault.RequestIsLost, Fault.RequestIsLost);
+        _network.Expect(Fault.RequestIsLost, Fault.RequestIsLost);
         await Assert.ThrowsAsync<KvException>(() => storage.ClearStateAsync(StateName, _grain, state));
         // The delete stands for somebody else's clear, and the end of its ClearedStateLifetime.
         await cluster.Kv.Client.DeleteAsync("grain-state", $"{cluster.ServiceId}/{StateName}/{_grain}");
 
         await Assert.ThrowsAsync<InconsistentStateException>(() => storage.WriteStateAsync(StateName, _grain, state));
-    }
-
-    private void Fail(params Fault[] faults)
-    {
-        foreach (var fault in faults)
-            _network.Faults.Enqueue(fault);
     }
 
     /// <summary>A storage behind the faulty network, and a state that it has written.</summary>

@@ -4,14 +4,19 @@ namespace OrleansKv.GrainStorage;
 public sealed class FaultyHandler : DelegatingHandler
 {
     private readonly List<HttpRequestMessage> _held = [];
+    private readonly Queue<Fault> _faults = [];
 
     public FaultyHandler() => InnerHandler = new SocketsHttpHandler { AllowAutoRedirect = false };
 
-    /// <summary>What becomes of the next requests, each once; others arrive.</summary>
-    public Queue<Fault> Faults { get; } = [];
-
     /// <summary>What others do while the next answers are on their way, each once.</summary>
     public Queue<Func<Task>> Meanwhile { get; } = [];
+
+    /// <summary>Says what becomes of the next requests, each once; others arrive.</summary>
+    public void Expect(params Fault[] faults)
+    {
+        foreach (var fault in faults)
+            _faults.Enqueue(fault);
+    }
 
     /// <summary>Lets the writes that were held arrive, long after their sender gave them up.</summary>
     public async Task ReleaseAsync()
@@ -23,7 +28,7 @@ public sealed class FaultyHandler : DelegatingHandler
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
-        switch (Faults.Count > 0 ? Faults.Dequeue() : Fault.None)
+        switch (_faults.Count > 0 ? _faults.Dequeue() : Fault.None)
         {
             case Fault.AnswerIsLost:
                 (await base.SendAsync(request, cancellationToken)).Dispose();

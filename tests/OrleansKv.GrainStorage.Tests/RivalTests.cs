@@ -116,7 +116,7 @@ public sealed class RivalTests(StorageCluster cluster) : IClassFixture<StorageCl
     public async Task A_write_that_has_begun_to_give_way_fails_although_its_rival_gives_way_first()
     {
         var writer = await StartAsync();
-        writer.Expect(Fault.None, Fault.None, Fault.RequestIsLost);
+        writer.Network.Expect(Fault.None, Fault.None, Fault.RequestIsLost);
         await Assert.ThrowsAsync<InconsistentStateException>(
             () => writer.WriteAsync(() => AddRivalAsync(writer, revision: 2), RivalGivesWayAsync));
         Assert.Equal(100, (await ReadAsync()).State.Count);
@@ -143,7 +143,7 @@ public sealed class RivalTests(StorageCluster cluster) : IClassFixture<StorageCl
     {
         await AddRivalAsync(await StartAsync(), revision: 1);
         var writer = await StartWriterAsync();
-        writer.Expect(Fault.RequestIsLate);
+        writer.Network.Expect(Fault.RequestIsLate);
         await writer.WriteAsync(writer.Network.ReleaseAsync);
         Assert.Equal(100, (await ReadAsync()).State.Count);
     }
@@ -155,7 +155,7 @@ public sealed class RivalTests(StorageCluster cluster) : IClassFixture<StorageCl
         var reader = await StartAsync();
         await OthersWriteAsync(2);
         await AddRivalAsync(reader, revision: 2);
-        reader.Expect(Fault.None, Fault.NoConnection);
+        reader.Network.Expect(Fault.None, Fault.NoConnection);
         await reader.Storage.ReadStateAsync(StateName, _grain, reader.State);
         Assert.Equal(3, reader.State.State.Count);
     }
@@ -234,17 +234,10 @@ public sealed class RivalTests(StorageCluster cluster) : IClassFixture<StorageCl
             return Storage.WriteStateAsync(StateName, Grain, State);
         }
 
-        /// <summary>Says what becomes of the writer's next requests.</summary>
-        public void Expect(params Fault[] faults)
-        {
-            foreach (var fault in faults)
-                Network.Faults.Enqueue(fault);
-        }
-
         /// <summary>Makes a write that meets a fault, and cannot read what became of it.</summary>
         public async Task FailAsync(Fault fault)
         {
-            Expect(fault, Fault.RequestIsLost);
+            Network.Expect(fault, Fault.RequestIsLost);
             await Assert.ThrowsAsync<KvException>(() => WriteAsync());
         }
     }
