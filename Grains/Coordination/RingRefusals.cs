@@ -10,10 +10,14 @@ namespace OrleansKv.Coordination;
 /// <param name="deadline">The request's deadline.</param>
 internal sealed class RingRefusals(CoordinatorServices services, int range, long version, DateTimeOffset deadline)
 {
-    private readonly List<Task<bool>> _exchanges = [];
+    private int _running;
+    private bool _hasSucceeded;
+
+    /// <summary>Wakes the request when any exchange ends, also one that began while the request was waiting.</summary>
+    private TaskCompletionSource? _ended;
 
     /// <summary>Starts an exchange of rings with the node of a replica that refused.</summary>
-    public void Add(string node) => _exchanges.Add(ExchangeAsync(node));
+    public void Add(string node) => _ = ExchangeAsync(node);
 
     /// <summary>
     /// True when a retry is worthwhile: an exchange has succeeded, or this node has a newer version of the range. False when all
@@ -22,19 +26,23 @@ internal sealed class RingRefusals(CoordinatorServices services, int range, long
     public async Task<bool> IsRingLearnedAsync()
     {
         // The ring also comes by gossip, and a node uses it before its store has saved it. So a failed exchange alone proves nothing.
-        while (services.Replicas.Ring.VersionOf(range) == version)
+        while (!_hasSucceeded && services.Replicas.Ring.VersionOf(range) == version)
         {
-            if (_exchanges.Count == 0) return false;
-            var ended = await Task.WhenAny(_exchanges);
-            if (await ended) return true;
-            _exchanges.Remove(ended);
+            if (_running == 0) return false;
+            _ended = new TaskCompletionSource();
+            await _ended.Task;
         }
 
         return true;
     }
 
-    /// <summary>An exchange that takes too long for this request goes on, for later ones.</summary>
-    private async Task<bool> ExchangeAsync(string node) =>
-        services.Sync?.WithAsync(node) is { } exchange
-        && await Waits.EndsWithinAsync(exchange, Waits.Replica(services, deadline), services.Time) && await exchange;
+    /// <summary>An exchange that takes too long for this request goes on, for later ones. It does not throw.</summary>
+    private async Task ExchangeAsync(string node)
+    {
+        if (services.Sync?.WithAsync(node) is not { } exchange) return;
+        _running++;
+        if (await Waits.EndsWithinAsync(exchange, Waits.Replica(services, deadline), services.Time) && await exchange) _hasSucceeded = true;
+        _running--;
+        _ended?.TrySetResult();
+    }
 }

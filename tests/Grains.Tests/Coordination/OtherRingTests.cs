@@ -14,6 +14,8 @@ public sealed partial class OtherRingTests
     private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
+    private static readonly ReadReply Found = new(ReadStatus.Found, FakeReplicas.Minted("node-0", 1, "v"));
+    private static readonly ReadReply Digest = new(ReadStatus.Found, Found.Set!.WithoutValues());
 
     private readonly FakeReplicas _replicas = new(7);
     private readonly TaskCompletionSource _learned = new();
@@ -105,20 +107,33 @@ public sealed partial class OtherRingTests
     [Fact]
     public void A_read_is_tried_again_when_the_replica_that_is_asked_for_a_large_value_refuses()
     {
-        _replicas.WasRead(bytes: _replicas.Options.DigestReadFromBytes);
-        _replicas.Answered(0, Moment, isLarge: true);
-        var read = QuorumRead.RunAsync(_services, _target);
-        var found = new ReadReply(ReadStatus.Found, FakeReplicas.Minted("node-0", 1, "v"));
-        var digest = new ReadReply(ReadStatus.Found, found.Set!.WithoutValues());
-        _replicas.Homes[0].Reads.Single().Answer(new ReadReply(ReadStatus.Missing, null));
-        foreach (var home in _replicas.Homes[1..3]) home.Digests.Single().Answer(digest);
+        var read = LargeReadWithEmptySource();
+        foreach (var home in _replicas.Homes[1..3]) home.Digests.Single().Answer(Digest);
         foreach (var home in _replicas.Homes[1..3]) home.Reads.Single().Answer(new ReadReply(ReadStatus.StaleRing, null));
         Assert.False(read.IsCompleted);
 
         _learned.SetResult();
-        _replicas.Homes[0].Reads[1].Answer(found);
-        foreach (var home in _replicas.Homes[1..3]) home.Digests[1].Answer(digest);
-        Assert.Equal(["v"], FakeReplicas.Values(read.Finished().Set!));
+        AssertLargeValueIsReadByTheNextTry(read);
+    }
+
+    [Fact]
+    public void A_read_that_waits_for_a_silent_replica_is_tried_again_when_one_that_refuses_later_tells_its_ring()
+    {
+        var read = LargeReadRefusedBySilentReplica();
+        _replicas.Homes[2].Digests.Single().Answer(new ReadReply(ReadStatus.StaleRing, null));
+        Assert.Single(_replicas.Homes[0].Reads);
+
+        _learned.SetResult();
+        AssertLargeValueIsReadByTheNextTry(read);
+    }
+
+    [Fact]
+    public void A_read_goes_on_waiting_for_a_silent_replica_when_one_that_refuses_later_withholds_its_ring()
+    {
+        _withholdingRing.Add(_replicas.Homes[2].Node);
+        var read = LargeReadRefusedBySilentReplica();
+        _replicas.Homes[2].Digests.Single().Answer(new ReadReply(ReadStatus.StaleRing, null));
+        Assert.Equal(KvErrorCode.QuorumNotMet, AtDeadline(read).Error!.Code);
     }
 
     [Fact]
@@ -149,8 +164,15 @@ public sealed partial class OtherRingTests
 
     private void AssertIsAnsweredByTheNextTry(Task<(RequestError? Error, VersionSet? Set)> read)
     {
-        var set = FakeReplicas.Minted("node-0", 1, "v");
-        foreach (var home in _replicas.Homes[..3]) home.Reads[1].Answer(new ReadReply(ReadStatus.Found, set));
+        foreach (var home in _replicas.Homes[..3]) home.Reads[1].Answer(Found);
+        Assert.Equal(["v"], FakeReplicas.Values(read.Finished().Set!));
+    }
+
+    private void AssertLargeValueIsReadByTheNextTry(Task<(RequestError? Error, VersionSet? Set)> read)
+    {
+        Assert.Equal(2, _replicas.Homes[0].Reads.Count);
+        _replicas.Homes[0].Reads[1].Answer(Found);
+        foreach (var home in _replicas.Homes[1..3]) home.Digests[1].Answer(Digest);
         Assert.Equal(["v"], FakeReplicas.Values(read.Finished().Set!));
     }
 
@@ -177,6 +199,27 @@ public sealed partial class OtherRingTests
     {
         var read = QuorumRead.RunAsync(_services, _target);
         foreach (var home in _replicas.Homes[..3]) home.Reads.Single().Answer(new ReadReply(ReadStatus.StaleRing, null));
+        return read;
+    }
+
+    /// <summary>The first replica is asked for the value, and has none. The other two are asked for digests.</summary>
+    private Task<(RequestError? Error, VersionSet? Set)> LargeReadWithEmptySource()
+    {
+        _replicas.WasRead(bytes: _replicas.Options.DigestReadFromBytes);
+        _replicas.Answered(0, Moment, isLarge: true);
+        var read = QuorumRead.RunAsync(_services, _target);
+        _replicas.Homes[0].Reads.Single().Answer(new ReadReply(ReadStatus.Missing, null));
+        return read;
+    }
+
+    /// <summary>The second replica completes the quorum, and then refuses to send the value. The third has not answered yet.</summary>
+    private Task<(RequestError? Error, VersionSet? Set)> LargeReadRefusedBySilentReplica()
+    {
+        UseQuorumOfTwo();
+        _silentOnRing.Add(_replicas.Homes[1].Node);
+        var read = LargeReadWithEmptySource();
+        _replicas.Homes[1].Digests.Single().Answer(Digest);
+        _replicas.Homes[1].Reads.Single().Answer(new ReadReply(ReadStatus.StaleRing, null));
         return read;
     }
 
