@@ -9,8 +9,6 @@ namespace OrleansKv.Storage.Log;
 /// </summary>
 internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILogger logger)
 {
-    private const int PieceBytes = 256 * 1024;
-
     private readonly List<Suspect> _damage = [];
     private readonly List<Suspect> _suspects = [];
     private readonly HashSet<DamagedExtent> _known = [];
@@ -69,36 +67,26 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
         Segment.NameOf(damage.Extent.Segment), damage.Extent.Start, damage.Extent.End, damage.Reason, _known.Contains(damage.Extent)));
 
     /// <summary>
-    /// Makes durable what a crashed process wrote and never synced: it was read all the same, and must not be served before. It is written again first: after a sync that
-    /// failed, systems take the pages for written, still show them, and leave them out of the next sync.
+    /// Makes durable what the last process wrote and perhaps never synced, since the store is about to serve it. That includes the record
+    /// that closes the log: its sync may have failed too.
     /// </summary>
     /// <exception cref="IOException">A file cannot be written or synced.</exception>
     internal async ValueTask SyncAsync()
     {
-        if (segments.Count == 0 || _isClosed) return;
-        var file = segments[^1].File;
+        if (segments.Count == 0) return;
+        var last = segments[^1];
+        last.Unsure = _unsure;
         try
         {
-            foreach (var (start, end) in _unsure) await WriteAgainAsync(file, start, end);
+            await last.WriteUnsureAgainAsync();
         }
         catch (StoreFullException)
         {
             // Some file systems want new space even for bytes that have theirs. The store is to be read all the same.
+            // The log tries again before it begins the next segment.
         }
 
-        await file.SyncAsync();
-    }
-
-    private static async ValueTask WriteAgainAsync(IStoreFile file, int start, int end)
-    {
-        var buffer = new byte[Math.Min(PieceBytes, end - start)];
-        for (var at = start; at < end;)
-        {
-            var piece = buffer.AsMemory(0, Math.Min(buffer.Length, end - at));
-            if (await file.ReadAsync(piece, at) < piece.Length) throw new IOException("A segment became shorter while it was read.");
-            await file.WriteAsync([piece], at);
-            at += piece.Length;
-        }
+        await last.File.SyncAsync();
     }
 
     /// <summary>

@@ -11,6 +11,8 @@ internal sealed class Segment(int number, IStoreFile file, SegmentHeader? header
     /// <summary>What a segment is called until its header is durable.</summary>
     internal const string UnfinishedSuffix = ".new";
 
+    private const int PieceBytes = 256 * 1024;
+
     public int Number { get; } = number;
 
     public string Name => NameOf(Number);
@@ -34,6 +36,30 @@ internal sealed class Segment(int number, IStoreFile file, SegmentHeader? header
 
     /// <summary>Bytes behind the header.</summary>
     public int DataBytes => End - SegmentHeader.Bytes;
+
+    /// <summary>Stretches of records that the store found at its start, and that may be only in the system's memory.</summary>
+    public IReadOnlyList<(int Start, int End)> Unsure { get; set; } = [];
+
+    /// <summary>
+    /// Writes the <see cref="Unsure"/> records again; the caller then syncs the file. A sync alone is not enough: after one has failed,
+    /// systems take the pages for written, still show them, and leave them out of the next sync.
+    /// </summary>
+    /// <exception cref="StoreFullException">No space is left. The records stay unsure.</exception>
+    internal async ValueTask WriteUnsureAgainAsync()
+    {
+        foreach (var (start, end) in Unsure)
+        {
+            var buffer = new byte[Math.Min(PieceBytes, end - start)];
+            for (var at = start; at < end; at += buffer.Length)
+            {
+                var piece = buffer.AsMemory(0, Math.Min(buffer.Length, end - at));
+                if (await File.ReadAsync(piece, at) < piece.Length) throw new IOException("A segment became shorter while it was read.");
+                await File.WriteAsync([piece], at);
+            }
+        }
+
+        Unsure = [];
+    }
 
     internal static string NameOf(int number) => number.ToString("D10", CultureInfo.InvariantCulture) + Suffix;
 

@@ -188,6 +188,13 @@ internal sealed class SegmentLog(
     private async ValueTask RotateAsync(List<PendingRecord> controls, int length)
     {
         var previous = _newest;
+        // The new header says that all of the previous segment is durable. A start on a full disk could not make sure of that.
+        if (previous is { Unsure.Count: > 0 })
+        {
+            await previous.WriteUnsureAgainAsync();
+            _hasUnsynced = true;
+        }
+
         if (previous is not null && _hasUnsynced) await SyncAsync(previous);
         if (_preparation is not null) await _preparation.DoneAsync();
         var number = (previous?.Number ?? 0) + 1;

@@ -152,6 +152,7 @@ internal sealed class FakeDirectory : IStoreDirectory
 
         public void Write(ReadOnlySpan<byte> bytes, long offset)
         {
+            if (bytes.IsEmpty) return;
             if (Written.Length < offset + bytes.Length) Array.Resize(ref Written, (int)offset + bytes.Length);
             bytes.CopyTo(Written.AsSpan((int)offset));
             var end = offset + bytes.Length;
