@@ -10,14 +10,17 @@ namespace OrleansKv.Coordination;
 /// <param name="deadline">The request's deadline.</param>
 internal sealed class RingRefusals(CoordinatorServices services, int range, long version, DateTimeOffset deadline)
 {
-    private int _running;
-    private bool _hasSucceeded;
+    private readonly List<Task<bool>> _exchanges = [];
 
-    /// <summary>Wakes the request when any exchange ends, also one that began while the request was waiting.</summary>
-    private TaskCompletionSource? _ended;
+    /// <summary>Completes with false when an exchange is added, so that a request that already waits takes that one in too.</summary>
+    private TaskCompletionSource<bool>? _added;
 
     /// <summary>Starts an exchange of rings with the node of a replica that refused.</summary>
-    public void Add(string node) => _ = ExchangeAsync(node);
+    public void Add(string node)
+    {
+        _exchanges.Add(ExchangeAsync(node));
+        _added?.TrySetResult(false);
+    }
 
     /// <summary>
     /// True when a retry is worthwhile: an exchange has succeeded, or this node has a newer version of the range. False when all
@@ -26,23 +29,20 @@ internal sealed class RingRefusals(CoordinatorServices services, int range, long
     public async Task<bool> IsRingLearnedAsync()
     {
         // The ring also comes by gossip, and a node uses it before its store has saved it. So a failed exchange alone proves nothing.
-        while (!_hasSucceeded && services.Replicas.Ring.VersionOf(range) == version)
+        while (services.Replicas.Ring.VersionOf(range) == version)
         {
-            if (_running == 0) return false;
-            _ended = new TaskCompletionSource();
-            await _ended.Task;
+            if (_exchanges.Count == 0) return false;
+            _added = new TaskCompletionSource<bool>();
+            var ended = await Task.WhenAny(_exchanges.Append(_added.Task));
+            if (await ended) return true;
+            _exchanges.Remove(ended);
         }
 
         return true;
     }
 
-    /// <summary>An exchange that takes too long for this request goes on, for later ones. It does not throw.</summary>
-    private async Task ExchangeAsync(string node)
-    {
-        if (services.Sync?.WithAsync(node) is not { } exchange) return;
-        _running++;
-        if (await Waits.EndsWithinAsync(exchange, Waits.Replica(services, deadline), services.Time) && await exchange) _hasSucceeded = true;
-        _running--;
-        _ended?.TrySetResult();
-    }
+    /// <summary>An exchange that takes too long for this request goes on, for later ones.</summary>
+    private async Task<bool> ExchangeAsync(string node) =>
+        services.Sync?.WithAsync(node) is { } exchange
+        && await Waits.EndsWithinAsync(exchange, Waits.Replica(services, deadline), services.Time) && await exchange;
 }

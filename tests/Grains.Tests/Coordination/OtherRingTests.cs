@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
@@ -134,6 +135,18 @@ public sealed partial class OtherRingTests
         var read = LargeReadRefusedBySilentReplica();
         _replicas.Homes[2].Digests.Single().Answer(new ReadReply(ReadStatus.StaleRing, null));
         Assert.Equal(KvErrorCode.QuorumNotMet, AtDeadline(read).Error!.Code);
+    }
+
+    [Fact]
+    public void A_read_ends_with_the_exception_that_an_exchange_of_rings_throws()
+    {
+        var unreachable = Stub.Of<IGrainFactory>(static _ => throw new TimeoutException());
+        var logger = Stub.Of<ILogger>(static _ => throw new IOException("The log cannot be written."));
+        var broken = new Logger<RingSync>(Stub.Of<ILoggerFactory>(_ => logger));
+        var sync = new RingSync(unreachable, new LocalNode("node"), _replicas.Options, _replicas.Time, broken);
+        var read = QuorumRead.RunAsync(_services with { Sync = sync }, _target);
+        foreach (var home in _replicas.Homes[..3]) home.Reads.Single().Answer(new ReadReply(ReadStatus.StaleRing, null));
+        Assert.IsType<IOException>(read.Exception?.InnerException);
     }
 
     [Fact]

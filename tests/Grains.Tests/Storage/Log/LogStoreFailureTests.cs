@@ -52,7 +52,8 @@ public sealed class LogStoreFailureTests
     public async Task What_a_failed_sync_left_in_memory_is_on_the_disk_before_the_next_start_serves_it()
     {
         var directory = await KilledAfterFailedSyncAsync();
-        await using (var again = await LogStores.OpenAsync(directory)) Assert.Equal("shown", await (await again.RangeAsync()).ValueAsync(LogStores.Key(2)));
+        await using (var again = await LogStores.OpenAsync(directory))
+            Assert.Equal("shown", await (await again.RangeAsync()).ValueAsync(LogStores.Key(2)));
         await AssertSurvivesLossOfPowerAsync(directory);
     }
 
