@@ -62,7 +62,8 @@ internal sealed class SimulationRun
         }
         catch (SimulationStalledException stalled)
         {
-            // What was recorded until then may say why.
+            // What was recorded until then may say why. Without the clocks' errors, right expiries would be reported as wrong.
+            _world.RecordClocks();
             violations = [.. CheckCatalog.Judge(_world.History), new Violation("liveness", _world.Now, stalled.Message)];
         }
         catch (Exception exception)
