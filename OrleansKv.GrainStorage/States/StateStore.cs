@@ -13,7 +13,7 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
 {
     private const int MaxKeyBytes = 1_024;
 
-    /// <summary>How often a write is tried whose fate is found out by a read each time.</summary>
+    /// <summary>The most tries of a write, and of giving way. A read between two tries shows what has happened.</summary>
     private const int Attempts = 4;
 
     /// <summary>Home replicas alone, also while some nodes have not heard yet that the bucket is strong.</summary>
@@ -22,12 +22,12 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
     private readonly PackageBucket _bucket = new(
         client, bucket, static found => found with { Consistency = Consistency.Strong, Conflict = ConflictPolicy.Siblings });
 
-    /// <summary>Reads a state. Of two that were written at once it waits for one to give way.</summary>
+    /// <summary>Reads a state. If the two latest writes have the same revision, it waits a while for one activation to give way.</summary>
     public async Task<StoredState> ReadAsync(string key, CancellationToken cancellationToken)
     {
         await _bucket.PrepareAsync(cancellationToken);
         var found = await FindAsync(key, cancellationToken);
-        // Whoever was to give way may have died: then the later one stays.
+        // The activation that should give way may have died. Then the later write wins.
         for (var i = 0; i < 10 && found.IsContested; i++)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(50), cancellationToken);
@@ -40,14 +40,14 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
     /// Replaces a state, and then reads it to see what became of the write. The store's answer does not always tell:
     /// <list type="bullet">
     /// <item>The answer can be lost. The client then writes a second time, and the store refuses that, because the first time has changed
-    /// the state. So a write that seems to have failed may have been made. Its name tells, which the store keeps with the state: no two
-    /// writes have the same <see cref="WriteId"/>. But a read also finds what only one replica has. So such a write is made again, and
-    /// succeeds only when the store acknowledges it.</item>
+    /// the state. So a write that seems to have failed may have been made. The store keeps each write's unique <see cref="WriteId"/>, so a
+    /// read shows whether it has arrived. But the read may find it on only one replica. So the write is sent again, and succeeds only when
+    /// the store acknowledges it.</item>
     /// <item>While nodes fail, the store can accept two writes at once, and keep both. Say that A and B have read revision 4, and each
     /// writes a revision 5. A finds both states, so it gives way: it replaces them by B's state, and fails. B then finds its own state
-    /// alone, and succeeds. If both try to give way, both fail: neither knows whether its own try takes effect later.</item>
-    /// <item>Others can replace the write before it is read again. It then succeeds only if the <see cref="LostMark"/> proves that they
-    /// have built on it.</item>
+    /// alone, and succeeds. If both try to give way, both fail: neither knows whether its put will still arrive.</item>
+    /// <item>Another activation can replace the write before this method reads it back. The write then succeeds only if the
+    /// <see cref="LostMark"/> proves that the newer state is based on it.</item>
     /// </list>
     /// </summary>
     /// <param name="key">The key.</param>
@@ -77,7 +77,7 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
             // The write was made, and others have built on it. A later revision alone does not prove that: it may come from a rival.
             if (failure is null && found.Held.Current?.Revision > write.Revision && found.LostUpTo < write.Revision)
                 return new HeldState(write, null, HeldState.NoStoreETag);
-            // The latest state is somebody else's.
+            // Somebody else has replaced or removed the state.
             if (failure is null || !(found.Has(write) || held.Knows(found.Held.Current)))
                 throw Inconsistent(found, held, failure);
 
@@ -119,7 +119,10 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
     private async Task<StoredState> FindAsync(string key, CancellationToken cancellationToken) =>
         new(await client.GetAsync(bucket, key, Strict, cancellationToken));
 
-    /// <summary>Writes a state if the store still has what it had. Returns why it did not, or may not have; null when it did.</summary>
+    /// <summary>
+    /// Writes a state if the store's entity tag is still that of <paramref name="replaced"/>. Returns null on success, or the error of a
+    /// write that may have been made or whose condition failed. Throws if the request was certainly not carried out.
+    /// </summary>
     private async Task<KvException?> TryPutAsync(
         string key, WriteId write, ReadOnlyMemory<byte> bytes, HeldState replaced, CancellationToken cancellationToken)
     {

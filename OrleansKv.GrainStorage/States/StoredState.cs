@@ -23,7 +23,7 @@ internal sealed class StoredState(KvGetResult read)
     /// <summary>The state's bytes; none when there is no state.</summary>
     public ReadOnlyMemory<byte> Bytes => _writes.IsEmpty ? default : _writes[0].Value.Bytes;
 
-    /// <summary>True when two activations wrote at once, of which one is about to give way.</summary>
+    /// <summary>True when the two latest writes have the same revision. One of their activations may be about to give way.</summary>
     public bool IsContested => _writes.Length > 1 && _writes[0].Id.Revision == _writes[1].Id.Revision;
 
     /// <summary>The <see cref="LostMark"/>. Only the latest write counts, so the others have lost too.</summary>
