@@ -13,7 +13,8 @@ namespace OrleansKv.Storage.Log;
 /// that is so for all of its records.
 /// </summary>
 internal sealed class IndexSnapshots(
-    IStoreDirectory directory, string node, SegmentLog log, RecoveredLog state, LogStoreOptions options, ILogger logger)
+    IStoreDirectory directory, string node, SegmentLog log, GroupCommit<PendingRecord> commits, RecoveredLog state, LogStoreOptions options,
+    ILogger logger)
 {
     /// <summary>Each snapshot has all keys again. Snapshots come further apart as they grow, so that writes cost about the same.</summary>
     private const int LogBytesPerSnapshotByte = 16;
@@ -92,6 +93,8 @@ internal sealed class IndexSnapshots(
             }
         }
 
+        // The snapshot leaves out each key that has a later record. If a loss of power took that record, the key would be gone.
+        if (log.HasUnsynced || log.HasUnsure) await commits.AppendAsync(PendingRecord.ForSync());
         await directory.RenameAsync(unfinished, name);
         await directory.SyncAsync();
         (state.Covers, state.SnapshotBytes) = (covers, bytes);

@@ -47,7 +47,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
         var pace = new BackgroundPace(options.CompactionBytesPerSecond, maxSlowdown: 1, foreground: null, time);
         // A snapshot keeps a processor busy, not the disk: requests wait for as long as it goes on without a pause.
         _snapshotPace = new(options.CompactionBytesPerSecond / 4, maxSlowdown: 1, foreground: null, time) { Burst = TimeSpan.Zero };
-        _snapshots = new IndexSnapshots(directory, node, _log, recovered, options, logger);
+        _snapshots = new IndexSnapshots(directory, node, _log, _commits, recovered, options, logger);
         _compaction = new Compaction(
             directory, _log, _commits, () => recovered.Indexes.Keys.Order().Select(RangeOf), _epochs, recovered, options, pace, logger);
     }
@@ -179,6 +179,8 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     {
         try
         {
+            // Compaction deletes the segments that the last records call dead or removed.
+            if (_log.HasUnsure) await SyncAsync();
             await _compaction.RunAsync(cancellationToken);
             await _snapshots.WriteIfDueAsync(_snapshotPace, cancellationToken);
             _isMaintenanceWaiting = false;

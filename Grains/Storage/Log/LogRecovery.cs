@@ -78,15 +78,13 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
         last.Unsure = _unsure;
         try
         {
-            await last.WriteUnsureAgainAsync();
+            await last.MakeDurableAsync();
         }
         catch (StoreFullException)
         {
             // Some file systems want new space even for bytes that have theirs. The store is to be read all the same.
             // The log tries again before it begins the next segment.
         }
-
-        await last.File.SyncAsync();
     }
 
     /// <summary>

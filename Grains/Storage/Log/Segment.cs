@@ -41,24 +41,34 @@ internal sealed class Segment(int number, IStoreFile file, SegmentHeader? header
     public IReadOnlyList<(int Start, int End)> Unsure { get; set; } = [];
 
     /// <summary>
-    /// Writes the <see cref="Unsure"/> records again; the caller then syncs the file. A sync alone is not enough: after one has failed,
-    /// systems take the pages for written, still show them, and leave them out of the next sync.
+    /// Writes the <see cref="Unsure"/> records again, and syncs the file. A sync alone is not enough: after one has failed, systems take
+    /// the pages for written, still show them, and leave them out of the next sync.
     /// </summary>
     /// <exception cref="StoreFullException">No space is left. The records stay unsure.</exception>
-    internal async ValueTask WriteUnsureAgainAsync()
+    internal async ValueTask MakeDurableAsync()
     {
-        foreach (var (start, end) in Unsure)
+        try
         {
-            var buffer = new byte[Math.Min(PieceBytes, end - start)];
-            for (var at = start; at < end; at += buffer.Length)
-            {
-                var piece = buffer.AsMemory(0, Math.Min(buffer.Length, end - at));
-                if (await File.ReadAsync(piece, at) < piece.Length) throw new IOException("A segment became shorter while it was read.");
-                await File.WriteAsync([piece], at);
-            }
+            foreach (var (start, end) in Unsure) await WriteAgainAsync(start, end);
+        }
+        finally
+        {
+            // Also on a full disk: unless a sync has failed, this alone makes them durable.
+            await File.SyncAsync();
         }
 
         Unsure = [];
+    }
+
+    private async ValueTask WriteAgainAsync(int start, int end)
+    {
+        var buffer = new byte[Math.Min(PieceBytes, end - start)];
+        for (var at = start; at < end; at += buffer.Length)
+        {
+            var piece = buffer.AsMemory(0, Math.Min(buffer.Length, end - at));
+            if (await File.ReadAsync(piece, at) < piece.Length) throw new IOException("A segment became shorter while it was read.");
+            await File.WriteAsync([piece], at);
+        }
     }
 
     internal static string NameOf(int number) => number.ToString("D10", CultureInfo.InvariantCulture) + Suffix;

@@ -70,6 +70,9 @@ internal sealed class SegmentLog(
     /// <summary>True when something was acknowledged that waits for a sync.</summary>
     internal bool HasUnsynced => _hasUnsynced;
 
+    /// <summary>True while the log ends with <see cref="Segment.Unsure"/> records. The next batch makes them durable first.</summary>
+    internal bool HasUnsure => _newest is { Unsure.Count: > 0 };
+
     /// <summary>Where a segment's data ends; 0 when there is no such segment.</summary>
     internal int EndOf(int number) => _segments.TryGetValue(number, out var segment) ? segment.End : 0;
 
@@ -189,12 +192,7 @@ internal sealed class SegmentLog(
     {
         var previous = _newest;
         // The new header says that all of the previous segment is durable. A start on a full disk could not make sure of that.
-        if (previous is { Unsure.Count: > 0 })
-        {
-            await previous.WriteUnsureAgainAsync();
-            _hasUnsynced = true;
-        }
-
+        if (previous is { Unsure.Count: > 0 }) await previous.MakeDurableAsync();
         if (previous is not null && _hasUnsynced) await SyncAsync(previous);
         if (_preparation is not null) await _preparation.DoneAsync();
         var number = (previous?.Number ?? 0) + 1;

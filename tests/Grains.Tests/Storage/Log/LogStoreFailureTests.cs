@@ -48,63 +48,6 @@ public sealed class LogStoreFailureTests
         Assert.Equal("durable", await (await again.RangeAsync()).ValueAsync(Key));
     }
 
-    [Fact]
-    public async Task What_a_failed_sync_left_in_memory_is_on_the_disk_before_the_next_start_serves_it()
-    {
-        var directory = await KilledAfterFailedSyncAsync();
-        await using (var again = await LogStores.OpenAsync(directory))
-            Assert.Equal("shown", await (await again.RangeAsync()).ValueAsync(LogStores.Key(2)));
-        await AssertSurvivesLossOfPowerAsync(directory);
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task What_a_failed_sync_left_in_memory_reaches_a_full_disk_when_there_is_space_again(bool isClosedInstead)
-    {
-        var directory = await KilledAfterFailedSyncAsync();
-        directory.Before = static (at, _) => { if (at == "write") throw new StoreFullException("full"); };
-        await using var full = await LogStores.OpenAsync(directory);
-        var range = await full.RangeAsync();
-        Assert.Equal("shown", await range.ValueAsync(LogStores.Key(2)));
-
-        directory.Before = null;
-        if (isClosedInstead) await full.DisposeAsync();
-        else await range.PutAsync(LogStores.Key(3), "later");
-        await AssertSurvivesLossOfPowerAsync(directory);
-    }
-
-    [Fact]
-    public async Task A_store_takes_no_write_while_there_is_space_for_a_new_segment_but_not_for_what_a_failed_sync_left()
-    {
-        var directory = await KilledAfterFailedSyncAsync();
-        var old = directory.Names.Single();
-        directory.Before = (at, name) => { if (at == "write" && name == old) throw new StoreFullException("full"); };
-        await using var full = await LogStores.OpenAsync(directory);
-        var range = await full.RangeAsync();
-        await Assert.ThrowsAsync<StoreFullException>(() => range.PutAsync(LogStores.Key(3), "refused"));
-
-        directory.Before = null;
-        await range.PutAsync(LogStores.Key(3), "later");
-        await AssertSurvivesLossOfPowerAsync(directory);
-    }
-
-    [Fact]
-    public async Task A_sync_that_fails_while_the_store_closes_leaves_no_damage()
-    {
-        var directory = new FakeDirectory();
-        await using (var store = await LogStores.OpenAsync(directory))
-        {
-            await (await store.RangeAsync()).PutAsync(Key, "durable");
-            await (await store.RangeAsync()).PutAsync(LogStores.Key(2), "shown");
-            directory.BeforeSync = static () => throw new IOException("the disk did not take it");
-        }
-
-        directory.BeforeSync = null;
-        await using (var again = await LogStores.OpenAsync(directory)) Assert.True(again.Recovery.WasClosed);
-        await AssertSurvivesLossOfPowerAsync(directory);
-    }
-
     [Theory]
     [InlineData("write", 0)]
     [InlineData("write", 30)]
@@ -322,26 +265,4 @@ public sealed class LogStoreFailureTests
 
     private static async Task<string> RefusalAsync(FakeDirectory directory, string node) =>
         (await Assert.ThrowsAsync<StoreUnusableException>(() => LogStores.OpenAsync(directory, node: node))).Message;
-
-    /// <summary>The value "durable" is on the disk. The value "shown" is only in the system's memory: no later sync writes it.</summary>
-    private static async Task<FakeDirectory> KilledAfterFailedSyncAsync()
-    {
-        var directory = new FakeDirectory();
-        var range = await (await LogStores.OpenAsync(directory)).RangeAsync();
-        await range.PutAsync(Key, "durable");
-        directory.BeforeSync = static () => throw new IOException("the disk did not take it");
-        await Assert.ThrowsAsync<StoreFailedException>(async () => await range.WriteAsync(LogStores.Key(2), LogStores.SetOf("shown")));
-        directory.BeforeSync = null;
-        directory.Kill();
-        return directory;
-    }
-
-    private static async Task AssertSurvivesLossOfPowerAsync(FakeDirectory directory)
-    {
-        directory.Crash();
-        await using var last = await LogStores.OpenAsync(directory);
-        Assert.Equal("shown", await (await last.RangeAsync()).ValueAsync(LogStores.Key(2)));
-        Assert.Equal("durable", await (await last.RangeAsync()).ValueAsync(Key));
-        Assert.Equal((0, false), (last.Recovery.DamagedExtents, last.Recovery.HasLost));
-    }
 }

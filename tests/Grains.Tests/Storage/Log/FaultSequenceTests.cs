@@ -1,0 +1,134 @@
+using System.Globalization;
+using OrleansKv.Storage.Files;
+
+namespace OrleansKv.Storage.Log;
+
+/// <summary>Random sequences of writes, maintenance, failed syncs, full disks, kills and losses of power.</summary>
+public sealed class FaultSequenceTests
+{
+    private const int Seeds = 500;
+    private const int Steps = 90;
+    private const int Keys = 8;
+
+    private enum Space { Enough, NoNewFiles, NoWrites, NoWritesToOldFiles }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task No_sequence_of_faults_damages_the_log_or_loses_a_durable_value(bool isRelaxed)
+    {
+        for (var seed = 0; seed < Seeds; seed++)
+        {
+            var sequence = new Sequence(seed, isRelaxed);
+            for (var step = 1; step <= Steps; step++) await sequence.StepAsync(step);
+        }
+    }
+
+    private sealed class Sequence(int seed, bool isRelaxed)
+    {
+        private readonly Random _random = new(seed);
+        private readonly FakeDirectory _directory = new();
+
+        /// <summary>By key, the step of the last value that the store has acknowledged or served. A kill must not take it.</summary>
+        private readonly int[] _seen = new int[Keys];
+
+        /// <summary>By key, the step of the last value that is known to be durable. A loss of power must not take it.</summary>
+        private readonly int[] _durable = new int[Keys];
+
+        private LogNodeStore? _store;
+        private Space _space;
+        private int _syncsUntilFailure;
+        private bool _hasSyncFailed;
+
+        public async Task StepAsync(int step)
+        {
+            (_directory.Before, _hasSyncFailed) = (InjectFaults, false);
+            try
+            {
+                await ActAsync(step, _random.Next(100));
+            }
+            catch (IOException exception)
+            {
+                var isRefusal = exception is StoreFullException && _space != Space.Enough;
+                Assert.True(isRefusal || _hasSyncFailed, $"Seed {seed}, step {step}: {exception}");
+            }
+        }
+
+        private async Task ActAsync(int step, int choice)
+        {
+            if (choice < 8) _space = _random.Next(2) == 0 ? Space.Enough : (Space)_random.Next(1, 4);
+            else if (choice < 18) _syncsUntilFailure = _random.Next(1, 4);
+            else if (choice < 24) LosePower();
+            else if (_store is null) await OpenAsync(step);
+            else if (choice < 30 || (_store.Failure is not null && choice < 70)) Kill();
+            else if (choice < 36 || _store.Failure is not null) await CloseAsync(_store);
+            else if (choice < 50) await _store.MaintainAsync();
+            else await PutAsync(_store, step);
+        }
+
+        private void InjectFaults(string operation, string name)
+        {
+            if (operation == "sync" && _syncsUntilFailure > 0 && --_syncsUntilFailure == 0)
+            {
+                _hasSyncFailed = true;
+                throw new IOException("the disk did not take it");
+            }
+
+            var isRefused = _space switch
+            {
+                Space.NoNewFiles => operation == "create",
+                Space.NoWrites => operation is "create" or "write",
+                Space.NoWritesToOldFiles => operation == "write" && name.EndsWith(Segment.Suffix, StringComparison.Ordinal),
+                _ => false,
+            };
+            if (isRefused) throw new StoreFullException("full");
+        }
+
+        private void LosePower()
+        {
+            _directory.Crash(_random.Next(2) == 0 ? null : () => _random.Next(2) == 0);
+            _store = null;
+            _durable.CopyTo(_seen, 0);
+        }
+
+        private void Kill()
+        {
+            _directory.Kill();
+            _store = null;
+        }
+
+        private async Task CloseAsync(LogNodeStore store)
+        {
+            _store = null;
+            await store.DisposeAsync();
+        }
+
+        private async Task OpenAsync(int step)
+        {
+            var options = LogStores.Eager with { SnapshotAfterBytes = 4096, Fsync = isRelaxed ? FsyncPolicy.Never : FsyncPolicy.Always };
+            _store = await LogStores.OpenAsync(_directory, options);
+            var found = _store.Recovery;
+            var isWhole = found is { DamagedExtents: 0, DamagedKeys: 0, MissingSegments: 0, IsCutShort: false };
+            Assert.True(isWhole && (isRelaxed || !found.HasLost), $"Seed {seed}, step {step}: {found}");
+            for (var key = 0; key < Keys; key++)
+            {
+                var value = await (await _store.RangeAsync()).ValueAsync(LogStores.Key(key));
+                var written = value is null ? 0 : int.Parse(value.TrimEnd('x'), CultureInfo.InvariantCulture);
+                Assert.True(written >= _seen[key], $"Seed {seed}, step {step}: key {key} is of step {written}, not of {_seen[key]}.");
+                _seen[key] = written;
+            }
+
+            // A start that can write the last records again makes all durable that it serves.
+            if (_space is Space.Enough or Space.NoNewFiles) _seen.CopyTo(_durable, 0);
+        }
+
+        private async Task PutAsync(LogNodeStore store, int step)
+        {
+            var key = _random.Next(Keys);
+            _directory.BytesOfFailingWrites = _random.Next(2) * _random.Next(900);
+            await (await store.RangeAsync()).PutAsync(LogStores.Key(key), step + new string('x', _random.Next(1200)));
+            _seen[key] = step;
+            if (!isRelaxed) _seen.CopyTo(_durable, 0);
+        }
+    }
+}
