@@ -97,7 +97,7 @@ internal sealed class SegmentLog(
         if (_newest is null || _newest.IsSealed || checked(length + LengthOf(controls)) > _newest.Capacity - _newest.End)
         {
             // A new segment begins with all that the log has to know, so that no older one is needed for it.
-            pending ??= epochs.TakePending(all: true)!;
+            pending = epochs.TakePending(all: true)!;
             await RotateAsync(pending.Encode(), length);
             controls = [];
         }

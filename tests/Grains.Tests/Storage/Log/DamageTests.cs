@@ -251,6 +251,31 @@ public sealed class DamageTests
     }
 
     [Fact]
+    public async Task Damage_stays_known_when_new_segments_begin_with_a_new_epoch_and_older_ones_are_removed()
+    {
+        var directory = await FilledAsync(closes: true, keys: 3);
+        var bytes = directory[First];
+        bytes[bytes.AsSpan().IndexOf("value 1"u8)] ^= 1;
+        directory[First] = bytes;
+        await using (var store = await LogStores.OpenAsync(directory))
+        {
+            Assert.Equal(1, store.Recovery.DamagedExtents);
+            var range = await store.RangeAsync();
+            for (var i = 0; i < 10; i++)
+            {
+                range.Counter.Renew(store.Actor);
+                await range.PutAsync(LogStores.Key(99), new string('x', 1000));
+            }
+
+            await store.MaintainAsync();
+            Assert.DoesNotContain(Segment.NameOf(2), directory.Names);
+        }
+
+        await using var again = await LogStores.OpenAsync(directory);
+        Assert.Equal((0, 1), (again.Recovery.DamagedExtents, again.Recovery.DamagedKeys));
+    }
+
+    [Fact]
     public async Task A_missing_segment_is_noticed_once()
     {
         var directory = new FakeDirectory();
