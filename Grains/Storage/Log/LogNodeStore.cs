@@ -179,7 +179,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     {
         try
         {
-            // Compaction deletes the segments that the last records call dead or removed.
+            // The last records may say that segments are dead or removed. They must be durable before compaction deletes those.
             if (_log.HasUnsure) await SyncAsync();
             await _compaction.RunAsync(cancellationToken);
             await _snapshots.WriteIfDueAsync(_snapshotPace, cancellationToken);

@@ -37,7 +37,7 @@ internal sealed class Segment(int number, IStoreFile file, SegmentHeader? header
     /// <summary>Bytes behind the header.</summary>
     public int DataBytes => End - SegmentHeader.Bytes;
 
-    /// <summary>Stretches of records that the store found at its start, and that may be only in the system's memory.</summary>
+    /// <summary>Stretches of records that were found when the store opened, and that may be only in the system's memory.</summary>
     public IReadOnlyList<(int Start, int End)> Unsure { get; set; } = [];
 
     /// <summary>
@@ -51,12 +51,14 @@ internal sealed class Segment(int number, IStoreFile file, SegmentHeader? header
         {
             foreach (var (start, end) in Unsure) await WriteAgainAsync(start, end);
         }
-        finally
+        catch (StoreFullException)
         {
-            // Also on a full disk: unless a sync has failed, this alone makes them durable.
+            // Sync even if the disk is full. That is enough unless an earlier sync failed.
             await File.SyncAsync();
+            throw;
         }
 
+        await File.SyncAsync();
         Unsure = [];
     }
 

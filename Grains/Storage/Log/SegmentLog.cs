@@ -70,7 +70,10 @@ internal sealed class SegmentLog(
     /// <summary>True when something was acknowledged that waits for a sync.</summary>
     internal bool HasUnsynced => _hasUnsynced;
 
-    /// <summary>True while the log ends with <see cref="Segment.Unsure"/> records. The next batch makes them durable first.</summary>
+    /// <summary>
+    /// True while the log ends with <see cref="Segment.Unsure"/> records. The first batch always begins a segment,
+    /// and makes them durable before that.
+    /// </summary>
     internal bool HasUnsure => _newest is { Unsure.Count: > 0 };
 
     /// <summary>Where a segment's data ends; 0 when there is no such segment.</summary>
@@ -191,7 +194,7 @@ internal sealed class SegmentLog(
     private async ValueTask RotateAsync(List<PendingRecord> controls, int length)
     {
         var previous = _newest;
-        // The new header says that all of the previous segment is durable. A start on a full disk could not make sure of that.
+        // The new header says that all of the previous segment is durable. After a start on a full disk, its end may not be yet.
         if (previous is { Unsure.Count: > 0 }) await previous.MakeDurableAsync();
         if (previous is not null && _hasUnsynced) await SyncAsync(previous);
         if (_preparation is not null) await _preparation.DoneAsync();

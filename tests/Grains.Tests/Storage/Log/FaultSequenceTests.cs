@@ -17,14 +17,18 @@ public sealed class FaultSequenceTests
     [InlineData(true)]
     public async Task No_sequence_of_faults_damages_the_log_or_loses_a_durable_value(bool isRelaxed)
     {
+        var starts = new List<(LogStoreRecovery Found, Space Space)>();
         for (var seed = 0; seed < Seeds; seed++)
         {
-            var sequence = new Sequence(seed, isRelaxed);
+            var sequence = new Sequence(seed, isRelaxed, starts);
             for (var step = 1; step <= Steps; step++) await sequence.StepAsync(step);
         }
+
+        Assert.Contains(starts, static start => start.Found.CoveredSegments > 0);
+        Assert.Contains(starts, static start => start is { Space: Space.NoWrites, Found.Keys: > 0 });
     }
 
-    private sealed class Sequence(int seed, bool isRelaxed)
+    private sealed class Sequence(int seed, bool isRelaxed, List<(LogStoreRecovery Found, Space Space)> starts)
     {
         private readonly Random _random = new(seed);
         private readonly FakeDirectory _directory = new();
@@ -108,6 +112,7 @@ public sealed class FaultSequenceTests
             var options = LogStores.Eager with { SnapshotAfterBytes = 4096, Fsync = isRelaxed ? FsyncPolicy.Never : FsyncPolicy.Always };
             _store = await LogStores.OpenAsync(_directory, options);
             var found = _store.Recovery;
+            starts.Add((found, _space));
             var isWhole = found is { DamagedExtents: 0, DamagedKeys: 0, MissingSegments: 0, IsCutShort: false };
             Assert.True(isWhole && (isRelaxed || !found.HasLost), $"Seed {seed}, step {step}: {found}");
             for (var key = 0; key < Keys; key++)

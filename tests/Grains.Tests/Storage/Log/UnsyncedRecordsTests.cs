@@ -105,8 +105,10 @@ public sealed class UnsyncedRecordsTests
         Assert.DoesNotContain(names.First(), directory.Names);
     }
 
-    [Fact]
-    public async Task A_snapshot_keeps_an_acknowledged_value_whose_successor_failed_to_sync()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_snapshot_loses_no_key_whose_newest_record_failed_to_sync(bool closes)
     {
         var directory = new FakeDirectory();
         var range = await (await OpenWithSnapshotDueAsync(directory, WithSnapshots)).RangeAsync();
@@ -114,19 +116,30 @@ public sealed class UnsyncedRecordsTests
         await Assert.ThrowsAsync<StoreFailedException>(() => range.PutAsync(Key, "later"));
         directory.Kill();
 
-        (directory.BeforeSync, directory.Before) = (null, RefuseWrites);
+        // There is space for a snapshot, but not for the last records.
+        directory.BeforeSync = null;
+        directory.Before = static (operation, name) => { if (Segment.NumberOf(name) is not null) RefuseWrites(operation, name); };
         var full = await LogStores.OpenAsync(directory, WithSnapshots);
+        if (closes) await full.DisposeAsync();
+        else await full.MaintainAsync();
+
         directory.Before = null;
-        await AssertSnapshotKeepsTheKeyAsync(directory, full);
+        directory.Crash();
+        await using var last = await LogStores.OpenAsync(directory, WithSnapshots);
+        Assert.Equal("durable", await (await last.RangeAsync()).ValueAsync(Key));
     }
 
     [Fact]
-    public async Task A_snapshot_keeps_a_durable_value_whose_successor_waits_for_a_sync()
+    public async Task A_snapshot_loses_no_key_whose_newest_record_waits_for_a_sync()
     {
         var directory = new FakeDirectory();
         var store = await OpenWithSnapshotDueAsync(directory, WithSnapshots with { Fsync = FsyncPolicy.Never });
         await (await store.RangeAsync()).PutAsync(Key, "later");
-        await AssertSnapshotKeepsTheKeyAsync(directory, store);
+        await store.MaintainAsync();
+        directory.Crash();
+        await using var last = await LogStores.OpenAsync(directory, WithSnapshots);
+        Assert.NotEqual(0, last.Recovery.CoveredSegments);
+        Assert.Equal("later", await (await last.RangeAsync()).ValueAsync(Key));
     }
 
     private static Task FailSync() => throw new IOException("the disk did not take it");
@@ -144,15 +157,6 @@ public sealed class UnsyncedRecordsTests
         await range.PutAsync(Key, "durable");
         for (var i = 2; i < 20; i++) await range.PutAsync(LogStores.Key(i), Padding);
         return store;
-    }
-
-    private static async Task AssertSnapshotKeepsTheKeyAsync(FakeDirectory directory, LogNodeStore store)
-    {
-        await store.MaintainAsync();
-        directory.Crash();
-        await using var last = await LogStores.OpenAsync(directory, WithSnapshots);
-        Assert.NotEqual(0, last.Recovery.CoveredSegments);
-        Assert.Equal("later", await (await last.RangeAsync()).ValueAsync(Key));
     }
 
     /// <summary>The value "durable" is on the disk. The value "shown" is only in the system's memory: no later sync writes it.</summary>
