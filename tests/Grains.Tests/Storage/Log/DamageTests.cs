@@ -254,9 +254,7 @@ public sealed class DamageTests
     public async Task Damage_stays_known_when_new_segments_begin_with_a_new_epoch_and_older_ones_are_removed()
     {
         var directory = await FilledAsync(closes: true, keys: 3);
-        var bytes = directory[First];
-        bytes[bytes.AsSpan().IndexOf("value 1"u8)] ^= 1;
-        directory[First] = bytes;
+        Flip(directory, First, "value 1");
         await using (var store = await LogStores.OpenAsync(directory))
         {
             Assert.Equal(1, store.Recovery.DamagedExtents);
