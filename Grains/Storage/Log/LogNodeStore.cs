@@ -105,7 +105,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
             var recovered = await IndexSnapshots.ReadNewestAsync(directory, segments, options.CacheBytes, logger);
             var recovery = new LogRecovery([.. segments], recovered, logger);
             await recovery.RunAsync();
-            await recovery.SyncAsync();
+            await recovery.SyncAsync(directory);
             store = new LogNodeStore(directory, directoryLock, node, segments, recovered, options, time, random, logger);
             await store.BeginAsync();
             store.StartMaintenance();

@@ -70,15 +70,15 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
     /// Makes durable what the last process wrote and perhaps never synced, since the store is about to serve it. That includes the record
     /// that closes the log: its sync may have failed too.
     /// </summary>
-    /// <exception cref="IOException">A file cannot be written or synced.</exception>
-    internal async ValueTask SyncAsync()
+    /// <exception cref="IOException">A file cannot be written or synced, or the directory cannot be synced.</exception>
+    internal async ValueTask SyncAsync(IStoreDirectory directory)
     {
         if (segments.Count == 0) return;
         var last = segments[^1];
         last.Unsure = _unsure;
         try
         {
-            await last.MakeDurableAsync();
+            await last.MakeDurableAsync(directory);
         }
         catch (StoreFullException)
         {

@@ -42,10 +42,11 @@ internal sealed class Segment(int number, IStoreFile file, SegmentHeader? header
 
     /// <summary>
     /// Writes the <see cref="Unsure"/> records again, and syncs the file. A sync alone is not enough: after one has failed, systems take
-    /// the pages for written, still show them, and leave them out of the next sync.
+    /// the pages for written, still show them, and leave them out of the next sync. It also syncs the directory: the last process may
+    /// have ended before the segment's name was durable.
     /// </summary>
     /// <exception cref="StoreFullException">No space is left. The records stay unsure.</exception>
-    internal async ValueTask MakeDurableAsync()
+    internal async ValueTask MakeDurableAsync(IStoreDirectory directory)
     {
         try
         {
@@ -59,6 +60,7 @@ internal sealed class Segment(int number, IStoreFile file, SegmentHeader? header
         }
 
         await File.SyncAsync();
+        await directory.SyncAsync();
         Unsure = [];
     }
 

@@ -195,7 +195,7 @@ internal sealed class SegmentLog(
     {
         var previous = _newest;
         // The new header says that all of the previous segment is durable. After a start on a full disk, its end may not be yet.
-        if (previous is { Unsure.Count: > 0 }) await previous.MakeDurableAsync();
+        if (previous is { Unsure.Count: > 0 }) await previous.MakeDurableAsync(directory);
         if (previous is not null && _hasUnsynced) await SyncAsync(previous);
         if (_preparation is not null) await _preparation.DoneAsync();
         var number = (previous?.Number ?? 0) + 1;

@@ -38,7 +38,10 @@ internal sealed class FakeDirectory : IStoreDirectory
         set { lock (_lock) _names[name] = _durableNames[name] = new Content { Written = [.. value], Durable = [.. value] }; }
     }
 
-    /// <summary>The machine stops: open files and the lock are void, and of what was not synced each sector survives only if chosen.</summary>
+    /// <summary>
+    /// The machine stops: open files and the lock are void. Of what was not synced, each sector and each change of a name survives only
+    /// if chosen. POSIX promises no order among them.
+    /// </summary>
     public void Crash(Func<bool>? survives = null)
     {
         lock (_lock)
@@ -46,9 +49,15 @@ internal sealed class FakeDirectory : IStoreDirectory
             _life++;
             _isLocked = false;
             foreach (var content in _names.Values.Concat(_durableNames.Values).Distinct().ToList()) content.Crash(survives ?? (static () => false));
-            var keepsNames = survives?.Invoke() ?? false;
-            if (keepsNames) _durableNames = new(_names);
-            else _names = new(_durableNames);
+            foreach (var name in _names.Keys.Union(_durableNames.Keys).ToList())
+            {
+                var content = _names.GetValueOrDefault(name);
+                if (content == _durableNames.GetValueOrDefault(name) || survives?.Invoke() != true) continue;
+                if (content is null) _durableNames.Remove(name);
+                else _durableNames[name] = content;
+            }
+
+            _names = new(_durableNames);
         }
     }
 

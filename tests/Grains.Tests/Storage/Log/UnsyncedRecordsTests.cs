@@ -105,6 +105,32 @@ public sealed class UnsyncedRecordsTests
         Assert.DoesNotContain(names.First(), directory.Names);
     }
 
+    [Fact]
+    public async Task A_segment_stays_until_the_segment_that_removes_it_has_a_durable_name()
+    {
+        var directory = new FakeDirectory();
+        await using (var store = await LogStores.OpenAsync(directory))
+            for (var i = 0; i < 10; i++) await (await store.RangeAsync()).PutAsync(Key, Padding + i);
+        var first = directory.Names.First();
+        // After a start without a segment of its own, the record of the removal begins one.
+        directory.Before = RefuseNewFiles;
+        var failing = await LogStores.OpenAsync(directory);
+        directory.Before = FailSyncOfNames;
+        await Assert.ThrowsAsync<StoreFailedException>(async () => await failing.MaintainAsync());
+        directory.Kill();
+
+        directory.Before = RefuseNewFiles;
+        await (await LogStores.OpenAsync(directory)).MaintainAsync();
+        Assert.DoesNotContain(first, directory.Names);
+
+        // The deletion reaches the disk before the other changes of names.
+        directory.Delete(first);
+        directory.Before = null;
+        directory.Crash();
+        await using var last = await LogStores.OpenAsync(directory);
+        Assert.Equal((0, false), (last.Recovery.MissingSegments, last.Recovery.HasLost));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -147,6 +173,16 @@ public sealed class UnsyncedRecordsTests
     private static void RefuseWrites(string operation, string name)
     {
         if (operation == "write") throw new StoreFullException("full");
+    }
+
+    private static void RefuseNewFiles(string operation, string name)
+    {
+        if (operation == "create") throw new StoreFullException("full");
+    }
+
+    private static void FailSyncOfNames(string operation, string name)
+    {
+        if (operation == "sync" && name == "") throw new IOException("the disk did not take it");
     }
 
     /// <summary>The key's value is in a full segment, which the next snapshot covers.</summary>
