@@ -41,4 +41,13 @@ public sealed class MembershipAgreesTests
         builder.History.Beliefs.Clear();
         Assert.Single(builder.Judge<MembershipAgrees>());
     }
+
+    [Fact]
+    public void A_run_that_stalled_before_any_node_was_asked_is_no_breach()
+    {
+        var builder = new HistoryBuilder().End();
+        builder.History.Beliefs.Clear();
+        builder.History.HasStalled = true;
+        Assert.Empty(builder.Judge<MembershipAgrees>());
+    }
 }

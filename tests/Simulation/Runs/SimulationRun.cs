@@ -64,6 +64,7 @@ internal sealed class SimulationRun
         {
             // What was recorded until then may say why. Without the clocks' errors, right expiries would be reported as wrong.
             _world.RecordClocks();
+            _world.History.HasStalled = true;
             violations = [.. CheckCatalog.Judge(_world.History), new Violation("liveness", _world.Now, stalled.Message)];
         }
         catch (Exception exception)
