@@ -41,9 +41,9 @@ internal sealed class Segment(int number, IStoreFile file, SegmentHeader? header
     public IReadOnlyList<(int Start, int End)> Unsure { get; set; } = [];
 
     /// <summary>
-    /// Writes the <see cref="Unsure"/> records again, and syncs the file. A sync alone is not enough: after one has failed, systems take
-    /// the pages for written, still show them, and leave them out of the next sync. It also syncs the directory: the last process may
-    /// have ended before the segment's name was durable.
+    /// Writes the <see cref="Unsure"/> records again, then syncs the file and the directory. A sync of the file alone is not enough: after
+    /// one has failed, systems take the pages for written, still show them, and leave them out of the next sync. The directory needs a sync
+    /// because the last process may have ended before the segment's name was durable.
     /// </summary>
     /// <exception cref="StoreFullException">No space is left. The records stay unsure.</exception>
     internal async ValueTask MakeDurableAsync(IStoreDirectory directory)

@@ -40,7 +40,7 @@ internal sealed class FakeDirectory : IStoreDirectory
 
     /// <summary>
     /// The machine stops: open files and the lock are void. Of what was not synced, each sector and each change of a name survives only
-    /// if chosen. POSIX promises no order among them.
+    /// if chosen. POSIX promises no order among them. A rename counts as two changes here, so it may leave both names, or neither.
     /// </summary>
     public void Crash(Func<bool>? survives = null)
     {

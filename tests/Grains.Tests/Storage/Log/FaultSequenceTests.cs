@@ -3,11 +3,14 @@ using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Storage.Log;
 
-/// <summary>Random sequences of writes, maintenance, failed syncs, full disks, kills and losses of power.</summary>
+/// <summary>
+/// Random sequences of writes, maintenance, failed syncs, full disks, kills and losses of power.
+/// The process can die between any two calls that change the disk.
+/// </summary>
 public sealed class FaultSequenceTests
 {
     private const int Seeds = 500;
-    private const int Steps = 90;
+    private const int Steps = 160;
     private const int Keys = 8;
 
     private enum Space { Enough, NoNewFiles, NoWrites, NoWritesToOldFiles }
@@ -43,10 +46,13 @@ public sealed class FaultSequenceTests
         private Space _space;
         private int _syncsUntilFailure;
         private bool _hasSyncFailed;
+        private int _changesUntilDeath;
+        private bool _isDead;
 
         public async Task StepAsync(int step)
         {
-            (_directory.Before, _hasSyncFailed) = (InjectFaults, false);
+            (_directory.Before, _hasSyncFailed, _isDead) = (InjectFaults, false, false);
+            if (_changesUntilDeath == 0 && _random.Next(4) == 0) _changesUntilDeath = _random.Next(1, 14);
             try
             {
                 await ActAsync(step, _random.Next(100));
@@ -54,8 +60,13 @@ public sealed class FaultSequenceTests
             catch (IOException exception)
             {
                 var isRefusal = exception is StoreFullException && _space != Space.Enough;
-                Assert.True(isRefusal || _hasSyncFailed, $"Seed {seed}, step {step}: {exception}");
+                Assert.True(isRefusal || _hasSyncFailed || _isDead, $"Seed {seed}, step {step}: {exception}");
             }
+
+            if (!_isDead) return;
+            if (_random.Next(3) == 0) LosePower();
+            else Kill();
+            if (_random.Next(2) == 0) _space = (Space)_random.Next(4);
         }
 
         private async Task ActAsync(int step, int choice)
@@ -72,6 +83,11 @@ public sealed class FaultSequenceTests
 
         private void InjectFaults(string operation, string name)
         {
+            // Only the call in which the process dies may write a part of its bytes.
+            if (_isDead) _directory.BytesOfFailingWrites = 0;
+            _isDead |= operation is not ("read" or "open" or "list") && _changesUntilDeath > 0 && --_changesUntilDeath == 0;
+            if (_isDead) throw new IOException("the process is dead");
+
             if (operation == "sync" && _syncsUntilFailure > 0 && --_syncsUntilFailure == 0)
             {
                 _hasSyncFailed = true;
