@@ -60,7 +60,7 @@ internal static partial class StoreLog
     [LoggerMessage(1216, LogLevel.Information, "Store {Directory}: index snapshot of the segments up to {Segment} written: {Keys} keys, {Bytes} bytes")]
     public static partial void SnapshotWritten(this ILogger logger, string directory, int segment, long keys, long bytes);
 
-    [LoggerMessage(1217, LogLevel.Warning, "Store {Directory}: no index snapshot could be written; the next start reads the segments instead")]
+    [LoggerMessage(1217, LogLevel.Warning, "Store {Directory}: an index snapshot could not be written; the next start may take longer")]
     public static partial void SnapshotNotWritten(this ILogger logger, string directory, Exception exception);
 
     [LoggerMessage(1218, LogLevel.Warning, "Index snapshot {Snapshot} is not used, {Reason}; the segments are read instead")]

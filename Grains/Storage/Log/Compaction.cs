@@ -91,8 +91,11 @@ internal sealed class Compaction(
         return removed > tooMany && MayForget(log.Sealed()[0].Number) && log.Sealed()[^1].Number is var last && state.Indexes.Values.Sum(index => (long)index.RemovedUpTo(last)) > tooMany;
     }
 
-    /// <summary>False for removals that the newest snapshot does not know of: it may have the keys as they were before, and an opening by it would miss them.</summary>
-    private bool MayForget(int segment) => state.Covers == 0 || segment <= state.Covers;
+    /// <summary>
+    /// False for removals that some snapshot does not cover. It may still list the keys, and a start that used it would report them as
+    /// damaged.
+    /// </summary>
+    private bool MayForget(int segment) => state.Snapshots.All(covers => segment <= covers);
 
     /// <summary>Copies what is live, in the order of the log. Only that is read: the index says where it is.</summary>
     private async ValueTask CopyAsync(List<Segment> segments, CancellationToken cancellationToken)

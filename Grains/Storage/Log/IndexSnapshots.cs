@@ -47,7 +47,7 @@ internal sealed class IndexSnapshots(
         catch (IOException exception)
         {
             logger.SnapshotNotWritten(directory.Name, exception);
-            await DeleteAsync(SnapshotHeader.NameOf(_triedFor) + Segment.UnfinishedSuffix);
+            await TryDeleteAsync(SnapshotHeader.NameOf(_triedFor) + Segment.UnfinishedSuffix);
         }
     }
 
@@ -95,24 +95,28 @@ internal sealed class IndexSnapshots(
 
         // The snapshot leaves out each key that has a later record. If a loss of power took that record, the key would be gone.
         if (log.HasUnsynced || log.HasUnsure) await commits.AppendAsync(PendingRecord.ForSync());
+        // The file may have its name even if one of the next two calls fails.
+        state.Snapshots.Add(covers);
         await directory.RenameAsync(unfinished, name);
         await directory.SyncAsync();
         (state.Covers, state.SnapshotBytes) = (covers, bytes);
         logger.SnapshotWritten(directory.Name, covers, keys, bytes);
-        foreach (var old in await ListAsync(directory))
-            if (old != covers) await DeleteAsync(SnapshotHeader.NameOf(old));
+        foreach (var old in state.Snapshots.OrderDescending().ToList())
+            if (old != covers && await TryDeleteAsync(SnapshotHeader.NameOf(old))) state.Snapshots.Remove(old);
     }
 
-    private async ValueTask DeleteAsync(string name)
+    private async ValueTask<bool> TryDeleteAsync(string name)
     {
         try
         {
             await directory.DeleteAsync(name);
+            return true;
         }
         catch (IOException exception)
         {
             // It takes space until the next snapshot, or start, deletes it.
             logger.SnapshotNotDeleted(name, exception);
+            return false;
         }
     }
 
@@ -128,15 +132,18 @@ internal sealed class IndexSnapshots(
         IStoreDirectory directory, List<Segment> segments, long cacheBytes, ILogger logger)
     {
         var header = segments.Find(static segment => segment.Header is not null)?.Header;
-        if (header is null) return new RecoveredLog(null, cacheBytes);
-        foreach (var number in await ListAsync(directory))
+        var numbers = await ListAsync(directory);
+        if (header is null) return NewLog();
+        foreach (var number in numbers)
         {
-            var log = new RecoveredLog(header.StoreId, cacheBytes);
+            var log = NewLog();
             if (await TryReadAsync(directory, number, segments[^1].Number, header, log) is not { } refusal) return log;
             logger.SnapshotRefused(SnapshotHeader.NameOf(number), refusal);
         }
 
-        return new RecoveredLog(header.StoreId, cacheBytes);
+        return NewLog();
+
+        RecoveredLog NewLog() => new(header?.StoreId, cacheBytes) { Snapshots = [.. numbers] };
     }
 
     /// <summary>Reads a snapshot into a log; returns why it cannot be used, or null. One of the last segment is of another log.</summary>

@@ -29,6 +29,12 @@ internal sealed class RecoveredLog(ulong? storeId, long cacheBytes)
     /// <summary>The bytes of that snapshot.</summary>
     public long SnapshotBytes { get; set; }
 
+    /// <summary>
+    /// The last segment of each snapshot that the next start may find. That start may use any of them, also one that this start could not
+    /// read.
+    /// </summary>
+    public HashSet<int> Snapshots { get; init; } = [];
+
     public RemovedSegments Removed { get; set; } = RemovedSegments.None;
 
     public SegmentUsage Usage { get; } = new();

@@ -129,6 +129,96 @@ public sealed class RemovalTests
         Assert.Null(await (await again.RangeAsync()).ReadAsync(LogStores.Key(7)));
     }
 
+    [Theory]
+    [InlineData("sync")]
+    [InlineData("open")]
+    public async Task A_removal_is_remembered_for_a_snapshot_that_only_a_later_start_can_use(string failing)
+    {
+        var directory = new FakeDirectory();
+        var store = await LogStores.OpenAsync(directory, LogStores.Eager);
+        await WriteAllAsync(store, LogStores.SetOf("value"));
+        directory.Before = (at, name) =>
+        {
+            if (at == failing && (name == "" || IsSnapshot(name))) throw new IOException("once");
+        };
+        await store.MaintainAsync();
+        if (failing == "open")
+        {
+            await store.DisposeAsync();
+            store = await LogStores.OpenAsync(directory, LogStores.Eager);
+        }
+
+        // No newer snapshot takes its place.
+        directory.Before = static (at, name) =>
+        {
+            if (at == "create" && name.StartsWith("index", StringComparison.Ordinal)) throw new StoreFullException("full");
+        };
+        await WriteAllAsync(store, VersionSet.Empty);
+        await store.MaintainAsync();
+        await store.DisposeAsync();
+        await AssertOpensEmptyBySnapshotAsync(directory);
+    }
+
+    [Fact]
+    public async Task A_removal_is_remembered_for_an_older_snapshot_that_could_not_be_deleted()
+    {
+        var directory = new FakeDirectory
+        {
+            Before = static (at, name) =>
+            {
+                if (at == "delete" && IsSnapshot(name)) throw new IOException("not deleted");
+            },
+        };
+        await using (var store = await LogStores.OpenAsync(directory, LogStores.Eager))
+        {
+            await WriteAllAsync(store, LogStores.SetOf("value"));
+            await store.MaintainAsync();
+            await WriteAllAsync(store, VersionSet.Empty);
+            await store.MaintainAsync();
+            await store.MaintainAsync();
+        }
+
+        var newer = directory.Names.Where(IsSnapshot).Skip(1).ToList();
+        Assert.NotEmpty(newer);
+        foreach (var name in newer) directory[name] = [];
+        await AssertOpensEmptyBySnapshotAsync(directory);
+    }
+
+    [Fact]
+    public async Task Removals_are_forgotten_once_a_new_snapshot_has_replaced_a_damaged_one()
+    {
+        var directory = new FakeDirectory();
+        await using (var first = await LogStores.OpenAsync(directory, LogStores.Eager))
+        {
+            await WriteAllAsync(first, LogStores.SetOf("value"));
+            await first.MaintainAsync();
+        }
+
+        directory[directory.Names.Single(IsSnapshot)] = [];
+        await using var store = await LogStores.OpenAsync(directory, LogStores.Eager);
+        await WriteAllAsync(store, VersionSet.Empty);
+        await store.MaintainAsync();
+        await store.MaintainAsync();
+        Assert.InRange(await RememberedAsync(store), 0, Compaction.LeastRemoved);
+    }
+
+    private static bool IsSnapshot(string name) => SnapshotHeader.NumberOf(name) is not null;
+
+    private static async Task WriteAllAsync(LogNodeStore store, VersionSet set)
+    {
+        var range = await store.RangeAsync();
+        for (var i = 0; i < Removed; i++) await range.WriteAsync(LogStores.Key(i), set);
+    }
+
+    private static async Task AssertOpensEmptyBySnapshotAsync(FakeDirectory directory)
+    {
+        directory.Before = null;
+        Assert.Contains(directory.Names, IsSnapshot);
+        await using var store = await LogStores.OpenAsync(directory, LogStores.Eager);
+        Assert.Equal(0, store.Recovery.DamagedKeys);
+        Assert.Empty(await (await store.RangeAsync()).ListAsync());
+    }
+
     private static async Task FillAsync(LogNodeStore store, int first = 0)
     {
         var range = await store.RangeAsync();
