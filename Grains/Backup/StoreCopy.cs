@@ -56,7 +56,7 @@ public sealed class StoreCopy(string source, string target)
     /// <exception cref="IOException">A file cannot be read or written.</exception>
     public string TakeClosed()
     {
-        Directory.CreateDirectory(target);
+        DurableFiles.CreateDirectory(target);
         if (_newest is not null) File.Delete(Path.Combine(target, _newest));
         while (true)
         {

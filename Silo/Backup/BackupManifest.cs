@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using OrleansKv.Backup;
+using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Silo.Backup;
 
@@ -50,13 +51,8 @@ internal sealed record BackupManifest(
     public void Write(DirectoryInfo directory)
     {
         var file = Path.Combine(directory.FullName, FileName);
-        using (var stream = new FileStream(file + ".new", FileMode.Create))
-        {
-            JsonSerializer.Serialize(stream, this, BackupJson.Default.BackupManifest);
-            stream.Flush(flushToDisk: true);
-        }
-
-        File.Move(file + ".new", file);
+        File.WriteAllBytes(file + ".new", JsonSerializer.SerializeToUtf8Bytes(this, BackupJson.Default.BackupManifest));
+        DurableFiles.Rename(file + ".new", file, overwrite: false);
     }
 
     private static BackupManifest Parse(string file)

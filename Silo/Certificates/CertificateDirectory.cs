@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Silo.Certificates;
 
@@ -27,7 +28,7 @@ internal sealed class CertificateDirectory(DirectoryInfo directory, TimeProvider
     {
         using var made = CertificateAuthority.Create("OrleansKv cluster", time.GetUtcNow(), AuthorityLifetime);
         var former = File.Exists(PathOf(Authority)) ? File.ReadAllText(PathOf(Authority)) : "";
-        MakeDirectory(directory.FullName);
+        DurableFiles.CreateDirectory(directory.FullName, isPrivate: true);
         Write(PathOf(AuthorityKey), KeyOf(made.Certificate));
         Write(PathOf(Authority), $"{made.Certificate.ExportCertificatePem()}\n{former}");
     }
@@ -43,7 +44,7 @@ internal sealed class CertificateDirectory(DirectoryInfo directory, TimeProvider
         using var authority = ReadAuthority();
         using var issued = authority.Issue(name, addresses, time.GetUtcNow(), lifetime);
         var own = Path.Combine(directory.FullName, name);
-        MakeDirectory(own);
+        DurableFiles.CreateDirectory(own, isPrivate: true);
         Write(Path.Combine(own, Authority), File.ReadAllText(PathOf(Authority)));
         Write(Path.Combine(own, Key), KeyOf(issued));
         Write(Path.Combine(own, Certificate), issued.ExportCertificatePem() + "\n");
@@ -71,12 +72,6 @@ internal sealed class CertificateDirectory(DirectoryInfo directory, TimeProvider
         return key.ExportPkcs8PrivateKeyPem() + "\n";
     }
 
-    private static void MakeDirectory(string path)
-    {
-        if (OperatingSystem.IsWindows()) Directory.CreateDirectory(path);
-        else Directory.CreateDirectory(path, OwnerOnly | UnixFileMode.UserExecute);
-    }
-
     /// <summary>Whoever reads it has the old content or the new one.</summary>
     private static void Write(string path, string text)
     {
@@ -84,6 +79,6 @@ internal sealed class CertificateDirectory(DirectoryInfo directory, TimeProvider
         if (!OperatingSystem.IsWindows()) options.UnixCreateMode = OwnerOnly;
         File.Delete(path + ".new");
         using (var writer = new StreamWriter(path + ".new", options)) writer.Write(text);
-        File.Move(path + ".new", path, overwrite: true);
+        DurableFiles.Rename(path + ".new", path, overwrite: true);
     }
 }

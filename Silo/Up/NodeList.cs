@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using OrleansKv.Ring;
+using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Silo.Up;
 
@@ -43,15 +44,10 @@ internal sealed record NodeList(int Founding, ImmutableArray<RingMember> Later)
     {
         try
         {
-            directory.Create();
+            DurableFiles.CreateDirectory(directory.FullName);
             var file = Path.Combine(directory.FullName, FileName);
-            using (var stream = new FileStream(file + ".new", FileMode.Create))
-            {
-                JsonSerializer.Serialize(stream, this, NodeListJson.Default.NodeList);
-                stream.Flush(flushToDisk: true);
-            }
-
-            File.Move(file + ".new", file, overwrite: true);
+            File.WriteAllBytes(file + ".new", JsonSerializer.SerializeToUtf8Bytes(this, NodeListJson.Default.NodeList));
+            DurableFiles.Rename(file + ".new", file, overwrite: true);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

@@ -1,4 +1,5 @@
 using OrleansKv.Access;
+using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Silo.Up;
 
@@ -18,10 +19,10 @@ internal static class UpKey
     {
         if (FileOf(store) is not { } path) return AccessKeyText.Create();
         if (File.Exists(path)) return File.ReadAllText(path).Trim();
-        store.Data.Create();
+        DurableFiles.CreateDirectory(store.Data.FullName);
         var key = AccessKeyText.Create();
-        using var file = new StreamWriter(Tables.OwnFile.Open(path, FileMode.CreateNew));
-        file.WriteLine(key);
+        using (var file = new StreamWriter(Tables.OwnFile.Open(path + ".new", FileMode.Create))) file.WriteLine(key);
+        DurableFiles.Rename(path + ".new", path, overwrite: false);
         return key;
     }
 }

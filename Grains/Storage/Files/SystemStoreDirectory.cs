@@ -65,7 +65,7 @@ public sealed class SystemStoreDirectory : IStoreDirectory
     /// <inheritdoc/>
     public async ValueTask<IAsyncDisposable> LockAsync() => await BlockingCalls.RunAsync<IAsyncDisposable>(() =>
     {
-        MakeDirectory();
+        DurableFiles.CreateDirectory(_path);
         try
         {
             return new FileStream(PathOf(LockName), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, bufferSize: 0);
@@ -101,13 +101,6 @@ public sealed class SystemStoreDirectory : IStoreDirectory
     /// <summary>EWOULDBLOCK: 11 on Linux, 35 on macOS; a sharing or lock violation on Windows.</summary>
     private static bool IsTaken(IOException exception) =>
         (exception.HResult & 0xFFFF) is var error && (OperatingSystem.IsWindows() ? error is 32 or 33 : error == (OperatingSystem.IsLinux() ? 11 : 35));
-
-    private void MakeDirectory()
-    {
-        if (Directory.Exists(_path)) return;
-        Directory.CreateDirectory(_path);
-        if (!OperatingSystem.IsWindows() && Path.GetDirectoryName(_path) is { } parent) Posix.SyncDirectory(parent);
-    }
 
     private string PathOf(string name) => Path.Combine(_path, name);
 }

@@ -4,6 +4,7 @@ using System.Globalization;
 using OrleansKv.Silo.Backup;
 using OrleansKv.Silo.Data.Files;
 using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Silo.Data.Export;
 
@@ -74,7 +75,7 @@ internal static class ExportCommand
         try
         {
             await using (var output = part.Create()) await write(output);
-            part.MoveTo(file.FullName, overwrite: true);
+            DurableFiles.Rename(part.FullName, file.FullName, overwrite: true);
         }
         finally
         {

@@ -1,0 +1,52 @@
+namespace OrleansKv.Storage.Files;
+
+/// <summary>
+/// Makes directories and names files so that they survive a loss of power. A name is durable only after a sync of the directory that
+/// has it. The calls block: they are for commands and for the start of a node.
+/// </summary>
+public static class DurableFiles
+{
+    private const int AccessDenied = 13;
+    private const int Invalid = 22;
+
+    /// <summary>Makes a directory, and those above it that are missing. One that is there stays as it is.</summary>
+    /// <param name="path">The directory's path.</param>
+    /// <param name="isPrivate">Whether only its owner may use it. This does not apply to those above it, nor on Windows.</param>
+    /// <exception cref="IOException">It cannot be made or synced.</exception>
+    /// <exception cref="UnauthorizedAccessException">This user may not make it.</exception>
+    public static void CreateDirectory(string path, bool isPrivate = false)
+    {
+        path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+        if (Directory.Exists(path)) return;
+        if (Path.GetDirectoryName(path) is { } parent) CreateDirectory(parent);
+        if (!isPrivate || OperatingSystem.IsWindows()) Directory.CreateDirectory(path);
+        else Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        SyncNameOf(path);
+    }
+
+    /// <summary>Syncs a closed file and gives it its final name. After a crash, that name never shows a part of the file.</summary>
+    /// <param name="path">The file.</param>
+    /// <param name="newPath">Its new path, in the same directory.</param>
+    /// <param name="overwrite">Whether it replaces a file that has the name.</param>
+    /// <exception cref="IOException">It cannot be synced or renamed.</exception>
+    /// <exception cref="UnauthorizedAccessException">This user may not change it.</exception>
+    public static void Rename(string path, string newPath, bool overwrite)
+    {
+        using (var file = File.OpenHandle(path, FileMode.Open, FileAccess.Write)) RandomAccess.FlushToDisk(file);
+        File.Move(path, newPath, overwrite);
+        SyncNameOf(Path.GetFullPath(newPath));
+    }
+
+    private static void SyncNameOf(string path)
+    {
+        if (OperatingSystem.IsWindows() || Path.GetDirectoryName(path) is not { } directory) return;
+        try
+        {
+            Posix.SyncDirectory(directory);
+        }
+        catch (IOException exception) when (exception.HResult is AccessDenied or Invalid)
+        {
+            // The user may write the directory but not read it, or its file system cannot sync directories. The file is there all the same.
+        }
+    }
+}
