@@ -81,12 +81,7 @@ public sealed class StoreCopy(string source, string target)
     /// <exception cref="IOException">It failed.</exception>
     public void Sync()
     {
-        foreach (var name in _copied.Intersect(List(target)))
-        {
-            using var file = File.OpenHandle(Path.Combine(target, name), FileMode.Open, FileAccess.ReadWrite);
-            RandomAccess.FlushToDisk(file);
-        }
-
+        foreach (var name in _copied.Intersect(List(target))) DurableFiles.Sync(Path.Combine(target, name));
         if (!OperatingSystem.IsWindows()) Posix.SyncDirectory(target);
     }
 

@@ -104,7 +104,8 @@ internal static class Posix
     }
 
     /// <summary>Linux only: elsewhere a sync of the data alone does not reach the disk, or does not exist.</summary>
-    internal static void SyncData(SafeFileHandle file) => Call(DataSync, file, "Cannot sync the file");
+    internal static void SyncData(SafeFileHandle file, string? path) =>
+        Call(DataSync, file, path is null ? "Cannot sync the file" : $"Cannot sync the file {path}");
 
     /// <summary>Gives a file a second name; false where that cannot be, as between two file systems, or where there is no file.</summary>
     internal static bool TryLink(string path, string newPath) =>

@@ -1,3 +1,5 @@
+using Microsoft.Win32.SafeHandles;
+
 namespace OrleansKv.Storage.Files;
 
 /// <summary>
@@ -8,6 +10,7 @@ public static class DurableFiles
 {
     private const int AccessDenied = 13;
     private const int Invalid = 22;
+    private const int NotSupported = 95;
 
     /// <summary>Makes a directory, and those above it that are missing. One that is there stays as it is.</summary>
     /// <param name="path">The directory's path.</param>
@@ -32,21 +35,39 @@ public static class DurableFiles
     /// <exception cref="UnauthorizedAccessException">This user may not change it.</exception>
     public static void Rename(string path, string newPath, bool overwrite)
     {
-        using (var file = File.OpenHandle(path, FileMode.Open, FileAccess.Write)) RandomAccess.FlushToDisk(file);
+        WherePossible(Sync, path);
         File.Move(path, newPath, overwrite);
         SyncNameOf(Path.GetFullPath(newPath));
     }
 
+    /// <summary>Syncs a closed file.</summary>
+    internal static void Sync(string path)
+    {
+        using var file = File.OpenHandle(path, FileMode.Open, FileAccess.Write);
+        Sync(file, path);
+    }
+
+    /// <summary>Syncs an open file. On Linux, <see cref="RandomAccess.FlushToDisk"/> of .NET 10 does not report a failed sync.</summary>
+    internal static void Sync(SafeFileHandle file, string? path = null)
+    {
+        if (OperatingSystem.IsLinux()) Posix.SyncData(file, path);
+        else RandomAccess.FlushToDisk(file);
+    }
+
     private static void SyncNameOf(string path)
     {
-        if (OperatingSystem.IsWindows() || Path.GetDirectoryName(path) is not { } directory) return;
+        if (!OperatingSystem.IsWindows() && Path.GetDirectoryName(path) is { } directory) WherePossible(Posix.SyncDirectory, directory);
+    }
+
+    private static void WherePossible(Action<string> sync, string path)
+    {
         try
         {
-            Posix.SyncDirectory(directory);
+            sync(path);
         }
-        catch (IOException exception) when (exception.HResult is AccessDenied or Invalid)
+        catch (IOException exception) when (exception.HResult is AccessDenied or Invalid or NotSupported)
         {
-            // The user may write the directory but not read it, or its file system cannot sync directories. The file is there all the same.
+            // The file system has no such sync, or the user may write the directory but not read it. Commands must work there too.
         }
     }
 }

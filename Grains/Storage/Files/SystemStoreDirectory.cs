@@ -154,11 +154,7 @@ internal sealed class SystemStoreFile(SafeFileHandle handle, SafeFileHandle? wri
         RandomAccess.Write(handle, gathered.AsSpan(0, at), offset);
     }
 
-    public async ValueTask SyncAsync() => await BlockingCalls.RunAsync(() =>
-    {
-        if (OperatingSystem.IsLinux()) Posix.SyncData(handle);
-        else RandomAccess.FlushToDisk(handle);
-    });
+    public async ValueTask SyncAsync() => await BlockingCalls.RunAsync(() => DurableFiles.Sync(handle));
 
     /// <summary>
     /// Space that was only reserved counts as unwritten, and each sync of data there has to note in the file system that it no

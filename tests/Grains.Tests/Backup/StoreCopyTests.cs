@@ -46,6 +46,20 @@ public sealed class StoreCopyTests : IDisposable
         Assert.Equal("after", Assert.Single(await ReadAsync(Path.Combine(_path, "copy"))).Value);
     }
 
+    [Fact]
+    public async Task A_copy_whose_sync_fails_names_the_file()
+    {
+        if (!OperatingSystem.IsLinux()) return;
+        await using var store = await LogStores.OpenAsync(new SystemStoreDirectory(Path.Combine(_path, "store")));
+        var copy = new StoreCopy(Path.Combine(_path, "store"), Path.Combine(_path, "copy"));
+        copy.TakeAll();
+        // Linux refuses to sync this device.
+        var segment = Assert.Single(Directory.GetFiles(Path.Combine(_path, "copy")));
+        File.Delete(segment);
+        File.CreateSymbolicLink(segment, "/dev/null");
+        Assert.Contains(segment, Assert.Throws<IOException>(copy.Sync).Message, StringComparison.Ordinal);
+    }
+
     private async Task CopyUnderLoadAsync(string targets)
     {
         var source = Path.Combine(_path, "store");
