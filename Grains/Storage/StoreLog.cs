@@ -69,7 +69,9 @@ internal static partial class StoreLog
     [LoggerMessage(1219, LogLevel.Error, "The newest records of {Keys} keys are not where the index snapshot has them; the keys read as damaged")]
     public static partial void SnapshotRecordsMissing(this ILogger logger, long keys);
 
-    [LoggerMessage(1220, LogLevel.Warning, "{Snapshot} is of no use any more but could not be deleted; it is tried again later")]
+    [LoggerMessage(
+        1220, LogLevel.Warning,
+        "{Snapshot} is of no use any more but could not be deleted; it is tried again later. Until then, removed keys may stay in memory")]
     public static partial void SnapshotNotDeleted(this ILogger logger, string snapshot, Exception exception);
 
     [LoggerMessage(1221, LogLevel.Warning, "Key range {Range}: the record at byte {Offset} of segment {Segment} is damaged; its value is in memory still, and nothing is lost")]

@@ -110,11 +110,13 @@ internal sealed class IndexSnapshots(
         try
         {
             await directory.DeleteAsync(name);
+            // Compaction relies on it: a loss of power must not bring the snapshot back.
+            await directory.SyncAsync();
             return true;
         }
         catch (IOException exception)
         {
-            // It takes space until the next snapshot, or start, deletes it.
+            // The next snapshot tries again. An unfinished one is deleted by the next start.
             logger.SnapshotNotDeleted(name, exception);
             return false;
         }

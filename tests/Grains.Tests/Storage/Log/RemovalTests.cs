@@ -156,7 +156,7 @@ public sealed class RemovalTests
         await WriteAllAsync(store, VersionSet.Empty);
         await store.MaintainAsync();
         await store.DisposeAsync();
-        await AssertOpensEmptyBySnapshotAsync(directory);
+        await AssertOpensEmptyAsync(directory);
     }
 
     [Fact]
@@ -181,7 +181,23 @@ public sealed class RemovalTests
         var newer = directory.Names.Where(IsSnapshot).Skip(1).ToList();
         Assert.NotEmpty(newer);
         foreach (var name in newer) directory[name] = [];
-        await AssertOpensEmptyBySnapshotAsync(directory);
+        await AssertOpensEmptyAsync(directory);
+    }
+
+    [Fact]
+    public async Task A_loss_of_power_brings_back_no_snapshot_whose_removals_were_forgotten()
+    {
+        var directory = new FakeDirectory();
+        var store = await LogStores.OpenAsync(directory, LogStores.Eager);
+        await WriteAllAsync(store, LogStores.SetOf("value"));
+        await store.MaintainAsync();
+        await WriteAllAsync(store, VersionSet.Empty);
+        await store.MaintainAsync();
+        await store.MaintainAsync();
+        directory.Crash();
+
+        directory[directory.Names.Last(IsSnapshot)] = [];
+        await AssertOpensEmptyAsync(directory);
     }
 
     [Fact]
@@ -210,7 +226,7 @@ public sealed class RemovalTests
         for (var i = 0; i < Removed; i++) await range.WriteAsync(LogStores.Key(i), set);
     }
 
-    private static async Task AssertOpensEmptyBySnapshotAsync(FakeDirectory directory)
+    private static async Task AssertOpensEmptyAsync(FakeDirectory directory)
     {
         directory.Before = null;
         Assert.Contains(directory.Names, IsSnapshot);
