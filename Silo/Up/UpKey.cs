@@ -21,7 +21,9 @@ internal static class UpKey
         if (File.Exists(path)) return File.ReadAllText(path).Trim();
         DurableFiles.CreateDirectory(store.Data.FullName);
         var key = AccessKeyText.Create();
-        using (var file = new StreamWriter(Tables.OwnFile.Open(path + ".new", FileMode.Create))) file.WriteLine(key);
+        // A file that is there would keep its permissions.
+        File.Delete(path + ".new");
+        using (var file = new StreamWriter(Tables.OwnFile.Open(path + ".new", FileMode.CreateNew))) file.WriteLine(key);
         DurableFiles.Rename(path + ".new", path, overwrite: false);
         return key;
     }

@@ -4,7 +4,7 @@ namespace OrleansKv.Storage.Files;
 
 /// <summary>
 /// Makes directories and names files so that they survive a loss of power. A name is durable only after a sync of the directory that
-/// has it. The calls block: they are for commands and for the start of a node.
+/// has it. The public calls skip a sync that the file system or the directory's permissions do not allow. All calls block.
 /// </summary>
 public static class DurableFiles
 {
@@ -43,7 +43,8 @@ public static class DurableFiles
     /// <summary>Syncs a closed file.</summary>
     internal static void Sync(string path)
     {
-        using var file = File.OpenHandle(path, FileMode.Open, FileAccess.Write);
+        // Only Windows needs the right to write for a sync. Elsewhere the umask may have withheld it.
+        using var file = File.OpenHandle(path, FileMode.Open, OperatingSystem.IsWindows() ? FileAccess.Write : FileAccess.Read);
         Sync(file, path);
     }
 
@@ -67,7 +68,7 @@ public static class DurableFiles
         }
         catch (IOException exception) when (exception.HResult is AccessDenied or Invalid or NotSupported)
         {
-            // The file system has no such sync, or the user may write the directory but not read it. Commands must work there too.
+            // The file system has no such sync, or the user may write the directory but not read it. The name is still usable.
         }
     }
 }

@@ -60,7 +60,8 @@ internal static class ExportCommand
     }
 
     /// <summary>
-    /// A file takes its name only once it is whole, so that a failure leaves an older one as it is. A device keeps its place.
+    /// A file takes its name only once it is whole, so that a failure leaves the older one, or the whole new one.
+    /// A device keeps its place.
     /// </summary>
     private static async Task WriteAsync(FileInfo? file, DataConsole console, Func<Stream, Task> write)
     {

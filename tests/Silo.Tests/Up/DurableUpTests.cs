@@ -69,6 +69,17 @@ public sealed class DurableUpTests : IDisposable
     }
 
     [Fact]
+    public void The_administrators_key_is_private_even_where_an_unfinished_file_was_not()
+    {
+        var file = UpKey.FileOf(_data.Settings)!;
+        _data.Info.Create();
+        File.WriteAllText(file + ".new", "unfinished");
+        if (!OperatingSystem.IsWindows()) File.SetUnixFileMode(file + ".new", UnixFileMode.UserWrite | UnixFileMode.OtherRead);
+        Assert.Equal(UpKey.Read(_data.Settings), File.ReadAllText(file).Trim());
+        if (!OperatingSystem.IsWindows()) Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
+    }
+
+    [Fact]
     public async Task A_directory_in_use_is_named_and_the_program_ends_with_1()
     {
         await using var up = await StartAsync(1);

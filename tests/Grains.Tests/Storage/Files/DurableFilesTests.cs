@@ -36,5 +36,14 @@ public sealed class DurableFilesTests : IDisposable
         Assert.Equal("new", File.ReadAllText(Assert.Single(_directory.GetFiles()).FullName));
     }
 
+    [Fact]
+    public void A_file_that_its_owner_may_only_read_is_renamed_too()
+    {
+        File.WriteAllText(PathOf("file.new"), "new");
+        if (!OperatingSystem.IsWindows()) File.SetUnixFileMode(PathOf("file.new"), UnixFileMode.UserRead);
+        DurableFiles.Rename(PathOf("file.new"), PathOf("file"), overwrite: false);
+        Assert.Equal("new", File.ReadAllText(PathOf("file")));
+    }
+
     private string PathOf(string name) => Path.Combine(_directory.FullName, name);
 }
