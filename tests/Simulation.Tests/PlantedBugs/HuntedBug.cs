@@ -55,7 +55,7 @@ internal sealed record HuntedBug(string Name, int MaxSeeds, ImmutableArray<strin
         new(PlantedBug.NChangesUnderKeys, 6, ["buckets-keep-their-n"]),
         new(PlantedBug.RetriedIncrementCounts, 8, ["increments-count-once"]),
         new(PlantedBug.JoinTakesOne, 8, ["increments-count-once", "elements-as-last-changed", "registers-have-the-last"]),
-        new(PlantedBug.PastIdsForgotten, 15, ["elements-as-last-changed"]),
+        new(PlantedBug.PastIdsForgotten, 15, ["elements-as-last-changed"], Faults: ["delay", "reorder"]),
         new(PlantedBug.LateCopyCounts, 80, ["increments-count-once"], Faults: ["cut-one-way", "slow-disk"]),
     ];
 }
