@@ -67,7 +67,6 @@ public sealed class LivePageTests(PageBrowser browser) : IClassFixture<PageBrows
     [Fact]
     public async Task A_node_joins_by_a_plan_that_is_seen_before_it_is_committed()
     {
-        await browser.ControlAsync("node-9", "start");
         await using var tab = await browser.OpenAsync("plans");
         await tab.ChooseAsync("Change", "weight");
         await tab.ChooseAsync("Node", "node-1");
@@ -77,6 +76,7 @@ public sealed class LivePageTests(PageBrowser browser) : IClassFixture<PageBrows
         await tab.ClickAsync("Throw away");
         await tab.SeeAsync("cancelled");
 
+        await browser.ControlAsync("node-9", "start");
         await tab.ChooseAsync("Node", "node-9");
         await tab.ClickAsync("Show what it does");
         await tab.SeeAsync("node-9 joins staged");

@@ -39,8 +39,9 @@ internal sealed class Tab : IAsyncDisposable
     /// <summary>Types into a field.</summary>
     public async Task TypeAsync(string label, string text) => await (await FindAsync(Control, label)).TypeAsync(text);
 
-    /// <summary>Chooses from a list.</summary>
-    public async Task ChooseAsync(string label, string value) => await (await FindAsync(Control, label)).SelectAsync(value);
+    /// <summary>Chooses from a list, as soon as the list has the value.</summary>
+    public Task ChooseAsync(string label, string value) =>
+        WaitAsync(async () => (await (await FindAsync(Control, label)).SelectAsync(value)).Contains(value), value);
 
     /// <summary>Goes on with the Tab key until a link or button has the focus, and presses Enter.</summary>
     public async Task EnterAsync(string text)
