@@ -82,7 +82,7 @@ public sealed class StoreCopy(string source, string target)
     public void Sync()
     {
         foreach (var name in _copied.Intersect(List(target))) DurableFiles.Sync(Path.Combine(target, name));
-        if (!OperatingSystem.IsWindows()) Posix.SyncDirectory(target);
+        Posix.SyncDirectory(target);
     }
 
     private static List<string> List(string directory) =>

@@ -21,7 +21,7 @@ internal static class UpKey
         if (File.Exists(path)) return File.ReadAllText(path).Trim();
         DurableFiles.CreateDirectory(store.Data.FullName);
         var key = AccessKeyText.Create();
-        // A file that is there would keep its permissions.
+        // A leftover file would pass its permissions on to the key.
         File.Delete(path + ".new");
         using (var file = new StreamWriter(Tables.OwnFile.Open(path + ".new", FileMode.CreateNew))) file.WriteLine(key);
         DurableFiles.Rename(path + ".new", path, overwrite: false);

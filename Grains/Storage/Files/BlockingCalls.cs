@@ -91,6 +91,8 @@ internal static class Posix
 
     internal static void SyncDirectory(string directoryPath)
     {
+        // Windows has no such call: its file system keeps names in a journal of their own.
+        if (OperatingSystem.IsWindows()) return;
         var text = Encoding.UTF8.GetBytes(directoryPath + '\0');
         var directory = Call(static path => Open(path, ReadOnly), text, $"Cannot open the directory {directoryPath} to sync it");
         try

@@ -57,7 +57,7 @@ public static class DurableFiles
 
     private static void SyncNameOf(string path)
     {
-        if (!OperatingSystem.IsWindows() && Path.GetDirectoryName(path) is { } directory) WherePossible(Posix.SyncDirectory, directory);
+        if (Path.GetDirectoryName(path) is { } directory) WherePossible(Posix.SyncDirectory, directory);
     }
 
     private static void WherePossible(Action<string> sync, string path)

@@ -56,11 +56,7 @@ public sealed class SystemStoreDirectory : IStoreDirectory
     public async ValueTask DeleteAsync(string name) => await BlockingCalls.RunAsync(() => File.Delete(PathOf(name)));
 
     /// <inheritdoc/>
-    public async ValueTask SyncAsync()
-    {
-        // Windows has no such call: its file system keeps names in a journal of their own.
-        if (!OperatingSystem.IsWindows()) await BlockingCalls.RunAsync(() => Posix.SyncDirectory(_path));
-    }
+    public async ValueTask SyncAsync() => await BlockingCalls.RunAsync(() => Posix.SyncDirectory(_path));
 
     /// <inheritdoc/>
     public async ValueTask<IAsyncDisposable> LockAsync() => await BlockingCalls.RunAsync<IAsyncDisposable>(() =>

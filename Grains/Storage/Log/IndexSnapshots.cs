@@ -110,7 +110,7 @@ internal sealed class IndexSnapshots(
         try
         {
             await directory.DeleteAsync(name);
-            // Compaction relies on it: a loss of power must not bring the snapshot back.
+            // A loss of power must not bring the snapshot back: compaction may now forget removals that it does not cover.
             await directory.SyncAsync();
             return true;
         }
