@@ -3,4 +3,4 @@ using OrleansKv.Client.Api.Hosting;
 
 return args is [HealthCommand.Name, .. var rest]
     ? await HealthCommand.Create(Console.Error).Parse(rest).InvokeAsync()
-    : await FrontDoorApplication.RunAsync(args, Console.Error);
+    : await FrontDoorApplication.RunAsync(args, Console.Out, Console.Error);

@@ -10,9 +10,30 @@ internal static class FrontDoorApplication
     /// <summary>Where it listens unless configured: on this machine only.</summary>
     private const string DefaultUrl = "http://127.0.0.1:8080";
 
-    /// <summary>Runs until it is told to stop. Returns 0, 1 when it could not start, or 2 when it cannot be configured; the reason goes to <paramref name="error"/>.</summary>
-    public static async Task<int> RunAsync(string[] args, TextWriter error)
+    private const string Usage = """
+        Runs an OrleansKv front door without a node, until it is told to stop.
+
+        Usage:
+          dotnet OrleansKv.Client.Api.dll [settings]   Runs the front door.
+          dotnet OrleansKv.Client.Api.dll health       Asks a health check of a running one; health --help lists its options.
+
+        Write a setting as --Kv:Gateways:0=10.0.0.1:30000, in appsettings.json, or in the environment (Kv__Gateways__0).
+        docs/clusters.md lists the settings.
+        """;
+
+    /// <summary>
+    /// Runs until it is told to stop. Returns 0, 1 when it could not start, or 2 when it cannot be configured; the reason goes to
+    /// <paramref name="error"/>. If the arguments ask for help, it only writes the usage to <paramref name="output"/>.
+    /// </summary>
+    public static async Task<int> RunAsync(string[] args, TextWriter output, TextWriter error)
     {
+        // The configuration accepts any argument, so it would take --help for a setting and the front door would start.
+        if (args.Any(static argument => argument is "--help" or "-h" or "-?"))
+        {
+            await output.WriteLineAsync(Usage);
+            return 0;
+        }
+
         var builder = WebApplication.CreateBuilder([.. args, FrontDoorConfiguration.ReadOnce]);
         builder.Configuration.AddOrleansLogLevels();
         FrontDoorSettings settings;

@@ -88,9 +88,21 @@ public sealed class ApiOptionsTests
     public async Task A_process_that_cannot_be_configured_says_why_and_returns_2()
     {
         using var error = new StringWriter();
-        Assert.Equal(2, await FrontDoorApplication.RunAsync(["--Kv:Api:MaxValueBytes=0"], error));
+        Assert.Equal(2, await FrontDoorApplication.RunAsync(["--Kv:Api:MaxValueBytes=0"], TextWriter.Null, error));
         Assert.Contains("MaxValueBytes", error.ToString(), StringComparison.Ordinal);
-        Assert.Equal(2, await FrontDoorApplication.RunAsync(["--Kv:Gateways:0=nowhere"], error));
+        Assert.Equal(2, await FrontDoorApplication.RunAsync(["--Kv:Gateways:0=nowhere"], TextWriter.Null, error));
         Assert.Contains("'nowhere'", error.ToString(), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("--help")]
+    [InlineData("-h")]
+    [InlineData("-?")]
+    public async Task A_process_that_is_asked_for_help_prints_its_usage_and_does_not_start(string option)
+    {
+        using var output = new StringWriter();
+        // A start with this setting would return 2.
+        Assert.Equal(0, await FrontDoorApplication.RunAsync(["--Kv:Api:MaxValueBytes=0", option], output, TextWriter.Null));
+        Assert.Contains("Usage:", output.ToString(), StringComparison.Ordinal);
     }
 }
