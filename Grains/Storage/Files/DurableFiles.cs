@@ -21,6 +21,7 @@ public static class DurableFiles
     {
         path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
         if (Directory.Exists(path)) return;
+        if (File.Exists(path)) throw new IOException($"'{path}' must be a directory, but a file or a broken link has that name.");
         if (Path.GetDirectoryName(path) is { } parent) CreateDirectory(parent);
         if (!isPrivate || OperatingSystem.IsWindows()) Directory.CreateDirectory(path);
         else Directory.CreateDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);

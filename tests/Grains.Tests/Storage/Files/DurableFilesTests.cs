@@ -16,11 +16,14 @@ public sealed class DurableFilesTests : IDisposable
         Assert.Equal(Directory.CreateDirectory(PathOf("ordinary")).UnixFileMode, File.GetUnixFileMode(PathOf("a/b")));
     }
 
-    [Fact]
-    public void A_directory_cannot_be_made_below_a_file()
+    [Theory]
+    [InlineData("file")]
+    [InlineData("file/below")]
+    public void A_file_in_the_way_of_a_directory_is_named_in_the_error_and_kept(string path)
     {
         File.WriteAllText(PathOf("file"), "kept");
-        Assert.ThrowsAny<IOException>(() => DurableFiles.CreateDirectory(PathOf("file/below")));
+        var error = Assert.Throws<IOException>(() => DurableFiles.CreateDirectory(PathOf(path)));
+        Assert.StartsWith($"'{PathOf("file")}' must be a directory", error.Message, StringComparison.Ordinal);
         Assert.Equal("kept", File.ReadAllText(PathOf("file")));
     }
 
