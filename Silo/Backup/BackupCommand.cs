@@ -76,7 +76,9 @@ internal static class BackupCommand
     private static async Task BackUpAsync(
         DirectoryInfo target, List<string> sources, bool isNamed, Door door, TextWriter output, CancellationToken cancellationToken)
     {
-        if (File.Exists(target.FullName) || (target.Exists && target.EnumerateFileSystemInfos().Any()))
+        if (File.Exists(target.FullName))
+            throw new BackupException($"{target.FullName} is not a directory: a backup needs a directory of its own.");
+        if (target.Exists && target.EnumerateFileSystemInfos().Any())
             throw new BackupException($"{target.FullName} is not empty: a backup needs a directory of its own.");
         var (began, watch, progress) = (DateTimeOffset.UtcNow, Stopwatch.StartNew(), new ProgressLine(output));
         var copies = sources.ConvertAll(source => new StoreCopy(source, Path.Combine(target.FullName, Path.GetFileName(source))));

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Serialization.Metadata;
+using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Silo.Tables;
 
@@ -19,8 +20,7 @@ internal sealed class SiloTables
         _directory = directory;
         try
         {
-            if (OperatingSystem.IsWindows()) Directory.CreateDirectory(directory);
-            else Directory.CreateDirectory(directory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            DurableFiles.CreateDirectory(directory, isPrivate: true);
         }
         catch (UnauthorizedAccessException exception)
         {

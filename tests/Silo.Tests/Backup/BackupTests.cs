@@ -96,6 +96,8 @@ public sealed class BackupTests : IDisposable
         await File.WriteAllTextAsync(Path.Combine(_backups.Info.FullName, "file"), "");
         Assert.Equal(1, await RunAsync("backup", _backups.Info.FullName, "--data", _old.Info.FullName));
         Assert.Contains($"{_backups.Info.FullName} is not empty", _error.ToString());
+        Assert.Equal(1, await RunAsync("backup", Backup("file"), "--data", _old.Info.FullName));
+        Assert.Contains($"{Backup("file")} is not a directory", _error.ToString());
         Assert.Equal(2, await RunAsync("backup"));
         Assert.Equal(2, await RunAsync("restore"));
         Assert.Equal(2, await RunAsync("restore", "x", "--port", "0"));
