@@ -1,6 +1,8 @@
+using System.CommandLine.Help;
 using OrleansKv.Client.Api.Health;
 using OrleansKv.Client.Api.Hosting;
 
-return args is [HealthCommand.Name, .. var rest]
-    ? await HealthCommand.Create(Console.Error).Parse(rest).InvokeAsync()
-    : await FrontDoorApplication.RunAsync(args, Console.Out, Console.Error);
+if (args is not [HealthCommand.Name, .. var rest]) return await FrontDoorApplication.RunAsync(args, Console.Out, Console.Error);
+var health = HealthCommand.Create(Console.Error);
+health.Options.Add(new HelpOption());
+return await health.Parse(rest).InvokeAsync();

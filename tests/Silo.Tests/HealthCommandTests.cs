@@ -1,3 +1,4 @@
+using OrleansKv.Silo.Export;
 using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo;
@@ -27,6 +28,14 @@ public sealed class HealthCommandTests
         var (code, error) = await RunAsync("--url", "file:///health");
         Assert.Equal(2, code);
         Assert.Contains("--url must be an http or https URL; it is 'file:///health'.", error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_front_door_lists_the_options_of_the_command_too()
+    {
+        await using var door = KvProcess.FrontDoor(new Dictionary<string, string>(), "health", "--help");
+        Assert.Equal(0, await door.EndedAsync());
+        Assert.Contains("--ca <FILE>", door.Said, StringComparison.Ordinal);
     }
 
     private static async Task<(int Code, string Error)> RunAsync(params string[] args)
