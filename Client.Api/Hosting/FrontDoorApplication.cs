@@ -15,7 +15,7 @@ internal static class FrontDoorApplication
 
         Usage:
           dotnet OrleansKv.Client.Api.dll [settings]   Runs the front door.
-          dotnet OrleansKv.Client.Api.dll health       Asks a health check of a running one; health --help lists its options.
+          dotnet OrleansKv.Client.Api.dll health       Checks the health of a running front door. health --help lists its options.
 
         Write a setting as --Kv:Gateways:0=10.0.0.1:30000, in appsettings.json, or in the environment (Kv__Gateways__0).
         docs/clusters.md lists the settings.
@@ -27,19 +27,18 @@ internal static class FrontDoorApplication
     /// </summary>
     public static async Task<int> RunAsync(string[] args, TextWriter output, TextWriter error)
     {
-        // The configuration accepts any argument, so it would take --help for a setting and the front door would start.
         if (args.Any(static argument => argument is "--help" or "-h" or "-?"))
         {
             await output.WriteLineAsync(Usage);
             return 0;
         }
 
-        var builder = WebApplication.CreateBuilder([.. args, FrontDoorConfiguration.ReadOnce]);
-        builder.Configuration.AddOrleansLogLevels();
+        WebApplicationBuilder builder;
         FrontDoorSettings settings;
         IDisposable? export;
         try
         {
+            builder = ProgramSettings.CreateBuilder(args);
             settings = FrontDoorConfiguration.Read(builder.Configuration);
             OrleansClientComposition.Add(builder, settings);
             builder.Services.AddFailover(settings.Failover).AddKvApi(settings.Api);

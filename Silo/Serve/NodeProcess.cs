@@ -35,13 +35,13 @@ internal static class NodeProcess
     /// <param name="cancellationToken">Stops it.</param>
     public static async Task<int> RunAsync(string[] args, bool hasParent, TextWriter error, CancellationToken cancellationToken)
     {
-        var builder = WebApplication.CreateBuilder([.. args, FrontDoorConfiguration.ReadOnce]);
-        builder.Configuration.AddOrleansLogLevels();
+        WebApplicationBuilder builder;
         var network = hasParent ? new SeverableNetwork() : null;
         ServeSettings settings;
         IDisposable? exporting;
         try
         {
+            builder = ProgramSettings.CreateBuilder(args);
             settings = ServeConfiguration.Read(builder.Configuration);
             Add(builder, settings);
             ServeSilo.Add(builder, settings, network, reason => End(error, reason));

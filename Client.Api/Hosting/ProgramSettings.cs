@@ -1,0 +1,97 @@
+using System.Net;
+
+namespace OrleansKv.Client.Api.Hosting;
+
+/// <summary>
+/// Reads the settings of a node or of a front door without a node. It refuses what .NET would drop, misread, or answer with a stack trace.
+/// </summary>
+internal static class ProgramSettings
+{
+    /// <summary>Makes the program's builder, with the settings of its files, its environment and its command line.</summary>
+    /// <exception cref="ArgumentException">An argument, a settings file, a log level or an address cannot be used.</exception>
+    public static WebApplicationBuilder CreateBuilder(string[] args)
+    {
+        CheckArguments(args);
+        var builder = Read(args);
+        CheckLogLevels(builder.Configuration);
+        CheckAddresses(builder.Configuration);
+        builder.Configuration.AddOrleansLogLevels();
+        return builder;
+    }
+
+    private static WebApplicationBuilder Read(string[] args)
+    {
+        try
+        {
+            return WebApplication.CreateBuilder([.. args, FrontDoorConfiguration.ReadOnce]);
+        }
+        catch (InvalidDataException exception)
+        {
+            // The outer message names the file, and the innermost one the place in it.
+            throw new ArgumentException($"{exception.Message} {exception.GetBaseException().Message}", exception);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            throw new ArgumentException($"The settings cannot be read: {exception.Message}", exception);
+        }
+    }
+
+    /// <summary>.NET drops an argument that is not a setting. For a name without a value, it takes whatever comes next.</summary>
+    private static void CheckArguments(string[] args)
+    {
+        for (var i = 0; i < args.Length; i++)
+        {
+            var argument = args[i];
+            var isOption = argument.StartsWith("--", StringComparison.Ordinal) || argument.StartsWith('/');
+            if (argument.Length == 0 || (argument.Contains('=') && (isOption || argument[0] != '-'))) continue;
+            // The message has the position alone, because the text may be a part of a secret.
+            if (!isOption) throw new ArgumentException($"Argument {i + 1} is not a setting. Write --NAME=VALUE, and quote spaces.");
+            if (++i == args.Length || args[i].StartsWith("--", StringComparison.Ordinal))
+                throw new ArgumentException($"{argument} has no value. Write {argument}=VALUE.");
+        }
+    }
+
+    private static void CheckLogLevels(IConfiguration configuration)
+    {
+        foreach (var (name, level) in configuration.GetSection("Logging").AsEnumerable())
+        {
+            if (string.IsNullOrEmpty(level) || !name.Contains(":LogLevel:", StringComparison.OrdinalIgnoreCase)) continue;
+            if (!Enum.TryParse<LogLevel>(level, ignoreCase: true, out _))
+                throw new ArgumentException($"{name} is '{level}'; it must be one of {string.Join(", ", Enum.GetNames<LogLevel>())}.");
+        }
+    }
+
+    /// <summary>Checks only the addresses that the web server uses: its endpoints, or else the URLs, or else the ports.</summary>
+    private static void CheckAddresses(IConfiguration configuration)
+    {
+        var urls = configuration.GetSection("urls");
+        var endpoints = configuration.GetSection("Kestrel:Endpoints").GetChildren().Select(static each => each.GetSection("Url")).ToList();
+        foreach (var setting in endpoints.DefaultIfEmpty(urls)) Check(setting, "", "an address such as http://127.0.0.1:8080");
+        if (endpoints.Count > 0 || !string.IsNullOrEmpty(urls.Value)) return;
+        Check(configuration.GetSection("http_ports"), "http://*:", "a port of 0 to 65535");
+        Check(configuration.GetSection("https_ports"), "https://*:", "a port of 0 to 65535");
+
+        static void Check(IConfigurationSection setting, string prefix, string expected)
+        {
+            foreach (var text in (setting.Value ?? "").Split(';', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
+                if (!IsAddress(prefix + text)) throw new ArgumentException($"{setting.Path} has '{text}'; it must be {expected}.");
+        }
+    }
+
+    private static bool IsAddress(string text)
+    {
+        try
+        {
+            var address = BindingAddress.Parse(text);
+            if (address.Scheme.ToUpperInvariant() is not ("HTTP" or "HTTPS")) return false;
+            if (address.IsUnixPipe || address.IsNamedPipe) return true;
+            // Kestrel takes a port that is not a number for a part of the host's name. It would then listen on all interfaces.
+            if (address.Host.Contains(':') && !IPAddress.TryParse(address.Host, out _)) return false;
+            return address.Port is >= 0 and <= IPEndPoint.MaxPort;
+        }
+        catch (FormatException)
+        {
+            return false;
+        }
+    }
+}

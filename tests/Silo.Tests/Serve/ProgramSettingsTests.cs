@@ -1,0 +1,65 @@
+using OrleansKv.Client.Api.Hosting;
+
+namespace OrleansKv.Silo.Serve;
+
+/// <summary>How a node and a front door without a node read their command lines and settings files.</summary>
+public sealed class ProgramSettingsTests : IDisposable
+{
+    /// <summary>Both programs refuse this setting after the checks under test, so neither starts.</summary>
+    private const string Unknown = "--Kv:Unknown=1";
+
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("orleanskv-settings-");
+
+    public void Dispose() => _directory.Delete(recursive: true);
+
+    [Theory]
+    [InlineData("--Kv:Store:Directory has no value", "--Kv:Store:Directory")]
+    [InlineData("--Kv:Store:Directory has no value", "--Kv:Store:Directory", "--Kv:ClusterId=a")]
+    [InlineData("Argument 2 is not a setting", "-x=1")]
+    [InlineData("Argument 2 is not a setting", "-Kv:ClusterId", "a")]
+    [InlineData("Argument 3 is not a setting", "--Kv:Store:Directory=/my", "data")]
+    [InlineData("Logging:LogLevel:Default is 'Info'", "--Logging:LogLevel:Default=Info")]
+    [InlineData("Logging:Console:LogLevel:Orleans is 'Warn'", "--Logging:Console:LogLevel:Orleans=Warn")]
+    [InlineData("urls has '127.0.0.1:1'", "--urls=127.0.0.1:1")]
+    [InlineData("urls has 'htp://127.0.0.1:1'", "--urls=htp://127.0.0.1:1")]
+    [InlineData("urls has 'http://127.0.0.1:65536'", "--urls=http://127.0.0.1:1;http://127.0.0.1:65536")]
+    [InlineData("urls has 'http://127.0.0.1:'", "--urls=http://127.0.0.1:")]
+    [InlineData("urls has 'http://[::1]:8o8o'", "--urls=http://[::1]:8o8o")]
+    [InlineData("http_ports has '65536'", "--urls=", "--http_ports=65536")]
+    [InlineData("Kestrel:Endpoints:Own:Url has 'http://localhost:x'", "--Kestrel:Endpoints:Own:Url=http://localhost:x")]
+    public Task A_wrong_argument_ends_the_start_with_a_sentence_about_it(string sentence, params string[] args) =>
+        BothSayAsync(sentence, args);
+
+    [Theory]
+    [InlineData("--Kv:ClusterId", "a")]
+    [InlineData("--Kv:ClusterId", "-1")]
+    [InlineData("/Kv:ClusterId", "a")]
+    [InlineData("Kv:ClusterId=a", "/Kv:ServiceId=b", "")]
+    [InlineData("--Logging:LogLevel:Default=warning", "--Logging:LogLevel:Orleans=", "--Logging:LogLevel:Polly=3")]
+    [InlineData("--urls=http://127.0.0.1:65535/; HTTP://[::1]:0;http://*:1;http://+;http://[::1];http://::1:1;http://unix:/run/kv.sock")]
+    [InlineData("--urls=", "--http_ports=1;65535")]
+    [InlineData("--urls=unused", "--Kestrel:Endpoints:Own:Url=http://localhost:1")]
+    public Task The_forms_that_dotnet_reads_are_accepted(params string[] args) => BothSayAsync("'Unknown'", args);
+
+    [Fact]
+    public async Task A_settings_file_that_is_not_JSON_is_named_with_the_place_of_the_mistake()
+    {
+        var file = Path.Combine(_directory.FullName, "appsettings.json");
+        await File.WriteAllTextAsync(file, "{\n\"Kv\": {");
+        await BothSayAsync(file, $"--contentRoot={_directory.FullName}");
+        await BothSayAsync("LineNumber: 1", $"--contentRoot={_directory.FullName}");
+    }
+
+    [Fact]
+    public Task A_content_root_that_is_missing_is_named() =>
+        BothSayAsync($"{_directory.FullName}/missing", $"--contentRoot={_directory.FullName}/missing");
+
+    private static async Task BothSayAsync(string text, params string[] args)
+    {
+        using StringWriter node = new(), door = new();
+        Assert.Equal(2, await KvCommandLine.RunAsync(["serve", Unknown, .. args], TextWriter.Null, node));
+        Assert.Contains(text, node.ToString(), StringComparison.Ordinal);
+        Assert.Equal(2, await FrontDoorApplication.RunAsync([Unknown, .. args], TextWriter.Null, door));
+        Assert.Contains(text, door.ToString(), StringComparison.Ordinal);
+    }
+}
