@@ -59,17 +59,18 @@ internal static class FrontDoorApplication
     private static async Task<int> RunAsync(WebApplicationBuilder builder, FrontDoorSettings settings, TextWriter error)
     {
         if (settings.Clustering.Kind == GatewayList.AdoNet) builder.Services.AddClusteringWatch(settings.Clustering.ConnectionString!);
+        using var stop = new StopSignals();
+        stop.AddTo(builder.Services);
         await using var app = builder.Build();
         app.MapKvApi();
         app.MapKvPage();
-        using var stop = new StopSignals();
         try
         {
             await app.WaitForClusteringAsync(OrleansSchema.Client, stop.Token);
             await app.RunAsync(stop.Token);
             return 0;
         }
-        catch (OperationCanceledException) when (stop.Token.IsCancellationRequested)
+        catch (Exception exception) when (stop.Token.IsCancellationRequested && StopSignals.IsCancellation(exception))
         {
             // Told to stop while it still waited for the database, or the cluster.
             return 0;

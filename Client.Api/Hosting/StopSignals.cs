@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Microsoft.Extensions.Hosting.Internal;
 
 namespace OrleansKv.Client.Api.Hosting;
 
@@ -18,17 +19,38 @@ internal sealed class StopSignals : IDisposable
     /// <summary>Cancelled by the first signal.</summary>
     public CancellationToken Token => _stop.Token;
 
-    /// <inheritdoc/>
+    /// <summary>Whether a start ended because it was cancelled. Orleans has an exception of its own for that.</summary>
+    public static bool IsCancellation(Exception exception) => exception is OperationCanceledException or OrleansLifecycleCanceledException;
+
+    /// <summary>
+    /// Has the host's own handler of signals cancel <see cref="Token"/> and nothing else. If it stopped the host itself, the host could
+    /// end before the token shows why. The caller must run the host with the token.
+    /// </summary>
+    public void AddTo(IServiceCollection services) => services.AddSingleton<IHostLifetime>(provider =>
+        ActivatorUtilities.CreateInstance<ConsoleLifetime>(
+            provider, new StopByToken(provider.GetRequiredService<IHostApplicationLifetime>(), _stop)));
+
+    /// <summary>The token's source stays usable, because a handler may still run. It holds nothing that has to be freed.</summary>
     public void Dispose()
     {
         _terminate.Dispose();
         _interrupt.Dispose();
-        _stop.Dispose();
     }
 
     private void Handle(PosixSignalContext context)
     {
         context.Cancel = true;
         _stop.Cancel();
+    }
+
+    private sealed class StopByToken(IHostApplicationLifetime host, CancellationTokenSource stop) : IHostApplicationLifetime
+    {
+        public CancellationToken ApplicationStarted => host.ApplicationStarted;
+
+        public CancellationToken ApplicationStopping => host.ApplicationStopping;
+
+        public CancellationToken ApplicationStopped => host.ApplicationStopped;
+
+        public void StopApplication() => stop.Cancel();
     }
 }

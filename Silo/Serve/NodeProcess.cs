@@ -55,17 +55,21 @@ internal static class NodeProcess
 
         using var export = exporting;
         OtlpExport.AddTo(builder);
+        using var signals = new StopSignals();
         if (hasParent)
         {
             UpLogging.ConfigureChild(builder.Logging);
             builder.Services.AddSingleton<IHostLifetime, LedLifetime>();
+        }
+        else
+        {
+            signals.AddTo(builder.Services);
         }
         await using var app = builder.Build();
         if (settings.Node.BatchScheduling)
             app.Lifetime.ApplicationStarted.Register(() => ThreadScheduling.UseBatches(app.Lifetime.ApplicationStopping));
         app.MapKvApi();
         app.MapKvPage();
-        using var signals = new StopSignals();
         if (network is null) return await RunAsync(app, null, settings.Node.StopTimeout, error, signals.Token, cancellationToken);
         return await RunAsync(app, new ParentLink(app.Services, network, new StreamReader(Console.OpenStandardInput()), Console.Out), settings.Node.StopTimeout, error, cancellationToken);
     }
@@ -86,18 +90,16 @@ internal static class NodeProcess
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(stops);
         app.Lifetime.ApplicationStopping.Register(() => _ = EndInTimeAsync(stopTimeout, stop.IsCancellationRequested ? Stopped : Ended, error));
+        var started = new TaskCompletionSource();
+        _ = parent?.RunAsync(started.Task).ContinueWith(_ => stop.Cancel(), TaskScheduler.Default);
         try
         {
             await app.WaitForClusteringAsync(OrleansSchema.Silo, stop.Token);
             await app.StartAsync(stop.Token);
         }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        catch (Exception exception) when (StopSignals.IsCancellation(exception))
         {
-            return Stopped;
-        }
-        catch (OperationCanceledException)
-        {
-            return await EndedAsync(parent, error);
+            return stop.IsCancellationRequested ? Stopped : await EndedAsync(parent, error);
         }
         catch (Exception exception) when (exception is InvalidOperationException or NpgsqlException || StartFailure.ReasonOf(exception) is not null)
         {
@@ -106,7 +108,7 @@ internal static class NodeProcess
             return NotStarted;
         }
 
-        if (parent is not null) _ = parent.RunAsync().ContinueWith(_ => stop.Cancel(), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
+        started.SetResult();
         await app.WaitForShutdownAsync(stop.Token);
         if (stop.IsCancellationRequested) return Stopped;
         return await EndedAsync(null, error);

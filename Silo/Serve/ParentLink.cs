@@ -37,11 +37,14 @@ internal sealed class ParentLink(IServiceProvider services, SeverableNetwork net
             await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{Removed}{removed.Version}"));
     }
 
-    /// <summary>Answers until the input ends.</summary>
-    public async Task RunAsync()
+    /// <summary>Answers once the node has started. Returns when the input ends, also if that happens during the start.</summary>
+    public async Task RunAsync(Task started)
     {
+        var next = ReadWordAsync();
+        if (await Task.WhenAny(started, next) == next && await next is null) return;
+        await started;
         await output.WriteLineAsync(Done);
-        while (await ReadWordAsync() is { } word)
+        for (; await next is { } word; next = ReadWordAsync())
         {
             if (word == Cut) network.Cut();
             if (word == Heal) network.Heal();

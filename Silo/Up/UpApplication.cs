@@ -104,7 +104,9 @@ internal sealed class UpApplication : IAsyncDisposable
         }
         catch (Exception exception)
         {
+            var isToldToStop = frontDoor.Lifetime.ApplicationStopping.IsCancellationRequested;
             await up.DisposeAsync();
+            if (isToldToStop && StopSignals.IsCancellation(exception)) throw new IOException("It was told to stop.", exception);
             if (exception.InnerException is AddressInUseException) throw Taken(settings.Port);
             throw;
         }

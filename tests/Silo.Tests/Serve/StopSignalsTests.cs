@@ -1,0 +1,70 @@
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Builder;
+using OrleansKv.Silo.Export;
+using OrleansKv.Silo.Up;
+
+namespace OrleansKv.Silo.Serve;
+
+public sealed class StopSignalsTests : IDisposable
+{
+    private static readonly Dictionary<string, string> NoVariables = [];
+    private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("orleanskv-signals-");
+
+    public void Dispose() => _data.Delete(recursive: true);
+
+    [Fact]
+    public async Task A_front_door_that_waits_for_its_gateways_ends_with_0_when_it_is_told_to_stop()
+    {
+        using var gateway = RefusingPort();
+        await using var door = KvProcess.FrontDoor(NoVariables, $"--Kv:Gateways:0={gateway.LocalEndPoint}", "--urls=http://127.0.0.1:0");
+        await StopsWithZeroAsync(door, "cannot be reached yet", "TERM");
+    }
+
+    [Theory]
+    [InlineData("Store ", "TERM")]
+    [InlineData("Application started", "QUIT")]
+    public async Task A_node_ends_with_0_when_it_is_told_to_stop_during_its_start_or_after_it(string logged, string signal)
+    {
+        await using var node = KvProcess.ServeAlone(NoVariables, $"--Kv:Store:Directory={_data.FullName}").Node;
+        await StopsWithZeroAsync(node, logged, signal);
+    }
+
+    [Fact]
+    public async Task A_node_that_still_starts_ends_when_its_parent_closes_its_input()
+    {
+        using var database = RefusingPort();
+        await using var node = KvProcess.ServeAlone(
+            NoVariables, ServeCommand.WithParent, "--Kv:Store:Kind=Memory", "--Kv:Clustering:Kind=AdoNet",
+            $"--Kv:Clustering:ConnectionString=Host={database.LocalEndPoint};Username=kv;Database=kv").Node;
+        var (code, _) = await node.StopAsync().WaitAsync(TimeSpan.FromMinutes(1));
+        Assert.True(code == 0, $"It ended with {code}:\n{node.Said}");
+    }
+
+    [Fact]
+    public async Task A_cluster_that_is_told_to_stop_while_its_front_door_starts_says_so()
+    {
+        var error = await Assert.ThrowsAsync<IOException>(
+            () => UpApplication.StartAsync(new UpSettings(1, 0, StoreSettings.Memory), CancellationToken.None, StopAsASignalDoes));
+        Assert.Equal("It was told to stop.", error.Message);
+
+        static void StopAsASignalDoes(WebApplication door) => door.Lifetime.StopApplication();
+    }
+
+    /// <summary>The port is bound and nobody listens at it, so each connection is refused.</summary>
+    private static Socket RefusingPort()
+    {
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        return socket;
+    }
+
+    private static async Task StopsWithZeroAsync(KvProcess process, string logged, string signal)
+    {
+        await Eventually.TrueAsync(
+            () => Task.FromResult(process.Said.Contains(logged, StringComparison.Ordinal)), () => $"it logs '{logged}':\n{process.Said}");
+        await process.SignalAsync(signal);
+        var code = await process.EndedAsync();
+        Assert.True(code == 0, $"It ended with {code}:\n{process.Said}");
+    }
+}
