@@ -44,10 +44,10 @@ internal static class ProgramSettings
             var argument = args[i];
             var isOption = argument.StartsWith("--", StringComparison.Ordinal) || argument.StartsWith('/');
             if (argument.Length == 0 || (argument.Contains('=') && (isOption || argument[0] != '-'))) continue;
+            if (isOption && i + 1 < args.Length && !args[i + 1].StartsWith("--", StringComparison.Ordinal)) i++;
+            else if (argument is ['-', '-', _, ..]) throw new ArgumentException($"{argument} has no value. Write {argument}=VALUE.");
             // The message has the position alone, because the text may be a part of a secret.
-            if (!isOption) throw new ArgumentException($"Argument {i + 1} is not a setting. Write --NAME=VALUE, and quote spaces.");
-            if (++i == args.Length || args[i].StartsWith("--", StringComparison.Ordinal))
-                throw new ArgumentException($"{argument} has no value. Write {argument}=VALUE.");
+            else throw new ArgumentException($"Argument {i + 1} is not a setting. Write --NAME=VALUE, and quote spaces.");
         }
     }
 
@@ -85,8 +85,10 @@ internal static class ProgramSettings
             var address = BindingAddress.Parse(text);
             if (address.Scheme.ToUpperInvariant() is not ("HTTP" or "HTTPS")) return false;
             if (address.IsUnixPipe || address.IsNamedPipe) return true;
-            // Kestrel takes a port that is not a number for a part of the host's name. It would then listen on all interfaces.
-            if (address.Host.Contains(':') && !IPAddress.TryParse(address.Host, out _)) return false;
+            // Kestrel takes a mistyped port for a part of the host's name. It would then listen on all interfaces.
+            var host = address.Host;
+            var isName = !host.Contains(':') && !host.Contains(' ') && !host.All(static c => c is '.' or (>= '0' and <= '9'));
+            if (!isName && !IPAddress.TryParse(host, out _)) return false;
             return address.Port is >= 0 and <= IPEndPoint.MaxPort;
         }
         catch (FormatException)
