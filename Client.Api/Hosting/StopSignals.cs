@@ -23,16 +23,17 @@ internal sealed class StopSignals : IDisposable
     public static bool IsCancellation(Exception exception) => exception is OperationCanceledException or OrleansLifecycleCanceledException;
 
     /// <summary>
-    /// Has the host's own handler of signals cancel <see cref="Token"/> and nothing else. If it stopped the host itself, the host could
-    /// end before the token shows why. The caller must run the host with the token.
+    /// Makes the host's signal handler only cancel <see cref="Token"/>. If the handler stopped the host itself, the host could end before
+    /// the token shows why. The caller must run the host with the token.
     /// </summary>
     public void AddTo(IServiceCollection services) => services.AddSingleton<IHostLifetime>(provider =>
         ActivatorUtilities.CreateInstance<ConsoleLifetime>(
             provider, new StopByToken(provider.GetRequiredService<IHostApplicationLifetime>(), _stop)));
 
-    /// <summary>The token's source stays usable, because a handler may still run. It holds nothing that has to be freed.</summary>
+    /// <inheritdoc/>
     public void Dispose()
     {
+        // The token's source stays usable, because a handler may still run. It holds nothing that has to be freed.
         _terminate.Dispose();
         _interrupt.Dispose();
     }

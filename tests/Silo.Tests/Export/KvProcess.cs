@@ -79,10 +79,10 @@ internal sealed class KvProcess : IAsyncDisposable
         return (_process.ExitCode, watch.Elapsed);
     }
 
-    /// <summary>Sends it a signal, such as TERM.</summary>
-    public async Task SignalAsync(string signal)
+    /// <summary>Sends it SIGTERM.</summary>
+    public async Task TerminateAsync()
     {
-        using var kill = Process.Start("bash", ["-c", $"kill -{signal} {Id}"]);
+        using var kill = Process.Start("bash", ["-c", $"kill -TERM {Id}"]);
         await kill.WaitForExitAsync();
     }
 

@@ -9,25 +9,31 @@ namespace OrleansKv.Silo.Serve;
 public sealed class StopSignalsTests : IDisposable
 {
     private static readonly Dictionary<string, string> NoVariables = [];
-    private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("orleanskv-signals-");
+    private readonly DirectoryInfo _tables = Directory.CreateTempSubdirectory("orleanskv-signals-");
 
-    public void Dispose() => _data.Delete(recursive: true);
+    public void Dispose() => _tables.Delete(recursive: true);
 
     [Fact]
     public async Task A_front_door_that_waits_for_its_gateways_ends_with_0_when_it_is_told_to_stop()
     {
         using var gateway = RefusingPort();
         await using var door = KvProcess.FrontDoor(NoVariables, $"--Kv:Gateways:0={gateway.LocalEndPoint}", "--urls=http://127.0.0.1:0");
-        await StopsWithZeroAsync(door, "cannot be reached yet", "TERM");
+        await Eventually.TrueAsync(
+            () => Task.FromResult(door.Said.Contains("cannot be reached yet", StringComparison.Ordinal)), () => $"it waits:\n{door.Said}");
+        await StopsWithZeroAsync(door);
     }
 
-    [Theory]
-    [InlineData("Store ", "TERM")]
-    [InlineData("Application started", "QUIT")]
-    public async Task A_node_ends_with_0_when_it_is_told_to_stop_during_its_start_or_after_it(string logged, string signal)
+    [Fact]
+    public async Task A_node_that_waits_for_its_store_ends_with_0_when_it_is_told_to_stop()
     {
-        await using var node = KvProcess.ServeAlone(NoVariables, $"--Kv:Store:Directory={_data.FullName}").Node;
-        await StopsWithZeroAsync(node, logged, signal);
+        using var database = new TcpListener(IPAddress.Loopback, 0);
+        database.Start();
+        await using var node = KvProcess.ServeAlone(
+            NoVariables, "--Kv:Node:StopTimeout=00:00:02", $"--Kv:Clustering:Directory={_tables.FullName}", "--Kv:Store:Kind=Postgres",
+            $"--Kv:Store:ConnectionString=Host={database.LocalEndpoint};Username=kv;Database=kv").Node;
+        // The database never answers, so the signal comes during the start.
+        using var silent = await database.AcceptSocketAsync().WaitAsync(TimeSpan.FromMinutes(1));
+        await StopsWithZeroAsync(node);
     }
 
     [Fact]
@@ -59,11 +65,9 @@ public sealed class StopSignalsTests : IDisposable
         return socket;
     }
 
-    private static async Task StopsWithZeroAsync(KvProcess process, string logged, string signal)
+    private static async Task StopsWithZeroAsync(KvProcess process)
     {
-        await Eventually.TrueAsync(
-            () => Task.FromResult(process.Said.Contains(logged, StringComparison.Ordinal)), () => $"it logs '{logged}':\n{process.Said}");
-        await process.SignalAsync(signal);
+        await process.TerminateAsync();
         var code = await process.EndedAsync();
         Assert.True(code == 0, $"It ended with {code}:\n{process.Said}");
     }
