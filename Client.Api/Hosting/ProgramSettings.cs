@@ -43,11 +43,18 @@ internal static class ProgramSettings
         {
             var argument = args[i];
             var isOption = argument.StartsWith("--", StringComparison.Ordinal) || argument.StartsWith('/');
-            if (argument.Length == 0 || (argument.Contains('=') && (isOption || argument[0] != '-'))) continue;
-            if (isOption && i + 1 < args.Length && !args[i + 1].StartsWith("--", StringComparison.Ordinal)) i++;
-            else if (argument is ['-', '-', _, ..]) throw new ArgumentException($"{argument} has no value. Write {argument}=VALUE.");
-            // The message has the position alone, because the text may be a part of a secret.
-            else throw new ArgumentException($"Argument {i + 1} is not a setting. Write --NAME=VALUE, and quote spaces.");
+            var hasOwnValue = argument.Contains('=') && (isOption || argument[0] != '-');
+            if (argument.Length == 0 || hasOwnValue) continue;
+            if (isOption && i + 1 < args.Length && !args[i + 1].StartsWith("--", StringComparison.Ordinal))
+            {
+                // The next argument is its value.
+                i++;
+                continue;
+            }
+
+            if (argument is ['-', '-', _, ..]) throw new ArgumentException($"{argument} has no value. Write {argument}=VALUE.");
+            // The message gives only the position, because the text may be a part of a secret.
+            throw new ArgumentException($"Argument {i + 1} is not a setting. Write --NAME=VALUE, and quote spaces.");
         }
     }
 

@@ -82,7 +82,7 @@ internal sealed class KvProcess : IAsyncDisposable
     /// <summary>Sends it SIGTERM.</summary>
     public async Task TerminateAsync()
     {
-        using var kill = Process.Start("bash", ["-c", $"kill -TERM {Id}"]);
+        using var kill = Process.Start("kill", ["-TERM", $"{Id}"]);
         await kill.WaitForExitAsync();
     }
 
