@@ -38,7 +38,7 @@ internal static class FrontDoorApplication
         IDisposable? export;
         try
         {
-            builder = ProgramSettings.CreateBuilder(args);
+            builder = ProgramSettings.CreateBuilder(args, error);
             settings = FrontDoorConfiguration.Read(builder.Configuration);
             OrleansClientComposition.Add(builder, settings);
             builder.Services.AddFailover(settings.Failover).AddKvApi(settings.Api);

@@ -9,9 +9,9 @@ internal static class ProgramSettings
 {
     /// <summary>Makes the program's builder, with the settings of its files, its environment and its command line.</summary>
     /// <exception cref="ArgumentException">An argument, a settings file, a log level or an address cannot be used.</exception>
-    public static WebApplicationBuilder CreateBuilder(string[] args)
+    public static WebApplicationBuilder CreateBuilder(string[] args, TextWriter warnings)
     {
-        CheckArguments(args);
+        ProgramArguments.Check(args, warnings);
         var builder = Read(args);
         CheckLogLevels(builder.Configuration);
         CheckAddresses(builder.Configuration);
@@ -23,7 +23,8 @@ internal static class ProgramSettings
     {
         try
         {
-            return WebApplication.CreateBuilder([.. args, FrontDoorConfiguration.ReadOnce]);
+            // A last name without a value takes the empty argument, and not the setting behind it.
+            return WebApplication.CreateBuilder([.. args, "", FrontDoorConfiguration.ReadOnce]);
         }
         catch (InvalidDataException exception)
         {
@@ -33,28 +34,6 @@ internal static class ProgramSettings
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             throw new ArgumentException($"The settings cannot be read: {exception.Message}", exception);
-        }
-    }
-
-    /// <summary>.NET drops an argument that is not a setting. For a name without a value, it takes whatever comes next.</summary>
-    private static void CheckArguments(string[] args)
-    {
-        for (var i = 0; i < args.Length; i++)
-        {
-            var argument = args[i];
-            var isOption = argument.StartsWith("--", StringComparison.Ordinal) || argument.StartsWith('/');
-            var hasOwnValue = argument.Contains('=') && (isOption || argument[0] != '-');
-            if (argument.Length == 0 || hasOwnValue) continue;
-            if (isOption && i + 1 < args.Length && !args[i + 1].StartsWith("--", StringComparison.Ordinal))
-            {
-                // The next argument is its value.
-                i++;
-                continue;
-            }
-
-            if (argument is ['-', '-', _, ..]) throw new ArgumentException($"{argument} has no value. Write {argument}=VALUE.");
-            // The message gives only the position, because the text may be a part of a secret.
-            throw new ArgumentException($"Argument {i + 1} is not a setting. Write --NAME=VALUE, and quote spaces.");
         }
     }
 

@@ -41,7 +41,7 @@ internal static class NodeProcess
         IDisposable? exporting;
         try
         {
-            builder = ProgramSettings.CreateBuilder(args);
+            builder = ProgramSettings.CreateBuilder(args, error);
             settings = ServeConfiguration.Read(builder.Configuration);
             Add(builder, settings);
             ServeSilo.Add(builder, settings, network, reason => End(error, reason));

@@ -15,10 +15,15 @@ public sealed class ProgramSettingsTests : IDisposable
     [Theory]
     [InlineData("--Kv:Store:Directory has no value", "--Kv:Store:Directory")]
     [InlineData("--Kv:Store:Directory has no value", "--Kv:Store:Directory", "--Kv:ClusterId=a")]
-    [InlineData("Argument 2 is not a setting", "-x=1")]
-    [InlineData("Argument 2 is not a setting", "-Kv:ClusterId", "a")]
-    [InlineData("Argument 3 is not a setting", "--Kv:Store:Directory=/my", "data")]
-    [InlineData("Argument 3 is not a setting", "--Kv:Store:Directory=", "/data")]
+    [InlineData("/kv:store:directory has no value", "/kv:store:directory")]
+    [InlineData("--urls has no value", "--urls")]
+    [InlineData("Argument 2 has no value, and would take argument 3 as its value", "--verbose", "--Kv:ClusterId=a")]
+    [InlineData("Argument 2 has no value, and would take argument 3 as its value", "--verbose", "--urls", "http://127.0.0.1:1")]
+    [InlineData("Argument 2 has no value, and would take argument 3 as its value", "--verbose", "Logging:LogLevel:Default=Debug")]
+    [InlineData("Argument 3 has no value, and would take argument 4 as its value", "--Kv:Store:Directory=", "/data", "--Kv:ClusterId=a")]
+    [InlineData("Argument 2 needs two dashes", "-x=1")]
+    [InlineData("Argument 2 needs two dashes", "-Kv:ClusterId", "a")]
+    [InlineData("Argument 2 needs two dashes", "Kv:ClusterId", "a")]
     [InlineData("Logging:LogLevel:Default is 'Info'", "--Logging:LogLevel:Default=Info")]
     [InlineData("Logging:Console:LogLevel:Orleans is 'Warn'", "--Logging:Console:LogLevel:Orleans=Warn")]
     [InlineData("urls has '127.0.0.1:1'", "--urls=127.0.0.1:1")]
@@ -43,6 +48,43 @@ public sealed class ProgramSettingsTests : IDisposable
     [InlineData("--urls=", "--http_ports=1;65535")]
     [InlineData("--urls=unused", "--Kestrel:Endpoints:Own:Url=http://localhost:1")]
     public Task The_forms_that_dotnet_reads_are_accepted(params string[] args) => BothSayAsync("'Unknown'", args);
+
+    [Theory]
+    [InlineData("Argument 2 is not a setting, and is ignored", "a", "--Kv:ClusterId=a", "--verbose")]
+    [InlineData("Argument 1 is not a setting, and is ignored", "a", "-v", "--Kv:ClusterId=a")]
+    [InlineData("Argument 1 is not a setting, and is ignored", "a", "start", "--Kv:ClusterId", "a")]
+    [InlineData("Argument 2 is not a setting, and is ignored", "a", "--Kv:ClusterId=a", "/data")]
+    [InlineData("Argument 2 begins with two dashes, but is the value of argument 1", "--a", "--Kv:ClusterId", "--a")]
+    [InlineData("Argument 2 begins with two dashes, but is the value of argument 1", "--a=", "--Kv:ClusterId", "--a=")]
+    [InlineData("Argument 2 begins with two dashes, but is the value of argument 1", "a", "--verbose", "--debug", "--Kv:ClusterId=a")]
+    public void An_odd_argument_that_loses_no_setting_gets_a_warning(string warning, string clusterId, params string[] args)
+    {
+        using var warnings = new StringWriter();
+        using var settings = ProgramSettings.CreateBuilder(args, warnings).Configuration;
+        Assert.StartsWith(warning, warnings.ToString(), StringComparison.Ordinal);
+        Assert.Equal(clusterId, settings["Kv:ClusterId"]);
+        Assert.Equal("false", settings["hostBuilder:reloadConfigOnChange"]);
+    }
+
+    [Theory]
+    [InlineData("kv:a", "--Kv:ClusterId", "kv:a")]
+    [InlineData("-1", "--Kv:ClusterId", "-1", "")]
+    [InlineData("/urls", "/Kv:ClusterId", "/urls")]
+    [InlineData("--urls", "--Kv:ClusterId=--urls")]
+    public void A_plain_command_line_gets_no_warning(string clusterId, params string[] args)
+    {
+        using var warnings = new StringWriter();
+        using var settings = ProgramSettings.CreateBuilder(args, warnings).Configuration;
+        Assert.Empty(warnings.ToString());
+        Assert.Equal(clusterId, settings["Kv:ClusterId"]);
+    }
+
+    [Fact]
+    public async Task Both_programs_go_on_after_a_stray_argument()
+    {
+        await BothSayAsync("Argument 2 is not a setting, and is ignored", "--verbose");
+        await BothSayAsync("'Unknown'", "--verbose");
+    }
 
     [Fact]
     public async Task A_settings_file_that_is_not_JSON_is_named_with_the_place_of_the_mistake()
