@@ -27,7 +27,8 @@ internal static class FrontDoorApplication
     /// </summary>
     public static async Task<int> RunAsync(string[] args, TextWriter output, TextWriter error)
     {
-        if (args.Any(static argument => argument is "--help" or "-h" or "-?"))
+        // Beside another word, -h may be a value or have one.
+        if (args.Contains("--help") || args.Where(static argument => !argument.Contains('=')).ToArray() is ["-h" or "-?"])
         {
             await output.WriteLineAsync(Usage);
             return 0;

@@ -4,57 +4,81 @@ namespace OrleansKv.Client.Api.Hosting;
 
 /// <summary>
 /// Checks the command line of a node or of a front door without a node. .NET drops an argument that is not a setting. For a name without
-/// a value, it takes whatever comes next.
+/// a value, it takes whatever comes next. No message here shows a value or a stray argument, because either may be a secret.
 /// </summary>
 internal static partial class ProgramArguments
 {
-    /// <summary>
-    /// Refuses a command line that would lose a setting. Any other odd argument gets only a warning, so that scripts with one keep working.
-    /// Messages give the position of such an argument and not its text, which may be a part of a secret.
-    /// </summary>
+    /// <summary>The sections that the programs read.</summary>
+    private const string Sections = "(Kv|Logging|Kestrel)";
+
+    /// <summary>The web host's settings for addresses and for settings files. They stand in no section.</summary>
+    private const string HostNames = "(urls|https?_ports|AllowedHosts|contentRoot|environment)";
+
+    /// <summary>Refuses mistakes that plainly lose a setting. A stray argument gets only a warning, so scripts keep working.</summary>
     /// <exception cref="ArgumentException">A setting would be lost.</exception>
     public static void Check(string[] args, TextWriter warnings)
     {
         for (var i = 0; i < args.Length; i++)
         {
-            var argument = args[i];
-            var isOption = HasTwoDashes(argument) || argument.StartsWith('/');
-            var hasOwnValue = argument.Contains('=');
-            if (argument.Length == 0 || (hasOwnValue && (isOption || argument[0] != '-'))) continue;
-            if (isOption && i + 1 < args.Length)
+            var (argument, next) = (args[i], args.ElementAtOrDefault(i + 1));
+            if (IsMiswritten(argument)) throw new ArgumentException($"Argument {i + 1} is not written as a setting: --Section:Name=VALUE.");
+            if (argument.Split('=', 2) is [var name, var value])
             {
-                CheckValue(args, i, warnings);
-                i++;
-                continue;
+                // A space after the equals sign leaves the setting empty. For an access key, that lets everybody in.
+                if (value.Length == 0 && InSection().IsMatch(name) && next is [not '-', ..] && !IsSetting(next)) throw NoValue(name);
             }
-
-            if (isOption && NamesSetting(argument)) throw NoValue(argument);
-            if (hasOwnValue || NamesSetting(argument)) throw new ArgumentException($"Argument {i + 1} needs two dashes: --NAME=VALUE.");
-            warnings.WriteLine($"Argument {i + 1} is not a setting, and is ignored. Write --NAME=VALUE, and quote spaces.");
+            else if (next is not null && (argument is ['-', '-', ..] or ['/', ..]))
+            {
+                CheckValue(argument, next, i + 1, warnings);
+                i++;
+            }
+            else if (InSection().IsMatch(argument))
+            {
+                throw NoValue(argument);
+            }
+            else if (argument.Length > 0)
+            {
+                warnings.WriteLine($"Argument {i + 1} is not a setting, and is ignored. If it belongs to a value, put quotes around both.");
+            }
         }
     }
 
-    /// <summary>Checks the argument that follows the name at <paramref name="index"/>.</summary>
-    private static void CheckValue(string[] args, int index, TextWriter warnings)
+    /// <summary>Checks the argument that follows a name without an equals sign.</summary>
+    private static void CheckValue(string name, string value, int position, TextWriter warnings)
     {
-        var (name, value) = (args[index], args[index + 1]);
-        if (NamesSetting(value) && (HasTwoDashes(value) || value.Contains('=')))
+        if (IsSetting(value))
         {
-            if (NamesSetting(name)) throw NoValue(name);
-            throw new ArgumentException($"Argument {index + 1} has no value, and would take argument {index + 2} as its value.");
+            if (InSection().IsMatch(name)) throw NoValue(name);
+            throw new ArgumentException($"Argument {position} has no value, and would take argument {position + 1} as its value.");
         }
 
-        if (HasTwoDashes(value))
-            warnings.WriteLine($"Argument {index + 2} begins with two dashes, but is the value of argument {index + 1}.");
+        if (value is ['-', '-', ..])
+            warnings.WriteLine($"Argument {position + 1} begins with two dashes, but is the value of argument {position}.");
     }
 
-    private static ArgumentException NoValue(string name) => new($"{name} has no value. Write {name}=VALUE.");
+    private static ArgumentException NoValue(string argument)
+    {
+        // Quotes may have joined the name and its value.
+        var name = argument.Split()[0];
+        return new ArgumentException($"{name} has no value. Write {name}=VALUE, without a space.");
+    }
 
-    private static bool HasTwoDashes(string argument) => argument.StartsWith("--", StringComparison.Ordinal);
+    /// <summary>.NET throws for one dash with an equals sign. It drops or misreads the other wrong forms.</summary>
+    private static bool IsMiswritten(string argument) =>
+        (argument is ['-', not '-', ..] && argument.Contains('=')) || (InSection().IsMatch(argument) && !WellWritten().IsMatch(argument));
 
-    private static bool NamesSetting(string argument) => SettingName().IsMatch(argument);
+    /// <summary>Whether an argument is a setting, and not a value that only looks like one, such as <c>kv:a</c> or <c>/urls</c>.</summary>
+    private static bool IsSetting(string argument) =>
+        (InSection().IsMatch(argument) && (argument is ['-' or '/', ..] || argument.Contains('='))) || HostSetting().IsMatch(argument);
 
-    /// <summary>The sections that the programs read, and the host's settings for addresses and for settings files.</summary>
-    [GeneratedRegex(@"^[-/]*((Kv|Logging|Kestrel):|(urls|https?_ports|contentRoot|environment)(=|\z))", RegexOptions.IgnoreCase)]
-    private static partial Regex SettingName();
+    /// <summary>A name in one of the sections, also in a wrong form such as <c>-Kv:a</c> or <c>--Kv__a</c>.</summary>
+    [GeneratedRegex($"^[-/]*{Sections}(:|__)", RegexOptions.IgnoreCase)]
+    private static partial Regex InSection();
+
+    /// <summary>Two dashes, a slash or an equals sign make it a setting for .NET. No name in the section Kv has a space.</summary>
+    [GeneratedRegex($@"^(--|/|(?=[^=]*=))(?!Kv:[^=]*\s){Sections}:", RegexOptions.IgnoreCase)]
+    private static partial Regex WellWritten();
+
+    [GeneratedRegex($@"^(--{HostNames}\z|(--|/)?{HostNames}=)", RegexOptions.IgnoreCase)]
+    private static partial Regex HostSetting();
 }

@@ -1,13 +1,16 @@
 using System.Net;
+using System.Text.Json;
 
 namespace OrleansKv.Client.Api.Hosting;
 
 /// <summary>
-/// Reads the settings of a node or of a front door without a node. It refuses what .NET would drop, misread, or answer with a stack trace.
+/// Reads the settings of a node or of a front door without a node. It reports mistakes that .NET would hide or answer with a stack trace.
 /// </summary>
 internal static class ProgramSettings
 {
     /// <summary>Makes the program's builder, with the settings of its files, its environment and its command line.</summary>
+    /// <param name="args">The command line.</param>
+    /// <param name="warnings">Where a warning of a stray argument goes.</param>
     /// <exception cref="ArgumentException">An argument, a settings file, a log level or an address cannot be used.</exception>
     public static WebApplicationBuilder CreateBuilder(string[] args, TextWriter warnings)
     {
@@ -23,13 +26,15 @@ internal static class ProgramSettings
     {
         try
         {
-            // A last name without a value takes the empty argument, and not the setting behind it.
+            // The empty argument keeps a last name without a value from taking ReadOnce as its value.
             return WebApplication.CreateBuilder([.. args, "", FrontDoorConfiguration.ReadOnce]);
         }
         catch (InvalidDataException exception)
         {
-            // The outer message names the file, and the innermost one the place in it.
-            throw new ArgumentException($"{exception.Message} {exception.GetBaseException().Message}", exception);
+            // The outer message names the file. The JSON reader's message can quote the rest of the file, with its secrets.
+            var cause = exception.GetBaseException();
+            var reason = cause is JsonException json ? $"It is not valid JSON in line {json.LineNumber + 1}." : cause.Message;
+            throw new ArgumentException($"{exception.Message} {reason}", exception);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
@@ -41,7 +46,9 @@ internal static class ProgramSettings
     {
         foreach (var (name, level) in configuration.GetSection("Logging").AsEnumerable())
         {
-            if (string.IsNullOrEmpty(level) || !name.Contains(":LogLevel:", StringComparison.OrdinalIgnoreCase)) continue;
+            // .NET reads the levels for all providers, and those for one provider.
+            var isLevel = name.ToUpperInvariant().Split(':') is [_, "LOGLEVEL", _, ..] or [_, _, "LOGLEVEL", _, ..];
+            if (string.IsNullOrEmpty(level) || !isLevel) continue;
             if (!Enum.TryParse<LogLevel>(level, ignoreCase: true, out _))
                 throw new ArgumentException($"{name} is '{level}'; it must be one of {string.Join(", ", Enum.GetNames<LogLevel>())}.");
         }
@@ -52,6 +59,7 @@ internal static class ProgramSettings
     {
         var urls = configuration.GetSection("urls");
         var endpoints = configuration.GetSection("Kestrel:Endpoints").GetChildren().Select(static each => each.GetSection("Url")).ToList();
+        if (!string.IsNullOrEmpty(urls.Value) && configuration["preferHostingUrls"]?.ToUpperInvariant() is "TRUE" or "1") endpoints.Clear();
         foreach (var setting in endpoints.DefaultIfEmpty(urls)) Check(setting, "", "an address such as http://127.0.0.1:8080");
         if (endpoints.Count > 0 || !string.IsNullOrEmpty(urls.Value)) return;
         Check(configuration.GetSection("http_ports"), "http://*:", "a port of 0 to 65535");
@@ -73,11 +81,11 @@ internal static class ProgramSettings
             if (address.IsUnixPipe || address.IsNamedPipe) return true;
             // Kestrel takes a mistyped port for a part of the host's name. It would then listen on all interfaces.
             var host = address.Host;
-            var isName = !host.Contains(':') && !host.Contains(' ') && !host.All(static c => c is '.' or (>= '0' and <= '9'));
+            var isName = !host.AsSpan().ContainsAny(": ,") && !host.All(static c => c is '.' or (>= '0' and <= '9'));
             if (!isName && !IPAddress.TryParse(host, out _)) return false;
             return address.Port is >= 0 and <= IPEndPoint.MaxPort;
         }
-        catch (FormatException)
+        catch (Exception exception) when (exception is FormatException or ArgumentOutOfRangeException)
         {
             return false;
         }

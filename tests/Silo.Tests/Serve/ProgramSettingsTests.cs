@@ -8,6 +8,8 @@ public sealed class ProgramSettingsTests : IDisposable
     /// <summary>Both programs refuse this setting after the checks under test, so neither starts.</summary>
     private const string Unknown = "--Kv:Unknown=1";
 
+    private const string Secret = "s3cret";
+
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("orleanskv-settings-");
 
     public void Dispose() => _directory.Delete(recursive: true);
@@ -16,14 +18,25 @@ public sealed class ProgramSettingsTests : IDisposable
     [InlineData("--Kv:Store:Directory has no value", "--Kv:Store:Directory")]
     [InlineData("--Kv:Store:Directory has no value", "--Kv:Store:Directory", "--Kv:ClusterId=a")]
     [InlineData("/kv:store:directory has no value", "/kv:store:directory")]
-    [InlineData("--urls has no value", "--urls")]
-    [InlineData("Argument 2 has no value, and would take argument 3 as its value", "--verbose", "--Kv:ClusterId=a")]
-    [InlineData("Argument 2 has no value, and would take argument 3 as its value", "--verbose", "--urls", "http://127.0.0.1:1")]
-    [InlineData("Argument 2 has no value, and would take argument 3 as its value", "--verbose", "Logging:LogLevel:Default=Debug")]
-    [InlineData("Argument 3 has no value, and would take argument 4 as its value", "--Kv:Store:Directory=", "/data", "--Kv:ClusterId=a")]
-    [InlineData("Argument 2 needs two dashes", "-x=1")]
-    [InlineData("Argument 2 needs two dashes", "-Kv:ClusterId", "a")]
-    [InlineData("Argument 2 needs two dashes", "Kv:ClusterId", "a")]
+    [InlineData("--Kv:Store:Directory has no value", "--Kv:Store:Directory", "/Kv:ClusterId", "a")]
+    [InlineData("--Kv:Access:AdminKey has no value", "--Kv:Access:AdminKey=", Secret)]
+    [InlineData("--Kv:Access:AdminKey has no value", "--Kv:Access:AdminKey=", $"{Secret}==")]
+    [InlineData("--Kv:Store:Directory has no value", "--Kv:Store:Directory=", "/data")]
+    [InlineData("--Kestrel:Certificates:Default:Password has no value", $"--Kestrel:Certificates:Default:Password {Secret}")]
+    [InlineData("Argument 2 has no value, and would take argument 3", $"--{Secret}", "--Kv:ClusterId=a")]
+    [InlineData("Argument 2 has no value, and would take argument 3", "--verbose", "Logging:LogLevel:Default=Debug")]
+    [InlineData("Argument 2 has no value, and would take argument 3", "--verbose", "--urls", "http://127.0.0.1:1")]
+    [InlineData("Argument 2 has no value, and would take argument 3", "--verbose", "--https_ports=1")]
+    [InlineData("Argument 2 has no value, and would take argument 3", "--verbose", "--contentRoot=/")]
+    [InlineData("Argument 2 has no value, and would take argument 3", "--verbose", "/environment=Staging")]
+    [InlineData("Argument 2 has no value, and would take argument 3", "--verbose", "AllowedHosts=localhost")]
+    [InlineData("Argument 2 is not written as a setting", $"-x={Secret}")]
+    [InlineData("Argument 2 is not written as a setting", "-Kv:ClusterId", "a")]
+    [InlineData("Argument 2 is not written as a setting", "Kv:ClusterId", "a")]
+    [InlineData("Argument 2 is not written as a setting", "---Kv:ClusterId=a")]
+    [InlineData("Argument 2 is not written as a setting", $"--Kv__Access__AdminKey={Secret}")]
+    [InlineData("Argument 2 is not written as a setting", $"--Kv:Access:AdminKey {Secret}")]
+    [InlineData("Argument 2 is not written as a setting", $"--Kv:Access:AdminKey {Secret}==")]
     [InlineData("Logging:LogLevel:Default is 'Info'", "--Logging:LogLevel:Default=Info")]
     [InlineData("Logging:Console:LogLevel:Orleans is 'Warn'", "--Logging:Console:LogLevel:Orleans=Warn")]
     [InlineData("urls has '127.0.0.1:1'", "--urls=127.0.0.1:1")]
@@ -32,11 +45,14 @@ public sealed class ProgramSettingsTests : IDisposable
     [InlineData("urls has 'http://127.0.0.1:'", "--urls=http://127.0.0.1:")]
     [InlineData("urls has 'http://127.0.0.1.8080'", "--urls=http://127.0.0.1.8080")]
     [InlineData("urls has 'http://localhost 8080'", "--urls=http://localhost 8080")]
+    [InlineData("urls has 'http://127.0.0.1,8080'", "--urls=http://127.0.0.1,8080")]
+    [InlineData("urls has 'http://unix:/'", "--urls=http://unix:/")]
+    [InlineData("urls has 'wrong'", "--urls=wrong", "--preferHostingUrls=true", "--Kestrel:Endpoints:Own:Url=http://localhost:1")]
     [InlineData("urls has 'http://[::1]:8o8o'", "--urls=http://[::1]:8o8o")]
     [InlineData("http_ports has '65536'", "--urls=", "--http_ports=65536")]
     [InlineData("Kestrel:Endpoints:Own:Url has 'http://localhost:x'", "--Kestrel:Endpoints:Own:Url=http://localhost:x")]
     public Task A_wrong_argument_ends_the_start_with_a_sentence_about_it(string sentence, params string[] args) =>
-        BothSayAsync(sentence, args);
+        BothRefuseAsync(sentence, args);
 
     [Theory]
     [InlineData("--Kv:ClusterId", "a")]
@@ -47,13 +63,19 @@ public sealed class ProgramSettingsTests : IDisposable
     [InlineData("--urls=http://127.0.0.1:65535/; HTTP://[::1]:0;http://*:1;http://+;http://[::1];http://::1:1;http://unix:/run/kv.sock")]
     [InlineData("--urls=", "--http_ports=1;65535")]
     [InlineData("--urls=unused", "--Kestrel:Endpoints:Own:Url=http://localhost:1")]
-    public Task The_forms_that_dotnet_reads_are_accepted(params string[] args) => BothSayAsync("'Unknown'", args);
+    [InlineData("--Logging:File:Options:LogLevel:Default=Verbose")]
+    [InlineData("--Kv:Access:AdminKey=", "--Kv:ServiceId=", "Kv:ClusterId=", "urls=http://127.0.0.1:1")]
+    [InlineData("--Kestrel:Endpoints:My door:Url=http://localhost:1")]
+    public async Task The_forms_that_dotnet_reads_are_accepted(params string[] args) =>
+        Assert.All(await ErrorsOfBothAsync(args), static error => Assert.Contains("'Unknown'", error, StringComparison.Ordinal));
 
     [Theory]
     [InlineData("Argument 2 is not a setting, and is ignored", "a", "--Kv:ClusterId=a", "--verbose")]
     [InlineData("Argument 1 is not a setting, and is ignored", "a", "-v", "--Kv:ClusterId=a")]
     [InlineData("Argument 1 is not a setting, and is ignored", "a", "start", "--Kv:ClusterId", "a")]
     [InlineData("Argument 2 is not a setting, and is ignored", "a", "--Kv:ClusterId=a", "/data")]
+    [InlineData("Argument 2 is not a setting, and is ignored", "a=", "--Kv:ClusterId=a=", "environment")]
+    [InlineData("Argument 2 is not a setting, and is ignored", "a", "--Kv:ClusterId=a", "--environment")]
     [InlineData("Argument 2 begins with two dashes, but is the value of argument 1", "--a", "--Kv:ClusterId", "--a")]
     [InlineData("Argument 2 begins with two dashes, but is the value of argument 1", "--a=", "--Kv:ClusterId", "--a=")]
     [InlineData("Argument 2 begins with two dashes, but is the value of argument 1", "a", "--verbose", "--debug", "--Kv:ClusterId=a")]
@@ -79,32 +101,57 @@ public sealed class ProgramSettingsTests : IDisposable
         Assert.Equal(clusterId, settings["Kv:ClusterId"]);
     }
 
-    [Fact]
-    public async Task Both_programs_go_on_after_a_stray_argument()
+    [Theory]
+    [InlineData("--verbose")]
+    [InlineData(Secret)]
+    public async Task Both_programs_warn_of_a_stray_argument_and_go_on(string argument)
     {
-        await BothSayAsync("Argument 2 is not a setting, and is ignored", "--verbose");
-        await BothSayAsync("'Unknown'", "--verbose");
+        foreach (var error in await ErrorsOfBothAsync(argument))
+        {
+            Assert.StartsWith("Argument 2 is not a setting, and is ignored", error, StringComparison.Ordinal);
+            Assert.Contains("'Unknown'", error, StringComparison.Ordinal);
+        }
     }
 
-    [Fact]
-    public async Task A_settings_file_that_is_not_JSON_is_named_with_the_place_of_the_mistake()
+    [Theory]
+    [InlineData("-h", "127.0.0.1")]
+    [InlineData("--Kv:ClusterId", "-h")]
+    public async Task A_front_door_prints_no_help_for_an_h_that_has_a_value_or_is_one(params string[] args) =>
+        Assert.Equal(2, await FrontDoorApplication.RunAsync([Unknown, .. args], TextWriter.Null, TextWriter.Null));
+
+    [Theory]
+    [InlineData("{\n\"Kv\": {", "line 2")]
+    [InlineData($"{{\n\n\"Name\": node1,\n\"AdminKey\": \"{Secret}\" }}", "line 3")]
+    [InlineData("{ \"Name\": 1, \"Name\": 2 }", "'Name'")]
+    public async Task A_settings_file_that_cannot_be_used_is_named_with_the_place_of_the_mistake(string text, string place)
     {
         var file = Path.Combine(_directory.FullName, "appsettings.json");
-        await File.WriteAllTextAsync(file, "{\n\"Kv\": {");
-        await BothSayAsync(file, $"--contentRoot={_directory.FullName}");
-        await BothSayAsync("LineNumber: 1", $"--contentRoot={_directory.FullName}");
+        await File.WriteAllTextAsync(file, text);
+        await BothRefuseAsync(file, $"--contentRoot={_directory.FullName}");
+        await BothRefuseAsync(place, $"--contentRoot={_directory.FullName}");
     }
 
     [Fact]
     public Task A_content_root_that_is_missing_is_named() =>
-        BothSayAsync($"{_directory.FullName}/missing", $"--contentRoot={_directory.FullName}/missing");
+        BothRefuseAsync($"{_directory.FullName}/missing", $"--contentRoot={_directory.FullName}/missing");
 
-    private static async Task BothSayAsync(string text, params string[] args)
+    private static async Task BothRefuseAsync(string text, params string[] args)
+    {
+        foreach (var error in await ErrorsOfBothAsync(args))
+        {
+            Assert.Contains(text, error, StringComparison.Ordinal);
+            // A program that only warned would have come to the unknown setting.
+            Assert.DoesNotContain("'Unknown'", error, StringComparison.Ordinal);
+        }
+    }
+
+    /// <summary>What a node and a front door write to standard error. Neither may show the secret.</summary>
+    private static async Task<string[]> ErrorsOfBothAsync(params string[] args)
     {
         using StringWriter node = new(), door = new();
         Assert.Equal(2, await KvCommandLine.RunAsync(["serve", Unknown, .. args], TextWriter.Null, node));
-        Assert.Contains(text, node.ToString(), StringComparison.Ordinal);
         Assert.Equal(2, await FrontDoorApplication.RunAsync([Unknown, .. args], TextWriter.Null, door));
-        Assert.Contains(text, door.ToString(), StringComparison.Ordinal);
+        Assert.DoesNotContain(Secret, $"{node}{door}", StringComparison.Ordinal);
+        return [node.ToString(), door.ToString()];
     }
 }
