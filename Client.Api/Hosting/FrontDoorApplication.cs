@@ -27,7 +27,7 @@ internal static class FrontDoorApplication
     /// </summary>
     public static async Task<int> RunAsync(string[] args, TextWriter output, TextWriter error)
     {
-        // Beside another word, -h may be a value or have one.
+        // -h asks for help only if every other argument has an equals sign. Otherwise it may be a value, or have one.
         if (args.Contains("--help") || args.Where(static argument => !argument.Contains('=')).ToArray() is ["-h" or "-?"])
         {
             await output.WriteLineAsync(Usage);

@@ -4,68 +4,72 @@ namespace OrleansKv.Client.Api.Hosting;
 
 /// <summary>
 /// Checks the command line of a node or of a front door without a node. .NET drops an argument that is not a setting. For a name without
-/// a value, it takes whatever comes next. No message here shows a value or a stray argument, because either may be a secret.
+/// a value, it takes whatever comes next. Messages give an argument's position and never its text, which may hold a secret.
 /// </summary>
 internal static partial class ProgramArguments
 {
     /// <summary>The sections that the programs read.</summary>
     private const string Sections = "(Kv|Logging|Kestrel)";
 
-    /// <summary>The web host's settings for addresses and for settings files. They stand in no section.</summary>
-    private const string HostNames = "(urls|https?_ports|AllowedHosts|contentRoot|environment)";
+    /// <summary>The usual settings of the web host. They stand in no section.</summary>
+    private const string HostNames = "(urls|https?_ports|preferHostingUrls|AllowedHosts|contentRoot|environment|shutdownTimeoutSeconds)";
 
-    /// <summary>Refuses mistakes that plainly lose a setting. A stray argument gets only a warning, so scripts keep working.</summary>
+    /// <summary>Refuses mistakes that plainly lose a setting. What may be harmless gets only a warning, so scripts keep working.</summary>
+    /// <returns>The arguments without a last name that has no value, so that the caller can append a setting.</returns>
     /// <exception cref="ArgumentException">A setting would be lost.</exception>
-    public static void Check(string[] args, TextWriter warnings)
+    public static string[] Check(string[] args, TextWriter warnings)
     {
         for (var i = 0; i < args.Length; i++)
         {
-            var (argument, next) = (args[i], args.ElementAtOrDefault(i + 1));
-            if (IsMiswritten(argument)) throw new ArgumentException($"Argument {i + 1} is not written as a setting: --Section:Name=VALUE.");
+            var (argument, next, position) = (args[i], args.ElementAtOrDefault(i + 1), i + 1);
+            if (IsMiswritten(argument))
+                throw new ArgumentException($"Argument {position} is not written as a setting. Write --Section:Name=VALUE.");
             if (argument.Split('=', 2) is [var name, var value])
             {
                 // A space after the equals sign leaves the setting empty. For an access key, that lets everybody in.
-                if (value.Length == 0 && InSection().IsMatch(name) && next is [not '-', ..] && !IsSetting(next)) throw NoValue(name);
+                if (value.Length == 0 && InSection().IsMatch(name) && next is [not '-', ..] && !IsSetting(next)) throw NoValue(position);
+                CheckName(name, position, warnings);
             }
             else if (next is not null && (argument is ['-', '-', ..] or ['/', ..]))
             {
-                CheckValue(argument, next, i + 1, warnings);
+                CheckName(argument, position, warnings);
+                CheckValue(next, position, warnings);
                 i++;
-            }
-            else if (InSection().IsMatch(argument))
-            {
-                throw NoValue(argument);
             }
             else if (argument.Length > 0)
             {
-                warnings.WriteLine($"Argument {i + 1} is not a setting, and is ignored. If it belongs to a value, put quotes around both.");
+                if (InSection().IsMatch(argument)) throw NoValue(position);
+                warnings.WriteLine($"Argument {position} is not a setting, and is ignored. Put quotes around a value with spaces.");
+                if (next is null) return args[..^1];
             }
         }
+
+        return args;
     }
 
-    /// <summary>Checks the argument that follows a name without an equals sign.</summary>
-    private static void CheckValue(string name, string value, int position, TextWriter warnings)
+    /// <summary>.NET accepts any name. A mistyped section would go unnoticed, because nothing reads it.</summary>
+    private static void CheckName(string name, int position, TextWriter warnings)
     {
-        if (IsSetting(value))
-        {
-            if (InSection().IsMatch(name)) throw NoValue(name);
-            throw new ArgumentException($"Argument {position} has no value, and would take argument {position + 1} as its value.");
-        }
-
-        if (value is ['-', '-', ..])
-            warnings.WriteLine($"Argument {position + 1} begins with two dashes, but is the value of argument {position}.");
+        if (!InSection().IsMatch(name) && !HostSetting().IsMatch($"{name}="))
+            warnings.WriteLine($"Argument {position} is not a known setting, and may have no effect. Check its name.");
     }
 
-    private static ArgumentException NoValue(string argument)
+    /// <summary>Checks the argument that follows the name at <paramref name="position"/>.</summary>
+    private static void CheckValue(string value, int position, TextWriter warnings)
     {
-        // Quotes may have joined the name and its value.
-        var name = argument.Split()[0];
-        return new ArgumentException($"{name} has no value. Write {name}=VALUE, without a space.");
+        if (IsSetting(value)) throw NoValue(position);
+        if (value is ['-', '-', ..] or ['=', ..])
+            warnings.WriteLine($"Argument {position + 1} is taken as the value of argument {position}. To be sure, write --NAME=VALUE.");
     }
+
+    private static ArgumentException NoValue(int position) =>
+        new($"Argument {position} needs a value. Write --NAME=VALUE, with no space around the equals sign.");
 
     /// <summary>.NET throws for one dash with an equals sign. It drops or misreads the other wrong forms.</summary>
     private static bool IsMiswritten(string argument) =>
-        (argument is ['-', not '-', ..] && argument.Contains('=')) || (InSection().IsMatch(argument) && !WellWritten().IsMatch(argument));
+        (argument is ['-', not '-', ..] && argument.Contains('='))
+        || (InSection().IsMatch(argument) && !WellWritten().IsMatch(argument))
+        || SecondSetting().IsMatch(argument);
 
     /// <summary>Whether an argument is a setting, and not a value that only looks like one, such as <c>kv:a</c> or <c>/urls</c>.</summary>
     private static bool IsSetting(string argument) =>
@@ -78,6 +82,10 @@ internal static partial class ProgramArguments
     /// <summary>Two dashes, a slash or an equals sign make it a setting for .NET. No name in the section Kv has a space.</summary>
     [GeneratedRegex($@"^(--|/|(?=[^=]*=))(?!Kv:[^=]*\s){Sections}:", RegexOptions.IgnoreCase)]
     private static partial Regex WellWritten();
+
+    /// <summary>A setting after a space: quotes have made one argument of several.</summary>
+    [GeneratedRegex($@"\s--{Sections}:", RegexOptions.IgnoreCase)]
+    private static partial Regex SecondSetting();
 
     [GeneratedRegex($@"^(--{HostNames}\z|(--|/)?{HostNames}=)", RegexOptions.IgnoreCase)]
     private static partial Regex HostSetting();

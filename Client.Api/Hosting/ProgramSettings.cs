@@ -10,12 +10,11 @@ internal static class ProgramSettings
 {
     /// <summary>Makes the program's builder, with the settings of its files, its environment and its command line.</summary>
     /// <param name="args">The command line.</param>
-    /// <param name="warnings">Where a warning of a stray argument goes.</param>
+    /// <param name="warnings">Where warnings about arguments go.</param>
     /// <exception cref="ArgumentException">An argument, a settings file, a log level or an address cannot be used.</exception>
     public static WebApplicationBuilder CreateBuilder(string[] args, TextWriter warnings)
     {
-        ProgramArguments.Check(args, warnings);
-        var builder = Read(args);
+        var builder = Read(ProgramArguments.Check(args, warnings));
         CheckLogLevels(builder.Configuration);
         CheckAddresses(builder.Configuration);
         builder.Configuration.AddOrleansLogLevels();
@@ -26,8 +25,7 @@ internal static class ProgramSettings
     {
         try
         {
-            // The empty argument keeps a last name without a value from taking ReadOnce as its value.
-            return WebApplication.CreateBuilder([.. args, "", FrontDoorConfiguration.ReadOnce]);
+            return WebApplication.CreateBuilder([.. args, FrontDoorConfiguration.ReadOnce]);
         }
         catch (InvalidDataException exception)
         {

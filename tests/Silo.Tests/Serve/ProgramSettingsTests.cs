@@ -15,21 +15,22 @@ public sealed class ProgramSettingsTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     [Theory]
-    [InlineData("--Kv:Store:Directory has no value", "--Kv:Store:Directory")]
-    [InlineData("--Kv:Store:Directory has no value", "--Kv:Store:Directory", "--Kv:ClusterId=a")]
-    [InlineData("/kv:store:directory has no value", "/kv:store:directory")]
-    [InlineData("--Kv:Store:Directory has no value", "--Kv:Store:Directory", "/Kv:ClusterId", "a")]
-    [InlineData("--Kv:Access:AdminKey has no value", "--Kv:Access:AdminKey=", Secret)]
-    [InlineData("--Kv:Access:AdminKey has no value", "--Kv:Access:AdminKey=", $"{Secret}==")]
-    [InlineData("--Kv:Store:Directory has no value", "--Kv:Store:Directory=", "/data")]
-    [InlineData("--Kestrel:Certificates:Default:Password has no value", $"--Kestrel:Certificates:Default:Password {Secret}")]
-    [InlineData("Argument 2 has no value, and would take argument 3", $"--{Secret}", "--Kv:ClusterId=a")]
-    [InlineData("Argument 2 has no value, and would take argument 3", "--verbose", "Logging:LogLevel:Default=Debug")]
-    [InlineData("Argument 2 has no value, and would take argument 3", "--verbose", "--urls", "http://127.0.0.1:1")]
-    [InlineData("Argument 2 has no value, and would take argument 3", "--verbose", "--https_ports=1")]
-    [InlineData("Argument 2 has no value, and would take argument 3", "--verbose", "--contentRoot=/")]
-    [InlineData("Argument 2 has no value, and would take argument 3", "--verbose", "/environment=Staging")]
-    [InlineData("Argument 2 has no value, and would take argument 3", "--verbose", "AllowedHosts=localhost")]
+    [InlineData("Argument 2 needs a value", "--Kv:Store:Directory")]
+    [InlineData("Argument 2 needs a value", "--Kv:Store:Directory", "--Kv:ClusterId=a")]
+    [InlineData("Argument 2 needs a value", "/kv:store:directory")]
+    [InlineData("Argument 2 needs a value", "--Kv:Store:Directory", "/Kv:ClusterId", "a")]
+    [InlineData("Argument 2 needs a value", "--Kv:Access:AdminKey=", Secret)]
+    [InlineData("Argument 2 needs a value", "--Kv:Access:AdminKey=", $"{Secret}==")]
+    [InlineData("Argument 2 needs a value", "--Kv:Store:Directory=", "/data")]
+    [InlineData("Argument 2 needs a value", $"--Kv:Access:AdminKey:{Secret}")]
+    [InlineData("Argument 2 needs a value", $"--Kestrel:Certificates:Default:Password {Secret}")]
+    [InlineData("Argument 2 needs a value", $"--{Secret}", "--Kv:ClusterId=a")]
+    [InlineData("Argument 2 needs a value", "--verbose", "Logging:LogLevel:Default=Debug")]
+    [InlineData("Argument 2 needs a value", "--verbose", "--urls", "http://127.0.0.1:1")]
+    [InlineData("Argument 2 needs a value", "--verbose", "--https_ports=1")]
+    [InlineData("Argument 2 needs a value", "--verbose", "--contentRoot=/")]
+    [InlineData("Argument 2 needs a value", "--verbose", "/environment=Staging")]
+    [InlineData("Argument 2 needs a value", "--verbose", "AllowedHosts=localhost")]
     [InlineData("Argument 2 is not written as a setting", $"-x={Secret}")]
     [InlineData("Argument 2 is not written as a setting", "-Kv:ClusterId", "a")]
     [InlineData("Argument 2 is not written as a setting", "Kv:ClusterId", "a")]
@@ -37,6 +38,8 @@ public sealed class ProgramSettingsTests : IDisposable
     [InlineData("Argument 2 is not written as a setting", $"--Kv__Access__AdminKey={Secret}")]
     [InlineData("Argument 2 is not written as a setting", $"--Kv:Access:AdminKey {Secret}")]
     [InlineData("Argument 2 is not written as a setting", $"--Kv:Access:AdminKey {Secret}==")]
+    [InlineData("Argument 2 is not written as a setting", $"--Kv:Node:SiloPort=1 --Kv:Access:AdminKey={Secret}")]
+    [InlineData("Argument 2 is not written as a setting", $" --Kv:Access:AdminKey={Secret}")]
     [InlineData("Logging:LogLevel:Default is 'Info'", "--Logging:LogLevel:Default=Info")]
     [InlineData("Logging:Console:LogLevel:Orleans is 'Warn'", "--Logging:Console:LogLevel:Orleans=Warn")]
     [InlineData("urls has '127.0.0.1:1'", "--urls=127.0.0.1:1")]
@@ -75,11 +78,13 @@ public sealed class ProgramSettingsTests : IDisposable
     [InlineData("Argument 1 is not a setting, and is ignored", "a", "start", "--Kv:ClusterId", "a")]
     [InlineData("Argument 2 is not a setting, and is ignored", "a", "--Kv:ClusterId=a", "/data")]
     [InlineData("Argument 2 is not a setting, and is ignored", "a=", "--Kv:ClusterId=a=", "environment")]
-    [InlineData("Argument 2 is not a setting, and is ignored", "a", "--Kv:ClusterId=a", "--environment")]
-    [InlineData("Argument 2 begins with two dashes, but is the value of argument 1", "--a", "--Kv:ClusterId", "--a")]
-    [InlineData("Argument 2 begins with two dashes, but is the value of argument 1", "--a=", "--Kv:ClusterId", "--a=")]
-    [InlineData("Argument 2 begins with two dashes, but is the value of argument 1", "a", "--verbose", "--debug", "--Kv:ClusterId=a")]
-    public void An_odd_argument_that_loses_no_setting_gets_a_warning(string warning, string clusterId, params string[] args)
+    [InlineData("Argument 2 is taken as the value of argument 1", "=a", "--Kv:ClusterId", "=a")]
+    [InlineData("Argument 2 is not a known setting", "a", "--Kv:ClusterId=a", "--Kv.ClusterId", "b")]
+    [InlineData("Argument 2 is not a known setting", "a;", "--Kv:ClusterId=a;", "SslMode=VerifyFull")]
+    [InlineData("Argument 2 is taken as the value of argument 1", "--a", "--Kv:ClusterId", "--a")]
+    [InlineData("Argument 2 is taken as the value of argument 1", "--a=", "--Kv:ClusterId", "--a=")]
+    [InlineData("Argument 1 is not a known setting", "a", "--verbose", "--debug", "--Kv:ClusterId=a")]
+    public void An_odd_argument_that_may_be_harmless_gets_a_warning(string warning, string clusterId, params string[] args)
     {
         using var warnings = new StringWriter();
         using var settings = ProgramSettings.CreateBuilder(args, warnings).Configuration;
@@ -89,6 +94,16 @@ public sealed class ProgramSettingsTests : IDisposable
     }
 
     [Theory]
+    [InlineData("urls", "http://127.0.0.1:1")]
+    [InlineData("environment", "Staging")]
+    public void A_last_name_that_is_ignored_leaves_its_setting_as_it_was(string name, string value)
+    {
+        using var settings = ProgramSettings.CreateBuilder([$"--{name}={value}", $"--{name}"], TextWriter.Null).Configuration;
+        Assert.Equal(value, settings[name]);
+    }
+
+    [Theory]
+    [InlineData("", "--Kv:ClusterId=", "shutdownTimeoutSeconds=30", "/urls", "http://127.0.0.1:1", "--preferHostingUrls", "true")]
     [InlineData("kv:a", "--Kv:ClusterId", "kv:a")]
     [InlineData("-1", "--Kv:ClusterId", "-1", "")]
     [InlineData("/urls", "/Kv:ClusterId", "/urls")]
