@@ -12,10 +12,11 @@ internal static partial class ProgramArguments
     private const string Sections = "(Kv|Logging|Kestrel)";
 
     /// <summary>The usual settings of the web host. They stand in no section.</summary>
-    private const string HostNames = "(urls|https?_ports|preferHostingUrls|AllowedHosts|contentRoot|environment|shutdownTimeoutSeconds)";
+    private const string WebHostSettings =
+        "(urls|https?_ports|preferHostingUrls|AllowedHosts|contentRoot|environment|shutdownTimeoutSeconds)";
 
     /// <summary>Refuses mistakes that plainly lose a setting. What may be harmless gets only a warning, so scripts keep working.</summary>
-    /// <returns>The arguments without a last name that has no value, so that the caller can append a setting.</returns>
+    /// <returns>The arguments, without an ignored one at their end. That one could take the caller's next argument as its value.</returns>
     /// <exception cref="ArgumentException">A setting would be lost.</exception>
     public static string[] Check(string[] args, TextWriter warnings)
     {
@@ -50,7 +51,7 @@ internal static partial class ProgramArguments
     /// <summary>.NET accepts any name. A mistyped section would go unnoticed, because nothing reads it.</summary>
     private static void CheckName(string name, int position, TextWriter warnings)
     {
-        if (!InSection().IsMatch(name) && !HostSetting().IsMatch($"{name}="))
+        if (!InSection().IsMatch(name) && !WebHostSetting().IsMatch($"{name}="))
             warnings.WriteLine($"Argument {position} is not a known setting, and may have no effect. Check its name.");
     }
 
@@ -59,7 +60,7 @@ internal static partial class ProgramArguments
     {
         if (IsSetting(value)) throw NoValue(position);
         if (value is ['-', '-', ..] or ['=', ..])
-            warnings.WriteLine($"Argument {position + 1} is taken as the value of argument {position}. To be sure, write --NAME=VALUE.");
+            warnings.WriteLine($"Argument {position + 1} is taken as the value of argument {position}. If meant so, write --NAME=VALUE.");
     }
 
     private static ArgumentException NoValue(int position) =>
@@ -73,7 +74,8 @@ internal static partial class ProgramArguments
 
     /// <summary>Whether an argument is a setting, and not a value that only looks like one, such as <c>kv:a</c> or <c>/urls</c>.</summary>
     private static bool IsSetting(string argument) =>
-        (InSection().IsMatch(argument) && (argument is ['-' or '/', ..] || argument.Contains('='))) || HostSetting().IsMatch(argument);
+        (InSection().IsMatch(argument) && (argument is ['-' or '/', ..] || argument.Contains('=')))
+        || WebHostSetting().IsMatch(argument);
 
     /// <summary>A name in one of the sections, also in a wrong form such as <c>-Kv:a</c> or <c>--Kv__a</c>.</summary>
     [GeneratedRegex($"^[-/]*{Sections}(:|__)", RegexOptions.IgnoreCase)]
@@ -87,6 +89,6 @@ internal static partial class ProgramArguments
     [GeneratedRegex($@"\s--{Sections}:", RegexOptions.IgnoreCase)]
     private static partial Regex SecondSetting();
 
-    [GeneratedRegex($@"^(--{HostNames}\z|(--|/)?{HostNames}=)", RegexOptions.IgnoreCase)]
-    private static partial Regex HostSetting();
+    [GeneratedRegex($@"^(--{WebHostSettings}\z|(--|/)?{WebHostSettings}=)", RegexOptions.IgnoreCase)]
+    private static partial Regex WebHostSetting();
 }

@@ -52,7 +52,10 @@ internal static class ProgramSettings
         }
     }
 
-    /// <summary>Checks only the addresses that the web server uses: its endpoints, or else the URLs, or else the ports.</summary>
+    /// <summary>
+    /// Checks only the addresses that the web server uses: its endpoints, or else the URLs, or else the ports. With
+    /// <c>preferHostingUrls</c>, the URLs come first.
+    /// </summary>
     private static void CheckAddresses(IConfiguration configuration)
     {
         var urls = configuration.GetSection("urls");
