@@ -40,7 +40,7 @@ internal static partial class ProgramArguments
             else if (argument.Length > 0)
             {
                 if (InSection().IsMatch(argument)) throw NoValue(position);
-                warnings.WriteLine($"Argument {position} is not a setting, and is ignored. Put quotes around a value with spaces.");
+                warnings.WriteLine($"Argument {position} is not a setting, and is ignored. Write --NAME=VALUE, and put spaces in quotes.");
                 if (next is null) return args[..^1];
             }
         }
@@ -85,8 +85,11 @@ internal static partial class ProgramArguments
     [GeneratedRegex($@"^(--|/|(?=[^=]*=))(?!Kv:[^=]*\s){Sections}:", RegexOptions.IgnoreCase)]
     private static partial Regex WellWritten();
 
-    /// <summary>A setting after a space: quotes have made one argument of several.</summary>
-    [GeneratedRegex($@"\s--{Sections}:", RegexOptions.IgnoreCase)]
+    /// <summary>
+    /// A setting after a space: quotes have made one argument of several. A setting of the web host counts only with two dashes,
+    /// because a connection string may hold such a name.
+    /// </summary>
+    [GeneratedRegex($@"\s(--{Sections}:|[-/]*{Sections}(:|__)\S*=|--{WebHostSettings}[=\s])", RegexOptions.IgnoreCase)]
     private static partial Regex SecondSetting();
 
     [GeneratedRegex($@"^(--{WebHostSettings}\z|(--|/)?{WebHostSettings}=)", RegexOptions.IgnoreCase)]

@@ -40,6 +40,12 @@ public sealed class ProgramSettingsTests : IDisposable
     [InlineData("Argument 2 is not written as a setting", $"--Kv:Access:AdminKey {Secret}==")]
     [InlineData("Argument 2 is not written as a setting", $"--Kv:Node:SiloPort=1 --Kv:Access:AdminKey={Secret}")]
     [InlineData("Argument 2 is not written as a setting", $" --Kv:Access:AdminKey={Secret}")]
+    [InlineData("Argument 2 is not written as a setting", $"--Logging:LogLevel:Default=Debug Kv:Access:AdminKey={Secret}")]
+    [InlineData("Argument 2 is not written as a setting", $"--Kv:ClusterId=a Kv__Access__AdminKey={Secret}")]
+    [InlineData("Argument 2 is not written as a setting", $"--Kv:ClusterId=a /Kv:Access:AdminKey={Secret}")]
+    [InlineData("Argument 2 is not written as a setting", $"--Kv:ClusterId=a --Kv:Access:AdminKey {Secret}")]
+    [InlineData("Argument 2 is not written as a setting", "--Kv:Store:Directory=/data --urls=http://127.0.0.1:1")]
+    [InlineData("Argument 2 is not written as a setting", "--Kv:Store:Directory=/data --environment Staging")]
     [InlineData("Logging:LogLevel:Default is 'Info'", "--Logging:LogLevel:Default=Info")]
     [InlineData("Logging:Console:LogLevel:Orleans is 'Warn'", "--Logging:Console:LogLevel:Orleans=Warn")]
     [InlineData("urls has '127.0.0.1:1'", "--urls=127.0.0.1:1")]
@@ -108,6 +114,8 @@ public sealed class ProgramSettingsTests : IDisposable
     [InlineData("-1", "--Kv:ClusterId", "-1", "")]
     [InlineData("/urls", "/Kv:ClusterId", "/urls")]
     [InlineData("--urls", "--Kv:ClusterId=--urls")]
+    [InlineData("my kv:a", "--Kv:ClusterId=my kv:a")]
+    [InlineData("a=1; environment=b", "--Kv:ClusterId", "a=1; environment=b")]
     public void A_plain_command_line_gets_no_warning(string clusterId, params string[] args)
     {
         using var warnings = new StringWriter();
