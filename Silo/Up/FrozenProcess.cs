@@ -10,6 +10,11 @@ internal sealed class FrozenProcess : IDisposable
 {
     private const string Script = """kill -STOP "$0" && echo frozen && if read -r _; then kill -CONT "$0"; else kill -KILL "$0"; fi""";
 
+    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(1);
+
+    /// <summary>Less than the time for which nodes wait for their tables, which the caller has locked.</summary>
+    private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(5);
+
     private readonly Process _keeper;
 
     private FrozenProcess(Process keeper) => _keeper = keeper;
@@ -20,9 +25,25 @@ internal sealed class FrozenProcess : IDisposable
     {
         var start = new ProcessStartInfo("/bin/sh", ["-c", Script, process.Id.ToString(CultureInfo.InvariantCulture)]) { RedirectStandardInput = true, RedirectStandardOutput = true };
         var frozen = new FrozenProcess(Process.Start(start)!);
-        if (await frozen._keeper.StandardOutput.ReadLineAsync() is not null) return frozen;
+        var isSignalled = await frozen._keeper.StandardOutput.ReadLineAsync() is not null;
+        if (isSignalled && await StopsWithinAsync(process, StopTime)) return frozen;
+        if (isSignalled) await frozen.ThawAsync();
         frozen.Dispose();
-        throw new IOException($"Process {process.Id} cannot be frozen.");
+        throw new IOException(isSignalled
+            ? $"Process {process.Id} did not stand still within {StopTime.TotalSeconds:0} s. It goes on."
+            : $"Process {process.Id} cannot be frozen.");
+    }
+
+    /// <summary>
+    /// Waits until a process has stopped. Its main thread takes the signal only when it gets a core. Until then the other threads go on,
+    /// and a node can store a write or lock the tables.
+    /// </summary>
+    internal static async Task<bool> StopsWithinAsync(Process process, TimeSpan limit)
+    {
+        using var look = new PeriodicTimer(LookInterval);
+        for (var began = Stopwatch.GetTimestamp(); IsRunning(process); await look.WaitForNextTickAsync())
+            if (Stopwatch.GetElapsedTime(began) >= limit) return false;
+        return true;
     }
 
     /// <summary>Lets it go on.</summary>
@@ -38,5 +59,21 @@ internal sealed class FrozenProcess : IDisposable
         // Before its input ends: the process may be gone, and its number another one's.
         if (!_keeper.HasExited) _keeper.Kill();
         _keeper.Dispose();
+    }
+
+    /// <summary>Whether Linux shows the main thread as running (R), sleeping (S) or waiting for a disk (D).</summary>
+    private static bool IsRunning(Process process)
+    {
+        try
+        {
+            // The state follows the program's name, which may hold brackets itself.
+            var stat = File.ReadAllText(string.Create(CultureInfo.InvariantCulture, $"/proc/{process.Id}/stat"));
+            return stat[stat.LastIndexOf(')') + 2] is 'R' or 'S' or 'D';
+        }
+        catch (IOException)
+        {
+            // The process has ended, or this system has no /proc.
+            return false;
+        }
     }
 }

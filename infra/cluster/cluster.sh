@@ -208,6 +208,17 @@ kill_process() {
   while is_running "$1"; do sleep 0.05; done
 }
 
+# The main thread takes the signal only when it gets a core. Until then the other threads go on, and can store a write.
+freeze_process() {
+  local pid until=$((SECONDS + stop_seconds))
+  pid=$(cat "$data/$1.pid")
+  kill -STOP "$pid"
+  while grep -qs '^State:.[RSD]' "/proc/$pid/status"; do
+    [ $SECONDS -lt $until ] || { kill -CONT "$pid"; fail "$1 did not stand still within $stop_seconds s. It goes on."; }
+    sleep 0.01
+  done
+}
+
 stop_all() {
   # shellcheck disable=SC2046
   stop $(processes)
@@ -310,7 +321,7 @@ control() {
         printf 'KV_SILO=%q\n' "$KV_SILO" >>"$data/up.options"
       fi
       ;;
-    freeze) is_running "$name" || fail "$name is not running."; kill -STOP "$(cat "$data/$name.pid")" ;;
+    freeze) is_running "$name" || fail "$name is not running."; freeze_process "$name" ;;
     thaw) is_running "$name" || fail "$name is not running."; kill -CONT "$(cat "$data/$name.pid")" ;;
   esac
   echo "$name: $action done"
