@@ -86,10 +86,10 @@ internal static partial class ProgramArguments
     private static partial Regex WellWritten();
 
     /// <summary>
-    /// A setting after a space: quotes have made one argument of several. A setting of the web host counts only with two dashes,
-    /// because a connection string may hold such a name.
+    /// A setting after a space: quotes have made one argument of several. A connection string must not match. So a name has no
+    /// semicolon, and a setting of the web host counts only with two dashes.
     /// </summary>
-    [GeneratedRegex($@"\s(--{Sections}:|[-/]*{Sections}(:|__)\S*=|--{WebHostSettings}[=\s])", RegexOptions.IgnoreCase)]
+    [GeneratedRegex($@"\s((--|/){Sections}(:|__)|-?{Sections}(:|__)[^\s;=]*=|--{WebHostSettings}[=\s])", RegexOptions.IgnoreCase)]
     private static partial Regex SecondSetting();
 
     [GeneratedRegex($@"^(--{WebHostSettings}\z|(--|/)?{WebHostSettings}=)", RegexOptions.IgnoreCase)]

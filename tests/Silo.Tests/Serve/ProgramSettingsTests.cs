@@ -44,6 +44,8 @@ public sealed class ProgramSettingsTests : IDisposable
     [InlineData("Argument 2 is not written as a setting", $"--Kv:ClusterId=a Kv__Access__AdminKey={Secret}")]
     [InlineData("Argument 2 is not written as a setting", $"--Kv:ClusterId=a /Kv:Access:AdminKey={Secret}")]
     [InlineData("Argument 2 is not written as a setting", $"--Kv:ClusterId=a --Kv:Access:AdminKey {Secret}")]
+    [InlineData("Argument 2 is not written as a setting", $"--Kv:ClusterId=a --Kv__Access__AdminKey {Secret}")]
+    [InlineData("Argument 2 is not written as a setting", $"--Kv:ClusterId=a /Kv:Access:AdminKey {Secret}")]
     [InlineData("Argument 2 is not written as a setting", "--Kv:Store:Directory=/data --urls=http://127.0.0.1:1")]
     [InlineData("Argument 2 is not written as a setting", "--Kv:Store:Directory=/data --environment Staging")]
     [InlineData("Logging:LogLevel:Default is 'Info'", "--Logging:LogLevel:Default=Info")]
@@ -116,6 +118,8 @@ public sealed class ProgramSettingsTests : IDisposable
     [InlineData("--urls", "--Kv:ClusterId=--urls")]
     [InlineData("my kv:a", "--Kv:ClusterId=my kv:a")]
     [InlineData("a=1; environment=b", "--Kv:ClusterId", "a=1; environment=b")]
+    [InlineData("Name=My KV:prod;User=u", "--Kv:ClusterId=Name=My KV:prod;User=u")]
+    [InlineData("Database = kv__test;User=u", "--Kv:ClusterId=Database = kv__test;User=u")]
     public void A_plain_command_line_gets_no_warning(string clusterId, params string[] args)
     {
         using var warnings = new StringWriter();
