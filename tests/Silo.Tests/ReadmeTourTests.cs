@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
+using OrleansKv.Infra;
 using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo;
@@ -12,7 +13,7 @@ public sealed partial class ReadmeTourTests
     [Fact]
     public async Task Every_command_of_the_tour_works_as_printed()
     {
-        var root = RepositoryRoot();
+        var root = RepositoryFiles.Root;
         await using var up = await UpApplication.StartAsync(new UpSettings(5, 0, StoreSettings.Memory), CancellationToken.None);
         var port = new Uri(up.Url).Port.ToString(CultureInfo.InvariantCulture);
 
@@ -70,13 +71,6 @@ public sealed partial class ReadmeTourTests
         using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
         await bash.WaitForExitAsync(patience.Token);
         return (bash.ExitCode, await output + await error);
-    }
-
-    private static string RepositoryRoot()
-    {
-        for (var directory = new DirectoryInfo(AppContext.BaseDirectory); directory is not null; directory = directory.Parent)
-            if (File.Exists(Path.Combine(directory.FullName, "OrleansKv.sln"))) return directory.FullName;
-        throw new DirectoryNotFoundException("The repository's root was not found above the test's own directory.");
     }
 
     [GeneratedRegex(@"```sh\n(.*?)```", RegexOptions.Singleline)]
