@@ -40,7 +40,7 @@ internal static partial class ProgramArguments
             else if (argument.Length > 0)
             {
                 if (InSection().IsMatch(argument)) throw NoValue(position);
-                warnings.WriteLine($"Argument {position} is not a setting, and is ignored. Write --NAME=VALUE, and put spaces in quotes.");
+                warnings.WriteLine($"Argument {position} is not a setting, and is ignored. Write --NAME=VALUE; quote values with spaces.");
                 if (next is null) return args[..^1];
             }
         }

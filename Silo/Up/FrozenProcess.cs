@@ -12,7 +12,7 @@ internal sealed class FrozenProcess : IDisposable
 
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>Less than the time for which nodes wait for their tables, which the caller has locked.</summary>
+    /// <summary>The caller locks the tables meanwhile, and nodes wait only 10 s for that lock. So this must be shorter.</summary>
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(5);
 
     private readonly Process _keeper;
