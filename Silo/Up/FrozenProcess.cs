@@ -26,7 +26,7 @@ internal sealed class FrozenProcess : IDisposable
         var start = new ProcessStartInfo("/bin/sh", ["-c", Script, process.Id.ToString(CultureInfo.InvariantCulture)]) { RedirectStandardInput = true, RedirectStandardOutput = true };
         var frozen = new FrozenProcess(Process.Start(start)!);
         var isSignalled = await frozen._keeper.StandardOutput.ReadLineAsync() is not null;
-        if (isSignalled && await StopsWithinAsync(process, StopTime)) return frozen;
+        if (isSignalled && await StopsInTimeAsync(process)) return frozen;
         if (isSignalled) await frozen.ThawAsync();
         frozen.Dispose();
         throw new IOException(isSignalled
@@ -38,11 +38,11 @@ internal sealed class FrozenProcess : IDisposable
     /// Waits until a process has stopped. Its main thread takes the signal only when it gets a core. Until then the other threads go on,
     /// and a node can store a write or lock the tables.
     /// </summary>
-    internal static async Task<bool> StopsWithinAsync(Process process, TimeSpan limit)
+    private static async Task<bool> StopsInTimeAsync(Process process)
     {
         using var look = new PeriodicTimer(LookInterval);
         for (var began = Stopwatch.GetTimestamp(); IsRunning(process); await look.WaitForNextTickAsync())
-            if (Stopwatch.GetElapsedTime(began) >= limit) return false;
+            if (Stopwatch.GetElapsedTime(began) >= StopTime) return false;
         return true;
     }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
 using OrleansKv.Infra;
 
@@ -9,17 +10,11 @@ public sealed class FrozenProcessTests : IDisposable
 {
     private readonly List<Process> _processes = [];
 
-    /// <summary>A process takes its signals only when it gets a core. These four wait for the same one.</summary>
-    public FrozenProcessTests()
-    {
-        for (var i = 0; i < 4; i++) _processes.Add(StartBusyOnOneCore());
-    }
-
     public void Dispose()
     {
         foreach (var process in _processes)
         {
-            process.Kill();
+            process.Kill(entireProcessTree: true);
             process.Dispose();
         }
     }
@@ -27,6 +22,7 @@ public sealed class FrozenProcessTests : IDisposable
     [Fact]
     public async Task A_process_that_waits_for_a_core_has_stopped_when_its_freeze_returns()
     {
+        StartFourOnOneCore();
         for (var i = 0; i < 20; i++)
         {
             var process = _processes[i % _processes.Count];
@@ -40,28 +36,38 @@ public sealed class FrozenProcessTests : IDisposable
     [Fact]
     public async Task A_process_that_waits_for_a_core_has_stopped_when_the_cluster_script_reports_its_freeze()
     {
-        using var data = new DataDirectory();
-        var node = Path.Combine(data.Info.FullName, "node-1");
-        await File.WriteAllTextAsync($"{node}.command", "");
+        StartFourOnOneCore();
         for (var i = 0; i < 20; i++)
         {
             var process = _processes[i % _processes.Count];
-            await File.WriteAllTextAsync($"{node}.pid", $"{process.Id}");
-            await RunScriptAsync("freeze", data);
+            Assert.Equal((0, "node-1: freeze done"), await RunScriptAsync("freeze", process));
             Assert.Equal("T", StateOf(process));
-            await RunScriptAsync("thaw", data);
+            Assert.Equal((0, "node-1: thaw done"), await RunScriptAsync("thaw", process));
         }
     }
 
     [Fact]
-    public async Task The_wait_for_a_process_that_does_not_stop_has_a_limit() =>
-        Assert.False(await FrozenProcess.StopsWithinAsync(_processes[0], TimeSpan.FromMilliseconds(20)));
+    public async Task A_freeze_fails_if_the_process_does_not_stop_in_time_and_the_process_goes_on()
+    {
+        var process = await StartUnstoppableAsync();
+        var refusal = await Assert.ThrowsAsync<IOException>(() => FrozenProcess.FreezeAsync(process));
+        Assert.Equal($"Process {process.Id} did not stand still within 5 s. It goes on.", refusal.Message);
+        await AssertGoesOnAsync(process);
+    }
+
+    [Fact]
+    [Trait("Part", "slow")]
+    public async Task The_cluster_script_fails_if_the_process_does_not_stop_in_time_and_the_process_goes_on()
+    {
+        var process = await StartUnstoppableAsync();
+        Assert.Equal((1, "kv: node-1 did not stand still within 30 s. It goes on."), await RunScriptAsync("freeze", process));
+        await AssertGoesOnAsync(process);
+    }
 
     [Fact]
     public async Task A_process_that_has_ended_cannot_be_frozen()
     {
-        var process = _processes[0];
-        process.Kill();
+        using var process = Process.Start("/bin/true");
         await process.WaitForExitAsync();
         var refusal = await Assert.ThrowsAsync<IOException>(() => FrozenProcess.FreezeAsync(process));
         Assert.Equal($"Process {process.Id} cannot be frozen.", refusal.Message);
@@ -69,19 +75,59 @@ public sealed class FrozenProcessTests : IDisposable
 
     private static string StateOf(Process process) => File.ReadAllText($"/proc/{process.Id}/stat").Split(' ')[2];
 
-    private static async Task RunScriptAsync(string action, DataDirectory data)
+    /// <summary>Runs the cluster script with the process as node-1. Returns the script's exit code and all that it printed.</summary>
+    private static async Task<(int Code, string Text)> RunScriptAsync(string action, Process process)
     {
+        using var data = new DataDirectory();
+        var node = Path.Combine(data.Info.FullName, "node-1");
+        await File.WriteAllTextAsync($"{node}.command", "");
+        await File.WriteAllTextAsync($"{node}.pid", $"{process.Id}");
         string[] arguments = [RepositoryFiles.PathOf("infra/cluster/cluster.sh"), action, "node-1", "--data", data.Info.FullName];
-        using var script = Process.Start(new ProcessStartInfo("bash", arguments) { RedirectStandardOutput = true })!;
-        Assert.Equal($"node-1: {action} done", await script.StandardOutput.ReadLineAsync());
+        var start = new ProcessStartInfo("bash", arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
+        using var script = Process.Start(start)!;
+        var text = await Task.WhenAll(script.StandardOutput.ReadToEndAsync(), script.StandardError.ReadToEndAsync());
+        await script.WaitForExitAsync();
+        return (script.ExitCode, string.Concat(text).TrimEnd());
     }
 
-    /// <summary>Starts a shell that loops for as long as the tests' process lives.</summary>
-    private static Process StartBusyOnOneCore()
+    /// <summary>Ends the child of an unstoppable process. If SIGSTOP is still pending, the process stops then and prints nothing.</summary>
+    private static async Task AssertGoesOnAsync(Process process)
     {
-        var process = Process.Start("/bin/sh", ["-c", "while kill -0 $PPID; do :; done"]);
-        var cores = process.ProcessorAffinity;
-        process.ProcessorAffinity = cores & -cores;
+        process.StandardInput.Close();
+        Assert.Equal("goes on", await process.StandardOutput.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(30)));
+    }
+
+    /// <summary>
+    /// Starts a process that waits in the kernel, as for a disk that hangs, and so cannot stop. With CLONE_VFORK it waits there until its
+    /// child has ended. The child ends when the input is closed.
+    /// </summary>
+    private async Task<Process> StartUnstoppableAsync()
+    {
+        var clone = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 56 : 220;
+        const int VforkAndSigchld = 0x4000 | 17;
+        var script = $$"""
+            $| = 1;
+            if (syscall({{clone}}, {{VforkAndSigchld}}, 0)) { print "goes on\n" } else { print "waits\n"; <STDIN> }
+            """;
+        var start = new ProcessStartInfo("perl", ["-e", script]) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        var process = Process.Start(start)!;
+        _processes.Add(process);
+        Assert.Equal("waits", await process.StandardOutput.ReadLineAsync());
         return process;
+    }
+
+    /// <summary>
+    /// A process takes its signals only when it gets a core. These four shells wait for the same one, and loop for as long as the tests'
+    /// process lives.
+    /// </summary>
+    private void StartFourOnOneCore()
+    {
+        for (var i = 0; i < 4; i++)
+        {
+            var process = Process.Start("/bin/sh", ["-c", "while kill -0 $PPID; do :; done"]);
+            _processes.Add(process);
+            var cores = process.ProcessorAffinity;
+            process.ProcessorAffinity = cores & -cores;
+        }
     }
 }
