@@ -8,6 +8,9 @@ namespace OrleansKv.Silo.Up;
 [SupportedOSPlatform("linux")]
 public sealed class FrozenProcessTests : IDisposable
 {
+    /// <summary>Longer than all limits of a freeze. Without it a test would hang where such a limit is broken.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+
     private readonly List<Process> _processes = [];
 
     public void Dispose()
@@ -50,7 +53,7 @@ public sealed class FrozenProcessTests : IDisposable
     public async Task A_freeze_fails_if_the_process_does_not_stop_in_time_and_the_process_goes_on()
     {
         var process = await StartUnstoppableAsync();
-        var refusal = await Assert.ThrowsAsync<IOException>(() => FrozenProcess.FreezeAsync(process));
+        var refusal = await Assert.ThrowsAsync<IOException>(() => FrozenProcess.FreezeAsync(process).WaitAsync(Timeout));
         Assert.Equal($"Process {process.Id} did not stand still within 5 s. It goes on.", refusal.Message);
         await AssertGoesOnAsync(process);
     }
@@ -84,17 +87,19 @@ public sealed class FrozenProcessTests : IDisposable
         await File.WriteAllTextAsync($"{node}.pid", $"{process.Id}");
         string[] arguments = [RepositoryFiles.PathOf("infra/cluster/cluster.sh"), action, "node-1", "--data", data.Info.FullName];
         var start = new ProcessStartInfo("bash", arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
+        // Bash warns of a locale that is not installed.
+        start.Environment["LC_ALL"] = "C";
         using var script = Process.Start(start)!;
-        var text = await Task.WhenAll(script.StandardOutput.ReadToEndAsync(), script.StandardError.ReadToEndAsync());
+        var text = await Task.WhenAll(script.StandardOutput.ReadToEndAsync(), script.StandardError.ReadToEndAsync()).WaitAsync(Timeout);
         await script.WaitForExitAsync();
         return (script.ExitCode, string.Concat(text).TrimEnd());
     }
 
-    /// <summary>Ends the child of an unstoppable process. If SIGSTOP is still pending, the process stops then and prints nothing.</summary>
+    /// <summary>Lets an unstoppable process leave the kernel, and checks that it runs on. A pending SIGSTOP would stop it now.</summary>
     private static async Task AssertGoesOnAsync(Process process)
     {
         process.StandardInput.Close();
-        Assert.Equal("goes on", await process.StandardOutput.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(30)));
+        Assert.Equal("goes on", await process.StandardOutput.ReadLineAsync().WaitAsync(Timeout));
     }
 
     /// <summary>
@@ -103,6 +108,7 @@ public sealed class FrozenProcessTests : IDisposable
     /// </summary>
     private async Task<Process> StartUnstoppableAsync()
     {
+        // The number of the system call on x64, and on Arm64.
         var clone = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 56 : 220;
         const int VforkAndSigchld = 0x4000 | 17;
         var script = $$"""
