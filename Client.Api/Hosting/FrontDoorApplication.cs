@@ -17,7 +17,7 @@ internal static class FrontDoorApplication
           dotnet OrleansKv.Client.Api.dll [settings]   Runs the front door.
           dotnet OrleansKv.Client.Api.dll health       Checks the health of a running front door. health --help lists its options.
 
-        Write a setting as --Kv:Gateways:0=10.0.0.1:30000, in appsettings.json, or in the environment (Kv__Gateways__0).
+        Write a setting as --Kv:Clustering:Seeds=10.0.0.1, in appsettings.json, or in the environment (Kv__Clustering__Seeds).
         docs/clusters.md lists the settings.
         """;
 
@@ -90,7 +90,7 @@ internal static class FrontDoorApplication
     }
 
     /// <summary>Images of .NET set ports; an empty value takes that back.</summary>
-    private static bool HasUrl(IConfiguration configuration) =>
+    internal static bool HasUrl(IConfiguration configuration) =>
         !string.IsNullOrEmpty(configuration["urls"])
         || !string.IsNullOrEmpty(configuration["http_ports"])
         || !string.IsNullOrEmpty(configuration["https_ports"])

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using OrleansKv.Client.Api.Clustering;
+using OrleansKv.Seeds;
 
 namespace OrleansKv.Client.Api.Hosting;
 
@@ -16,6 +17,9 @@ internal static class FrontDoorConfiguration
     /// <summary>The section of the configuration.</summary>
     public const string Section = "Kv";
 
+    /// <summary>The refusal of settings that ask for two kinds of clustering.</summary>
+    public const string SeedsOrDatabase = "Kv:Clustering:Seeds and Kv:Clustering:Kind AdoNet exclude each other. Remove one of them.";
+
     /// <summary>Reads the section <see cref="Section"/>, and checks every value.</summary>
     /// <exception cref="ArgumentException">A value cannot be used; the message names it. Secrets are in no message.</exception>
     /// <exception cref="InvalidOperationException">A setting is not known, or not of its type; the message names it.</exception>
@@ -23,12 +27,24 @@ internal static class FrontDoorConfiguration
     {
         var settings = configuration.GetSection(Section).Get<FrontDoorSettings>(static binder => binder.ErrorOnUnknownConfiguration = true) ?? new FrontDoorSettings();
         settings = settings with { Api = ReadApi(configuration) };
+        if (settings.Clustering is { Kind: GatewayList.Static, Seeds: not null })
+            settings = settings with { Clustering = settings.Clustering with { Kind = GatewayList.Seeds } };
+        CheckSeeds(settings);
         settings.Api.Validate();
         settings.Failover.Validate();
         if (string.IsNullOrWhiteSpace(settings.ClusterId) || string.IsNullOrWhiteSpace(settings.ServiceId)) throw new ArgumentException("Kv:ClusterId and Kv:ServiceId must not be empty.");
         if (settings.Clustering.Kind == GatewayList.AdoNet) ClusteringDatabase.CheckConnectionString(settings.Clustering.ConnectionString, "Kv:Clustering:ConnectionString");
         if (settings.Clustering.Kind == GatewayList.AdoNet && settings.Gateways.Length > 0) throw new ArgumentException("Kv:Gateways is for Kv:Clustering:Kind Static; the database has the list otherwise.");
         return settings;
+    }
+
+    private static void CheckSeeds(FrontDoorSettings settings)
+    {
+        if (settings.Clustering is { Kind: GatewayList.AdoNet, Seeds.Length: > 0 }) throw new ArgumentException(SeedsOrDatabase);
+        if (settings.Clustering.Kind != GatewayList.Seeds) return;
+        Seed.ParseAll(settings.Clustering.Seeds, KvSeedsExtensions.DefaultGatewayPort, "Kv:Clustering:Seeds");
+        if (settings.Gateways.Length > 0)
+            throw new ArgumentException("Kv:Clustering:Seeds and Kv:Gateways exclude each other. Remove one of them.");
     }
 
     /// <summary>Reads the section <c>Kv:Api</c>; a setting that is not known is an error.</summary>

@@ -8,4 +8,7 @@ internal enum GatewayList
 
     /// <summary>From the silos' tables in PostgreSQL.</summary>
     AdoNet,
+
+    /// <summary>From seed nodes.</summary>
+    Seeds,
 }

@@ -4,6 +4,7 @@ using OrleansKv.Client.Api.Clustering;
 using OrleansKv.Configuration;
 using OrleansKv.Logging;
 using OrleansKv.Security;
+using OrleansKv.Seeds;
 
 namespace OrleansKv.Client.Api.Hosting;
 
@@ -28,6 +29,8 @@ internal static class OrleansClientComposition
             client.Configure<GatewayOptions>(options => options.GatewayListRefreshPeriod = RefreshPeriod);
             if (settings.Clustering.Kind == GatewayList.AdoNet)
                 client.UseAdoNetClustering(options => (options.Invariant, options.ConnectionString) = ("Npgsql", ClusteringDatabase.ForOrleans(settings.Clustering.ConnectionString!)));
+            else if (settings.Clustering.Kind == GatewayList.Seeds)
+                client.UseKvSeeds(settings.Clustering.Seeds!);
             else
                 client.UseStaticClustering(gateways.Length > 0 ? gateways : [new IPEndPoint(IPAddress.Loopback, EndpointOptions.DEFAULT_GATEWAY_PORT)]);
             if (settings.Tls is { } tls) client.UseKvTls(tls);

@@ -5,23 +5,22 @@ using Orleans.Placement;
 using OrleansKv.Handoff;
 using OrleansKv.Pacing;
 using OrleansKv.Pinning;
+using OrleansKv.Reminders;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
 
 namespace OrleansKv.AntiEntropy;
 
 /// <summary>
-/// Drives the exchanges that a node begins; pinned to the node. A timer begins what is due; a reminder sees to it that the grain, and so the timer, is there.
+/// Runs a node's hinted handoff and anti-entropy; pinned to the node. A reminder starts each round of either.
 /// Reentrant: exchanges run beside each other and beside questions about them.
 /// </summary>
 [Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing ring, INodeStore store, IServiceProvider services)
     : Grain, IAntiEntropyGrain, IRemindable
 {
-    private const string ReminderName = "anti-entropy";
-
-    /// <summary>So many ticks without one are trouble; a few are the end of another node, which had kept it.</summary>
-    private const int RemindersMissedToLog = 10;
+    internal const string HandoffReminder = "handoff";
+    internal const string ExchangeReminder = "anti_entropy";
 
     /// <summary>Exchanges with a node fail for so long before that is trouble: one that has ended, or stands still, is known to be down by then.</summary>
     private static readonly TimeSpan LongFailure = TimeSpan.FromSeconds(15);
@@ -29,7 +28,6 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
     /// <summary>So long a node is left alone after a failure: with one that has just died, exchanges of all ranges would fail.</summary>
     private static readonly TimeSpan FailurePause = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan ReminderPeriod = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan LongestTick = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MeetInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan VerifyTimeout = TimeSpan.FromMinutes(1);
@@ -42,6 +40,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
     private ExchangeSchedule _schedule = null!;
     private RangeFilling _filling = null!;
     private HandOver _handOver = null!;
+    private HintSender _hintSender = null!;
     private TimeSpan _started;
     private IGrainTimer? _meeting;
     private int _losses = store.Losses.Count;
@@ -52,8 +51,6 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
     private TimeSpan _verifyAt;
     private CancellationTokenSource _stopping = new();
     private bool _isVerifying;
-    private bool _isReminded = services.GetService<IReminderTable>() is null;
-    private int _remindersMissed;
     private int _widest;
     private int _running;
     private long _exchanges;
@@ -100,12 +97,13 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         _widest = Math.Max(_buckets.Defaults.N, _buckets.Reserved.N);
         Follow();
         var tick = options.Interval / 4 is var quarter && quarter < LongestTick ? quarter : LongestTick;
-        Every(tick, TickAsync);
-        Every(handoff.RetryInterval, new HintSender(hints, handoff, _services, ConflictOfAsync, foreground, _logger).ContinueAsync);
-        _meeting = Every(MeetInterval, MeetOthersAsync);
-
-        IGrainTimer Every(TimeSpan period, Func<Task> run) =>
-            this.RegisterGrainTimer(run, new GrainTimerCreationOptions(period, period) { Interleave = true });
+        _hintSender = new HintSender(hints, handoff, _services, ConflictOfAsync, foreground, _logger);
+        _meeting = this.RegisterGrainTimer(
+            MeetOthersAsync, new GrainTimerCreationOptions(MeetInterval, MeetInterval) { Interleave = true });
+        // Not the silo's reminder service, which may be an application's and depend on other silos.
+        var reminders = services.GetRequiredService<NodeReminders>();
+        await reminders.RegisterOrUpdateReminder(this.GetGrainId(), ExchangeReminder, tick, tick);
+        await reminders.RegisterOrUpdateReminder(this.GetGrainId(), HandoffReminder, handoff.RetryInterval, handoff.RetryInterval);
     }
 
     /// <inheritdoc/>
@@ -120,7 +118,13 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
     public ValueTask StartAsync() => ValueTask.CompletedTask;
 
     /// <inheritdoc/>
-    public Task ReceiveReminder(string reminderName, TickStatus status) => Task.CompletedTask;
+    public Task ReceiveReminder(string reminderName, TickStatus status)
+    {
+        // An earlier release may have left a reminder of another name in Orleans' table.
+        if (reminderName is not (HandoffReminder or ExchangeReminder)) return Task.CompletedTask;
+        KvMetrics.ReminderTicks.Add(1, reminderName);
+        return reminderName == HandoffReminder ? _hintSender.ContinueAsync() : RoundAsync();
+    }
 
     /// <inheritdoc/>
     public ValueTask<NodeNotes> MeetAsync(string node, string identity) => new(_filling.NoteAsync(node, identity, ring.Snapshot.Version));
@@ -186,7 +190,8 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         if (_filling.IsRemembered) _meeting?.Dispose();
     }
 
-    private async Task TickAsync()
+    /// <summary>Begins the exchanges that are due. Each that ends begins the next, until none is due.</summary>
+    private async Task RoundAsync()
     {
         FollowNow();
         KvMetrics.OldestExchange.Record(Oldest.TotalSeconds, KvMetrics.Of(Node));
@@ -203,21 +208,6 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         await _filling.ContinueAsync();
         BeginDue();
         if (!IsPaused && !_isVerifying && (_verified < _urgent || Now >= _verifyAt)) _ = VerifyNextAsync();
-        if (!_isReminded) await RemindAsync();
-    }
-
-    private async Task RemindAsync()
-    {
-        try
-        {
-            await this.RegisterOrUpdateReminder(ReminderName, ReminderPeriod, ReminderPeriod);
-            _isReminded = true;
-        }
-        catch (Exception exception)
-        {
-            // The next tick tries again: the timer is what matters while the silo lives.
-            if (++_remindersMissed == RemindersMissedToLog) _logger.NoReminder(Node, exception.Reason());
-        }
     }
 
     /// <summary>Follows the ring, and begins what it asks for.</summary>

@@ -33,9 +33,6 @@ internal static partial class AntiEntropyLog
     [LoggerMessage(1609, LogLevel.Warning, "The tree of range {Range} could not be held against the store: {Reason}")]
     public static partial void VerificationFailed(this ILogger logger, int range, string reason);
 
-    [LoggerMessage(1610, LogLevel.Warning, "Node {Node} has no reminder for anti-entropy: {Reason}; its timer runs without")]
-    public static partial void NoReminder(this ILogger logger, string node, string reason);
-
     [LoggerMessage(1611, LogLevel.Warning, "Node {Node} could not be asked about repair: {Reason}")]
     public static partial void NodeNotAsked(this ILogger logger, string node, string reason);
 

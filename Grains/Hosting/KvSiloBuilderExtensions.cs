@@ -15,6 +15,7 @@ using OrleansKv.Membership;
 using OrleansKv.Pacing;
 using OrleansKv.Pinning;
 using OrleansKv.Reaping;
+using OrleansKv.Reminders;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Log;
 using OrleansKv.Storage.Postgres;
@@ -94,6 +95,8 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<RingChanges>();
         services.AddSingleton<PlanViews>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<RingJournal>());
+        services.AddSingleton<NodeReminders>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<NodeReminders>());
         services.AddSingleton<ActiveNodes>();
         services.AddSingleton(static provider => KvMetrics.Beliefs.Add(NodeOf(provider), new MemberStates()));
         services.AddSingleton<IMemberStates>(static provider => provider.GetRequiredService<MemberStates>());
@@ -139,6 +142,7 @@ public static class KvSiloBuilderExtensions
         .LogSparingly<KeyRangeGrain>()
         .LogSparingly<ValueMerges>()
         .LogSparingly<AntiEntropyGrain>()
+        .LogSparingly<NodeReminders>()
         .LogSparingly<RepairGrain>()
         .LogSparingly<HintTable>()
         .LogSparingly<ReapGrain>()

@@ -44,6 +44,14 @@ public static class KvMetrics
     internal static readonly KnownCounter GossipExchanges = new(
         Meter, "kv.gossip.exchanges", "{exchange}", "Gossip exchanges that a node began, by outcome: done, timed_out or failed.", "kv.outcome", "done", "timed_out", "failed");
 
+    internal static readonly KnownCounter AddressExchanges = new(
+        Meter, "kv.address.exchanges", "{exchange}", "Address exchanges that a node began, by outcome: done, refused or failed.",
+        "kv.outcome", "done", "refused", "failed");
+
+    internal static readonly KnownCounter ReminderTicks = new(
+        Meter, "kv.reminder.ticks", "{tick}", "Rounds that a reminder has started, by reminder: handoff or anti_entropy.",
+        "kv.reminder", AntiEntropyGrain.HandoffReminder, AntiEntropyGrain.ExchangeReminder);
+
     internal static readonly KnownCounter Hints = new(
         Meter, "kv.hints", "{hint}", "Writes kept for nodes that could not be reached, by outcome: delivered, or dropped because there were too many or they were too old.",
         "kv.outcome", "delivered", "dropped");

@@ -13,7 +13,7 @@ internal static class NodeProcess
     /// <summary>It ran until it was told to stop.</summary>
     public const int Stopped = 0;
 
-    /// <summary>It could not start.</summary>
+    /// <summary>It could not start, or another process has its name.</summary>
     public const int NotStarted = 1;
 
     /// <summary>It is configured wrongly.</summary>
@@ -22,7 +22,7 @@ internal static class NodeProcess
     /// <summary>It ended by itself: its store failed, or it was removed from the cluster.</summary>
     public const int Ended = 3;
 
-    /// <summary>The other nodes had declared it dead. To be started again.</summary>
+    /// <summary>Its silo failed, or with AdoNet clustering the others had declared it dead. To be started again.</summary>
     public const int DeclaredDead = 4;
 
     /// <summary>What a stop that is to end now may still take.</summary>
@@ -30,10 +30,13 @@ internal static class NodeProcess
 
     /// <summary>Runs until it is told to stop. Returns how it ended; a reason goes to <paramref name="error"/>.</summary>
     /// <param name="args">Settings.</param>
+    /// <param name="flags">The short flags.</param>
     /// <param name="hasParent">Whether the process that started it tells it what to do: <see cref="ParentLink"/>.</param>
+    /// <param name="run">The run of <c>kv up</c> that it belongs to; null: none.</param>
     /// <param name="error">Where reasons go.</param>
     /// <param name="cancellationToken">Stops it.</param>
-    public static async Task<int> RunAsync(string[] args, bool hasParent, TextWriter error, CancellationToken cancellationToken)
+    public static async Task<int> RunAsync(
+        string[] args, ServeFlags flags, bool hasParent, string? run, TextWriter error, CancellationToken cancellationToken)
     {
         WebApplicationBuilder builder;
         var network = hasParent ? new SeverableNetwork() : null;
@@ -42,9 +45,10 @@ internal static class NodeProcess
         try
         {
             builder = ProgramSettings.CreateBuilder(args, error);
+            flags.ApplyTo(builder.Configuration);
             settings = ServeConfiguration.Read(builder.Configuration);
             Add(builder, settings);
-            ServeSilo.Add(builder, settings, network, reason => End(error, reason));
+            ServeSilo.Add(builder, settings, network, run, (code, reason) => End(error, code, reason));
             exporting = OtlpExport.Start(settings.Api.Meters, settings.Node.Name);
         }
         catch (Exception exception) when (exception is ArgumentException or InvalidOperationException or IOException)
@@ -81,6 +85,7 @@ internal static class NodeProcess
         builder.Services.AddKvApi(settings.Api);
         // A start that fails is told in a sentence, not in a stack.
         builder.Logging.AddFilter("Microsoft.Extensions.Hosting.Internal.Host", LogLevel.None);
+        builder.Logging.AddFilter("Orleans.Runtime.Silo", LogLevel.Critical);
         FrontDoorApplication.UseDefaultUrl(builder);
         DoorHttps.Add(builder);
         NodeTuning.AddTo(builder);
@@ -134,9 +139,9 @@ internal static class NodeProcess
     }
 
     /// <summary>At once: the others go on without it, and what it would still do in order could only be wrong. Its store recovers from its log.</summary>
-    private static void End(TextWriter error, string reason)
+    private static void End(TextWriter error, int code, string reason)
     {
-        error.WriteLine(reason + " Its process ends, to be started again.");
-        Environment.Exit(DeclaredDead);
+        error.WriteLine(reason);
+        Environment.Exit(code);
     }
 }

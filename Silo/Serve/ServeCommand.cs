@@ -8,6 +8,9 @@ internal static class ServeCommand
     /// <summary>Has the node listen to the process that has started it: <see cref="ParentLink"/>.</summary>
     public const string WithParent = "--with-parent";
 
+    /// <summary>Names the run of <c>kv up</c> that the node belongs to.</summary>
+    public const string Run = "--up-run";
+
     /// <summary>Makes the command; why a start fails goes to <paramref name="error"/>.</summary>
     public static Command Create(TextWriter error)
     {
@@ -17,10 +20,35 @@ internal static class ServeCommand
             Arity = ArgumentArity.ZeroOrMore,
         };
         var withParent = new Option<bool>(WithParent) { Hidden = true };
-        var command = new Command("serve", "Runs one node of a cluster of several processes, until it is told to stop.") { settings, withParent };
+        var run = new Option<string>(Run) { Hidden = true };
+        var name = Flag("--name", "The node's name, the same after every restart.");
+        var members = Flag("--members", "The nodes that the cluster begins with: name[/zone[/weight]],... The same on all nodes.");
+        var seeds = Flag("--seeds", "Nodes to ask for the addresses of the others: host[:port],... The port is 11111 when left out.");
+        var address = Flag("--address", "Where the node listens, and others reach it: host[:port]. HTTP is at port 8080 there.");
+        var data = Flag("--data", "The directory for the node's data; data when left out.");
+        var command = new Command("serve", "Runs one node of a cluster of several processes, until it is told to stop.")
+        {
+            settings, name, members, seeds, address, data, withParent, run,
+        };
         command.TreatUnmatchedTokensAsErrors = false;
         command.SetAction((parsed, cancellationToken) =>
-            NodeProcess.RunAsync([.. parsed.GetValue(settings) ?? [], .. parsed.UnmatchedTokens], parsed.GetValue(withParent), error, cancellationToken));
+        {
+            var flags = new ServeFlags(
+                parsed.GetValue(name), parsed.GetValue(members), parsed.GetValue(seeds), parsed.GetValue(address), parsed.GetValue(data));
+            string[] args = [.. parsed.GetValue(settings) ?? [], .. parsed.UnmatchedTokens];
+            return NodeProcess.RunAsync(args, flags, parsed.GetValue(withParent), parsed.GetValue(run), error, cancellationToken);
+        });
         return command;
+    }
+
+    private static Option<string> Flag(string name, string description)
+    {
+        var flag = new Option<string>(name) { Description = description };
+        // Without a value of its own, a flag would take the next setting.
+        flag.Validators.Add(result =>
+        {
+            if (result.Tokens is [{ Value: "" or ['-', '-', ..] }]) result.AddError($"{name} needs a value.");
+        });
+        return flag;
     }
 }

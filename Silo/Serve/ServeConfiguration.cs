@@ -25,6 +25,8 @@ internal static class ServeConfiguration
     {
         var settings = configuration.GetSection(Section).Get<ServeSettings>(static binder => binder.ErrorOnUnknownConfiguration = true) ?? new ServeSettings();
         settings = settings with { Api = FrontDoorConfiguration.ReadApi(configuration) };
+        if (settings.Clustering is { Kind: SiloClustering.Localhost, Seeds: not null })
+            settings = settings with { Clustering = settings.Clustering with { Kind = SiloClustering.Seeds } };
         CheckId(settings.ClusterId, nameof(settings.ClusterId));
         CheckId(settings.ServiceId, nameof(settings.ServiceId));
         Check(settings.Node);
@@ -105,6 +107,8 @@ internal static class ServeConfiguration
     {
         CheckPort(clustering.PrimaryPort, "Kv:Clustering:PrimaryPort");
         if (!Enum.IsDefined(clustering.Kind)) throw new ArgumentException($"Kv:Clustering:Kind is {clustering.Kind}; it must be {string.Join(" or ", Enum.GetNames<SiloClustering>())}.");
+        if (clustering.Kind == SiloClustering.Seeds) clustering.ReadSeeds();
+        else if (!string.IsNullOrEmpty(clustering.Seeds)) throw new ArgumentException(FrontDoorConfiguration.SeedsOrDatabase);
         if (clustering.Kind == SiloClustering.AdoNet) ClusteringDatabase.CheckConnectionString(clustering.ConnectionString, "Kv:Clustering:ConnectionString");
     }
 

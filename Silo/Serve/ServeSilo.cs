@@ -4,8 +4,8 @@ using OrleansKv.Client.Api.Clustering;
 using OrleansKv.Hosting;
 using OrleansKv.Security;
 using OrleansKv.Silo.Nodes;
+using OrleansKv.Silo.Seeds;
 using OrleansKv.Silo.Serve.Sockets;
-using OrleansKv.Silo.Tables;
 using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Silo.Serve;
@@ -19,23 +19,26 @@ internal static class ServeSilo
     /// <param name="builder">The application.</param>
     /// <param name="settings">The node's settings.</param>
     /// <param name="network">What its connections go through; null: nothing.</param>
-    /// <param name="end">Ends the process; it is given the reason.</param>
+    /// <param name="run">The run of <c>kv up</c> that the node belongs to; null: none.</param>
+    /// <param name="end">Ends the process; it is given the exit code and the reason.</param>
     /// <exception cref="ArgumentException">An address cannot be used; the message names it.</exception>
     /// <exception cref="IOException">The directory that it shares with others cannot be used.</exception>
-    public static void Add(WebApplicationBuilder builder, ServeSettings settings, SeverableNetwork? network, Action<string> end)
+    public static void Add(
+        WebApplicationBuilder builder, ServeSettings settings, SeverableNetwork? network, string? run, Action<int, string> end)
     {
         var advertised = ServeConfiguration.Resolve(settings.Node.AdvertisedAddress);
         builder.UseOrleans(silo =>
         {
-            NodeSilo.Configure(silo, (settings.ClusterId, settings.ServiceId), settings.Node.Name, endpoints => Configure(endpoints, settings.Node, advertised), end);
+            NodeSilo.Configure(
+                silo, (settings.ClusterId, settings.ServiceId), settings.Node.Name,
+                endpoints => Configure(endpoints, settings.Node, advertised),
+                reason => end(NodeProcess.DeclaredDead, $"{reason} Its process ends, to be started again."));
             DirectSockets.AddTo(silo);
             network?.AddTo(silo);
             if (settings.Tls is { } tls) silo.UseKvTls(tls);
-            if (settings.Clustering.Kind == SiloClustering.Localhost) AddTables(silo, settings, network);
-            else AddDatabase(silo, settings.Clustering);
-            NodeReminders.AddTo(silo);
+            if (settings.Clustering.Kind == SiloClustering.AdoNet) AddDatabase(silo, settings.Clustering);
+            else AddSeeds(silo, settings, run, reason => end(NodeProcess.NotStarted, reason));
             silo.AddOrleansKv(ServeConfiguration.NodeOptions(settings));
-            silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, NodeFormatCheck>();
             ServeConfiguration.Store(settings.Store).Use(silo, new SystemStoreDirectory(settings.Store.Directory));
         });
     }
@@ -50,12 +53,22 @@ internal static class ServeSilo
         endpoints.GatewayListeningEndpoint = new IPEndPoint(bind, node.GatewayPort);
     }
 
-    /// <summary>Who is cut off from the others does not reach what they share either: it would declare them dead.</summary>
-    private static void AddTables(ISiloBuilder silo, ServeSettings settings, SeverableNetwork? network)
+    private static void AddSeeds(ISiloBuilder silo, ServeSettings settings, string? run, Action<string> endDuplicate)
     {
-        var tables = new SiloTables(settings.Clustering.Directory ?? SiloTables.DirectoryOf(settings.ClusterId, settings.Clustering.PrimaryPort));
-        if (network is not null) tables.Access.Allowed = () => network.Whole;
-        tables.AddTo(silo);
+        SeedClustering.AddTo(silo, SourceOf(settings.Clustering, settings.ClusterId, run), endDuplicate);
+        StallWatch.AddTo(silo);
+    }
+
+    private static Func<IServiceProvider, ISeedSource> SourceOf(ServeClusteringSettings clustering, string clusterId, string? run)
+    {
+        if (clustering.Kind == SiloClustering.Localhost)
+        {
+            var directory = new DirectorySeeds(clustering.Directory ?? DirectorySeeds.DefaultDirectory(clusterId, clustering.PrimaryPort));
+            return _ => directory;
+        }
+
+        var seeds = clustering.ReadSeeds();
+        return services => run is null ? ActivatorUtilities.CreateInstance<StoredSeeds>(services, seeds) : new RunSeeds(seeds, run);
     }
 
     private static void AddDatabase(ISiloBuilder silo, ServeClusteringSettings clustering)
@@ -65,5 +78,26 @@ internal static class ServeSilo
         silo.UseAdoNetReminderService(options => (options.Invariant, options.ConnectionString) = (Npgsql, connection));
         // For grains of applications that share the silos: the store's own grains keep their states in the node's store.
         silo.AddAdoNetGrainStorageAsDefault(options => (options.Invariant, options.ConnectionString) = (Npgsql, connection));
+        silo.Configure<ClusterMembershipOptions>(Configure);
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, NodeFormatCheck>();
+        RetiredReminders.AddTo(silo);
+    }
+
+    /// <summary>
+    /// A silo whose process has ended refuses connections at once: it is dead after three probes, about two seconds. A silent one may only
+    /// be short of processor time. It is not declared dead while anything came from it in the last 15 s (three times the longest probe).
+    /// </summary>
+    private static void Configure(ClusterMembershipOptions membership)
+    {
+        membership.ProbeTimeout = TimeSpan.FromSeconds(2);
+        membership.MinProbeTimeout = TimeSpan.FromMilliseconds(500);
+        membership.MaxProbeTimeout = TimeSpan.FromSeconds(5);
+        membership.NumMissedProbesLimit = 3;
+        membership.NumVotesForDeathDeclaration = 2;
+        membership.TableRefreshTimeout = TimeSpan.FromSeconds(5);
+        // A silo that starts must reach all others that the table has heard of in the last 6 s. So one that stays away after a crash of
+        // all holds the others up for no longer. After that time, too, a silo that is left alone needs no second vote.
+        membership.IAmAliveTablePublishTimeout = TimeSpan.FromSeconds(2);
+        membership.NumMissedTableIAmAliveLimit = 3;
     }
 }

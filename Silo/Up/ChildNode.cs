@@ -1,9 +1,10 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using OrleansKv.Hosting;
 using OrleansKv.Ring;
+using OrleansKv.Silo.Seeds;
 using OrleansKv.Silo.Serve;
-using OrleansKv.Silo.Tables;
 
 namespace OrleansKv.Silo.Up;
 
@@ -14,14 +15,12 @@ internal sealed class ChildNode : IRunningNode, INodeFaults
 
     private readonly TaskCompletionSource<NodeEnding> _ending = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Process _process;
-    private readonly SiloTables _tables;
     private readonly Task _log;
     private string _lastLine = "";
     private FrozenProcess? _frozen;
 
-    private ChildNode(ProcessStartInfo start, SiloTables tables)
+    private ChildNode(ProcessStartInfo start)
     {
-        _tables = tables;
         _process = Process.Start(start)!;
         _log = CopyLogAsync();
     }
@@ -35,9 +34,10 @@ internal sealed class ChildNode : IRunningNode, INodeFaults
     /// <summary>Starts it, and waits until it has joined the others.</summary>
     /// <exception cref="IOException">It did not start; the message says why.</exception>
     /// <exception cref="NodeRemovedException">It was removed from the cluster.</exception>
-    public static async Task<IRunningNode> StartAsync(UpNode node, KvNodeOptions options, StoreSettings store, string tables, CancellationToken cancellationToken)
+    public static async Task<IRunningNode> StartAsync(
+        UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds, CancellationToken cancellationToken)
     {
-        var started = new ChildNode(StartInfo(node, options, store, tables), new SiloTables(tables));
+        var started = new ChildNode(StartInfo(node, options, store, seeds));
         try
         {
             var said = await started._process.StandardOutput.ReadLineAsync(cancellationToken).AsTask().WaitAsync(StartTime, cancellationToken);
@@ -65,11 +65,7 @@ internal sealed class ChildNode : IRunningNode, INodeFaults
 
     public Task HealAsync() => TellAsync(ParentLink.Heal);
 
-    public async Task PauseAsync()
-    {
-        // Not while it changes the tables: everybody else would have to wait.
-        using (await _tables.Access.LockAsync()) _frozen = await FrozenProcess.FreezeAsync(_process);
-    }
+    public async Task PauseAsync() => _frozen = await FrozenProcess.FreezeAsync(_process);
 
     public async Task ResumeAsync()
     {
@@ -136,20 +132,21 @@ internal sealed class ChildNode : IRunningNode, INodeFaults
         }
     }
 
-    private static ProcessStartInfo StartInfo(UpNode node, KvNodeOptions options, StoreSettings store, string tables)
+    private static ProcessStartInfo StartInfo(UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds)
     {
-        var start = new ProcessStartInfo("dotnet", [typeof(KvCommandLine).Assembly.Location, "serve", ServeCommand.WithParent])
+        var program = typeof(KvCommandLine).Assembly.Location;
+        var start = new ProcessStartInfo("dotnet", [program, "serve", ServeCommand.WithParent, ServeCommand.Run, seeds.Scope])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
-            // There are no settings in it that are not meant for this node.
-            WorkingDirectory = tables,
+            // A directory without an appsettings.json, which would not be meant for this node.
+            WorkingDirectory = RuntimeEnvironment.GetRuntimeDirectory(),
         };
         // What this process was told is meant for its own front door, and paths in it for its own directory.
         foreach (var inherited in start.Environment.Keys.Where(IsOwn).ToArray()) start.Environment.Remove(inherited);
         // In the environment, not on the command line, which is everybody's to read.
-        foreach (var (name, value) in Settings(node, options, store, tables)) start.Environment[name] = value;
+        foreach (var (name, value) in Settings(node, options, store, seeds)) start.Environment[name] = value;
         return start;
     }
 
@@ -157,7 +154,8 @@ internal sealed class ChildNode : IRunningNode, INodeFaults
         variable.StartsWith("Kv__", StringComparison.OrdinalIgnoreCase)
         || variable.StartsWith("Kestrel__", StringComparison.OrdinalIgnoreCase);
 
-    private static IEnumerable<(string Name, string? Value)> Settings(UpNode node, KvNodeOptions options, StoreSettings store, string tables)
+    private static IEnumerable<(string Name, string? Value)> Settings(
+        UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds)
     {
         yield return ("Kv__ClusterId", UpCluster.ClusterName);
         yield return ("Kv__ServiceId", UpCluster.ClusterName);
@@ -170,8 +168,7 @@ internal sealed class ChildNode : IRunningNode, INodeFaults
         }
         yield return ("Kv__Node__SiloPort", Text(node.Ports.Silo));
         yield return ("Kv__Node__GatewayPort", Text(node.Ports.Gateway));
-        yield return ("Kv__Clustering__Kind", nameof(SiloClustering.Localhost));
-        yield return ("Kv__Clustering__Directory", tables);
+        yield return ("Kv__Clustering__Seeds", string.Join(',', seeds.Seeds));
         yield return ("Kv__Store__Kind", store.Kind.ToString());
         yield return ("Kv__Store__Directory", store.DirectoryOf(node.Name));
         yield return ("Kv__Store__Fsync", FsyncText.Write(store.Fsync));

@@ -4,7 +4,7 @@ using OrleansKv.Hosting;
 using OrleansKv.Pacing;
 using OrleansKv.Ring;
 using OrleansKv.Silo.Nodes;
-using OrleansKv.Silo.Tables;
+using OrleansKv.Silo.Seeds;
 using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Silo.Up;
@@ -13,16 +13,14 @@ namespace OrleansKv.Silo.Up;
 internal sealed class LocalNode : IRunningNode
 {
     private readonly TaskCompletionSource<NodeEnding> _ending = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly SiloTables _tables;
     private readonly BreakableConnections _connections = new();
     private readonly KillableDirectory _directory;
     private readonly IHost _host;
     private readonly CancellationTokenSource _killed = new();
     private volatile bool _isSilent;
 
-    private LocalNode(UpNode node, KvNodeOptions options, StoreSettings store, string tables, MemoryLinks links, ProcessLoad load)
+    private LocalNode(UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds, MemoryLinks links, ProcessLoad load)
     {
-        _tables = new SiloTables(tables);
         _directory = new KillableDirectory(new SystemStoreDirectory(store.DirectoryOf(node.Name)));
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         // Of a node that was killed nothing is heard, as of a process.
@@ -34,10 +32,9 @@ internal sealed class LocalNode : IRunningNode
             NodeSilo.Configure(
                 silo, (UpCluster.ClusterName, UpCluster.ClusterName), node.Name, endpoints => NodeSilo.OnLoopback(endpoints, node.Ports.Silo, node.Ports.Gateway),
                 reason => _ending.TrySetResult(new NodeEnding(reason, ComesBack: true)));
-            _tables.AddTo(silo);
-            NodeReminders.AddTo(silo);
             _connections.AddTo(silo);
             links.AddTo(silo);
+            SeedClustering.AddTo(silo, _ => seeds, reason => _ending.TrySetResult(new NodeEnding(reason, ComesBack: false)));
             silo.AddOrleansKv(options with { Joining = node.Joining });
             store.Use(silo, _directory);
         });
@@ -47,6 +44,9 @@ internal sealed class LocalNode : IRunningNode
         Data = Grains.GetGrain<IDataGrain>(0);
         Ring = _host.Services.GetRequiredService<CurrentRing>();
     }
+
+    /// <summary>The services of its silo.</summary>
+    public IServiceProvider Services => _host.Services;
 
     /// <summary>Makes references to grains that this node calls.</summary>
     public IGrainFactory Grains { get; }
@@ -68,10 +68,10 @@ internal sealed class LocalNode : IRunningNode
 
     /// <summary>Starts it.</summary>
     public static async Task<IRunningNode> StartAsync(
-        UpNode node, KvNodeOptions options, StoreSettings store, string tables, MemoryLinks links, ProcessLoad load,
+        UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds, MemoryLinks links, ProcessLoad load,
         CancellationToken cancellationToken)
     {
-        var started = new LocalNode(node, options, store, tables, links, load);
+        var started = new LocalNode(node, options, store, seeds, links, load);
         try
         {
             await started._host.StartAsync(cancellationToken);
@@ -105,7 +105,6 @@ internal sealed class LocalNode : IRunningNode
         _isSilent = true;
         // Not on this thread: the requests that go on elsewhere must not hold up the kill.
         _ = _killed.CancelAsync();
-        _tables.Access.CutOff();
         _directory.Kill();
         _connections.Break();
         return StopAsync(new CancellationToken(canceled: true));

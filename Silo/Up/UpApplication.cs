@@ -41,8 +41,8 @@ internal sealed class UpApplication : IAsyncDisposable
     /// <summary>The nodes' stores, for people.</summary>
     public string Store { get; }
 
-    /// <summary>The directory that the nodes' silos share: see <see cref="Silo.Tables.SiloTables"/>.</summary>
-    public string Tables => _cluster.Tables;
+    /// <summary>The nodes.</summary>
+    public UpCluster Cluster => _cluster;
 
     /// <summary>The administrator's access key; null where everybody may do everything.</summary>
     public string? Key { get; private init; }

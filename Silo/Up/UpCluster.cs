@@ -8,6 +8,8 @@ using OrleansKv.Hosting;
 using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Seeds;
+using OrleansKv.Silo.Seeds;
 
 namespace OrleansKv.Silo.Up;
 
@@ -24,8 +26,8 @@ internal sealed partial class UpCluster : IAsyncDisposable
     private readonly MemoryLinks _links = new();
     private readonly SemaphoreSlim _changes = new(1);
     private readonly CancellationTokenSource _stopping = new();
+    private readonly string _run = Guid.NewGuid().ToString("N");
     private ImmutableArray<UpNode> _nodes;
-    private DirectoryInfo? _tables;
 
     /// <summary>Prepares a cluster; nothing is started yet.</summary>
     /// <param name="options">The nodes' settings.</param>
@@ -51,9 +53,6 @@ internal sealed partial class UpCluster : IAsyncDisposable
     public string Engine =>
         $"Microsoft Orleans {typeof(Grain).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split(" ")[0].TrimEnd('.')}, {(HasFaults ? "a process for each node" : "all nodes in this process")}";
 
-    /// <summary>The directory that the nodes' silos share, while the cluster runs.</summary>
-    public string Tables => _tables!.FullName;
-
     /// <summary>The requests that the front door has handed to nodes in this process.</summary>
     public ProcessLoad Load { get; } = new();
 
@@ -70,13 +69,10 @@ internal sealed partial class UpCluster : IAsyncDisposable
     /// <summary>Starts every node that was not removed.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        // New with each start: nothing in it says anything of silos that have ended.
-        _tables = TablesDirectory.Create();
         _removed = _store.Removed;
         NoteNodes();
         var removed = new ConcurrentBag<RemovedNode>();
-        // Of silos that change Orleans' table at the same time all but one wait, for a second or two. Processes spend more than that on compiling: they start side by side, but no more of them than there are
-        // cores, which would only keep each other, and those that run, from answering.
+        // Processes spend their start on compiling. More of them than there are cores would only keep each other from answering.
         var atOnce = new ParallelOptions { MaxDegreeOfParallelism = HasFaults ? Environment.ProcessorCount : 1, CancellationToken = cancellationToken };
         await Parallel.ForEachAsync(_nodes.Where(node => _removed.All(known => known.Node != node.Name)), atOnce, async (node, cancellation) =>
         {
@@ -134,7 +130,6 @@ internal sealed partial class UpCluster : IAsyncDisposable
         try
         {
             await EndFaultsAsync();
-            // One after the other, as they start.
             foreach (var node in _nodes.Where(static node => node.IsRunning)) await node.Take().StopAsync(cancellationToken);
         }
         finally
@@ -147,7 +142,6 @@ internal sealed partial class UpCluster : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await StopAsync(new CancellationToken(canceled: true));
-        _tables?.Delete(recursive: true);
         _changes.Dispose();
         _stopping.Dispose();
         _logs.Dispose();
@@ -171,9 +165,10 @@ internal sealed partial class UpCluster : IAsyncDisposable
 
     private async Task StartAsync(UpNode node, CancellationToken cancellationToken)
     {
+        var seeds = new RunSeeds([.. _nodes.Select(static each => new Seed("127.0.0.1", each.Ports.Silo))], _run);
         var running = node.Running = HasFaults
-            ? await ChildNode.StartAsync(node, _options, _store, Tables, cancellationToken)
-            : await LocalNode.StartAsync(node, _options, _store, Tables, _links, Load, cancellationToken);
+            ? await ChildNode.StartAsync(node, _options, _store, seeds, cancellationToken)
+            : await LocalNode.StartAsync(node, _options, _store, seeds, _links, Load, cancellationToken);
         running.Ring?.Became += ring => NoteRemoved(RemovedNode.AllOf(ring));
         _ = FollowAsync(node, running);
     }

@@ -23,7 +23,7 @@ internal static class UpKey
         var key = AccessKeyText.Create();
         // A leftover file would pass its permissions on to the key.
         File.Delete(path + ".new");
-        using (var file = new StreamWriter(Tables.OwnFile.Open(path + ".new", FileMode.CreateNew))) file.WriteLine(key);
+        using (var file = new StreamWriter(OwnFile.Open(path + ".new", FileMode.CreateNew))) file.WriteLine(key);
         DurableFiles.Rename(path + ".new", path, overwrite: false);
         return key;
     }

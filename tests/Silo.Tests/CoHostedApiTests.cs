@@ -9,7 +9,7 @@ using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Hosting;
 using OrleansKv.Silo.Nodes;
-using OrleansKv.Silo.Tables;
+using OrleansKv.Silo.Seeds;
 using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo;
@@ -21,14 +21,13 @@ public sealed class CoHostedApiTests
     public async Task The_endpoints_work_in_a_silo_s_own_web_application()
     {
         var options = new KvNodeOptions { Members = UpCluster.Members(1) };
-        using var data = new DataDirectory();
         var ports = NodePorts.Find(1)[0];
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.UseOrleans(silo =>
         {
             NodeSilo.Configure(silo, (UpCluster.ClusterName, UpCluster.ClusterName), "node-1", endpoints => NodeSilo.OnLoopback(endpoints, ports.Silo, ports.Gateway), Assert.Fail);
-            new SiloTables(data.Info.FullName).AddTo(silo);
+            SeedClustering.AddTo(silo, static _ => new RunSeeds([], "alone"), Assert.Fail);
             silo.AddOrleansKv(options);
         });
         builder.Services.AddKvApi(new ApiOptions());

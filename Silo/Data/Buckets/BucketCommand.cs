@@ -6,6 +6,7 @@ using OrleansKv.Client.Api.Buckets;
 using OrleansKv.Coordination;
 using OrleansKv.Silo.Data.Screen;
 using Spectre.Console;
+using BucketDocument = OrleansKv.Client.Api.Buckets.BucketDocument;
 
 namespace OrleansKv.Silo.Data.Buckets;
 

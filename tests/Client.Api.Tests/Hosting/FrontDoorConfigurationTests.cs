@@ -19,6 +19,7 @@ public sealed class FrontDoorConfigurationTests
     [Theory]
     [InlineData("Gateway:0", "a:1", "Gateway")]
     [InlineData("Clustering:Kind", "AdoNet", "Kv:Clustering:ConnectionString must be set")]
+    [InlineData("Clustering:Seeds", "a:0", "Kv:Clustering:Seeds has 'a:0'")]
     [InlineData("ClusterId", " ", "Kv:ClusterId and Kv:ServiceId must not be empty")]
     [InlineData("Api:MaxConnections", "0", "MaxConnections")]
     [InlineData("Failover:AttemptTimeout", "0", "Kv:Failover:AttemptTimeout")]
@@ -32,6 +33,16 @@ public sealed class FrontDoorConfigurationTests
     [Fact]
     public void Gateways_of_its_own_and_the_database_exclude_each_other() =>
         Assert.Contains("Kv:Gateways", Assert.Throws<ArgumentException>(() => Read(("Clustering:Kind", "AdoNet"), ("Clustering:ConnectionString", "Host=x"), ("Gateways:0", "a:1"))).Message, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("Gateways:0", "a:1")]
+    [InlineData("Clustering:Kind", "AdoNet")]
+    public void Seeds_select_their_kind_and_exclude_the_others(string setting, string value)
+    {
+        Assert.Equal(GatewayList.Seeds, Read(("Clustering:Seeds", "a")).Clustering.Kind);
+        var refusal = Assert.Throws<ArgumentException>(() => Read(("Clustering:Seeds", "a"), (setting, value)));
+        Assert.Contains("exclude each other", refusal.Message, StringComparison.Ordinal);
+    }
 
     [Fact]
     public void A_secret_is_in_no_message_and_no_text()

@@ -12,14 +12,14 @@ namespace OrleansKv.Handoff;
 [Collection(TimedClusters.Name)]
 public sealed class HandoffWithoutRemindersTests
 {
-    /// <summary>Anti-entropy has no reminder, which starts the look for what is to be handed over.</summary>
+    /// <summary>The tick of a reminder has failed.</summary>
     private const int NotReminded = 1610;
 
     private readonly ConcurrentDictionary<string, FaultyNodeStore> _stores = new();
     private readonly LoggedEvents _events = new();
 
     [Fact]
-    public async Task A_silo_that_has_no_reminders_hands_over_without_a_word_about_them()
+    public async Task A_silo_without_a_reminder_service_hands_over_by_the_node_s_own_reminders()
     {
         await using var kv = await KvTestCluster.StartAsync(
             4,

@@ -1,7 +1,7 @@
+using System.Diagnostics;
 using System.Net;
 using System.Text.Json;
 using OrleansKv.Client.Api.Coordinators;
-using OrleansKv.Silo.Tables;
 using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Drill;
@@ -60,10 +60,10 @@ public sealed class FaultControlTests(FaultControlTests.RunningCluster running) 
     }
 
     [Fact]
-    public async Task A_node_that_the_others_have_declared_dead_ends_alone_and_is_started_again()
+    public async Task A_node_whose_process_dies_is_started_again()
     {
         var before = await AddressAsync();
-        await DeathSentence.PassAsync(running.Up.Tables, "node-2");
+        using (var process = ProcessOf(running.Data, "node-2")) process.Kill();
         using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         for (var i = 0; await AddressAsync() is var address && (address is null || address == before); i++)
         {
@@ -77,6 +77,21 @@ public sealed class FaultControlTests(FaultControlTests.RunningCluster running) 
                 ? address.GetString()
                 : null;
     }
+
+    /// <summary>The process that holds the lock of a node's store.</summary>
+    private static Process ProcessOf(DirectoryInfo data, string node) => Process.GetProcessesByName("dotnet").Single(process =>
+    {
+        try
+        {
+            var files = new DirectoryInfo($"/proc/{process.Id}/fd").GetFiles();
+            return files.Any(file => file.LinkTarget == Path.Combine(data.FullName, node, "lock"));
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // It has ended meanwhile, or belongs to another user.
+            return false;
+        }
+    });
 
     [Fact]
     public async Task A_cluster_stops_in_order_while_a_node_is_paused_and_another_one_cut_off()

@@ -22,6 +22,55 @@ public sealed class ServeConfigurationTests
     }
 
     [Fact]
+    public void Seeds_select_their_kind_of_clustering()
+    {
+        var clustering = ReadWith(("Clustering:Seeds", "kv-1, 10.0.0.2:7,")).Clustering;
+        Assert.Equal(SiloClustering.Seeds, clustering.Kind);
+        Assert.Equal("kv-1:11111 10.0.0.2:7", string.Join(' ', clustering.ReadSeeds()));
+    }
+
+    [Fact]
+    public void Seeds_that_are_missing_or_stand_beside_a_database_are_refused()
+    {
+        Assert.Contains("Kv:Clustering:Seeds must name", Refusal(("Clustering:Kind", "Seeds")));
+        Assert.Contains("Kv:Clustering:Seeds must name", Refusal(("Clustering:Seeds", "")));
+        Assert.Contains("exclude each other", Refusal(("Clustering:Kind", "AdoNet"), ("Clustering:Seeds", "kv-1")));
+    }
+
+    [Fact]
+    public void Short_flags_win_over_their_settings_and_the_address_is_used_for_all_ports()
+    {
+        using var configuration = new ConfigurationManager { ["Kv:Node:Name"] = "other" };
+        new ServeFlags("a", "a,b", "kv-1", "127.0.0.2:7", "here").ApplyTo(configuration);
+        var settings = ServeConfiguration.Read(configuration);
+        Assert.Equal(("a,b", "kv-1", "here"), (settings.Members, settings.Clustering.Seeds, settings.Store.Directory));
+        Assert.Equal(
+            new NodeSettings { Name = "a", AdvertisedAddress = "127.0.0.2", BindAddress = "127.0.0.2", SiloPort = 7 }, settings.Node);
+        Assert.Equal("http://127.0.0.2:8080", configuration["urls"]);
+    }
+
+    [Fact]
+    public void The_address_flag_keeps_a_bind_address_and_URLs_that_are_set()
+    {
+        using var configuration = new ConfigurationManager { ["Kv:Node:BindAddress"] = "::", ["urls"] = "https://[::1]:1" };
+        new ServeFlags("a", "a", null, "::1", null).ApplyTo(configuration);
+        var node = ServeConfiguration.Read(configuration).Node;
+        Assert.Equal(new NodeSettings { Name = "a", AdvertisedAddress = "::1", BindAddress = "::" }, node);
+        Assert.Equal("https://[::1]:1", configuration["urls"]);
+    }
+
+    [Theory]
+    [InlineData("--data", "--Kv:ClusterId=a", "--data needs a value")]
+    [InlineData("--seeds", "", "--seeds needs a value")]
+    [InlineData("--address", "0.0.0.0", "--address has '0.0.0.0'")]
+    public async Task A_short_flag_without_a_usable_value_ends_with_2(string flag, string value, string reason)
+    {
+        var error = new StringWriter();
+        Assert.Equal(2, await KvCommandLine.RunAsync(["serve", flag, value], TextWriter.Null, error));
+        Assert.Contains(reason, error.ToString());
+    }
+
+    [Fact]
     public void Zones_and_weights_of_members_are_as_they_are_written() =>
         Assert.Equal(
             ["a/rack-1/1", "b/rack-2/3"],

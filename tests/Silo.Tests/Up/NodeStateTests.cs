@@ -33,30 +33,17 @@ public sealed class NodeStateTests : IDisposable
     }
 
     [Fact]
-    public async Task Reminders_are_the_cluster_s_whichever_node_has_ended()
+    public async Task A_node_s_reminders_fire_while_all_other_nodes_are_dead()
     {
         await using var cluster = new UpCluster(new KvNodeOptions { Members = UpCluster.Members(3) }, StoreSettings.Memory);
-        var names = await UseAsync(cluster, async grains =>
+        var names = await UseAsync(cluster, async _ =>
         {
-            var bell = grains.GetGrain<IBellGrain>("bell@node-2");
-            await bell.SetAsync();
-            using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(60));
-            using var pause = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
-            while (await bell.CountRingsAsync() == 0) await pause.WaitForNextTickAsync(patience.Token);
             Assert.True(await cluster.KillAsync("node-1"));
             Assert.True(await cluster.KillAsync("node-3"));
-            while (true)
-            {
-                try
-                {
-                    return await bell.GetNamesAsync();
-                }
-                catch (Exception exception) when (exception is OrleansException or TimeoutException)
-                {
-                    // Whoever saw to the reminder is dead, and nobody knows yet.
-                    await pause.WaitForNextTickAsync(patience.Token);
-                }
-            }
+            var bell = cluster.EntryFrom(0)!.Grains.GetGrain<IBellGrain>("bell@node-2");
+            await bell.SetAsync();
+            await Eventually.TrueAsync(async () => await bell.CountRingsAsync() > 0, "the reminder fires");
+            return await bell.GetNamesAsync();
         });
         Assert.Equal(["bell"], names.ToArray());
     }

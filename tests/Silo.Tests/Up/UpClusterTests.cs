@@ -1,9 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Coordination;
 using OrleansKv.Hosting;
 using OrleansKv.Membership;
-using OrleansKv.Silo.Tables;
 
 namespace OrleansKv.Silo.Up;
 
@@ -11,11 +11,12 @@ namespace OrleansKv.Silo.Up;
 public sealed class UpClusterTests
 {
     [Fact]
-    public async Task A_node_that_the_others_have_declared_dead_ends_alone_and_is_started_again()
+    public async Task A_node_whose_silo_fails_ends_alone_and_is_started_again()
     {
         await using var up = await UpApplication.StartAsync(new UpSettings(3, 0, StoreSettings.Memory), CancellationToken.None);
         using var http = new HttpClient { BaseAddress = new Uri(up.Url) };
-        await DeathSentence.PassAsync(up.Tables, "node-2");
+        var orleans = up.Cluster.EntryFrom(1)!.Services.GetRequiredService<IFatalErrorHandler>();
+        orleans.OnFatalException(exception: new InvalidOperationException("The silo broke."));
         using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(60));
         var writes = 0;
         while (up.Nodes.Contains("node-2")) await PutAsync();

@@ -16,15 +16,12 @@ public sealed class SimulatedCluster : IClusterMembershipService
     public SimulatedCluster(SimulatedClusterOptions? options = null)
     {
         _options = options ?? new SimulatedClusterOptions();
-        Reminders = new ReminderTable(this, _options.Clock);
     }
 
     /// <summary>The cluster's membership, which all silos know at once.</summary>
     public ClusterMembershipSnapshot CurrentSnapshot => _membership;
 
     internal IExecutor Executor => _options.Executor;
-
-    internal ReminderTable Reminders { get; }
 
     /// <summary>The silos that take grains and calls, the oldest first.</summary>
     internal IEnumerable<SiloRuntime> ActiveSilos =>

@@ -20,7 +20,6 @@ internal sealed class SiloServices(IServiceCollection services) : ISiloBuilder
         services.AddSingleton<ILocalSiloDetails>(static provider => provider.GetRequiredService<SiloRuntime>());
         services.AddSingleton<IGrainFactory>(static provider => provider.GetRequiredService<SiloRuntime>().GrainFactory);
         services.AddSingleton<IClusterMembershipService>(static provider => provider.GetRequiredService<SimulatedCluster>());
-        services.AddSingleton<IReminderTable>(static provider => provider.GetRequiredService<SimulatedCluster>().Reminders);
         services.AddHostedService<SiloHostedService>();
         return new SiloServices(services);
     }

@@ -6,6 +6,3 @@ public interface IRemindable : IGrain
     /// <summary>Runs when one of the grain's reminders is due, on a new activation if there is none.</summary>
     Task ReceiveReminder(string reminderName, TickStatus status);
 }
-
-/// <summary>Where reminders are kept. Grains ask no more than whether there is one.</summary>
-public interface IReminderTable;

@@ -1,6 +1,6 @@
-namespace OrleansKv.Silo.Tables;
+namespace OrleansKv.Silo;
 
-/// <summary>Files that nobody but their owner reads or writes: who can change the tables can end silos.</summary>
+/// <summary>Files that nobody but their owner reads or writes.</summary>
 internal static class OwnFile
 {
     /// <summary>Opens one for this process alone.</summary>

@@ -1,0 +1,140 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.IO.Pipelines;
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Text.Json;
+using Microsoft.AspNetCore.Connections;
+
+namespace OrleansKv.Seeds;
+
+/// <summary>
+/// Carries address exchanges: one request and one reply on a connection to a silo port or a gateway port, inside TLS if the port has it.
+/// A message is four magic bytes, a little-endian length of four bytes, and JSON.
+/// </summary>
+internal sealed class AddressWire
+{
+    public const int MaxRequestBytes = 8 * 1024;
+    public const int MaxReplyBytes = 4 * 1024 * 1024;
+    private const int HeadBytes = 8;
+
+    /// <summary>The longest time for an exchange, with connecting and the TLS handshake.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>How long a caller may hold a connection without finishing its request.</summary>
+    private static readonly TimeSpan CallerTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly ConnectionDelegate _pipeline;
+
+    /// <param name="services">The services that middleware needs.</param>
+    /// <param name="addMiddleware">Adds what Orleans' own outbound connections go through, such as TLS.</param>
+    public AddressWire(IServiceProvider services, Action<IConnectionBuilder> addMiddleware)
+    {
+        var builder = new ConnectionBuilder(services);
+        addMiddleware(builder);
+        _pipeline = builder.Run(static connection => ((Call)connection).RunAsync()).Build();
+    }
+
+    /// <summary>Orleans begins a connection with a length of at most 1,024. These bytes are no such length.</summary>
+    private static ReadOnlySpan<byte> Magic => "OKVA"u8;
+
+    /// <summary>Whether an exception only says that the other side is away, too slow, or does not speak this protocol.</summary>
+    public static bool IsFailure(Exception exception) =>
+        exception is IOException or SocketException or OperationCanceledException or AuthenticationException or ObjectDisposedException;
+
+    /// <summary>A failure as a sentence.</summary>
+    public static string ReasonOf(Exception exception) =>
+        exception is OperationCanceledException ? "No answer came in time." : $"{exception.Message.TrimEnd('.')}.";
+
+    /// <summary>Answers a connection that begins an exchange. Any other connection goes to <paramref name="next"/> untouched.</summary>
+    public static async Task AnswerAsync(
+        ConnectionContext connection, ConnectionDelegate next, Func<AddressMessage, Task<AddressMessage>> answer)
+    {
+        var input = connection.Transport.Input;
+        using (var overdue = new CancellationTokenSource(CallerTimeout))
+        {
+            var first = (await input.ReadAtLeastAsync(Magic.Length, overdue.Token)).Buffer;
+            var isExchange = new SequenceReader<byte>(first).IsNext(Magic);
+            input.AdvanceTo(first.Start);
+            if (isExchange)
+            {
+                var reply = await answer(await ReadAsync(input, MaxRequestBytes, overdue.Token));
+                await WriteAsync(connection.Transport.Output, reply, overdue.Token);
+                // The caller closes first. A silo's socket drops what it has not sent when it is closed.
+                input.AdvanceTo((await input.ReadAsync(overdue.Token)).Buffer.End);
+                return;
+            }
+        }
+
+        await next(connection);
+    }
+
+    /// <summary>Sends a request and returns the reply. See <see cref="IsFailure"/> for what it throws.</summary>
+    public async Task<AddressMessage> AskAsync(IPEndPoint target, AddressMessage request, CancellationToken cancellationToken)
+    {
+        using var overdue = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        overdue.CancelAfter(Timeout);
+        using var socket = new Socket(target.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        await socket.ConnectAsync(target, overdue.Token);
+        await using var call = new Call(socket, request, overdue.Token);
+        await using (overdue.Token.Register(call.Abort)) await _pipeline(call);
+        return call.Reply ?? throw new IOException("The TLS handshake failed.");
+    }
+
+    internal static async Task WriteAsync(PipeWriter output, AddressMessage message, CancellationToken cancellationToken)
+    {
+        byte[] bytes = [.. Magic, 0, 0, 0, 0, .. JsonSerializer.SerializeToUtf8Bytes(message, AddressJson.Default.AddressMessage)];
+        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(Magic.Length), bytes.Length - HeadBytes);
+        await output.WriteAsync(bytes, cancellationToken);
+    }
+
+    /// <exception cref="IOException">The bytes are no message, or it is too long.</exception>
+    internal static async Task<AddressMessage> ReadAsync(PipeReader input, int maxBytes, CancellationToken cancellationToken)
+    {
+        var (stream, head) = (input.AsStream(leaveOpen: true), new byte[HeadBytes]);
+        await stream.ReadExactlyAsync(head, cancellationToken);
+        if (!head.AsSpan().StartsWith(Magic)) throw new IOException("The other side is not a node that uses seeds.");
+        var length = BinaryPrimitives.ReadUInt32LittleEndian(head.AsSpan(Magic.Length));
+        if (length > maxBytes) throw new IOException($"The message has {length} bytes; the limit is {maxBytes}.");
+        var body = new byte[length];
+        await stream.ReadExactlyAsync(body, cancellationToken);
+        try
+        {
+            return JsonSerializer.Deserialize(body, AddressJson.Default.AddressMessage) is { IsValid: true } message
+                ? message
+                : throw new IOException("The message has a value that is not valid.");
+        }
+        catch (JsonException exception)
+        {
+            throw new IOException("The message is damaged.", exception);
+        }
+    }
+
+    /// <summary>The caller's connection, with its one exchange.</summary>
+    private sealed class Call : DefaultConnectionContext
+    {
+        private readonly NetworkStream _stream;
+        private readonly AddressMessage _request;
+        private readonly CancellationToken _overdue;
+
+        public Call(Socket socket, AddressMessage request, CancellationToken overdue)
+        {
+            (_stream, _request, _overdue) = (new NetworkStream(socket, ownsSocket: true), request, overdue);
+            (LocalEndPoint, RemoteEndPoint) = (socket.LocalEndPoint, socket.RemoteEndPoint);
+            Transport = new Ends(PipeReader.Create(_stream), PipeWriter.Create(_stream));
+        }
+
+        public AddressMessage? Reply { get; private set; }
+
+        public async Task RunAsync()
+        {
+            await WriteAsync(Transport.Output, _request, _overdue);
+            Reply = await ReadAsync(Transport.Input, MaxReplyBytes, _overdue);
+        }
+
+        public override void Abort(ConnectionAbortedException abortReason) => _stream.Dispose();
+    }
+
+    private sealed record Ends(PipeReader Input, PipeWriter Output) : IDuplexPipe;
+}

@@ -1,0 +1,129 @@
+using System.Collections.Concurrent;
+using System.Net;
+using Microsoft.AspNetCore.Connections;
+using OrleansKv.Membership;
+using OrleansKv.Ring;
+using OrleansKv.Seeds;
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.Silo.Seeds;
+
+/// <summary>
+/// Both sides of an address exchange. The caller sends its own address and a digest of its book. The other node answers with its own
+/// address, and with its whole book if the digests differ. <see cref="NodeDiscovery"/> decides whom to ask, and when.
+/// </summary>
+internal sealed class AddressExchange(
+    ClusterIdentity cluster, NodeMembershipTable table, AddressWire wire, CurrentRing ring, IMemberStates members,
+    IClusterMembershipService orleans, TimeProvider time, ILogger<AddressExchange> logger)
+{
+    /// <summary>For each node, the process that was last met, and the own version that it was told.</summary>
+    private readonly ConcurrentDictionary<string, (string Process, long Version)> _met = new(StringComparer.Ordinal);
+    private volatile string? _lastFailure;
+
+    /// <summary>Why the last failed exchange failed.</summary>
+    public string? LastFailure => _lastFailure;
+
+    /// <summary>Whether that process runs, and has this node's present address from an exchange between the two.</summary>
+    public bool HasMet(NodeAddress other) =>
+        other.State == ProcessState.Running && _met.GetValueOrDefault(other.Node) == (other.Process, table.Book.Own.Version);
+
+    public bool IsOwnCluster(AddressMessage reply) => (reply.Cluster.Id, reply.Cluster.Founders) == (cluster.Id, cluster.Founders);
+
+    /// <summary>Asks the nodes at a seed's present addresses. Returns the replies.</summary>
+    public async Task<AddressMessage[]> AskAsync(Seed seed, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var targets = await seed.ResolveAsync(cancellationToken);
+            return [.. (await Task.WhenAll(targets.Select(target => AskAsync(target, cancellationToken)))).OfType<AddressMessage>()];
+        }
+        catch (Exception exception) when (AddressWire.IsFailure(exception))
+        {
+            Failed(seed, exception);
+            return [];
+        }
+    }
+
+    /// <summary>Asks one node. Returns its reply; null if there is none, or if the target is this process.</summary>
+    public async Task<AddressMessage?> AskAsync(IPEndPoint target, CancellationToken cancellationToken)
+    {
+        var book = table.Book;
+        if (target.Equals(book.Own.Silo)) return null;
+        try
+        {
+            var reply = await wire.AskAsync(target, new AddressMessage(cluster, book.Own, book.Digest()), cancellationToken);
+            KvMetrics.AddressExchanges.Add(1, reply.Refusal is null ? "done" : "refused");
+            if (reply.Refusal is { } refusal) logger.RefusedBy(target.ToString(), refusal);
+            else await LearnAsync(reply.Addresses);
+            // A gateway port takes no address.
+            if (reply.Sender is { } other && other.Silo.Equals(target)) Met(other, book.Own);
+            return reply.Sender?.Process == book.Own.Process ? null : reply;
+        }
+        catch (Exception exception) when (AddressWire.IsFailure(exception))
+        {
+            Failed(target, exception);
+            return null;
+        }
+    }
+
+    /// <summary>Answers a request. Only the silo port takes an address: every client reaches the gateway port.</summary>
+    public async Task<AddressMessage> AnswerAsync(AddressMessage request, ConnectionContext connection, bool isSiloPort)
+    {
+        var caller = ((IPEndPoint)connection.RemoteEndPoint!).Address;
+        var isLocal = IPAddress.IsLoopback(caller) || caller.Equals(((IPEndPoint)connection.LocalEndPoint!).Address);
+        if (RefusalOf(cluster, request, isLocal) is { } refusal)
+        {
+            logger.Refused(caller.ToString(), refusal);
+            return new AddressMessage(cluster, Refusal: refusal);
+        }
+
+        if (!isSiloPort || request.Sender is not { } sender) return AnswerClient();
+        await LearnAsync([sender]);
+        var book = table.Book;
+        Met(sender, book.Own);
+        return new AddressMessage(cluster, book.Own, Known: request.Digest == book.Digest() ? null : [.. book.Others.Values]);
+    }
+
+    /// <summary>Takes in addresses, and drops obsolete ones. Returns when Orleans uses the result.</summary>
+    public async Task LearnAsync(IEnumerable<NodeAddress> addresses)
+    {
+        var (snapshot, now) = (ring.Snapshot, time.GetUtcNow());
+        table.Change(book => book.Merge(addresses, snapshot, now).Age(snapshot, now));
+        if (table.Book.Own.State == ProcessState.Running) await orleans.Refresh(table.Version);
+    }
+
+    /// <summary>Why a caller does not belong to the cluster; null if it does.</summary>
+    internal static string? RefusalOf(ClusterIdentity own, AddressMessage request, bool isLocal)
+    {
+        var other = request.Cluster;
+        if (other.Id != own.Id) return $"They belong to different clusters: Kv:ClusterId is '{other.Id}' and '{own.Id}'.";
+        if (request.Sender is not { } sender) return null;
+        if (other.Founders != own.Founders)
+            return "They belong to different clusters: Kv:Members must name the same nodes on both, also on a node that joins later.";
+        if (other.Format != own.Format)
+            return $"They store and send data in format {other.Format} and in format {own.Format}. Run releases with the same format.";
+        return !isLocal && IPAddress.IsLoopback(sender.Silo.Address)
+            ? $"Other machines cannot reach '{sender.Node}' at {sender.Endpoint}. Give it the machine's address with --address."
+            : null;
+    }
+
+    private AddressMessage AnswerClient()
+    {
+        var book = table.Book;
+        var running = book.Others.Values.Where(static other => other.State == ProcessState.Running).Shuffle().ToList();
+        // A client may reach nodes that this one does not.
+        var some = running.OrderByDescending(other => members.IsReachable(other.Node)).Take(SeedGateways.MaxGateways);
+        return new AddressMessage(cluster, book.Own, Known: [.. some], IsAlone: !running.Exists(other => members.IsReachable(other.Node)));
+    }
+
+    private void Met(NodeAddress other, NodeAddress told)
+    {
+        if (table.Book.Others.ContainsKey(other.Node)) _met[other.Node] = (other.Process, told.Version);
+    }
+
+    private void Failed(object target, Exception exception)
+    {
+        KvMetrics.AddressExchanges.Add(1, "failed");
+        logger.ExchangeFailed(_lastFailure = $"{target}: {AddressWire.ReasonOf(exception)}");
+    }
+}

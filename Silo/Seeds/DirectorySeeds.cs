@@ -1,0 +1,131 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using OrleansKv.Seeds;
+using OrleansKv.Storage.Files;
+
+namespace OrleansKv.Silo.Seeds;
+
+/// <summary>
+/// The seeds of nodes on one machine that are given none: each node lists itself in a file of a shared directory. Release c601a0c keeps
+/// Orleans' membership table in that file. The format is the same, so its nodes can be upgraded one at a time.
+/// </summary>
+internal sealed class DirectorySeeds : ISeedSource
+{
+    /// <summary>The role in the row of a node that answers address exchanges.</summary>
+    private const string SeedRole = "seed";
+
+    /// <summary>A change takes about a millisecond. A process that holds the lock for so long is frozen.</summary>
+    private static readonly TimeSpan LockTimeout = TimeSpan.FromSeconds(10);
+
+    private static readonly JsonSerializerOptions Json = new() { Converters = { new JsonStringEnumConverter() } };
+
+    private readonly string _directory;
+    private NodeAddress? _listed;
+
+    /// <exception cref="IOException">The directory cannot be used.</exception>
+    public DirectorySeeds(string directory)
+    {
+        _directory = directory;
+        try
+        {
+            DurableFiles.CreateDirectory(directory, isPrivate: true);
+            using var locked = LockAsync().GetAwaiter().GetResult();
+            if (!File.Exists(PathOf("id"))) Write("id", Guid.NewGuid());
+            Scope = File.ReadAllText(PathOf("id"));
+        }
+        catch (UnauthorizedAccessException exception)
+        {
+            throw new IOException($"The directory {directory} for this machine's nodes cannot be used: {exception.Message}", exception);
+        }
+    }
+
+    public IReadOnlyList<Seed> Seeds => [];
+
+    public string Scope { get; }
+
+    /// <summary>The directory of a cluster that names none. It is this user's own.</summary>
+    public static string DefaultDirectory(string clusterId, int port) => Path.Combine(
+        Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify),
+        "orleanskv", AddressBook.HashOf([$"{clusterId}:{port}"]));
+
+    public Task<NodeAddress[]> RecallAsync() => Task.FromResult<NodeAddress[]>([.. Read().Silos.Select(AddressOf)]);
+
+    public async Task RememberAsync(AddressBook book)
+    {
+        var own = book.Own;
+        if (own == _listed) return;
+        using var locked = await LockAsync();
+        var table = Read();
+        var status = own.State switch
+        {
+            ProcessState.Running => SiloStatus.Active,
+            ProcessState.Stopping => SiloStatus.ShuttingDown,
+            _ => SiloStatus.Dead,
+        };
+        var (address, at) = (SiloAddress.New(own.Silo, own.Generation), DateTime.UnixEpoch.AddMilliseconds(own.Version));
+        var row = new Row(
+            address.ToParsableString(), table.Version + 1, own.Node, own.Node, SeedRole, status, own.GatewayPort, at, at, [], own.Rival);
+        Write("silos.json", new Table(row.Changed, [.. table.Silos.Where(other => other.Name != own.Node), row]));
+        _listed = own;
+    }
+
+    private static NodeAddress AddressOf(Row row)
+    {
+        var silo = SiloAddress.FromParsableString(row.Address);
+        var state = row.Status switch
+        {
+            < SiloStatus.Active => ProcessState.Starting,
+            SiloStatus.Active => ProcessState.Running,
+            SiloStatus.Dead => ProcessState.Stopped,
+            _ => ProcessState.Stopping,
+        };
+        // The row of a seed has its version as the time. An earlier release keeps one time for all states of a process.
+        var version = new DateTimeOffset(row.Started).ToUnixTimeMilliseconds() + (row.Role == SeedRole ? 0 : (int)state);
+        return new NodeAddress(row.Name, silo.Endpoint.ToString(), silo.Generation, row.ProxyPort, version, state, row.Rival);
+    }
+
+    private Table Read()
+    {
+        try
+        {
+            return JsonSerializer.Deserialize<Table>(File.ReadAllBytes(PathOf("silos.json")), Json) ?? new Table(0, []);
+        }
+        catch (Exception exception) when (exception is FileNotFoundException or JsonException)
+        {
+            // A crash of the machine can leave a damaged file. No process of that time is alive.
+            return new Table(0, []);
+        }
+    }
+
+    /// <summary>Replaces the whole file, so that readers need no lock.</summary>
+    private void Write<T>(string name, T content)
+    {
+        using (var file = OwnFile.Open(PathOf($"{name}.new"), FileMode.Create)) JsonSerializer.Serialize(file, content, Json);
+        File.Move(PathOf($"{name}.new"), PathOf(name), overwrite: true);
+    }
+
+    private async Task<FileStream> LockAsync()
+    {
+        using var overdue = new CancellationTokenSource(LockTimeout);
+        while (true)
+        {
+            try
+            {
+                return OwnFile.Open(PathOf("lock"), FileMode.OpenOrCreate);
+            }
+            catch (IOException exception) when (exception.GetType() == typeof(IOException) && !overdue.IsCancellationRequested)
+            {
+                // Another node has it.
+                await Task.Delay(1, CancellationToken.None);
+            }
+        }
+    }
+
+    private string PathOf(string name) => Path.Combine(_directory, name);
+
+    private sealed record Table(int Version, Row[] Silos);
+
+    private sealed record Row(
+        string Address, int Changed, string Name, string? Host, string? Role, SiloStatus Status, int ProxyPort, DateTime Started,
+        DateTime Alive, JsonElement[] Suspicions, string? Rival = null);
+}

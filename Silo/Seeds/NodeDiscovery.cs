@@ -1,0 +1,144 @@
+using System.Net;
+using OrleansKv.Ring;
+using OrleansKv.Seeds;
+
+namespace OrleansKv.Silo.Seeds;
+
+/// <summary>
+/// Finds the other nodes through seeds (DeCandia et al., "Dynamo", section 4.8.2), and tells them of this node's start and stop. It
+/// waits for nobody beyond a time-out, so a node starts with whomever it reaches.
+/// </summary>
+internal sealed class NodeDiscovery(
+    ISeedSource source, AddressExchange exchange, NodeMembershipTable table, CurrentRing ring, Action<string> endDuplicate,
+    TimeProvider time, ILogger<NodeDiscovery> logger) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+{
+    /// <summary>How many nodes are asked at once. With the time-out, it bounds the open connections.</summary>
+    private const int Fanout = 32;
+
+    /// <summary>A node that has met all others asks only in one of so many rounds: nodes that start or stop tell it themselves.</summary>
+    private const int QuietRounds = 5;
+
+    private const int LonelyRoundsToLog = 60;
+
+    private static readonly TimeSpan Round = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long a start or a stop waits for nodes that do not answer its announcement.</summary>
+    private static readonly TimeSpan AnnounceTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly CancellationTokenSource _stopping = new();
+    private Task _rounds = Task.CompletedTask;
+
+    private AddressBook Book => table.Book;
+
+    public void Participate(ISiloLifecycle lifecycle)
+    {
+        // The store is open and the ring is read by then.
+        lifecycle.Subscribe(
+            nameof(NodeDiscovery), ServiceLifecycleStage.RuntimeServices + 1, LookAroundAsync, end => LeaveAsync(ProcessState.Stopped, end));
+        lifecycle.Subscribe(nameof(NodeDiscovery), ServiceLifecycleStage.Active, JoinAsync, end => LeaveAsync(ProcessState.Stopping, end));
+    }
+
+    public void Dispose() => _stopping.Cancel();
+
+    /// <summary>Learns addresses before any node takes this one's. So a start that is refused disturbs nobody.</summary>
+    /// <exception cref="OrleansConfigurationException">The name is in use, or the node does not fit to its seeds.</exception>
+    private async Task LookAroundAsync(CancellationToken cancellationToken)
+    {
+        await exchange.LearnAsync(await source.RecallAsync());
+        using var overdue = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        overdue.CancelAfter(AddressWire.Timeout);
+        var known = Book.Others.Values.Shuffle().Take(Fanout).Select(static other => new Seed($"{other.Silo.Address}", other.Silo.Port));
+        var asked = source.Seeds.Concat(known).DistinctBy(static seed => $"{seed}").Select(seed => exchange.AskAsync(seed, overdue.Token));
+        var replies = new List<AddressMessage>();
+        await foreach (var answered in Task.WhenEach(asked))
+        {
+            replies.AddRange(await answered);
+            if (replies.Exists(static reply => reply.Sender?.State == ProcessState.Running)) break;
+        }
+
+        // A node that knows its cluster starts anyway: a stranger may have got the address of a seed.
+        var isUnknown = Book.Others.IsEmpty && replies.TrueForAll(static reply => reply.Sender is null);
+        if (replies.Find(reply => reply.Refusal is not null && (isUnknown || exchange.IsOwnCluster(reply))) is { } refused)
+            throw new OrleansConfigurationException($"Node '{Book.Own.Node}' was refused by a node that it asked. {refused.Refusal}");
+        if (Book.Namesake is { State: ProcessState.Running } namesake
+            && await exchange.AskAsync(namesake.Silo, cancellationToken) is { Sender: { State: ProcessState.Running } live }
+            && live.Node == Book.Own.Node)
+            throw new OrleansConfigurationException(NameInUse(live));
+    }
+
+    private async Task JoinAsync(CancellationToken cancellationToken)
+    {
+        table.Change(static book => book.With(ProcessState.Running));
+        await SyncAsync();
+        await WaitBrieflyAsync(Task.WhenAll([TellAllAsync(_stopping.Token), .. source.Seeds.Select(AskSeedAsync)]), cancellationToken);
+        // The seeds may have named more nodes.
+        await WaitBrieflyAsync(TellAllAsync(_stopping.Token), cancellationToken);
+        await SyncAsync();
+        _rounds = Task.Run(RunRoundsAsync, CancellationToken.None);
+    }
+
+    private async Task LeaveAsync(ProcessState state, CancellationToken cancellationToken)
+    {
+        await _stopping.CancelAsync();
+        await _rounds;
+        if (Book.Own.State == ProcessState.Starting || cancellationToken.IsCancellationRequested) return;
+        table.Change(book => book.With(state));
+        await WaitBrieflyAsync(Task.WhenAll(SyncAsync(), TellAllAsync(cancellationToken)), cancellationToken);
+    }
+
+    /// <summary>A round waits neither for exchanges nor for the disk: a silent node must not delay the next one.</summary>
+    private async Task RunRoundsAsync()
+    {
+        using var timer = new PeriodicTimer(Round, time);
+        await using var stop = _stopping.Token.Register(timer.Dispose);
+        var syncing = Task.CompletedTask;
+        for (var round = 1L; await timer.WaitForNextTickAsync(); round++)
+        {
+            if (Book is { IsDuplicate: true, Namesake: { } first })
+            {
+                endDuplicate(NameInUse(first));
+                return;
+            }
+
+            if (syncing.IsCompleted) syncing = SyncAsync();
+            var unmet = Unmet().Take(Fanout).ToList();
+            var lacksMember = ring.Snapshot.Nodes.Any(
+                node => node != Book.Own.Node && !(Book.Others.TryGetValue(node, out var other) && exchange.HasMet(other)));
+            if (!lacksMember && round % QuietRounds != 0) continue;
+            var met = Book.Others.Values.Where(exchange.HasMet).Shuffle().Take(1).Select(static other => other.Silo).ToList();
+            foreach (var target in unmet.Concat(met)) _ = exchange.AskAsync(target, _stopping.Token);
+            foreach (var seed in source.Seeds.Shuffle().Take(lacksMember ? Fanout : 1)) _ = AskSeedAsync(seed);
+            if (round == LonelyRoundsToLog && lacksMember && met.Count == 0) logger.NobodyFound(exchange.LastFailure ?? "none.");
+        }
+    }
+
+    /// <summary>A member that has stopped is asked too: it may be back, and believe the same of this node.</summary>
+    private IEnumerable<IPEndPoint> Unmet() => Book.Others.Values
+        .Where(other => !exchange.HasMet(other) && (other.State == ProcessState.Running || ring.Snapshot.Contains(other.Node)))
+        .Shuffle().Select(static other => other.Silo);
+
+    private Task TellAllAsync(CancellationToken cancellationToken) => Parallel.ForEachAsync(
+        Unmet(), new ParallelOptions { MaxDegreeOfParallelism = Fanout },
+        async (target, _) => await exchange.AskAsync(target, cancellationToken));
+
+    private Task AskSeedAsync(Seed seed) => exchange.AskAsync(seed, _stopping.Token);
+
+    private Task WaitBrieflyAsync(Task announcement, CancellationToken cancellationToken) =>
+        Task.WhenAny(announcement, Task.Delay(AnnounceTimeout, time, cancellationToken));
+
+    private async Task SyncAsync()
+    {
+        try
+        {
+            await source.RememberAsync(Book);
+            await exchange.LearnAsync(await source.RecallAsync());
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            logger.NotRemembered(exception.Message);
+        }
+    }
+
+    private static string NameInUse(NodeAddress first) =>
+        $"The name '{first.Node}' is in use: another process runs as that node at {first.Endpoint}. Stop it, or choose another name.";
+}

@@ -1,0 +1,69 @@
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using Orleans.Timers;
+using OrleansKv.Hosting;
+using OrleansKv.Logging;
+using OrleansKv.Reminders;
+using OrleansKv.Ring;
+using OrleansKv.Seeds;
+
+namespace OrleansKv.Silo.Seeds;
+
+/// <summary>Has a silo find the others through seeds, with no table that they share.</summary>
+internal static class SeedClustering
+{
+    /// <summary>Call it after TLS and other connection middleware were added: address exchanges run inside them.</summary>
+    /// <param name="silo">The silo.</param>
+    /// <param name="source">Makes the source of seeds.</param>
+    /// <param name="endDuplicate">Ends a node whose name turns out to be in use; it is given the reason.</param>
+    public static void AddTo(ISiloBuilder silo, Func<IServiceProvider, ISeedSource> source, Action<string> endDuplicate)
+    {
+        silo.Configure<ClusterMembershipOptions>(static membership =>
+        {
+            // The gossip grain alone says who is up. Orleans sends no probes, casts no votes and passes no table on.
+            (membership.LivenessEnabled, membership.UseLivenessGossip, membership.NumProbedSilos) = (false, false, 0);
+            membership.IAmAliveTablePublishTimeout = TimeSpan.FromHours(1);
+        });
+        silo.Configure<SiloConnectionOptions>(static connections =>
+        {
+            connections.ConfigureSiloInboundConnection(static builder => Answer(builder, isSiloPort: true));
+            connections.ConfigureGatewayInboundConnection(static builder => Answer(builder, isSiloPort: false));
+        });
+        silo.Services.AddSingleton(source).AddSingleton(IdentityOf).AddSingleton(TableOf).AddSingleton(WireOf);
+        silo.Services.AddSingleton<AddressExchange>().LogSparingly<AddressExchange>().LogSparingly<NodeDiscovery>();
+        silo.Services.AddSingleton<IMembershipTable>(static services => services.GetRequiredService<NodeMembershipTable>());
+        silo.Services.AddSingleton<IReminderRegistry>(static services => services.GetRequiredService<NodeReminders>());
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
+            services => ActivatorUtilities.CreateInstance<NodeDiscovery>(services, endDuplicate));
+    }
+
+    private static void Answer(IConnectionBuilder builder, bool isSiloPort)
+    {
+        var exchange = builder.ApplicationServices.GetRequiredService<AddressExchange>();
+        builder.Use(next => connection =>
+            AddressWire.AnswerAsync(connection, next, request => exchange.AnswerAsync(request, connection, isSiloPort)));
+    }
+
+    private static ClusterIdentity IdentityOf(IServiceProvider services)
+    {
+        var founders = services.GetRequiredService<KvNodeOptions>().Members.Select(static member => member.Node);
+        var hash = AddressBook.HashOf([services.GetRequiredService<ISeedSource>().Scope, .. founders.Order(StringComparer.Ordinal)]);
+        return new ClusterIdentity(services.GetRequiredService<ILocalSiloDetails>().ClusterId, hash, NodeFormat.Version);
+    }
+
+    private static NodeMembershipTable TableOf(IServiceProvider services)
+    {
+        var (silo, time) = (services.GetRequiredService<ILocalSiloDetails>(), services.GetRequiredService<TimeProvider>());
+        var own = new NodeAddress(
+            silo.Name, silo.SiloAddress.Endpoint.ToString(), silo.SiloAddress.Generation, silo.GatewayAddress.Endpoint.Port,
+            time.GetUtcNow().ToUnixTimeMilliseconds(), ProcessState.Starting);
+        return new NodeMembershipTable(new AddressBook(own), time);
+    }
+
+    private static AddressWire WireOf(IServiceProvider services)
+    {
+        SiloConnectionOptions.ISiloConnectionBuilderOptions options = services.GetRequiredService<IOptions<SiloConnectionOptions>>().Value;
+        return new AddressWire(services, options.ConfigureSiloOutboundBuilder);
+    }
+}
