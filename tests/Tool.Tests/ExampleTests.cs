@@ -134,12 +134,10 @@ public sealed class ExampleTests(BuiltPackages packages, ExampleTests.Cluster cl
         {
             _tool = await packages.InstallToolAsync(packages.Own);
             _folder = packages.EmptyFolder();
-            // PostgreSQL, run by another user where this is root, must get to its own directory.
-            if (!OperatingSystem.IsWindows()) File.SetUnixFileMode(packages.Directory, (UnixFileMode)Convert.ToInt32("755", 8));
             // What stays would keep a pipe open.
             await packages.RunAsync(
                 _folder, "bash", "-c", "\"$0\" \"$@\" >up.log 2>&1 || { cat up.log; exit 1; }", _tool, "cluster", "up", "--detach",
-                "--nodes", "3", "--port", $"{Port}", "--postgres-port", $"{FreePorts(1)}",
+                "--nodes", "3", "--port", $"{Port}",
                 "--silo-port", $"{FreePorts(3)}", "--gateway-port", $"{FreePorts(3)}");
         }
 

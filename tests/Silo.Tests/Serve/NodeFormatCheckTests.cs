@@ -1,5 +1,9 @@
+using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.Configuration;
+using OrleansKv.Hosting;
 using OrleansKv.Ring;
 using OrleansKv.Silo.Up;
 
@@ -10,13 +14,13 @@ public sealed class NodeFormatCheckTests
     [Fact]
     public async Task A_node_starts_beside_one_of_the_same_format_and_is_refused_with_another_one()
     {
-        using var data = new DataDirectory();
-        await using var first = Node(data, "node-1", NodeFormat.Version);
+        var ports = NodePorts.Find(3);
+        await using var first = Node(ports, 1, NodeFormat.Version);
         await first.StartAsync();
-        await using var second = Node(data, "node-2", NodeFormat.Version);
+        await using var second = Node(ports, 2, NodeFormat.Version);
         await second.StartAsync();
 
-        var third = Node(data, "node-3", NodeFormat.Version + 1);
+        var third = Node(ports, 3, NodeFormat.Version + 1);
         var reason = StartFailure.ReasonOf(await Record.ExceptionAsync(() => third.StartAsync()));
         // Orleans does not stop a silo whose start has failed. If it is only disposed of, it keeps a core busy until the process ends.
         await third.Services.GetRequiredService<ISiloLifecycleSubject>().OnStop(CancellationToken.None);
@@ -28,16 +32,14 @@ public sealed class NodeFormatCheckTests
         await first.StopAsync();
     }
 
-    private static WebApplication Node(DataDirectory data, string name, int format)
+    /// <summary>A node whose silo shares a membership table with the others.</summary>
+    private static WebApplication Node(NodePorts[] ports, int number, int format)
     {
-        var ports = NodePorts.Find(1)[0];
-        var builder = WebApplication.CreateBuilder(
-        [
-            "--urls=http://127.0.0.1:0", "--Logging:LogLevel:Default=None", "--Kv:Members=node-1,node-2,node-3", $"--Kv:Node:Name={name}",
-            $"--Kv:Node:SiloPort={ports.Silo}", $"--Kv:Node:GatewayPort={ports.Gateway}",
-            $"--Kv:Clustering:Directory={data.Info.FullName}", "--Kv:Store:Kind=memory",
-        ]);
-        ServeSilo.Add(builder, ServeConfiguration.Read(builder.Configuration), null, static _ => { });
+        var builder = WebApplication.CreateBuilder(["--urls=http://127.0.0.1:0", "--Logging:LogLevel:Default=None"]);
+        builder.UseOrleans(silo => silo
+            .UseLocalhostClustering(ports[number - 1].Silo, ports[number - 1].Gateway, new IPEndPoint(IPAddress.Loopback, ports[0].Silo))
+            .Configure<SiloOptions>(options => options.SiloName = $"node-{number}")
+            .AddOrleansKv(new KvNodeOptions { Members = UpCluster.Members(3) }));
         builder.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             provider => ActivatorUtilities.CreateInstance<NodeFormatCheck>(provider, format));
         return builder.Build();

@@ -43,7 +43,7 @@ public sealed class DirectSocketsTests : IAsyncLifetime
         using var data = new DataDirectory();
         var builder = WebApplication.CreateBuilder(
             ["--Kv:Members=node-1", "--Kv:Node:Name=node-1", $"--Kv:Clustering:Directory={data.Info.FullName}", "--Kv:Store:Kind=memory"]);
-        ServeSilo.Add(builder, ServeConfiguration.Read(builder.Configuration), null, static _ => { });
+        ServeSilo.Add(builder, ServeConfiguration.Read(builder.Configuration), null, null, static (_, _) => { });
         var factories = builder.Services
             .Where(static service => service.IsKeyedService && service.ServiceType.Namespace == typeof(IConnectionFactory).Namespace)
             .Select(static service => (service.ServiceType, service.ServiceKey)).Distinct().ToList();
