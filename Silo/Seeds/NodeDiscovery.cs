@@ -34,7 +34,8 @@ internal sealed class NodeDiscovery(
     {
         // The store is open and the ring is read by then.
         lifecycle.Subscribe(
-            nameof(NodeDiscovery), ServiceLifecycleStage.RuntimeServices + 1, LookAroundAsync, end => LeaveAsync(ProcessState.Stopped, end));
+            nameof(NodeDiscovery), ServiceLifecycleStage.RuntimeServices + 1, LookAroundAsync,
+            end => LeaveAsync(ProcessState.Stopped, end));
         lifecycle.Subscribe(nameof(NodeDiscovery), ServiceLifecycleStage.Active, JoinAsync, end => LeaveAsync(ProcessState.Stopping, end));
     }
 
