@@ -25,6 +25,7 @@ internal static class FrontDoorConfiguration
     /// <exception cref="InvalidOperationException">A setting is not known, or not of its type; the message names it.</exception>
     public static FrontDoorSettings Read(IConfiguration configuration)
     {
+        CheckSeedsAreOneText(configuration);
         var settings = configuration.GetSection(Section).Get<FrontDoorSettings>(static binder => binder.ErrorOnUnknownConfiguration = true) ?? new FrontDoorSettings();
         settings = settings with { Api = ReadApi(configuration) };
         if (settings.Clustering is { Kind: GatewayList.Static, Seeds: not null })
@@ -36,6 +37,13 @@ internal static class FrontDoorConfiguration
         if (settings.Clustering.Kind == GatewayList.AdoNet) ClusteringDatabase.CheckConnectionString(settings.Clustering.ConnectionString, "Kv:Clustering:ConnectionString");
         if (settings.Clustering.Kind == GatewayList.AdoNet && settings.Gateways.Length > 0) throw new ArgumentException("Kv:Gateways is for Kv:Clustering:Kind Static; the database has the list otherwise.");
         return settings;
+    }
+
+    /// <summary>For an array, .NET's own error would not name the setting.</summary>
+    public static void CheckSeedsAreOneText(IConfiguration configuration)
+    {
+        if (configuration.GetSection("Kv:Clustering:Seeds").GetChildren().Any())
+            throw new ArgumentException("Kv:Clustering:Seeds must be one text with commas, and not an array: host[:port],...");
     }
 
     private static void CheckSeeds(FrontDoorSettings settings)

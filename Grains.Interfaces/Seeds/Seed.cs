@@ -41,6 +41,8 @@ internal sealed class Seed(string host, int port)
             number = ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var given) ? given : 0;
         }
 
+        if (name is "0.0.0.0" or "::" or "[::]")
+            throw new ArgumentException($"{setting} has '{text}', to which nobody can connect. That is for Kv:Node:BindAddress only.");
         return IsHost(name) && (number > 0 || name == text)
             ? new Seed(name.Trim('[', ']'), number)
             : throw new ArgumentException($"{setting} has '{text}'; it must be host[:port], such as 10.0.0.1, kv-1:11111 or [::1]:11111.");
@@ -58,8 +60,7 @@ internal sealed class Seed(string host, int port)
 
     /// <summary>.NET reads "11111" and "10.0.1" as IPv4 addresses. Here they are typing errors.</summary>
     private static bool IsHost(string name) => IPAddress.TryParse(name, out var address)
-        ? !address.Equals(IPAddress.Any) && !address.Equals(IPAddress.IPv6Any)
-            && (address.AddressFamily == AddressFamily.InterNetworkV6 || address.ToString() == name)
+        ? address.AddressFamily == AddressFamily.InterNetworkV6 || address.ToString() == name
         : name.Length <= 253 && name.Any(char.IsLetter) && Uri.CheckHostName(name) == UriHostNameType.Dns;
 
     /// <summary>

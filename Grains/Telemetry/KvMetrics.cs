@@ -48,6 +48,9 @@ public static class KvMetrics
         Meter, "kv.address.exchanges", "{exchange}", "Address exchanges that a node began, by outcome: done, refused or failed.",
         "kv.outcome", "done", "refused", "failed");
 
+    internal static readonly KnownCounter StalledConnections = new(
+        Meter, "kv.connections.stalled", "{connection}", "Connections to other nodes that were closed because nothing came back.");
+
     internal static readonly KnownCounter ReminderTicks = new(
         Meter, "kv.reminder.ticks", "{tick}", "Rounds that a reminder has started, by reminder: handoff or anti_entropy.",
         "kv.reminder", AntiEntropyGrain.HandoffReminder, AntiEntropyGrain.ExchangeReminder);

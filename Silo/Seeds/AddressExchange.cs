@@ -27,8 +27,6 @@ internal sealed class AddressExchange(
     public bool HasMet(NodeAddress other) =>
         other.State == ProcessState.Running && _met.GetValueOrDefault(other.Node) == (other.Process, table.Book.Own.Version);
 
-    public bool IsOwnCluster(AddressMessage reply) => (reply.Cluster.Id, reply.Cluster.Founders) == (cluster.Id, cluster.Founders);
-
     /// <summary>Asks the nodes at a seed's present addresses. Returns the replies.</summary>
     public async Task<AddressMessage[]> AskAsync(Seed seed, CancellationToken cancellationToken)
     {
@@ -89,6 +87,8 @@ internal sealed class AddressExchange(
     {
         var (snapshot, now) = (ring.Snapshot, time.GetUtcNow());
         table.Change(book => book.Merge(addresses, snapshot, now).Age(snapshot, now));
+        if (_met.Count > table.Book.Others.Count)
+            foreach (var forgotten in _met.Keys.Except(table.Book.Others.Keys)) _met.TryRemove(forgotten, out _);
         if (table.Book.Own.State == ProcessState.Running) await orleans.Refresh(table.Version);
     }
 

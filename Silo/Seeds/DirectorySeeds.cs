@@ -11,6 +11,8 @@ namespace OrleansKv.Silo.Seeds;
 /// </summary>
 internal sealed class DirectorySeeds : ISeedSource
 {
+    private const string FileName = "silos.json";
+
     /// <summary>The role in the row of a node that answers address exchanges.</summary>
     private const string SeedRole = "seed";
 
@@ -25,13 +27,11 @@ internal sealed class DirectorySeeds : ISeedSource
     /// <exception cref="IOException">The directory cannot be used.</exception>
     public DirectorySeeds(string directory)
     {
-        _directory = directory;
+        _directory = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory));
         try
         {
             DurableFiles.CreateDirectory(directory, isPrivate: true);
-            using var locked = LockAsync().GetAwaiter().GetResult();
-            if (!File.Exists(PathOf("id"))) Write("id", Guid.NewGuid());
-            Scope = File.ReadAllText(PathOf("id"));
+            File.Create(PathOf(Path.GetRandomFileName()), bufferSize: 1, FileOptions.DeleteOnClose).Dispose();
         }
         catch (UnauthorizedAccessException exception)
         {
@@ -41,19 +41,20 @@ internal sealed class DirectorySeeds : ISeedSource
 
     public IReadOnlyList<Seed> Seeds => [];
 
-    public string Scope { get; }
+    public string Scope => _directory;
 
     /// <summary>The directory of a cluster that names none. It is this user's own.</summary>
     public static string DefaultDirectory(string clusterId, int port) => Path.Combine(
         Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify),
         "orleanskv", AddressBook.HashOf([$"{clusterId}:{port}"]));
 
-    public Task<NodeAddress[]> RecallAsync() => Task.FromResult<NodeAddress[]>([.. Read().Silos.Select(AddressOf)]);
+    public Task<NodeAddress[]> RecallAsync(ClusterIdentity cluster) => Task.FromResult<NodeAddress[]>([.. Read().Silos.Select(AddressOf)]);
 
-    public async Task RememberAsync(AddressBook book)
+    public async Task RememberAsync(ClusterIdentity cluster, AddressBook book)
     {
         var own = book.Own;
-        if (own == _listed) return;
+        // Somebody may have cleaned the directory.
+        if (own == _listed && Read().Silos.Any(row => row.Name == own.Node)) return;
         using var locked = await LockAsync();
         var table = Read();
         var status = own.State switch
@@ -65,7 +66,7 @@ internal sealed class DirectorySeeds : ISeedSource
         var (address, at) = (SiloAddress.New(own.Silo, own.Generation), DateTime.UnixEpoch.AddMilliseconds(own.Version));
         var row = new Row(
             address.ToParsableString(), table.Version + 1, own.Node, own.Node, SeedRole, status, own.GatewayPort, at, at, [], own.Rival);
-        Write("silos.json", new Table(row.Changed, [.. table.Silos.Where(other => other.Name != own.Node), row]));
+        Write(new Table(row.Changed, [.. table.Silos.Where(other => other.Name != own.Node), row]));
         _listed = own;
     }
 
@@ -88,7 +89,7 @@ internal sealed class DirectorySeeds : ISeedSource
     {
         try
         {
-            return JsonSerializer.Deserialize<Table>(File.ReadAllBytes(PathOf("silos.json")), Json) ?? new Table(0, []);
+            return JsonSerializer.Deserialize<Table>(File.ReadAllBytes(PathOf(FileName)), Json) ?? new Table(0, []);
         }
         catch (Exception exception) when (exception is FileNotFoundException or JsonException)
         {
@@ -98,10 +99,10 @@ internal sealed class DirectorySeeds : ISeedSource
     }
 
     /// <summary>Replaces the whole file, so that readers need no lock.</summary>
-    private void Write<T>(string name, T content)
+    private void Write(Table table)
     {
-        using (var file = OwnFile.Open(PathOf($"{name}.new"), FileMode.Create)) JsonSerializer.Serialize(file, content, Json);
-        File.Move(PathOf($"{name}.new"), PathOf(name), overwrite: true);
+        using (var file = OwnFile.Open(PathOf($"{FileName}.new"), FileMode.Create)) JsonSerializer.Serialize(file, table, Json);
+        File.Move(PathOf($"{FileName}.new"), PathOf(FileName), overwrite: true);
     }
 
     private async Task<FileStream> LockAsync()

@@ -9,8 +9,8 @@ namespace OrleansKv.Silo.Seeds;
 /// waits for nobody beyond a time-out, so a node starts with whomever it reaches.
 /// </summary>
 internal sealed class NodeDiscovery(
-    ISeedSource source, AddressExchange exchange, NodeMembershipTable table, CurrentRing ring, Action<string> endDuplicate,
-    TimeProvider time, ILogger<NodeDiscovery> logger) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+    ClusterIdentity cluster, ISeedSource source, AddressExchange exchange, NodeMembershipTable table, CurrentRing ring,
+    Action<string> endDuplicate, TimeProvider time, ILogger<NodeDiscovery> logger) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>How many nodes are asked at once. With the time-out, it bounds the open connections.</summary>
     private const int Fanout = 32;
@@ -45,7 +45,7 @@ internal sealed class NodeDiscovery(
     /// <exception cref="OrleansConfigurationException">The name is in use, or the node does not fit to its seeds.</exception>
     private async Task LookAroundAsync(CancellationToken cancellationToken)
     {
-        await exchange.LearnAsync(await source.RecallAsync());
+        await exchange.LearnAsync(await source.RecallAsync(cluster));
         using var overdue = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         overdue.CancelAfter(AddressWire.Timeout);
         var known = Book.Others.Values.Shuffle().Take(Fanout).Select(static other => new Seed($"{other.Silo.Address}", other.Silo.Port));
@@ -59,7 +59,7 @@ internal sealed class NodeDiscovery(
 
         // A node that knows its cluster starts anyway: a stranger may have got the address of a seed.
         var isUnknown = Book.Others.IsEmpty && replies.TrueForAll(static reply => reply.Sender is null);
-        if (replies.Find(reply => reply.Refusal is not null && (isUnknown || exchange.IsOwnCluster(reply))) is { } refused)
+        if (isUnknown && replies is [var refused, ..])
             throw new OrleansConfigurationException($"Node '{Book.Own.Node}' was refused by a node that it asked. {refused.Refusal}");
         if (Book.Namesake is { State: ProcessState.Running } namesake
             && await exchange.AskAsync(namesake.Silo, cancellationToken) is { Sender: { State: ProcessState.Running } live }
@@ -131,8 +131,8 @@ internal sealed class NodeDiscovery(
     {
         try
         {
-            await source.RememberAsync(Book);
-            await exchange.LearnAsync(await source.RecallAsync());
+            await source.RememberAsync(cluster, Book);
+            await exchange.LearnAsync(await source.RecallAsync(cluster));
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

@@ -13,10 +13,10 @@ internal interface ISeedSource
     string Scope => "";
 
     /// <summary>The addresses that are known without asking a node.</summary>
-    Task<NodeAddress[]> RecallAsync() => Task.FromResult<NodeAddress[]>([]);
+    Task<NodeAddress[]> RecallAsync(ClusterIdentity cluster) => Task.FromResult<NodeAddress[]>([]);
 
     /// <summary>Keeps what a later start needs.</summary>
-    Task RememberAsync(AddressBook book) => Task.CompletedTask;
+    Task RememberAsync(ClusterIdentity cluster, AddressBook book) => Task.CompletedTask;
 }
 
 /// <summary>The seeds of one run of <c>kv up</c>. Nothing is remembered, because the next run has other ports.</summary>
@@ -29,21 +29,31 @@ internal sealed class StoredSeeds(IReadOnlyList<Seed> seeds, NodeStates states, 
 
     public IReadOnlyList<Seed> Seeds => seeds;
 
-    /// <summary>A copy of the data that runs under another cluster id must not call the nodes of the original.</summary>
-    public async Task<NodeAddress[]> RecallAsync() =>
-        (_keeper.Stored ?? await _keeper.ReadAsync()) is var stored && stored.ClusterId == silo.ClusterId ? stored.Addresses : [];
+    private IEnumerable<string> SeedTexts => seeds.Select(static seed => seed.ToString());
 
-    public Task RememberAsync(AddressBook book)
+    /// <summary>Orleans calls remembered addresses before any exchange. So a node that the others would refuse recalls none.</summary>
+    public async Task<NodeAddress[]> RecallAsync(ClusterIdentity cluster)
     {
-        NodeAddress[] addresses = [book.Own, .. book.Others.Values];
-        return _keeper.SaveAsync(stored =>
-            stored.Addresses.SequenceEqual(addresses) ? stored : new Stored { ClusterId = silo.ClusterId, Addresses = addresses });
+        var stored = _keeper.Stored ?? await _keeper.ReadAsync();
+        // Data at another address with other seeds is a copy, as in a rehearsal. It must not call the original nodes.
+        var isCopy = stored.Addresses is [var own, ..] && !own.Silo.Equals(silo.SiloAddress.Endpoint)
+            && !stored.Seeds.Intersect(SeedTexts).Any();
+        return stored.Cluster == cluster && !isCopy ? stored.Addresses : [];
+    }
+
+    public Task RememberAsync(ClusterIdentity cluster, AddressBook book)
+    {
+        var next = new Stored { Cluster = cluster, Seeds = [.. SeedTexts], Addresses = [book.Own, .. book.Others.Values] };
+        return _keeper.SaveAsync(stored => stored.Addresses.SequenceEqual(next.Addresses) ? stored : next);
     }
 
     private sealed record Stored
     {
-        public string ClusterId { get; init; } = "";
+        public ClusterIdentity? Cluster { get; init; }
 
+        public string[] Seeds { get; init; } = [];
+
+        /// <summary>The node's own comes first.</summary>
         public NodeAddress[] Addresses { get; init; } = [];
     }
 }

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Orleans.Configuration;
+using OrleansKv.Telemetry;
 
 namespace OrleansKv.Silo.Seeds;
 
@@ -58,7 +59,12 @@ internal sealed class StallWatch : IDuplexPipe
     private async Task RunAsync(PeriodicTimer timer, ConnectionContext connection)
     {
         while (await timer.WaitForNextTickAsync())
-            if (Tick()) connection.Abort(new ConnectionAbortedException("The other silo does not answer."));
+        {
+            if (!Tick()) continue;
+            KvMetrics.StalledConnections.Add(1);
+            connection.Abort(new ConnectionAbortedException("The other silo does not answer."));
+            return;
+        }
     }
 
     private sealed class Reader(PipeReader input, StallWatch watch) : PipeReader

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Npgsql;
 using OrleansKv.Client.Api.Clustering;
 using OrleansKv.Client.Api.Export;
@@ -44,6 +45,7 @@ internal static class NodeProcess
         IDisposable? exporting;
         try
         {
+            flags.CheckOthers(args);
             builder = ProgramSettings.CreateBuilder(args, error);
             flags.ApplyTo(builder.Configuration);
             settings = ServeConfiguration.Read(builder.Configuration);
@@ -110,6 +112,13 @@ internal static class NodeProcess
         {
             await error.WriteLineAsync($"Could not start: {(StartFailure.ReasonOf(exception) ?? exception).Message}");
             if (parent is not null) await parent.TellRemovalAsync();
+            return NotStarted;
+        }
+        catch (Exception exception) when (exception.GetBaseException() is SocketException socket)
+        {
+            await error.WriteLineAsync(
+                $"Could not start: {socket.Message}. The node can listen only at addresses of this machine: see --address, "
+                + "Kv:Node:BindAddress and the URLs.");
             return NotStarted;
         }
 

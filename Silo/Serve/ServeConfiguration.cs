@@ -23,6 +23,7 @@ internal static class ServeConfiguration
     /// <exception cref="InvalidOperationException">A setting is not known, or not of its type; the message names it.</exception>
     public static ServeSettings Read(IConfiguration configuration)
     {
+        FrontDoorConfiguration.CheckSeedsAreOneText(configuration);
         var settings = configuration.GetSection(Section).Get<ServeSettings>(static binder => binder.ErrorOnUnknownConfiguration = true) ?? new ServeSettings();
         settings = settings with { Api = FrontDoorConfiguration.ReadApi(configuration) };
         if (settings.Clustering is { Kind: SiloClustering.Localhost, Seeds: not null })
@@ -93,7 +94,8 @@ internal static class ServeConfiguration
 
     private static void Check(NodeSettings node)
     {
-        if (string.IsNullOrWhiteSpace(node.Name)) throw new ArgumentException("Kv:Node:Name must be set: the node's name, the same after every restart.");
+        if (string.IsNullOrWhiteSpace(node.Name))
+            throw new ArgumentException("Kv:Node:Name must be set: the node's name, the same after every restart (--name).");
         if (node.Weight is < 1 or > RingMember.MaxWeight) throw new ArgumentException($"Kv:Node:Weight is {node.Weight}; it must be 1 to {RingMember.MaxWeight}.");
         if (!IPAddress.TryParse(node.BindAddress, out _)) throw new ArgumentException($"Kv:Node:BindAddress is '{node.BindAddress}'; it must be an IP address, such as 127.0.0.1 or 0.0.0.0.");
         if (string.IsNullOrWhiteSpace(node.AdvertisedAddress)) throw new ArgumentException("Kv:Node:AdvertisedAddress must be an address or a host name.");

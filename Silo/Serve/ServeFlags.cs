@@ -10,6 +10,22 @@ internal sealed record ServeFlags(string? Name, string? Members, string? Seeds, 
 {
     private const int HttpPort = 8080;
 
+    /// <summary>
+    /// Beside short flags, a stray word is an error and not a warning. <c>--seed a</c> or <c>--members a b</c> would start a wrong cluster.
+    /// </summary>
+    /// <param name="args">The arguments that are no short flags.</param>
+    /// <exception cref="ArgumentException">One of them is not a known setting.</exception>
+    public void CheckOthers(string[] args)
+    {
+        if ((Name ?? Members ?? Seeds ?? Address ?? Data) is null) return;
+        var warnings = new StringWriter();
+        ProgramArguments.Check(args, warnings);
+        if (warnings.ToString().Length == 0) return;
+        throw new ArgumentException(
+            "An argument is neither a flag nor a known setting. The flags are --name, --members, --seeds, --address and --data. "
+            + "Write lists with commas and without spaces, and settings as --Kv:Section:Name=VALUE.");
+    }
+
     /// <exception cref="ArgumentException">The address cannot be used.</exception>
     public void ApplyTo(ConfigurationManager configuration)
     {

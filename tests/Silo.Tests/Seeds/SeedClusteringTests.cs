@@ -8,6 +8,7 @@ using Orleans.Messaging;
 using OrleansKv.Membership;
 using OrleansKv.Ring;
 using OrleansKv.Seeds;
+using OrleansKv.Silo.Export;
 using OrleansKv.Silo.Security;
 
 namespace OrleansKv.Silo.Seeds;
@@ -59,6 +60,27 @@ public sealed class SeedClusteringTests : IAsyncLifetime
 
         async Task<string> RefusalAsync(string name, params string[] settings) => (await Assert.ThrowsAsync<OrleansConfigurationException>(
             () => _nodes.StartAsync(2, name, [_nodes.SeedAt(0), "--Kv:Store:Kind=Memory", .. settings]))).Message;
+    }
+
+    [Fact]
+    public async Task Remembered_addresses_let_in_neither_a_node_with_other_members_nor_a_copy_of_its_data()
+    {
+        await _nodes.StartAsync(0, "a", _nodes.SeedAt(0));
+        await _nodes.StartAsync(1, "b", _nodes.SeedAt(0));
+        await KnowsAsync(1, "a b");
+        await _nodes.StopAsync(1, isInOrder: true);
+        await Assert.ThrowsAsync<OrleansConfigurationException>(() => _nodes.StartAsync(1, "b", _nodes.SeedAt(0), "--Kv:Members=a,b,c,d"));
+        await _nodes.StartAsync(2, "b", _nodes.SeedAt(2), $"--Kv:Store:Directory={_nodes.Directory}/1");
+        Assert.Equal(("a", "b"), (NamesAt(0), NamesAt(2)));
+    }
+
+    [Fact]
+    public async Task An_address_of_another_machine_ends_the_start_with_a_sentence()
+    {
+        await using var node = KvProcess.Serve(
+            new Dictionary<string, string>(), "--name=a", "--members=a", "--address=192.0.2.1", "--Kv:Store:Kind=Memory", _nodes.SeedAt(0));
+        Assert.Equal(1, await node.EndedAsync());
+        Assert.Contains("only at addresses of this machine", node.Said);
     }
 
     [Fact]
@@ -114,6 +136,10 @@ public sealed class SeedClusteringTests : IAsyncLifetime
         await _nodes.StopAsync(1, isInOrder: true);
         var rows = JsonNode.Parse(await File.ReadAllTextAsync(file))!["Silos"]!.AsArray();
         Assert.Equal(["c Active", "a Active", "b Dead"], rows.Select(static row => $"{row!["Name"]} {row["Status"]}"));
+
+        File.Delete(file);
+        await _nodes.StartAsync(1, "b", settings);
+        await KnowsAsync(1, "a b c");
     }
 
     private Task<AddressMessage> AskPlainlyAsync(int port, AddressMessage request) =>

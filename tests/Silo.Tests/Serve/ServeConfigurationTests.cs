@@ -34,6 +34,7 @@ public sealed class ServeConfigurationTests
     {
         Assert.Contains("Kv:Clustering:Seeds must name", Refusal(("Clustering:Kind", "Seeds")));
         Assert.Contains("Kv:Clustering:Seeds must name", Refusal(("Clustering:Seeds", "")));
+        Assert.Contains("not an array", Refusal(("Clustering:Seeds:0", "kv-1")));
         Assert.Contains("exclude each other", Refusal(("Clustering:Kind", "AdoNet"), ("Clustering:Seeds", "kv-1")));
     }
 
@@ -61,6 +62,8 @@ public sealed class ServeConfigurationTests
 
     [Theory]
     [InlineData("--data", "--Kv:ClusterId=a", "--data needs a value")]
+    [InlineData("--members=a", "b", "Write lists with commas")]
+    [InlineData("--name=a", "--seed=b", "neither a flag nor a known setting")]
     [InlineData("--seeds", "", "--seeds needs a value")]
     [InlineData("--address", "0.0.0.0", "--address has '0.0.0.0'")]
     public async Task A_short_flag_without_a_usable_value_ends_with_2(string flag, string value, string reason)
