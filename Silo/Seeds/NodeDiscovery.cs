@@ -48,6 +48,8 @@ internal sealed class NodeDiscovery(
         await exchange.LearnAsync(await source.RecallAsync(cluster));
         using var overdue = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         overdue.CancelAfter(AddressWire.Timeout);
+        // Beside the others: after a move, the node's own last address may be silent too.
+        var (recalled, askingNamesake) = (Book.Namesake?.Endpoint, AskNamesakeAsync());
         var known = Book.Others.Values.Shuffle().Take(Fanout).Select(static other => new Seed($"{other.Silo.Address}", other.Silo.Port));
         var asked = source.Seeds.Concat(known).DistinctBy(static seed => $"{seed}").Select(seed => exchange.AskAsync(seed, overdue.Token));
         var replies = new List<AddressMessage>();
@@ -61,19 +63,22 @@ internal sealed class NodeDiscovery(
         var isUnknown = Book.Others.IsEmpty && replies.TrueForAll(static reply => reply.Sender is null);
         if (isUnknown && replies is [var refused, ..])
             throw new OrleansConfigurationException($"Node '{Book.Own.Node}' was refused by a node that it asked. {refused.Refusal}");
-        if (Book.Namesake is { State: ProcessState.Running } namesake
-            && await exchange.AskAsync(namesake.Silo, cancellationToken) is { Sender: { State: ProcessState.Running } live }
-            && live.Node == Book.Own.Node)
+        var answer = await (Book.Namesake?.Endpoint == recalled ? askingNamesake : AskNamesakeAsync());
+        if (answer is { Sender: { State: ProcessState.Running } live } && live.Node == Book.Own.Node)
             throw new OrleansConfigurationException(NameInUse(live));
+
+        async Task<AddressMessage?> AskNamesakeAsync() =>
+            Book.Namesake is { } at ? await exchange.AskAsync(at.Silo, cancellationToken) : null;
     }
 
     private async Task JoinAsync(CancellationToken cancellationToken)
     {
         table.Change(static book => book.With(ProcessState.Running));
         await SyncAsync();
-        await WaitBrieflyAsync(Task.WhenAll([TellAllAsync(_stopping.Token), .. source.Seeds.Select(AskSeedAsync)]), cancellationToken);
+        var known = Unmet().ToList();
+        await WaitBrieflyAsync(Task.WhenAll([TellAsync(known, _stopping.Token), .. source.Seeds.Select(AskSeedAsync)]), cancellationToken);
         // The seeds may have named more nodes.
-        await WaitBrieflyAsync(TellAllAsync(_stopping.Token), cancellationToken);
+        await WaitBrieflyAsync(TellAsync(Unmet().Except(known), _stopping.Token), cancellationToken);
         await SyncAsync();
         _rounds = Task.Run(RunRoundsAsync, CancellationToken.None);
     }
@@ -84,7 +89,7 @@ internal sealed class NodeDiscovery(
         await _rounds;
         if (Book.Own.State == ProcessState.Starting || cancellationToken.IsCancellationRequested) return;
         table.Change(book => book.With(state));
-        await WaitBrieflyAsync(Task.WhenAll(SyncAsync(), TellAllAsync(cancellationToken)), cancellationToken);
+        await WaitBrieflyAsync(Task.WhenAll(SyncAsync(), TellAsync(Unmet(), cancellationToken)), cancellationToken);
     }
 
     /// <summary>A round waits neither for exchanges nor for the disk: a silent node must not delay the next one.</summary>
@@ -118,8 +123,8 @@ internal sealed class NodeDiscovery(
         .Where(other => !exchange.HasMet(other) && (other.State == ProcessState.Running || ring.Snapshot.Contains(other.Node)))
         .Shuffle().Select(static other => other.Silo);
 
-    private Task TellAllAsync(CancellationToken cancellationToken) => Parallel.ForEachAsync(
-        Unmet(), new ParallelOptions { MaxDegreeOfParallelism = Fanout },
+    private Task TellAsync(IEnumerable<IPEndPoint> targets, CancellationToken cancellationToken) => Parallel.ForEachAsync(
+        targets, new ParallelOptions { MaxDegreeOfParallelism = Fanout },
         async (target, _) => await exchange.AskAsync(target, cancellationToken));
 
     private Task AskSeedAsync(Seed seed) => exchange.AskAsync(seed, _stopping.Token);

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Orleans.Configuration;
+using Orleans.Networking.Shared;
 using OrleansKv.Telemetry;
 
 namespace OrleansKv.Silo.Seeds;
@@ -31,11 +32,17 @@ internal sealed class StallWatch : IDuplexPipe
 
     public PipeWriter Output { get; }
 
-    public static void AddTo(ISiloBuilder silo) => silo.Configure<SiloConnectionOptions>(static options =>
+    public static void AddTo(ISiloBuilder silo)
     {
-        options.ConfigureSiloInboundConnection(Add);
-        options.ConfigureSiloOutboundConnection(Add);
-    });
+        silo.Configure<SiloConnectionOptions>(static options =>
+        {
+            options.ConfigureSiloInboundConnection(Add);
+            options.ConfigureSiloOutboundConnection(Add);
+        });
+        // In a split, an idle end does not hear that the other one has closed. It would lose its first message after the healing.
+        silo.Configure<SocketConnectionOptions>(
+            static tcp => (tcp.KeepAliveTimeSeconds, tcp.KeepAliveIntervalSeconds, tcp.KeepAliveRetryCount) = (QuietTicks, 1, AnswerTicks));
+    }
 
     /// <summary>True when the connection has stalled. It counts ticks and not time, so a pause of this process blames nobody.</summary>
     internal bool Tick()
