@@ -32,6 +32,9 @@ public abstract class NetworkTest : IAsyncLifetime
 
     internal Server[] Nodes { get; private set; } = [];
 
+    /// <summary>More arguments for the nodes.</summary>
+    internal string[] Settings { get; set; } = [];
+
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
@@ -65,7 +68,7 @@ public abstract class NetworkTest : IAsyncLifetime
     internal Server AddNode(string host, string name) => Add(host, address =>
     [
         ProcessCluster.Program("Silo", "OrleansKv.Silo"), "serve", "--name", name, "--members", _members,
-        "--seeds", "node-1,node-2", "--address", address, "--data", Path.Combine(_directory, host),
+        "--seeds", "node-1,node-2", "--address", address, "--data", Path.Combine(_directory, host), .. Settings,
     ]);
 
     internal Server AddFrontDoor(string host, string seeds)

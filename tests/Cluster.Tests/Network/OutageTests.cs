@@ -65,7 +65,7 @@ public sealed class OutageTests(ITestOutputHelper output) : NetworkTest(output)
     {
         await StartAsync();
         var others = Nodes[..4];
-        // Overwrites of few keys, so that the data itself takes no more and more memory.
+        // Overwrites of few keys, so that the data itself does not grow.
         (await Nodes[0].Http.PutAsJsonAsync("/v1/buckets/full", new { conflict = "lww" })).EnsureSuccessStatusCode();
         await SaturateAsync(others, seconds: 15);
         var before = others.Select(static node => (Node: node, Memory: node.PeakMebibytes(), Lines: node.ReadLog().Length)).ToArray();

@@ -6,7 +6,12 @@ namespace OrleansKv.Cluster.Network;
 public sealed class PartitionTests(ITestOutputHelper output) : NetworkTest(output)
 {
     [NetworkFact]
-    public Task A_node_that_restarts_on_the_small_side_of_a_short_split_takes_writes() => RestartInSplitAsync(before: 1, after: 22);
+    public Task A_node_that_restarts_on_the_small_side_of_a_short_split_takes_writes()
+    {
+        // The last replicas would wait up to a minute for their exchange. The long split runs with the default.
+        Settings = ["--Kv:AntiEntropy:Interval=00:00:10"];
+        return RestartInSplitAsync(before: 1, after: 22);
+    }
 
     [NetworkFact]
     [Trait("Part", "slow")]
