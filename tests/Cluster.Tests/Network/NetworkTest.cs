@@ -87,7 +87,7 @@ public abstract class NetworkTest : IAsyncLifetime
     internal void Begin(Action fault)
     {
         Say("The fault begins.");
-        foreach (var server in _watched) server.Writer.CountAfter(Writer.Grace);
+        foreach (var server in _watched) server.Writer.BeginFault();
         fault();
     }
 

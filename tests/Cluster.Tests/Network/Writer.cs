@@ -13,11 +13,18 @@ internal sealed class Writer(Server server)
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly ConcurrentQueue<Write> _writes = [];
     private TimeSpan _countFrom;
+    private int _beforeFault;
 
     public IEnumerable<Write> Writes => _writes;
 
     /// <summary>The writes that the promise of availability covers.</summary>
-    public IEnumerable<Write> Counted => _writes.Where(static write => write.Counts);
+    public IEnumerable<Write> Counted => _writes.Skip(_beforeFault).Where(static write => write.Counts);
+
+    public void BeginFault()
+    {
+        CountAfter(Grace);
+        _beforeFault = _writes.Count;
+    }
 
     public void CountAfter(TimeSpan time) => _countFrom = _clock.Elapsed + time;
 
