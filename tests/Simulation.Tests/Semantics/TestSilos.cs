@@ -21,10 +21,11 @@ public sealed class TestSilos : IAsyncLifetime
     /// <summary>Calls that come in at a silo, outside any grain. Silos are named Silo_0 and so on.</summary>
     public IGrainFactory At(int silo) => _hosts[silo].Services.GetRequiredService<IGrainFactory>();
 
-    /// <summary>Ends a silo in no order.</summary>
+    /// <summary>Ends a silo in no order, and makes it dead for the others, as Orleans' test cluster does.</summary>
     public Task KillAsync(int silo)
     {
         Cluster.Kill($"Silo_{silo}");
+        foreach (var name in Cluster.Machines) Cluster.LatestOf(name).Membership.Remove($"Silo_{silo}");
         return Task.CompletedTask;
     }
 

@@ -11,4 +11,7 @@ public enum MessageKind
 
     /// <summary>Word that the caller cancelled.</summary>
     Cancel,
+
+    /// <summary>The rows of a silo's membership.</summary>
+    Addresses,
 }

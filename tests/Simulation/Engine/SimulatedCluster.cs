@@ -1,15 +1,15 @@
 namespace OrleansKv.Simulation.Engine;
 
-/// <summary>A cluster of silos in one process: their membership, and the network between them. Hosts that share one object form one cluster.</summary>
-public sealed class SimulatedCluster : IClusterMembershipService
+/// <summary>The machines of a cluster in one process, and the network between them. Each silo has its own view of the members.</summary>
+public sealed class SimulatedCluster
 {
     private const int FirstPort = 11_111;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, int> _ports = [];
     private readonly SimulatedClusterOptions _options;
-    private ImmutableDictionary<SiloAddress, SiloRuntime> _silos = ImmutableDictionary<SiloAddress, SiloRuntime>.Empty;
-    private volatile ClusterMembershipSnapshot _membership = new(ImmutableDictionary<SiloAddress, ClusterMember>.Empty);
+    private volatile ImmutableSortedDictionary<string, Machine> _machines =
+        ImmutableSortedDictionary.Create<string, Machine>(StringComparer.Ordinal);
     private int _lastGeneration;
 
     /// <summary>A cluster without silos.</summary>
@@ -18,24 +18,30 @@ public sealed class SimulatedCluster : IClusterMembershipService
         _options = options ?? new SimulatedClusterOptions();
     }
 
-    /// <summary>The cluster's membership, which all silos know at once.</summary>
-    public ClusterMembershipSnapshot CurrentSnapshot => _membership;
+    /// <summary>The names of all machines that have run a silo. Each is a seed.</summary>
+    internal IEnumerable<string> Machines => _machines.Keys;
 
     internal IExecutor Executor => _options.Executor;
 
     /// <summary>The silos that take grains and calls, the oldest first.</summary>
     internal IEnumerable<SiloRuntime> ActiveSilos =>
-        _silos.Values.Where(silo => _membership.Members[silo.Address].Status == SiloStatus.Active).OrderBy(static silo => silo.Address.Generation);
+        Machines.Select(LatestOf).Where(static silo => silo.IsRunning && silo.Membership.Status == SiloStatus.Active)
+            .OrderBy(static silo => silo.Address.Generation);
 
-    /// <summary>Kills the live silo of that name, as a crash would: its work is lost and no hook of it runs. Its host's stop does no more harm or good.</summary>
-    /// <exception cref="ArgumentException">No live silo has that name.</exception>
-    public void Kill(string siloName)
+    /// <summary>Kills the silo of that name, if one runs, as a crash would: its work is lost, no hook runs, and nobody is told.</summary>
+    /// <param name="siloName">The silo.</param>
+    /// <param name="isHostGone">Whether its machine is silent until the next start. Otherwise the machine refuses calls.</param>
+    public void Kill(string siloName, bool isHostGone = false)
     {
-        var silo = FindLive(siloName) ?? throw new ArgumentException($"No live silo is named '{siloName}'.", nameof(siloName));
-        if (silo.IsKilled) return;
-        silo.Kill();
-        if (_options.DeathDetectionDelay > TimeSpan.Zero) EngineTimer.RunAfter(_options.Clock, _options.DeathDetectionDelay, () => DeclareDead(silo));
-        else DeclareDead(silo);
+        if (!_machines.TryGetValue(siloName, out var machine)) return;
+        machine.IsGone |= isHostGone;
+        if (machine.Silo.IsRunning) machine.Silo.Kill();
+    }
+
+    /// <summary>Makes the next silo of that name start without the rows that the last one knew.</summary>
+    internal void Wipe(string siloName)
+    {
+        if (_machines.TryGetValue(siloName, out var machine)) machine.IsWiped = true;
     }
 
     /// <summary>The address of a silo's next life: under one name they have one port, and the latest has the highest generation.</summary>
@@ -50,79 +56,61 @@ public sealed class SimulatedCluster : IClusterMembershipService
 
     internal void Join(SiloRuntime silo)
     {
-        if (FindLive(silo.Name) is { } earlier)
+        if (_machines.TryGetValue(silo.Name, out var earlier))
         {
-            if (!earlier.IsKilled) throw new OrleansConfigurationException($"A live silo of this cluster is named '{silo.Name}' already.");
-            DeclareDead(earlier);
+            if (earlier.Silo.IsRunning)
+                throw new OrleansConfigurationException($"A live silo of this cluster is named '{silo.Name}' already.");
+            if (!earlier.IsWiped) silo.Membership.Learn(earlier.Silo.Membership.Rows);
         }
 
-        SetStatus(silo, SiloStatus.Joining);
+        lock (_gate) _machines = _machines.SetItem(silo.Name, new Machine(silo));
     }
 
-    internal void SetStatus(SiloRuntime silo, SiloStatus status)
-    {
-        lock (_gate)
-        {
-            var members = _membership.Members;
-            if (members.TryGetValue(silo.Address, out var member) && member.Status == SiloStatus.Dead) return;
-            if (status == SiloStatus.Dead)
-            {
-                // Of each silo only the last dead life is kept: a later one shows that the earlier ones are dead.
-                members = members.RemoveRange(members.Values.Where(other => other.Status == SiloStatus.Dead && other.Name == silo.Name).Select(static other => other.SiloAddress));
-            }
+    /// <summary>The present or last silo of a machine.</summary>
+    internal SiloRuntime LatestOf(string name) => _machines[name].Silo;
 
-            _silos = status == SiloStatus.Dead ? _silos.Remove(silo.Address) : _silos.SetItem(silo.Address, silo);
-            _membership = new ClusterMembershipSnapshot(members.SetItem(silo.Address, new ClusterMember(silo.Address, status, silo.Name)));
-        }
-    }
-
-    /// <summary>Writes a silo's death into the membership and tells the others.</summary>
-    internal void DeclareDead(SiloRuntime silo)
-    {
-        lock (_gate)
-        {
-            if (IsDead(silo.Address)) return;
-            SetStatus(silo, SiloStatus.Dead);
-        }
-
-        foreach (var other in _silos.Values.OrderBy(static other => other.Address.Generation)) other.Scheduler.Post(() => other.OnSiloDead(silo));
-    }
-
-    internal SiloRuntime? Find(SiloAddress address) => _silos.GetValueOrDefault(address);
-
-    internal bool IsDead(SiloAddress address) => !_silos.ContainsKey(address);
-
-    /// <summary>Carries a message from one silo to another, if the network does.</summary>
+    /// <summary>Carries a message of a call from one silo to another, if the network does.</summary>
     internal void Transmit(SiloRuntime source, SiloRuntime target, MessageKind kind, GrainRequest request)
     {
         if (source.IsKilled) return;
-        var delay = source == target || _options.Network is not { } network ? TimeSpan.Zero : network.Route(source.Name, target.Name, kind);
-        if (delay > TimeSpan.Zero) EngineTimer.RunAfter(target.Clock, delay.Value, () => Arrive(target, kind, request));
-        else if (delay is not null) Arrive(target, kind, request);
+        Carry(source, target, kind, () =>
+        {
+            if (target.IsRunning) Arrive(target, kind, request);
+            else if (kind == MessageKind.Request) Refuse(target, request);
+        });
     }
 
-    private void Arrive(SiloRuntime target, MessageKind kind, GrainRequest request)
+    /// <summary>Runs an action when a message reaches the target's machine, if it does. A silo that is paused gets it late.</summary>
+    internal void Carry(SiloRuntime source, SiloRuntime target, MessageKind kind, Action arrive)
     {
-        if (kind == MessageKind.Request && IsDead(target.Address))
-        {
-            request.Fail(new SiloUnavailableException($"The target silo {target.Address} is known to be dead."));
-        }
-        else if (!target.IsKilled)
-        {
-            switch (kind)
-            {
-                case MessageKind.Request:
-                    target.Deliver(request);
-                    break;
-                case MessageKind.Response:
-                    request.Complete();
-                    break;
-                case MessageKind.Cancel:
-                    target.DeliverCancellation(request);
-                    break;
-            }
-        }
+        if (_machines[target.Name].IsGone) return;
+        var delay = source == target || _options.Network is not { } network ? TimeSpan.Zero : network.Route(source.Name, target.Name, kind);
+        if (delay > TimeSpan.Zero) EngineTimer.RunAfter(target.IsRunning ? target.Clock : _options.Clock, delay.Value, arrive);
+        else if (delay is not null) arrive();
     }
 
-    private SiloRuntime? FindLive(string name) => _silos.Values.FirstOrDefault(silo => silo.Name == name);
+    private static void Arrive(SiloRuntime target, MessageKind kind, GrainRequest request)
+    {
+        if (kind == MessageKind.Request) target.Deliver(request);
+        else if (kind == MessageKind.Response) request.Complete();
+        else target.DeliverCancellation(request);
+    }
+
+    /// <summary>Nobody listens on the machine, or a later silo does.</summary>
+    private void Refuse(SiloRuntime target, GrainRequest request)
+    {
+        if (request.Method.IsOneWay) return;
+        request.CalleeFailure = new OrleansMessageRejectionException($"The silo {target.Address} does not run any more.");
+        Carry(target, request.Caller!, MessageKind.Response, () =>
+        {
+            if (request.Caller!.IsRunning) request.Complete();
+        });
+    }
+
+    private sealed record Machine(SiloRuntime Silo)
+    {
+        public bool IsGone { get; set; }
+
+        public bool IsWiped { get; set; }
+    }
 }

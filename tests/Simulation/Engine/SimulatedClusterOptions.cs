@@ -11,7 +11,4 @@ public sealed record SimulatedClusterOptions
 
     /// <summary>The cluster's own clock. Each silo takes its own from its services.</summary>
     public TimeProvider Clock { get; init; } = TimeProvider.System;
-
-    /// <summary>How long after a kill the silo is declared dead; zero by default. Until then calls to it get no answer.</summary>
-    public TimeSpan DeathDetectionDelay { get; init; }
 }

@@ -43,7 +43,7 @@ internal static class PowerCut
 
             void Cut()
             {
-                node.Kill();
+                node.Kill(isHostGone: true);
                 if (describe(node.Disk.LosePower(mode)) is { } detail) context.Injected($"{node.Name} {detail}", node.Name);
             }
         }

@@ -16,7 +16,7 @@ internal sealed class WipedDisk : IFault
         if (!await context.NextAsync()) return;
         var node = context.Victim;
         node.Kill();
-        node.Disk.Wipe();
+        node.Wipe();
         context.Injected(node.Name, node.Name);
         await context.HoldAsync(context.Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(5)));
         await node.EnsureRunningAsync();

@@ -61,7 +61,8 @@ internal sealed record SimulationPlan
     /// <summary>How long faults are injected.</summary>
     public required TimeSpan SafetyTime { get; init; }
 
-    public required TimeSpan DeathDetectionDelay { get; init; }
+    /// <summary>Whether calls to a victim that stays dead time out. Otherwise its machine refuses them.</summary>
+    public required bool IsDeadHostGone { get; init; }
 
     /// <summary>The mean time of a network message beyond the shortest.</summary>
     public required TimeSpan Jitter { get; init; }
@@ -130,7 +131,7 @@ internal sealed record SimulationPlan
             // Fewer operations than the seed's end sooner, at the same pace.
             ThinkTime = safetyTime / Math.Max(operations, drawnOperations) * random.Pick([0.2, 0.7, 1]),
             SafetyTime = safetyTime,
-            DeathDetectionDelay = random.Between(TimeSpan.FromSeconds(0.5), TimeSpan.FromSeconds(6)),
+            IsDeadHostGone = random.Chance(0.5),
             Jitter = TimeSpan.FromMilliseconds(random.Pick([0.5, 2, 10])),
             Faults = ChooseFaults(random, options),
             FaultInterval = TimeSpan.FromSeconds(random.Pick([3, 8, 20])),

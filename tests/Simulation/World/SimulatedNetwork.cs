@@ -39,6 +39,7 @@ internal sealed class SimulatedNetwork(EventLoop loop, Random random) : INetwork
         {
             MessageKind.Request => "request",
             MessageKind.Response => "response",
+            MessageKind.Addresses => "addresses",
             _ => "cancel",
         }, source, target, delay?.Ticks ?? -1);
         return delay;

@@ -64,13 +64,24 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
     }
 
     /// <summary>Ends the present life at once. What the machine's operating system has taken from it is kept: that goes with the machine's power.</summary>
-    public void Kill()
+    /// <param name="isHostGone">Whether calls to the node time out until its next start. Otherwise they are refused.</param>
+    public void Kill(bool isHostGone = false)
     {
-        if (!IsRunning) return;
-        world.Trace.Add(world.Now, "kill", name, number: _lives);
-        Process!.Kill();
-        if (_host is not null && world.Cluster.CurrentSnapshot.Members.Values.Any(IsThisLife)) world.Cluster.Kill(name);
+        if (IsRunning)
+        {
+            world.Trace.Add(world.Now, "kill", name, number: _lives);
+            Process!.Kill();
+        }
+
+        world.Cluster.Kill(name, isHostGone);
         Ended();
+    }
+
+    /// <summary>Empties the disk. The addresses that the node remembers go with it.</summary>
+    public void Wipe()
+    {
+        Disk.Wipe();
+        world.Cluster.Wipe(name);
     }
 
     /// <summary>Stops the present life in order; completes when it has ended, killed where it takes too long.</summary>
@@ -99,7 +110,7 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
             {
                 world.Trace.Add(world.Now, "no start", name, exception.GetType().Name);
                 await world.DelayAsync(RestartDelay);
-                if (attempt >= StartsBeforeReplacement && world.History.LostItsDisk(name) && !IsRunning) Disk.Wipe();
+                if (attempt >= StartsBeforeReplacement && world.History.LostItsDisk(name) && !IsRunning) Wipe();
             }
         }
     }
@@ -146,7 +157,7 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
             silo.Services.Configure<HostOptions>(static options => options.ShutdownTimeout = Timeout.InfiniteTimeSpan);
             silo.Services.AddSingleton<INodeStore>(store);
             silo.AddOrleansKv(world.Plan.NodeOptions with { Joining = world.Plan.Spares.FirstOrDefault(spare => spare.Node == name) });
-            silo.Services.AddSingleton(new CurrentRing(OlderRing ?? new RingSnapshot(1, world.Plan.Ring)) { Became = ring => world.History.Add(world.Now, Name, ring) });
+            silo.Services.AddSingleton(new CurrentRing(OlderRing ?? new RingSnapshot(1, world.Plan.Ring)) { Became = OnRing });
         });
         var host = _host = builder.Build();
         await process.RunWithoutScheduler(() => host.StartAsync());
@@ -188,7 +199,12 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
         if (change.IsCompleted) await change;
     }
 
-    private bool IsThisLife(ClusterMember member) => member.Name == name && member.Status != SiloStatus.Dead;
+    private void OnRing(RingSnapshot ring)
+    {
+        world.History.Add(world.Now, name, ring);
+        foreach (var former in ring.State.Former.Where(static former => former.WasRemoved))
+            Service<SiloRuntime>().Membership.Remove(former.Node);
+    }
 
     /// <summary>The host of a killed life is left to the garbage collector: to stop it would run its hooks.</summary>
     private void Ended()

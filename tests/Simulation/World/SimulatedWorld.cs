@@ -14,6 +14,9 @@ internal sealed class SimulatedWorld
     /// <summary>No access to a disk that has been healed takes longer.</summary>
     private static readonly TimeSpan DiskPatience = TimeSpan.FromSeconds(5);
 
+    /// <summary>About so long gossip takes to tell all nodes who is up.</summary>
+    private static readonly TimeSpan GossipTime = TimeSpan.FromSeconds(5);
+
     private readonly Random _readTimes;
 
     public SimulatedWorld(SimulationPlan plan, Action<string>? sink)
@@ -30,7 +33,6 @@ internal sealed class SimulatedWorld
             Executor = Outside,
             Network = Network,
             Clock = Clock,
-            DeathDetectionDelay = plan.DeathDetectionDelay,
         });
         History = new History(plan);
         Nodes = [.. plan.NodeOptions.Members.Concat(plan.Spares).Select(member => new SimulatedNode(this, member.Node))];
@@ -97,7 +99,7 @@ internal sealed class SimulatedWorld
         if (Plan.VictimStaysDead)
         {
             History.DeadNode = Plan.Victim;
-            Node(Plan.Victim).Kill();
+            Node(Plan.Victim).Kill(Plan.IsDeadHostGone);
         }
         var living = Nodes.Where(node => node.Name != History.DeadNode).ToList();
         do
@@ -105,7 +107,7 @@ internal sealed class SimulatedWorld
             foreach (var failed in living.Where(static node => node.HasFailed)) failed.Kill();
             await Task.WhenAll(living.Select(static node => node.EnsureRunningAsync()));
             // Until every node knows of the others, and what was asked of a slow disk has come back, the last failures with it.
-            await DelayAsync(Plan.DeathDetectionDelay + DiskPatience);
+            await DelayAsync(GossipTime + DiskPatience);
         }
         while (living.Exists(static node => node.HasFailed));
     }

@@ -14,11 +14,11 @@ internal sealed class GrainLocator(SiloRuntime silo) : IPlacementContext
     private readonly Dictionary<GrainId, List<GrainRequest>> _waiting = [];
 
     /// <summary>The silo that the grain is known to be on, or null.</summary>
-    public SiloRuntime? Find(GrainId id) => _known.TryGetValue(id, out var target) && !silo.Cluster.IsDead(target.Address) ? target : null;
+    public SiloRuntime? Find(GrainId id) => _known.TryGetValue(id, out var target) && !silo.Membership.IsDead(target) ? target : null;
 
     public void Remember(GrainId id, SiloAddress address)
     {
-        if (silo.Cluster.Find(address) is { } target) _known[id] = target;
+        if (silo.Membership.Find(address) is { } target) _known[id] = target;
     }
 
     public void Forget(GrainId id, SiloRuntime target) => _known.TryRemove(KeyValuePair.Create(id, target));
@@ -49,7 +49,8 @@ internal sealed class GrainLocator(SiloRuntime silo) : IPlacementContext
         try
         {
             var address = await FindOrPlaceAsync(id, first.Target.Shared.GrainClass);
-            target = silo.Cluster.Find(address) ?? throw new SiloUnavailableException($"{id} was placed on {address}, which is no silo of this cluster.");
+            target = silo.Membership.Find(address)
+                ?? throw new SiloUnavailableException($"{id} was placed on {address}, which is no silo of this cluster.");
             _known[id] = target;
         }
         catch (Exception exception)
@@ -71,7 +72,7 @@ internal sealed class GrainLocator(SiloRuntime silo) : IPlacementContext
         var directory = grainClass.GetDirectory(silo);
         if (await directory.Lookup(id) is { } registered)
         {
-            if (!silo.Cluster.IsDead(registered.SiloAddress)) return registered.SiloAddress;
+            if (silo.Membership.Find(registered.SiloAddress) is not null) return registered.SiloAddress;
             await directory.Unregister(registered);
         }
 

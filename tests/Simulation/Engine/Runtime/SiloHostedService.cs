@@ -13,8 +13,8 @@ internal sealed class SiloHostedService(SiloRuntime silo, IEnumerable<ILifecycle
         _lifecycle.Subscribe(
             "Membership",
             ServiceLifecycleStage.BecomeActive,
-            _ => SetStatusAsync(SiloStatus.Active),
-            _ => SetStatusAsync(SiloStatus.ShuttingDown));
+            _ => silo.Membership.StartAsync(),
+            _ => ShutDownAsync());
         _lifecycle.Subscribe("Activations", ServiceLifecycleStage.GrainDeactivation, static _ => Task.CompletedTask, silo.DeactivateAllAsync);
         foreach (var participant in participants) participant.Participate(_lifecycle);
         try
@@ -31,7 +31,7 @@ internal sealed class SiloHostedService(SiloRuntime silo, IEnumerable<ILifecycle
     /// <summary>A killed silo is not stopped: its hooks must not run.</summary>
     public async Task StopAsync(CancellationToken cancellationToken)
     {
-        if (silo.IsKilled || silo.Cluster.IsDead(silo.Address)) return;
+        if (!silo.IsRunning) return;
         try
         {
             await _lifecycle.OnStop(cancellationToken);
@@ -44,12 +44,12 @@ internal sealed class SiloHostedService(SiloRuntime silo, IEnumerable<ILifecycle
             silo.Kill();
         }
 
-        silo.Cluster.DeclareDead(silo);
+        silo.Membership.Stop();
     }
 
-    private Task SetStatusAsync(SiloStatus status)
+    private Task ShutDownAsync()
     {
-        silo.Cluster.SetStatus(silo, status);
+        silo.Membership.SetStatus(SiloStatus.ShuttingDown);
         return Task.CompletedTask;
     }
 }

@@ -27,6 +27,7 @@ internal sealed class SiloRuntime : ILocalSiloDetails
         GrainFactory = new GrainFactory(this);
         Scheduler = new TurnScheduler(this, null);
         Locator = new GrainLocator(this);
+        Membership = new SiloMembership(this);
     }
 
     public SimulatedCluster Cluster { get; }
@@ -53,6 +54,11 @@ internal sealed class SiloRuntime : ILocalSiloDetails
     public TurnScheduler Scheduler { get; }
 
     public GrainLocator Locator { get; }
+
+    public SiloMembership Membership { get; }
+
+    /// <summary>False once the silo has stopped or was killed.</summary>
+    public bool IsRunning => !_isClosed;
 
     public bool TakesNewActivations => _takesNewActivations;
 
@@ -181,7 +187,7 @@ internal sealed class SiloRuntime : ILocalSiloDetails
         Close();
     }
 
-    /// <summary>A silo was declared dead: calls to it fail.</summary>
+    /// <summary>A silo has become dead in this one's view: calls to it fail.</summary>
     public void OnSiloDead(SiloRuntime silo)
     {
         if (_isClosed) return;

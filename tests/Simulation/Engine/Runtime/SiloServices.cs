@@ -19,7 +19,7 @@ internal sealed class SiloServices(IServiceCollection services) : ISiloBuilder
             provider.GetRequiredService<SimulatedCluster>(), provider.GetRequiredService<IOptions<SiloOptions>>().Value.SiloName, provider));
         services.AddSingleton<ILocalSiloDetails>(static provider => provider.GetRequiredService<SiloRuntime>());
         services.AddSingleton<IGrainFactory>(static provider => provider.GetRequiredService<SiloRuntime>().GrainFactory);
-        services.AddSingleton<IClusterMembershipService>(static provider => provider.GetRequiredService<SimulatedCluster>());
+        services.AddSingleton<IClusterMembershipService>(static provider => provider.GetRequiredService<SiloRuntime>().Membership);
         services.AddHostedService<SiloHostedService>();
         return new SiloServices(services);
     }

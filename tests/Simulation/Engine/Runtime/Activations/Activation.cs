@@ -193,7 +193,7 @@ internal sealed class Activation : GrainMailbox, IGrainContext
         {
             var registered = await _class.GetDirectory(Silo).Register(_address, previous) ?? throw new OrleansException($"The grain directory did not register {_address}.");
             if (_address.Matches(registered)) return true;
-            if (registered.SiloAddress != Silo.Address && !Silo.Cluster.IsDead(registered.SiloAddress))
+            if (registered.SiloAddress != Silo.Address && Silo.Membership.Find(registered.SiloAddress) is not null)
             {
                 Silo.Locator.Remember(GrainId, registered.SiloAddress);
                 _reason = new DeactivationReason(DeactivationReasonCode.DuplicateActivation, $"The grain is active on {registered.SiloAddress}.");

@@ -1,0 +1,87 @@
+using System.Collections.Immutable;
+using OrleansKv.Coordination;
+using OrleansKv.Hosting;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Simulation.Runs;
+using OrleansKv.Simulation.World;
+using OrleansKv.Storage.Log;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Simulation.Tests.Scenarios;
+
+/// <summary>A simulated cluster with the default settings, which a test takes through faults step by step, in virtual time.</summary>
+internal sealed class Scenario(SimulatedWorld world)
+{
+    public static readonly BucketProperties Plain =
+        new(3, QuorumSize.Quorum, QuorumSize.Quorum, ConflictPolicy.Siblings, Consistency.Eventual);
+
+    public ImmutableArray<SimulatedNode> Nodes => world.Nodes;
+
+    /// <summary>Starts the nodes n0, n1 and so on, dealt out to the zones in turn and followed by the spares, and runs a test.</summary>
+    public static Task RunAsync(int nodes, Action<Scenario> test, int zones = 1, int spares = 0, TimeSpan? removeAfter = null) =>
+        WorldThread.Start(() =>
+        {
+            RingMember[] all = [.. Enumerable.Range(0, nodes + spares).Select(i => new RingMember($"n{i}", 1, $"zone-{i % zones}"))];
+            var options = new KvNodeOptions
+            {
+                Members = [.. all[..nodes]],
+                Ring = new RingParameters { KeyRanges = 32 },
+                Handoff = new() { RemoveAfter = removeAfter },
+            };
+            var plan = SimulationPlan.Create(new SimulationOptions { Seed = 1, Faults = ImmutableSortedSet<string>.Empty }) with
+            {
+                NodeOptions = options,
+                Ring = new HashRing(options.Members, options.Ring),
+                Spares = [.. all[nodes..]],
+                Store = new LogStoreOptions(),
+                ValueBytesPerSecond = null,
+            };
+            var scenario = new Scenario(new SimulatedWorld(plan, null));
+            scenario.Run(() => Task.WhenAll(scenario.Nodes.Select(static node => node.StartAsync())));
+            scenario.Pass(2);
+            test(scenario);
+            return true;
+        });
+
+    public static PutRequest Put(string bucket, int key) => new(new ObjectKey(bucket, $"k{key}"), [1], null, null, null, null, null);
+
+    public NetworkLink Link(int from, int to) => world.Network.Link(Nodes[from].Name, Nodes[to].Name);
+
+    /// <summary>Both directions of all links between some nodes and the others.</summary>
+    public List<NetworkLink> LinksAround(Func<int, bool> isInside) =>
+    [
+        .. from source in Enumerable.Range(0, Nodes.Length)
+           from target in Enumerable.Range(0, Nodes.Length)
+           where isInside(source) != isInside(target)
+           select Link(source, target),
+    ];
+
+    public void Pass(int seconds) => Run(() => world.DelayAsync(TimeSpan.FromSeconds(seconds)));
+
+    public void Run(Func<Task> run)
+    {
+        var task = world.Outside.Run(run);
+        Assert.True(world.Loop.RunUntil(() => task.IsCompleted, world.Now + TimeSpan.FromHours(1)));
+        task.GetAwaiter().GetResult();
+    }
+
+    /// <summary>Makes a call in a node's process, which must be answered within so many milliseconds.</summary>
+    public T At<T>(int node, Func<SimulatedNode, ValueTask<T>> call, int within = int.MaxValue)
+    {
+        var (answer, started) = (default(Task<T>), world.Now);
+        Run(() => answer = Nodes[node].Process!.Run(() => call(Nodes[node]).AsTask()));
+        Assert.InRange((world.Now - started).TotalMilliseconds, 0, within);
+        return answer!.GetAwaiter().GetResult();
+    }
+
+    public void MakeBucket(string name, BucketProperties properties, int within = int.MaxValue) =>
+        Assert.Null(At(0, node => node.Coordinator.PutBucketAsync(name, properties, default), within).Error);
+
+    public PutResult Write(int at, PutRequest request, int within = int.MaxValue)
+    {
+        var result = At(at, node => node.Coordinator.PutAsync(request, default), within);
+        Assert.Null(result.Error);
+        return result;
+    }
+}
