@@ -81,8 +81,8 @@ internal sealed class NodeMeetings(
         _answered.Add(other);
     }
 
-    /// <summary>All that may know something: whoever has a silo may, as the ring that a node starts with, its disk lost, may be that of its founders.</summary>
-    private List<string> Others() => [.. Ring.Nodes.Union(services.Nodes.Names).Where(other => other != node)];
+    /// <summary>All that may know something, also outside the ring: after a lost disk, the ring may be that of the founders.</summary>
+    private List<string> Others() => [.. services.MembersAndSpares.Where(other => other != node)];
 
     private List<string> RingsOthers() => [.. Ring.Nodes.Where(other => other != node)];
 

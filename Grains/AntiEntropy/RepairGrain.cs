@@ -47,7 +47,7 @@ public sealed class RepairGrain(
         Task.WhenAll(ring.Snapshot.Ring.Members.Where(member => only is null || member.Node == only).Select(async member =>
         {
             var node = member.Node;
-            if (!nodes.IsActive(node)) return (node, default(T), "the node is down");
+            if (nodes.IsAway(node)) return (node, default(T), "the node is down");
             try
             {
                 var call = ask(GrainFactory.GetGrain<IAntiEntropyGrain>(node)).AsTask();

@@ -89,7 +89,7 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
 
     private async Task<RequestError?> StoreAsync(KeyRangeId replica, ImmutableArray<MergeCommand> merges)
     {
-        if (!_services.Nodes.IsActive(replica.Node)) return NotStored("it is down");
+        if (_services.Nodes.IsDown(replica.Node)) return NotStored("it is down");
         try
         {
             var storing = GrainFactory.Replica<IReplicaExchangeGrain>(replica.Range, replica.Node).RepairAsync(merges).AsTask();

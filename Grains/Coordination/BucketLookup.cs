@@ -134,7 +134,7 @@ internal sealed class BucketLookup(CoordinatorServices services, ILogger<BucketL
     /// </summary>
     private async Task<RequestError?> RefuseUnlessKnownAsync(BucketProperties properties, DateTimeOffset deadline)
     {
-        var nodes = services.Replicas.Ring.Nodes.Union(services.Nodes.Names).ToList();
+        var nodes = services.MembersAndSpares.ToList();
         var answers = await AskAsync(nodes, ring => ring.KnowsAsync(properties), deadline - services.Time.GetUtcNow());
         return nodes.Find(node => !answers.GetValueOrDefault(node)) is { } other
             ? new RequestError(
@@ -177,10 +177,15 @@ internal sealed class BucketLookup(CoordinatorServices services, ILogger<BucketL
 
     /// <summary>
     /// Tells every node that is up of an object of the reserved bucket, whether the node is in the ring or not. One that has just started, and
-    /// of which gossip has not heard yet, may have asked the others before: it takes what they knew for all.
+    /// of which gossip has not heard yet, may have asked the others before: it takes what they knew for all. One that is away
+    /// is told too, in case it is just back, but is not waited for.
     /// </summary>
     internal Task TellAllAsync(string name, Func<IRingGrain, ValueTask> tell, DateTimeOffset deadline) =>
-        Task.WhenAll(services.Nodes.Names.Select(node => TellAsync(node, name, tell, deadline)));
+        Task.WhenAll(services.Nodes.Names.Select(node =>
+        {
+            var telling = TellAsync(node, name, tell, deadline);
+            return services.Nodes.IsAway(node) ? Task.CompletedTask : telling;
+        }));
 
     /// <summary>Tells one node, which may be this one.</summary>
     internal async Task TellAsync(string node, string name, Func<IRingGrain, ValueTask> tell, DateTimeOffset deadline)
@@ -211,7 +216,7 @@ internal sealed class BucketLookup(CoordinatorServices services, ILogger<BucketL
         new(new ObjectKey(ReservedBucket, name), Reserved, IsSloppy: false, deadline);
 
     /// <summary>False while nodes are away, or were a moment ago, this one included: the log tells of that, and that a quorum cannot be met is no news then.</summary>
-    internal bool IsWhole => services.Replicas.Ring.Nodes.All(node => services.Nodes.IsActive(node) && !services.MayLag(node));
+    internal bool IsWhole => services.Replicas.Ring.Nodes.All(node => services.IsReachable(node) && !services.MayLag(node));
 
     private async Task RefreshAsync(string bucket)
     {

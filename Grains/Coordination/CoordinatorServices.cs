@@ -34,14 +34,19 @@ internal sealed record CoordinatorServices(
     private uint _reads;
 
     /// <summary>True for a node that is worth a call: it has a silo, answers what it is asked, and nothing is heard against it.</summary>
-    public bool IsReachable(string node) => Nodes.IsActive(node) && Members.IsReachable(node) && !CallsTo(node).Unanswered.IsFull;
+    public bool IsReachable(string node) =>
+        Nodes.IsActive(node) && !Nodes.IsSilent(node) && Members.IsReachable(node) && !CallsTo(node).Unanswered.IsFull;
 
     /// <summary>True for a node that was away a moment ago, as this one was before it started.</summary>
     public bool MayLag(string node) => CallsTo(node).MayLag(Time);
 
-    /// <summary>True for a home replica that is to be asked. One that is merely suspected is, unless fallbacks make up for it.</summary>
+    /// <summary>The same, and true for a node that has restarted or refuted a suspicion, even if no request here has missed it.</summary>
+    public bool MayLag(ReplicaReference home) =>
+        home.Calls.MayLag(Time, Nodes.AddressOf(home.Node), Members.Current.Find(home.Node)?.Record.Incarnation ?? 0);
+
+    /// <summary>True for a home replica that is to be asked. A suspected or silent one is, unless fallbacks make up for it.</summary>
     public bool IsWorthAsking(string node, Fallbacks? fallbacks, int needed) =>
-        Nodes.IsActive(node) && !CallsTo(node).Unanswered.IsFull && (Members.IsReachable(node) || fallbacks?.AreEnough(needed) != true);
+        IsReachable(node) || (!Nodes.IsDown(node) && !CallsTo(node).Unanswered.IsFull && fallbacks?.AreEnough(needed) != true);
 
     /// <summary>Counts reads: what is done with some of them only, or by turns, goes by it.</summary>
     public uint NextRead() => Interlocked.Increment(ref _reads);
@@ -54,6 +59,9 @@ internal sealed record CoordinatorServices(
 
     /// <summary>How many client requests run on this node; in its whole process where that has several nodes.</summary>
     public int RunningRequests => Math.Max(Requests.Pieces, Process?.Requests ?? 0);
+
+    /// <summary>The nodes of the ring, and the others that are not away. A spare that was killed keeps its active silo for good.</summary>
+    public IEnumerable<string> MembersAndSpares => Replicas.Ring.Nodes.Union(Nodes.Names.Where(node => !Nodes.IsAway(node)));
 
     /// <summary>This node's name.</summary>
     public string Node => Zone.Node;

@@ -95,7 +95,7 @@ internal sealed class NarrowRead(CoordinatorServices services, DataTarget target
         var patience = TimeSpan.Zero;
         foreach (var replica in replicas)
         {
-            if (!services.IsReachable(replica.Node) || (replica.Calls.MayLag(services.Time, services.Nodes.AddressOf(replica.Node)) && mayLag)) return null;
+            if (!services.IsReachable(replica.Node) || (services.MayLag(replica) && mayLag)) return null;
             // The others do not send the value.
             if (Waits.Patience(services, replica, isLarge && replica.Node == services.Node) is not { } usual) return null;
             if (usual > patience) patience = usual;

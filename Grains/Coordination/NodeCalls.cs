@@ -16,6 +16,7 @@ internal sealed class NodeCalls(CoordinationOptions options, long stoodInForAt =
 
     private long _stoodInForAt = stoodInForAt;
     private SiloAddress? _address;
+    private long _incarnation;
 
     /// <summary>
     /// Those that the node has not answered. A request ends before all its calls do: with a node that hangs they would gather until they
@@ -36,9 +37,10 @@ internal sealed class NodeCalls(CoordinationOptions options, long stoodInForAt =
     /// <summary>True for a node that may lack what fallbacks lately took in its place.</summary>
     public bool MayLag(TimeProvider time) => Volatile.Read(ref _stoodInForAt) is not Never and var at && time.GetElapsedTime(at) < options.CatchUpTime;
 
-    /// <summary>The same, and of a node whose silo is another one than before: it was away, whether or not this node's coordinators have noticed.</summary>
-    public bool MayLag(TimeProvider time, SiloAddress? address)
+    /// <summary>The same, and true for a node whose silo or incarnation is another one than before: it was away.</summary>
+    public bool MayLag(TimeProvider time, SiloAddress? address, long incarnation)
     {
+        if (Interlocked.Exchange(ref _incarnation, incarnation) is not 0 and var last && last != incarnation) StandIn(time);
         if (address is not null && !address.Equals(Interlocked.Exchange(ref _address, address))) StandIn(time);
         return MayLag(time);
     }

@@ -19,7 +19,7 @@ internal static class NodeQuestions
         where TGrain : IGrainWithStringKey
     {
         var answers = new Dictionary<string, T>(StringComparer.Ordinal);
-        await Task.WhenAll(nodes.Where(node => node == services.Node || services.Nodes.IsActive(node)).Select(async node =>
+        await Task.WhenAll(nodes.Where(node => node == services.Node || !services.Nodes.IsAway(node)).Select(async node =>
         {
             try
             {

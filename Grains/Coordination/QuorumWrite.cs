@@ -79,11 +79,8 @@ internal sealed class QuorumWrite
 
         var storesFirst = MustStoreFirst(wanted);
         var first = storesFirst || IsByTime ? 0 : OwnPlace();
-        // Fallbacks stand behind the home replicas, so that a home replica mints where one can be reached.
-        for (var turn = 0; _minted is null && turn < _places.Count && _quorum.IsWithinReach(); turn++)
+        while (_minted is null && _quorum.IsWithinReach() && NextMinter(first) is >= 0 and var i)
         {
-            var i = turn == 0 ? first : turn <= first ? turn - 1 : turn;
-            if (!_quorum.IsOpen(i)) continue;
             var wait = Waits.Replica(_services, _target.Deadline);
             var content = _mayBeMinted && IsOperation ? CellOperation.MakeAgain(wanted.Content) : wanted.Content;
             var command = new WriteCommand(
@@ -132,6 +129,19 @@ internal sealed class QuorumWrite
         || _homes * EpochsOfEach > _services.Versioning.MaxVectorEntries
         // After a crash, even a write that was never acknowledged must not win against the next one.
         || (IsByTime && _target.Bucket.Consistency == Consistency.Strong);
+
+    /// <summary>The place that is asked to mint next; -1 if none is left. Of equal ones the earlier in the preference list wins.</summary>
+    private int NextMinter(int first)
+    {
+        var next = -1;
+        for (var i = 0; i < _places.Count; i++)
+            if (_quorum.IsOpen(i) && (next < 0 || Rank(i).CompareTo(Rank(next)) < 0)) next = i;
+        return next;
+
+        // A silent node would cost each write a time-out, and each fallback that mints takes room in the key's vector.
+        (bool IsSilent, bool IsFallback, bool IsOther) Rank(int i) =>
+            (_services.Nodes.IsSilent(_places[i].Replica.Node), i >= _homes, i != first);
+    }
 
     /// <summary>The place of this node's replica, which mints without a message. The first place if the node has none.</summary>
     private int OwnPlace()

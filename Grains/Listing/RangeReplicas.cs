@@ -87,7 +87,7 @@ internal sealed class RangeReplicas(
     public async Task ListAsync(HeldNamesRequest request, bool asksFallbacks = false, bool withCells = false)
     {
         var keepers = new List<Task>();
-        if (asksFallbacks || (isSloppy && Homes.Any(home => !services.IsReachable(home.Node) || MayLag(home))))
+        if (asksFallbacks || (isSloppy && Homes.Any(home => !services.IsReachable(home.Node) || services.MayLag(home))))
         {
             var fallbacks = new Fallbacks(services, _table, range, Homes, deadline, isLocal: false);
             while (keepers.Count <= Homes.Length && fallbacks.Next(Homes[0].Node) is { } keeper)
@@ -96,7 +96,7 @@ internal sealed class RangeReplicas(
         }
 
         // One that is merely suspected, or was away a moment ago, is asked where it takes its answer.
-        var homes = Homes.Where(home => Counts(home) && services.Nodes.IsActive(home.Node))
+        var homes = Homes.Where(home => Counts(home) && !services.Nodes.IsDown(home.Node))
             .OrderByDescending(home => services.IsReachable(home.Node)).ThenBy(home => home.Calls.MayLag(services.Time))
             .ThenByDescending(home => home.Node == services.Node).ThenBy(static home => home.Calls.Latency(isLarge: false).Median).ToList();
         foreach (var home in Homes.Where(Counts).Except(homes)) Failed(home.Node, ReplicaStatus.Down, null);
@@ -147,8 +147,6 @@ internal sealed class RangeReplicas(
     private bool HasTimeFor(TimeSpan pause) => services.Time.GetUtcNow() + pause < deadline;
 
     private bool Counts(ReplicaReference home) => Needed.Counts(home.Node, _table);
-
-    private bool MayLag(ReplicaReference home) => home.Calls.MayLag(services.Time, services.Nodes.AddressOf(home.Node));
 
     private async Task AskAsync(ReplicaReference replica, HeldNamesRequest request, bool withCells, bool isHome)
     {

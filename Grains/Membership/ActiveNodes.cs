@@ -1,13 +1,16 @@
+using System.Collections.Concurrent;
 using System.Collections.Frozen;
 
 namespace OrleansKv.Membership;
 
 /// <summary>
 /// The active silo of each node, from the cluster membership that the local silo sees. Read on every replica call, so
-/// the table is made once for each membership snapshot.
+/// the table is made once for each membership snapshot. An active silo may have been killed or cut off: the gossip grain notes
+/// here which ones do not answer.
 /// </summary>
 public sealed class ActiveNodes(IClusterMembershipService membership)
 {
+    private readonly ConcurrentDictionary<string, (SiloAddress Silo, MemberStatus Belief)> _silent = new(StringComparer.Ordinal);
     private volatile Table _table = new(null, FrozenDictionary<string, SiloAddress>.Empty);
 
     /// <summary>The address of the node's active silo, the youngest if there are several; null when it has none.</summary>
@@ -18,6 +21,32 @@ public sealed class ActiveNodes(IClusterMembershipService membership)
 
     /// <summary>The nodes that have an active silo, by name.</summary>
     public IEnumerable<string> Names => Current().Keys.Order(StringComparer.Ordinal);
+
+    /// <summary>True when the node's silo did not answer the gossip grain's last call. Others may still reach it.</summary>
+    internal bool IsSilent(string node) => BeliefIfSilent(node) is not null;
+
+    /// <summary>True for a node without a silo, or a silent one that gossip does not have alive. This needs no majority.</summary>
+    internal bool IsAway(string node) => !IsActive(node) || BeliefIfSilent(node) > MemberStatus.Alive;
+
+    /// <summary>True for a node without a silo, or a silent one that gossip has down or does not know.</summary>
+    internal bool IsDown(string node) => !IsActive(node) || BeliefIfSilent(node) >= MemberStatus.Down;
+
+    /// <summary>Notes how the gossip grain's call to a silo has ended.</summary>
+    internal void NoteCall(string node, SiloAddress? silo, bool isAnswered, MemberSnapshot beliefs)
+    {
+        if (isAnswered || silo is null) _silent.TryRemove(node, out _);
+        else _silent[node] = (silo, beliefs.Find(node)?.Status ?? MemberStatus.Down);
+    }
+
+    /// <summary>Notes what the gossip grain now believes of the silent nodes.</summary>
+    internal void NoteBeliefs(MemberSnapshot beliefs)
+    {
+        foreach (var (node, (silo, _)) in _silent) NoteCall(node, silo, isAnswered: false, beliefs);
+    }
+
+    /// <summary>Silence is that of one silo: a node that has restarted is called at once, before gossip has heard of it.</summary>
+    private MemberStatus? BeliefIfSilent(string node) =>
+        _silent.TryGetValue(node, out var silent) && silent.Silo.Equals(AddressOf(node)) ? silent.Belief : null;
 
     private FrozenDictionary<string, SiloAddress> Current()
     {

@@ -37,7 +37,7 @@ internal sealed class ClusterGrain(
         });
         var nodes = members.Concat(others).Select(node =>
         {
-            var address = services.Nodes.AddressOf(node.Node);
+            var address = services.Nodes.IsDown(node.Node) ? null : services.Nodes.AddressOf(node.Node);
             return new NodeView(
                 node.Node, node.Zone, node.Weight, address is null ? NodeStatus.Down : NodeStatus.Up, address?.ToParsableString(), BeliefOf(beliefs, node.Node, age))
             {
@@ -75,7 +75,8 @@ internal sealed class ClusterGrain(
         var asked = await Task.WhenAll(
             homes.Select(home => AskAsync(home, key, new KeyRangeId(range, home.Node), ring.VersionOf(range), deadline, isTyped)));
         var fallbacks = ring.LayoutOf(range).PreferenceList.Skip(homes.Length)
-            .Select(node => new ReplicaView(node, IsHome: false, services.Nodes.IsActive(node) ? ReplicaState.NotAsked : ReplicaState.Unreachable, null, 0));
+            .Select(node => new ReplicaView(
+                node, IsHome: false, services.Nodes.IsAway(node) ? ReplicaState.Unreachable : ReplicaState.NotAsked, null, 0));
         return new LocateResult(null, key, RingViews.Position(hash), range, homes.Length, [.. asked, .. fallbacks]);
     }
 
@@ -91,7 +92,7 @@ internal sealed class ClusterGrain(
     private async Task<ReplicaView> AskAsync(
         ReplicaReference home, ObjectKey key, KeyRangeId id, long ringVersion, DateTimeOffset deadline, bool isTyped)
     {
-        if (!services.Nodes.IsActive(home.Node)) return WithoutValue(home.Node, ReplicaState.Unreachable);
+        if (services.Nodes.IsAway(home.Node)) return WithoutValue(home.Node, ReplicaState.Unreachable);
         try
         {
             if (isTyped) return await AskForCellsAsync(id, key, ringVersion, deadline);

@@ -25,6 +25,7 @@ internal sealed class GossipGrain(
     private readonly StateKeeper<MembershipHistory> _keeper =
         states.KeeperOf<MembershipHistory>("membership", GrainId.Create("gossip", silo.Name));
     private readonly HashSet<string> _inExchange = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _inProbe = new(StringComparer.Ordinal);
     private MembershipHistory _history = new();
     private GossipState _state = null!;
     private RingSnapshot? _toldRing;
@@ -77,6 +78,7 @@ internal sealed class GossipGrain(
         _state.Tick(Now);
         foreach (var peer in _state.ChoosePeers(IsCallable)) _ = ExchangeAsync(peer);
         Settle(isRound: true);
+        foreach (var peer in nodes.Names.Where(IsInDoubt)) _ = ProbeAsync(peer);
         await KeepAsync();
     }
 
@@ -88,13 +90,31 @@ internal sealed class GossipGrain(
 
     private bool IsCallable(string node) => nodes.IsActive(node) && !_inExchange.Contains(node);
 
+    /// <summary>True when gossip and the last call disagree about a node. Its next exchange may be many rounds away.</summary>
+    private bool IsInDoubt(string node) => nodes.IsSilent(node)
+        ? !nodes.IsAway(node)
+        : beliefs.Current.Find(node) is not { Status: MemberStatus.Alive, Record.Incarnation: > 0 };
+
+    /// <summary>Finds out whether a node answers this one, by a call that does nothing.</summary>
+    private async Task ProbeAsync(string peer)
+    {
+        if (!_inProbe.Add(peer)) return;
+        var address = nodes.AddressOf(peer);
+        var call = GrainFactory.GetGrain<IGossipGrain>(peer).StartAsync().AsTask().WaitAsync(options.CallTimeout, time);
+        await call.ConfigureAwait(Waits.InTurn);
+        nodes.NoteCall(peer, address, call.IsCompletedSuccessfully, beliefs.Current);
+        _inProbe.Remove(peer);
+    }
+
     private async Task ExchangeAsync(string peer)
     {
         _inExchange.Add(peer);
+        var (address, isAnswered) = (nodes.AddressOf(peer), false);
         try
         {
             var grain = GrainFactory.GetGrain<IGossipGrain>(peer);
             var reply = await grain.ExchangeAsync(_state.Digest()).AsTask().WaitAsync(options.CallTimeout, time);
+            isAnswered = true;
             var delta = _state.Receive(reply, Now);
             Settle(isRound: false);
             if (delta is not null) await grain.DeliverAsync(delta);
@@ -112,6 +132,7 @@ internal sealed class GossipGrain(
         }
         finally
         {
+            nodes.NoteCall(peer, address, isAnswered, beliefs.Current);
             _inExchange.Remove(peer);
         }
     }
@@ -136,7 +157,9 @@ internal sealed class GossipGrain(
         var changes = _state.TakeChanges();
         foreach (var change in changes) Report(change);
         if (_state.Own.Incarnation > _history.Incarnation) _history = _history with { Incarnation = _state.Own.Incarnation };
-        if (isRound || changes.Length > 0) beliefs.Publish(time.GetUtcNow(), _state.Members(Now));
+        if (!isRound && changes.Length == 0) return;
+        beliefs.Publish(time.GetUtcNow(), _state.Members(Now));
+        nodes.NoteBeliefs(beliefs.Current);
     }
 
     private void Report(MembershipChange change)

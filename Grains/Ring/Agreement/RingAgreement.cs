@@ -114,7 +114,7 @@ internal sealed class RingAgreement(
         var voters = state.Target().Members.Select(static member => member.Node).ToImmutableArray();
         var votes = new List<RingVote>();
         var most = new TaskCompletionSource();
-        await Task.WhenAny(most.Task, Task.WhenAll(voters.Where(services.Nodes.IsActive).Select(async voter =>
+        await Task.WhenAny(most.Task, Task.WhenAll(voters.Where(voter => !services.Nodes.IsDown(voter)).Select(async voter =>
         {
             try
             {

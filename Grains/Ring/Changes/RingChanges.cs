@@ -67,6 +67,17 @@ internal sealed class RingChanges(
     private bool IsFirst(RingSnapshot snapshot) => snapshot.State.Target().Members.Select(static member => member.Node)
         .FirstOrDefault(node => node == services.Node || services.IsReachable(node)) == services.Node;
 
+    /// <summary>
+    /// A majority of the ring's members that suspects a silent node is enough to give it up. Gossip's own majority counts spares too, and
+    /// is out of reach when many of them have died at once.
+    /// </summary>
+    private bool IsUp(string node)
+    {
+        var voters = ring.Snapshot.Ring;
+        var suspecting = members.Current.Find(node)?.SuspectedBy.Count(voters.Contains) ?? 0;
+        return !services.Nodes.IsDown(node) && !(services.Nodes.IsAway(node) && suspecting * 2 > voters.Members.Length);
+    }
+
     private void Remember() => _known = agreement.State.Ranges.Select(static run => run.Version).Distinct()
         .ToDictionary(static version => version, version => _known.GetValueOrDefault(version, services.Time.GetElapsedTime(0)));
 
@@ -82,7 +93,8 @@ internal sealed class RingChanges(
     private async Task RemoveTheDeadAsync()
     {
         var snapshot = ring.Snapshot;
-        if (handoff.RemoveAfter is not { } after || !IsFirst(snapshot) || AutomaticRemoval.Choose(snapshot.State, members.Current, handoff, Now - after) is not { } dead || services.Nodes.IsActive(dead)) return;
+        if (handoff.RemoveAfter is not { } after || !IsFirst(snapshot)) return;
+        if (AutomaticRemoval.Choose(snapshot.State, members.Current, handoff, Now - after) is not { } dead || IsUp(dead)) return;
         logger.RemovingDead(dead, after);
         await CommitAsync(await StageAsync([new RingChange(RingChangeKind.Remove, dead)]));
     }
@@ -98,7 +110,7 @@ internal sealed class RingChanges(
                 name, introduction, cluster.Value.ClusterId, ring.Snapshot.Ring.Parameters, (asked, Now), services.Versioning.MaxClockDrift,
                 agreement.State.FindFormer(name)?.Identity));
         });
-        return new RingCandidates(services.Nodes.IsActive, name => introductions.TryGetValue(name, out var found) ? found : null);
+        return new RingCandidates(IsUp, name => introductions.TryGetValue(name, out var found) ? found : null);
     }
 
     private Task<Dictionary<string, T>> AskAsync<T>(IEnumerable<string> nodes, Func<IRingAgreementGrain, ValueTask<T>> ask) =>

@@ -46,7 +46,7 @@ internal sealed class FakeReplicas
             ReadRepairs(), Requests, new ContextTokens(new VersioningOptions(), "test"), Options, new VersioningOptions(), Time, ownZone, new OwnReplicas(),
             new ValueMerges([], Options.MaxValueBytes, NullLogger<ValueMerges>.Instance), new ReadyWork(Work), Process: Process);
         if (justStarted) return;
-        foreach (var home in Homes) _ = Services.Replicas.Fallback(0, home.Node).Calls.MayLag(Time, Services.Nodes.AddressOf(home.Node));
+        foreach (var home in Homes) _ = Services.MayLag(Services.Replicas.Fallback(0, home.Node));
         Time.Advance(Options.CatchUpTime);
     }
 
