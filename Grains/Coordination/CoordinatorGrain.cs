@@ -139,6 +139,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         if (token is not null && !_services.Tokens.TryDecode(key, token, out context, out var problem))
             return Refused(RequestRules.Invalid($"The context is not usable: {problem}"));
 
+        if (precondition is null) target = target.WithReadsOfWrite();
         VersionSet? known = null;
         var started = _services.Time.GetTimestamp();
         var content = isDelete
@@ -146,7 +147,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
             : ValueChecksum.Create(request.Value, request.ContentType, ExpiryOf(request.Ttl ?? bucket.Ttl));
         if (precondition is not null || (isDelete && token is null))
         {
-            (var error, known) = await QuorumRead.RunAsync(_services, target);
+            (var error, known) = await QuorumRead.RunAsync(_services, target, isForCondition: precondition is not null);
             if (error is not null) return Refused(error);
             if (isDelete && token is null)
             {
@@ -169,8 +170,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     private async Task<VersionSet> ReadBackAsync(DataTarget target, WriteOutcome written)
     {
         // Half of the time is left for the answer: a client that gives up at the deadline would take the write for failed.
-        var now = _services.Time.GetUtcNow();
-        var deadline = now + Waits.Replica(_services, now + ((target.Deadline - now) / 2));
+        var deadline = _services.Time.GetUtcNow() + Waits.Half(_services, target.Deadline);
         var (error, known) = await QuorumRead.RunAsync(_services, target with { Deadline = deadline });
         var set = error is null ? VersionSets.Sync(written.Set!, known!) : written.Set!;
         // Another write may have replaced the version already.

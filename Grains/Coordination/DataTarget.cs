@@ -15,6 +15,10 @@ internal sealed record DataTarget(ObjectKey Key, BucketProperties Bucket, bool I
     /// <summary>How many replicas a write needs.</summary>
     public NeededReplicas W => NeededReplicas.Of(Bucket.W, Bucket.N);
 
+    /// <summary>For a write without a condition: what a local one reads stays in the zone too, unless the bucket reads all.</summary>
+    public DataTarget WithReadsOfWrite() =>
+        W.IsLocal && Bucket.R.Kind != QuorumKind.All ? this with { Bucket = Bucket with { R = Bucket.W } } : this;
+
     /// <summary>A cell of a value of a data type.</summary>
     /// <param name="path">Its path.</param>
     public ObjectKey CellAt(string path) => new(CellNames.BucketOf(Key.Bucket), CellNames.PrefixOf(Key.Key) + path);

@@ -20,12 +20,19 @@ internal sealed class Fallbacks(CoordinatorServices services, ReplicaTable table
     public ReplicaReference? Next(string replaced)
     {
         if (services.Time.GetUtcNow() >= deadline) return null;
-        var free = Nodes.Skip(homes.Length).Where(node => _taken?.Contains(node) != true && services.IsReachable(node));
+        var free = Free();
         var next = free.FirstOrDefault(node => !isLocal || table.IsLocal(node) == table.IsLocal(replaced)) ?? free.FirstOrDefault();
         return next is not null && (_taken ??= []).Add(next) ? table.Fallback(range, next) : null;
     }
 
+    /// <summary>The next ones, which may keep what a home replica lacks. For a local quorum only those in the zone count.</summary>
+    public IEnumerable<ReplicaReference> Keepers() => services.Time.GetUtcNow() >= deadline ? []
+        : Free().Where(node => !isLocal || table.IsLocal(node)).Take(homes.Length + 1).Select(node => table.Fallback(range, node));
+
     /// <summary>True when enough nodes can be reached for a quorum: then those that are merely suspected need not be waited for.</summary>
     public bool AreEnough(int needed) =>
         Nodes.Where(node => (!isLocal || table.IsLocal(node)) && services.IsReachable(node)).Skip(needed - 1).Any();
+
+    private IEnumerable<string> Free() =>
+        Nodes.Skip(homes.Length).Where(node => _taken?.Contains(node) != true && services.IsReachable(node));
 }

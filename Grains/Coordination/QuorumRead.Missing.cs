@@ -23,10 +23,8 @@ internal sealed partial class QuorumRead
     /// <summary>What the next fallbacks have of the key.</summary>
     private async Task<VersionSet> AskKeepersAsync()
     {
-        var asked = new List<Task<VersionSet>>();
         var wait = Waits.Replica(_services, _target.Deadline);
-        while (asked.Count <= _homes.Length && _fallbacks!.Next(_homes[0].Node) is { } keeper)
-            asked.Add(keeper.ReadBesideAsync(_target.Key, _ringVersion, wait, _services.Time));
+        var asked = _fallbacks!.Keepers().Select(keeper => keeper.ReadBesideAsync(_target.Key, _ringVersion, wait, _services.Time));
         return (await Task.WhenAll(asked)).Aggregate(VersionSet.Empty, (kept, set) => VersionSets.Sync(kept, set, _target.Bucket.Conflict));
     }
 

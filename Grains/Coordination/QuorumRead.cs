@@ -24,6 +24,7 @@ internal sealed partial class QuorumRead
     private readonly long _started;
     private readonly ValueFetch? _fetch;
     private RingRefusals? _refusals;
+    private List<Task>? _awaited;
     private int _damaged = -1;
 
     /// <summary>
@@ -69,15 +70,21 @@ internal sealed partial class QuorumRead
     /// time, the read is tried again until the deadline. Where the quorum is missed because replicas are being filled, it is tried again until the deadline: a node that is merely new knows within moments that it
     /// lacks nothing. Where it is missed because replicas go by another ring, it is tried again by that.
     /// </summary>
-    public static async Task<(RequestError? Error, VersionSet? Set)> RunAsync(CoordinatorServices services, DataTarget target)
+    public static async Task<(RequestError? Error, VersionSet? Set)> RunAsync(
+        CoordinatorServices services, DataTarget target, bool isForCondition = false)
     {
-        if (await new NarrowRead(services, target).RunAsync() is { } known) return (null, known);
+        var minters = isForCondition ? MintersOfOtherZones(services, target) : [];
+        if (minters.IsEmpty && await new NarrowRead(services, target).RunAsync() is { } known) return (null, known);
         var deadline = target.Deadline;
         RequestError? missed = null;
         var haveKeepersSpoken = !target.IsSloppy;
         for (var wait = FillRetry; ; wait = wait < MostRetryWait ? wait * 2 : MostRetryWait)
         {
-            var read = Start(services, target);
+            var read = Start(services, target, minters);
+            // They are not needed for the quorum, so they must leave time for the write.
+            if (read._awaited is { } calls) await Waits.EndsWithinAsync(Task.WhenAll(calls), Waits.Half(services, deadline), services.Time);
+            // Another try waits for them again only if they have answered.
+            if (read._awaited?.Exists(static call => !call.IsCompleted) == true) minters = [];
             if (await read.WaitAsync() is not { } error)
             {
                 var joined = read.Join();
@@ -120,7 +127,7 @@ internal sealed partial class QuorumRead
     }
 
     /// <summary>Asks every home replica whose node can be reached; the answers come in while the caller waits for the quorum.</summary>
-    public static QuorumRead Start(CoordinatorServices services, DataTarget target)
+    public static QuorumRead Start(CoordinatorServices services, DataTarget target, ImmutableArray<string> awaited = default)
     {
         var read = new QuorumRead(services, target);
         for (var i = 0; i < read._homes.Length; i++)
@@ -129,6 +136,7 @@ internal sealed partial class QuorumRead
             {
                 var call = read.AskAsync(i, read._homes[i], isLate: false, forDigest: read._fetch is { } other && other.Source != i);
                 if (read._fetch is { } fetch && fetch.Source == i) fetch.SourceCall = call;
+                if (!awaited.IsDefault && awaited.Contains(read._homes[i].Node)) (read._awaited ??= []).Add(call);
                 continue;
             }
 
@@ -173,6 +181,18 @@ internal sealed partial class QuorumRead
             if (source < 0 || latency.Median < _homes[source].Calls.Latency(isLarge: true).Median) source = i;
         }
         return source;
+    }
+
+    /// <summary>
+    /// The first reachable home replica of each zone, except the one that checks a condition. Each has all local writes of its zone, which
+    /// a read quorum may miss. Any write may ask for a local quorum, unless the bucket is strong.
+    /// </summary>
+    private static ImmutableArray<string> MintersOfOtherZones(CoordinatorServices services, DataTarget target)
+    {
+        if (target.Bucket.Consistency == Consistency.Strong) return [];
+        var table = services.Replicas;
+        var homes = table.HomeReplicas(KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, table.Ring.KeyRanges), target.Bucket.N);
+        return [.. homes.Where(home => services.IsReachable(home.Node)).DistinctBy(table.ZoneOf).Skip(1).Select(static home => home.Node)];
     }
 
     private uint Lagging()

@@ -27,6 +27,7 @@ internal sealed class QuorumWrite
 
     private readonly CoordinatorServices _services;
     private readonly DataTarget _target;
+    private readonly ReplicaTable _table;
     private readonly int _range;
     private readonly long _ringVersion;
     private readonly Quorum _quorum;
@@ -48,7 +49,7 @@ internal sealed class QuorumWrite
         var (table, n) = (services.Replicas, target.Bucket.N);
         _range = KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, table.Ring.KeyRanges);
         _ringVersion = table.Ring.VersionOf(_range);
-        (_services, _target) = (services, target);
+        (_services, _target, _table) = (services, target, table);
         _quorum = new Quorum(table, target.W, table.HomeReplicas(_range, n), table.OtherHomeReplicas(_range, n));
         _homes = _quorum.Homes.Length;
         _places = new List<Place>(_homes + 1);
@@ -59,7 +60,10 @@ internal sealed class QuorumWrite
     /// <summary>Whether the content is an operation on a cell, and not what is to be stored.</summary>
     private bool IsOperation => _target.Bucket.Conflict == ConflictPolicy.Merge && CellNames.IsBucket(_target.Key.Bucket);
 
-    /// <summary>Whether times decide between writes. The first home replica then mints, so that one clock orders a key's writes.</summary>
+    /// <summary>Whether the application merges. A replica that lacks the last write would merge a deleted or replaced value.</summary>
+    private bool IsMergedByApplication => _target.Bucket.Conflict == ConflictPolicy.Merge && !IsOperation;
+
+    /// <summary>Whether times decide between writes. They then go through one replica, so that one clock orders them.</summary>
     private bool IsByTime => _target.Bucket.Conflict == ConflictPolicy.LastWriteWins;
 
     /// <summary>
@@ -79,7 +83,8 @@ internal sealed class QuorumWrite
 
         var storesFirst = MustStoreFirst(wanted);
         var first = storesFirst || IsByTime ? 0 : OwnPlace();
-        while (_minted is null && _quorum.IsWithinReach() && NextMinter(first) is >= 0 and var i)
+        var isInZone = MintsInZone(wanted);
+        while (_minted is null && _quorum.IsWithinReach() && NextMinter(first, isInZone) is >= 0 and var i)
         {
             var wait = Waits.Replica(_services, _target.Deadline);
             var content = _mayBeMinted && IsOperation ? CellOperation.MakeAgain(wanted.Content) : wanted.Content;
@@ -117,12 +122,22 @@ internal sealed class QuorumWrite
             : await MissedAsync("Too few replicas acknowledged the write. It exists on some of them and may become visible.", wanted, syncWait);
     }
 
-    /// <summary>True when the first home replica must make the version, and store it before the others get it.</summary>
+    /// <summary>
+    /// True when the first home replica of the coordinator's zone takes the part of the first of all. The read before a condition waits
+    /// for that replica of every zone, and the key's vector must have room for them.
+    /// </summary>
+    private bool MintsInZone(Wanted wanted) =>
+        _quorum.IsLocal && wanted.Precondition is null && !IsMergedByApplication
+        && _quorum.Homes.DistinctBy(_table.ZoneOf).Count() * EpochsOfEach <= _services.Versioning.MaxVectorEntries;
+
+    /// <summary>True for a home replica in the zone that reads ask. One to which the range still moves may lack the key.</summary>
+    private bool IsInZone(int place) =>
+        place < _table.HomeReplicas(_range, _target.Bucket.N).Length && _table.IsLocal(_places[place].Replica.Node);
+
+    /// <summary>True when the first home replica, of all or of the zone, must mint, and store before the others get the version.</summary>
     private bool MustStoreFirst(Wanted wanted) =>
         // One replica puts such writes in order.
-        wanted.Precondition is not null || CellNames.IsOrdered(_target.Key)
-        // A replica that lacks the last write would give the application's merge a value that was deleted or replaced.
-        || (_target.Bucket.Conflict == ConflictPolicy.Merge && !IsOperation)
+        wanted.Precondition is not null || CellNames.IsOrdered(_target.Key) || IsMergedByApplication
         // A condition's read could miss what another replica made.
         || _target.W.IsLocal || !QuorumArithmetic.Intersect(_target.R.Count, _target.W.Count, _target.Bucket.N)
         // The key's vector has no room for all home replicas.
@@ -131,7 +146,7 @@ internal sealed class QuorumWrite
         || (IsByTime && _target.Bucket.Consistency == Consistency.Strong);
 
     /// <summary>The place that is asked to mint next; -1 if none is left. Of equal ones the earlier in the preference list wins.</summary>
-    private int NextMinter(int first)
+    private int NextMinter(int first, bool isInZone)
     {
         var next = -1;
         for (var i = 0; i < _places.Count; i++)
@@ -140,7 +155,7 @@ internal sealed class QuorumWrite
 
         // A silent node would cost each write a time-out, and each fallback that mints takes room in the key's vector.
         (bool IsSilent, bool IsFallback, bool IsOther) Rank(int i) =>
-            (_services.Nodes.IsSilent(_places[i].Replica.Node), i >= _homes, i != first);
+            (_services.Nodes.IsSilent(_places[i].Replica.Node), i >= _homes, isInZone ? !IsInZone(i) : i != first);
     }
 
     /// <summary>The place of this node's replica, which mints without a message. The first place if the node has none.</summary>

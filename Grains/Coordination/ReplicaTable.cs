@@ -51,6 +51,8 @@ internal sealed class ReplicaTable(RingSnapshot ring, Func<int, string, ReplicaR
     /// <summary>True for a node in the coordinator's zone; false for one that the ring does not know.</summary>
     public bool IsLocal(string node) => ring.MemberOf(node)?.Zone == zone;
 
+    public string? ZoneOf(ReplicaReference replica) => ring.MemberOf(replica.Node)?.Zone;
+
     /// <summary>The n home replicas of a range by which reads go; fewer when the ring has fewer nodes.</summary>
     public ImmutableArray<ReplicaReference> HomeReplicas(int range, int n)
     {

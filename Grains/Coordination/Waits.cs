@@ -14,6 +14,10 @@ internal static class Waits
         return left > TimeSpan.Zero ? left : TimeSpan.Zero;
     }
 
+    /// <summary>The same, but half of what is left of the request at most.</summary>
+    public static TimeSpan Half(CoordinatorServices services, DateTimeOffset deadline) =>
+        Replica(services, deadline - ((deadline - services.Time.GetUtcNow()) / 2));
+
     /// <summary>
     /// Waits until a quorum is decided; false when the request's deadline came first.
     /// The quorum's <see cref="Quorum.SettleAsync"/> must be running.

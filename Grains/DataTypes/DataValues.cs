@@ -49,7 +49,7 @@ internal sealed class DataValues(CoordinatorServices services, DataTypeOptions o
 
         if (error is not null) return (After(error, done), null);
         if (!withValue) return default;
-        (error, var value) = await ReadAsync(target, written);
+        (error, var value) = await ReadAsync(target.WithReadsOfWrite(), written);
         if (error is null) return (null, value);
         var detail = $"The change was made, but the value could not be read after it. {error.Detail}";
         return (error with { Code = KvErrorCode.PartlyDone, Detail = detail }, null);
@@ -91,7 +91,7 @@ internal sealed class DataValues(CoordinatorServices services, DataTypeOptions o
     private async Task<(RequestError? Error, int Done)> RemoveAsync(
         DataTarget target, string prefix, ulong id, Dictionary<string, VersionSet>? written)
     {
-        var (pages, done) = (new CellPages(services, target, prefix, withContent: false), 0);
+        var (pages, done) = (new CellPages(services, target.WithReadsOfWrite(), prefix, withContent: false), 0);
         var removal = new CellOperation(CellOperationKind.Remove, id, 0, []);
         while (!pages.IsLast)
         {
@@ -147,7 +147,7 @@ internal sealed class DataValues(CoordinatorServices services, DataTypeOptions o
             if (removed.Error is null) return removed;
         }
 
-        var (error, known) = await ReadAsync(target, cell);
+        var (error, known) = await ReadAsync(target.WithReadsOfWrite(), cell);
         if (error is not null) return new WriteOutcome(error);
         // Nothing to remove, as far as its sender can have seen.
         return known!.MayEnd() || known!.Siblings.IsEmpty ? default : await WriteAsync(target, cell, removal, known);

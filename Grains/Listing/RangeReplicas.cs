@@ -86,13 +86,10 @@ internal sealed class RangeReplicas(
     /// <param name="withCells">Whether what readers see of cells is wanted as well.</param>
     public async Task ListAsync(HeldNamesRequest request, bool asksFallbacks = false, bool withCells = false)
     {
-        var keepers = new List<Task>();
         if (asksFallbacks || (isSloppy && Homes.Any(home => !services.IsReachable(home.Node) || services.MayLag(home))))
         {
-            var fallbacks = new Fallbacks(services, _table, range, Homes, deadline, isLocal: false);
-            while (keepers.Count <= Homes.Length && fallbacks.Next(Homes[0].Node) is { } keeper)
-                keepers.Add(AskAsync(keeper, request with { OnlyThere = false }, withCells, isHome: false));
-            await Task.WhenAll(keepers);
+            var keepers = new Fallbacks(services, _table, range, Homes, deadline, Needed.IsLocal && !asksFallbacks).Keepers();
+            await Task.WhenAll(keepers.Select(keeper => AskAsync(keeper, request with { OnlyThere = false }, withCells, isHome: false)));
         }
 
         // One that is merely suspected, or was away a moment ago, is asked where it takes its answer.

@@ -52,7 +52,8 @@ public sealed class CallsBetweenNodesTests : IAsyncLifetime
         await TakesAsync(1, () => _kv.GetAsync(key), "a read of two replicas");
         await TakesAsync(1, () => _kv.GetAsync(key, sloppy: false), "a strict read of two replicas");
         await TakesAsync(0, () => _kv.GetAsync(key, r: 1), "a read of one replica");
-        await TakesAsync(3, () => _kv.PutAsync(key, "v", precondition: new Precondition(false, ["*"]), w: 3), "a write with a condition");
+        // Each node has a zone of its own, and the read before a condition asks every zone.
+        await TakesAsync(4, () => _kv.PutAsync(key, "v", precondition: new Precondition(false, ["*"]), w: 3), "a write with a condition");
         await TakesAsync(3, () => _kv.DeleteAsync(key), "a delete without a context");
         var context = (await _kv.GetAsync(key)).Context;
         await TakesAsync(2, () => _kv.DeleteAsync(key, context), "a delete with a context");

@@ -164,11 +164,43 @@ public sealed class LocalQuorumTests
         Assert.Equal(n - 1, replicas.Homes.Sum(home => home.Merges.Count));
     }
 
-    [Fact]
-    public void A_write_that_wins_by_its_time_is_minted_by_the_first_home_replica_and_acknowledged_by_the_one_in_the_zone()
+    [Theory]
+    [InlineData(ConflictPolicy.Siblings)]
+    [InlineData(ConflictPolicy.LastWriteWins)]
+    public void A_write_is_minted_and_acknowledged_in_the_zone_and_sent_to_the_others(ConflictPolicy conflict)
     {
         var replicas = InThreeZones(coordinator: 2);
-        var write = Write(replicas, isSloppy: false, ConflictPolicy.LastWriteWins);
+        var write = Write(replicas, isSloppy: false, conflict);
+        Minted(replicas, 2);
+        Assert.Null(write.Finished().Error);
+        Assert.All(replicas.Homes[..2], home => Assert.Single(home.Merges));
+    }
+
+    [Fact]
+    public void The_first_home_replica_mints_when_the_vector_has_no_room_for_all_zones()
+    {
+        var replicas = new FakeReplicas(4, coordinator: 3);
+        _ = Write(replicas, isSloppy: false, n: 4);
+        Assert.Equal([1, 0, 0, 0], replicas.Homes.Select(home => home.Writes.Count));
+    }
+
+    [Fact]
+    public void The_read_before_a_condition_gives_a_zone_that_hangs_half_of_its_time()
+    {
+        var (replicas, time) = (InThreeZones(coordinator: 0), TimeSpan.FromMilliseconds(600));
+        var target = FakeReplicas.Target(FakeReplicas.Bucket(3), new(2), replicas.Time.GetUtcNow() + time, isSloppy: false);
+        var read = QuorumRead.RunAsync(replicas.Services, target, isForCondition: true);
+        foreach (var home in replicas.Homes[..2]) home.Reads[0].Answer(Found("a"));
+        Assert.False(read.IsCompleted);
+        replicas.Time.Advance(time / 2);
+        Assert.Null(read.Finished().Error);
+    }
+
+    [Fact]
+    public void A_write_that_the_application_merges_is_minted_by_the_first_home_replica_and_acknowledged_by_the_one_in_the_zone()
+    {
+        var replicas = InThreeZones(coordinator: 2);
+        var write = Write(replicas, isSloppy: false, ConflictPolicy.Merge);
         Minted(replicas, 0);
         replicas.Homes[1].Merges[0].Answer(WriteStatus.Stored);
         Assert.False(write.IsCompleted);
@@ -226,7 +258,7 @@ public sealed class LocalQuorumTests
         var replicas = InThreeZones(coordinator: 1);
         var joining = FallbackIn(replicas, replicas.ZoneOf(1));
         replicas.Leave(replicas.Homes[1]);
-        var write = Write(replicas, isSloppy: false, ConflictPolicy.LastWriteWins);
+        var write = Write(replicas, isSloppy: false, ConflictPolicy.Merge);
         Minted(replicas, 0);
         Assert.Single(replicas.Homes[joining].Merges);
         foreach (var home in replicas.Homes.Where((home, i) => i != 1 && i != joining && home.Merges.Count > 0)) home.Merges[0].Answer(WriteStatus.Stored);
@@ -241,6 +273,19 @@ public sealed class LocalQuorumTests
         replicas.Homes[1].Merges[0].Fail(new InvalidOperationException("broken"));
         var error = write.Finished().Error!;
         Assert.Equal((KvErrorCode.QuorumNotMet, 1, 0), (error.Code, error.Needed, error.Got));
+    }
+
+    [Fact]
+    public void While_the_key_range_moves_the_old_home_replica_in_the_zone_mints_and_the_new_one_must_store()
+    {
+        var replicas = InThreeZones(coordinator: 1);
+        var joining = FallbackIn(replicas, replicas.ZoneOf(1));
+        replicas.Leave(replicas.Homes[1]);
+        var write = Write(replicas, isSloppy: false);
+        Minted(replicas, 1);
+        Assert.False(write.IsCompleted);
+        replicas.Homes[joining].Merges[0].Answer(WriteStatus.Stored);
+        Assert.Null(write.Finished().Error);
     }
 
     [Fact]
@@ -260,7 +305,7 @@ public sealed class LocalQuorumTests
     public void Full_disks_in_other_zones_are_not_the_reason()
     {
         var replicas = InThreeZones(coordinator: 2);
-        var write = Write(replicas, isSloppy: false, ConflictPolicy.LastWriteWins);
+        var write = Write(replicas, isSloppy: false, ConflictPolicy.Merge);
         replicas.Homes[0].Writes[0].Answer(new WriteReply(WriteStatus.StoreFull, null, default));
         Minted(replicas, 1);
         replicas.Homes[2].Merges[0].Fail(new InvalidOperationException("broken"));

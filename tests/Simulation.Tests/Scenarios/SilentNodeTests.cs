@@ -19,7 +19,7 @@ public sealed class SilentNodeTests
 
     [Theory]
     [MemberData(nameof(Pairs))]
-    public Task Any_two_of_five_return_and_take_writes_with_access_keys_and_for_new_buckets(int one, int other) => Scenario.RunAsync(5, kv =>
+    public Task Any_two_of_five_return_and_take_writes_with_access_keys_for_new_buckets(int one, int other) => Scenario.RunAsync(5, kv =>
     {
         var access = new AccessOptions { AdminKey = new string('k', 40) };
         kv.At(0, node => new ValueTask<AccessReply>(node.Service<AccessLookup>().AddAsync(access.Key!)));
@@ -88,7 +88,7 @@ public sealed class SilentNodeTests
     [Theory]
     [InlineData(0)]
     [InlineData(3)]
-    public Task A_killed_member_can_be_removed_however_many_spares_died_with_it(int spares) => Scenario.RunAsync(4, spares: spares, test: kv =>
+    public Task A_killed_member_can_be_removed_even_if_spares_died_with_it(int spares) => Scenario.RunAsync(4, spares: spares, test: kv =>
     {
         kv.Pass(5);
         Assert.NotNull(Stage().Refusal);
@@ -100,7 +100,7 @@ public sealed class SilentNodeTests
     });
 
     [Fact]
-    public Task A_killed_member_is_removed_after_the_configured_time() => Scenario.RunAsync(4, removeAfter: TimeSpan.FromMinutes(10), test: kv =>
+    public Task A_killed_member_is_removed_automatically() => Scenario.RunAsync(4, removeAfter: TimeSpan.FromMinutes(10), test: kv =>
     {
         kv.Nodes[3].Kill();
         kv.Pass(630);
@@ -118,6 +118,22 @@ public sealed class SilentNodeTests
         kv.MakeBucket("b", Scenario.Plain with { Conflict = ConflictPolicy.Merge }, Soon);
         var read = new GetRequest(Scenario.Put("b", 0).Key, 3, null, Sloppy: false);
         Assert.Null(kv.At(0, node => node.Coordinator.GetAsync(read, default)).Error);
+    });
+
+    [Fact]
+    public Task A_node_that_was_cut_off_may_lag_even_if_no_request_has_missed_it() => Scenario.RunAsync(5, kv =>
+    {
+        var (services, links) = (kv.Nodes[0].Service<CoordinatorServices>(), kv.LinksAround(static node => node == 4));
+        var replica = services.Replicas.Fallback(0, "n4");
+        kv.Pass(5);
+        services.MayLag(replica);
+        kv.Pass(15);
+        Assert.False(services.MayLag(replica));
+        links.ForEach(static link => link.Cut());
+        kv.Pass(20);
+        links.ForEach(static link => link.Mend());
+        kv.Pass(5);
+        Assert.True(services.MayLag(replica));
     });
 
     private static NodeStatus StatusOf(Scenario kv, int of) =>
