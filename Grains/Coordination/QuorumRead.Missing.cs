@@ -17,7 +17,7 @@ internal sealed partial class QuorumRead
     /// meanwhile.
     /// </summary>
     private bool MayLackWhatOthersKeep =>
-        Enumerable.Range(0, _homes.Length).Count(home => Quorum.HasSucceeded(home) && Quorum.Counts(home) && !_services.MayLag(_homes[home]))
+        Enumerable.Range(0, _homes.Length).Count(i => Quorum.HasSucceeded(i) && Quorum.Counts(i) && !_services.MayLag(_homes[i]))
             < Quorum.Needed;
 
     /// <summary>What the next fallbacks have of the key.</summary>
