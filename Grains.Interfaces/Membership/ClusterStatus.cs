@@ -73,10 +73,10 @@ public sealed record NodeView(
 [GenerateSerializer, Alias("kv.NodeStatus")]
 public enum NodeStatus
 {
-    /// <summary>Not an active member: requests do not wait for it.</summary>
+    /// <summary>It has stopped, or neither answers nor is heard of by gossip.</summary>
     Down,
 
-    /// <summary>An active member.</summary>
+    /// <summary>It runs, as far as the answering node knows.</summary>
     Up,
 }
 

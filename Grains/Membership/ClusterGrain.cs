@@ -35,9 +35,13 @@ internal sealed class ClusterGrain(
             var facts = beliefs.Find(node)?.Record.Facts;
             return (Node: node, Zone: facts?.Zone ?? RingMember.DefaultZone, Weight: facts?.Weight ?? 1, Role: ring.Contains(node) ? NodeRole.Leaving : NodeRole.Spare);
         });
+        // Without a majority, gossip never declares a node down. A dead node must not show as up for that.
+        var hasMajority = beliefs.Members.Count(static member => member.Status == MemberStatus.Alive)
+            > beliefs.Members.Count(static member => member.Status == MemberStatus.Suspect);
         var nodes = members.Concat(others).Select(node =>
         {
-            var address = services.Nodes.IsDown(node.Node) ? null : services.Nodes.AddressOf(node.Node);
+            var isDown = hasMajority ? services.Nodes.IsDown(node.Node) : services.Nodes.IsAway(node.Node);
+            var address = isDown ? null : services.Nodes.AddressOf(node.Node);
             return new NodeView(
                 node.Node, node.Zone, node.Weight, address is null ? NodeStatus.Down : NodeStatus.Up, address?.ToParsableString(), BeliefOf(beliefs, node.Node, age))
             {

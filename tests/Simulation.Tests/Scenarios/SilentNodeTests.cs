@@ -77,6 +77,14 @@ public sealed class SilentNodeTests
     });
 
     [Fact]
+    public Task Dead_nodes_show_as_down_although_no_majority_is_left() => Scenario.RunAsync(3, kv =>
+    {
+        foreach (var node in kv.Nodes.Skip(1)) node.Kill(isHostGone: true);
+        kv.Pass(15);
+        Assert.Equal([NodeStatus.Up, NodeStatus.Down, NodeStatus.Down], Enumerable.Range(0, 3).Select(node => StatusOf(kv, node)));
+    });
+
+    [Fact]
     public Task A_minority_tells_its_status_without_waiting_for_the_others() => Scenario.RunAsync(5, kv =>
     {
         kv.LinksAround(static node => node < 2).ForEach(static link => link.Cut());
