@@ -108,7 +108,8 @@ internal sealed partial class QuorumRead
 
                 error = read.Quorum.Failure(
                     "Too few of the key's home replicas answered the read. Others have nothing of the key, which says nothing of whether "
-                    + "there is a value.") with { Got = read.Answered };
+                    + "there is a value.") with
+                { Got = read.Answered };
                 read.MetIncomplete = read.Quorum.Outcomes()[..read._homes.Length].Any(static home => home.Status is ReplicaStatus.Pending or ReplicaStatus.TimedOut or ReplicaStatus.Failed);
             }
 

@@ -18,7 +18,9 @@ public sealed class LargestValueTests
         {
             Coordination = options.Coordination with
             {
-                MaxValueBytes = MaxValueBytes, ReplicaTimeout = TimeSpan.FromSeconds(10), RequestTimeout = TimeSpan.FromSeconds(60),
+                MaxValueBytes = MaxValueBytes,
+                ReplicaTimeout = TimeSpan.FromSeconds(10),
+                RequestTimeout = TimeSpan.FromSeconds(60),
             },
         });
         var key = new ObjectKey("b", "large");

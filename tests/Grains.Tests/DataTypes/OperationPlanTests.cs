@@ -95,9 +95,12 @@ public sealed class OperationPlanTests
     {
         var cells = new SortedDictionary<string, ReadOnlyMemory<byte>>(StringComparer.Ordinal)
         {
-            ["mvisits\0c"] = new byte[] { 10 }, ["mvisits\0c0a"] = new byte[] { 1 }, ["mtags\0sb"] = new byte[] { 1 },
+            ["mvisits\0c"] = new byte[] { 10 },
+            ["mvisits\0c0a"] = new byte[] { 1 },
+            ["mtags\0sb"] = new byte[] { 1 },
             ["mtags\0sa"] = new byte[] { 1 },
-            ["mtags\0c"] = new byte[] { 2 }, ["mhome\0mcity\0r"] = Encoding.UTF8.GetBytes("\"Röm\""),
+            ["mtags\0c"] = new byte[] { 2 },
+            ["mhome\0mcity\0r"] = Encoding.UTF8.GetBytes("\"Röm\""),
             ["mhome\0mx\0r"] = Encoding.UTF8.GetBytes("{\"a\":[1]}"),
         };
 

@@ -17,7 +17,9 @@ public sealed class ReapingTests : IAsyncLifetime
 
     private static readonly ReapingOptions Soon = new()
     {
-        Grace = TimeSpan.FromSeconds(1.5), ConfirmedFor = TimeSpan.FromSeconds(1), Interval = TimeSpan.FromMilliseconds(200),
+        Grace = TimeSpan.FromSeconds(1.5),
+        ConfirmedFor = TimeSpan.FromSeconds(1),
+        Interval = TimeSpan.FromMilliseconds(200),
         MaxKeysPerRange = 1,
     };
 

@@ -47,7 +47,11 @@ public sealed class OperationTests : IAsyncLifetime
         ];
         var options = new KvUpdateOptions
         {
-            Id = "order-7", W = KvQuorum.All, Sloppy = false, Timeout = TimeSpan.FromSeconds(2), ReturnValue = true,
+            Id = "order-7",
+            W = KvQuorum.All,
+            Sloppy = false,
+            Timeout = TimeSpan.FromSeconds(2),
+            ReturnValue = true,
         };
         foreach (var operation in operations)
         {

@@ -41,8 +41,12 @@ public sealed class ClusterTlsTests : IDisposable
         var orleans = new KvOrleansOptions
         {
             Gateways = new Dictionary<string, string> { ["node-1"] = $"127.0.0.1:{ports[0].Gateway}" },
-            Tls = new KvTlsOptions { Certificate = _certificates.Of("front-door", "tls.crt"),
-                Key = _certificates.Of("front-door", "tls.key"), Authority = _certificates.Authority },
+            Tls = new KvTlsOptions
+            {
+                Certificate = _certificates.Of("front-door", "tls.crt"),
+                Key = _certificates.Of("front-door", "tls.key"),
+                Authority = _certificates.Authority
+            },
         };
         await using (var client = new KvClient(new KvClientOptions { Orleans = orleans }))
         {
@@ -80,8 +84,12 @@ public sealed class ClusterTlsTests : IDisposable
         _certificates.Run("--nodes", "node-2,node-3/*.kv.cluster");
         _certificates.WriteExpired("node-2");
         using var others = new TestCertificates();
-        var good = new KvTlsOptions { Certificate = _certificates.Of("node-1", "tls.crt"), Key = _certificates.Of("node-1", "tls.key"),
-            Authority = _certificates.Authority };
+        var good = new KvTlsOptions
+        {
+            Certificate = _certificates.Of("node-1", "tls.crt"),
+            Key = _certificates.Of("node-1", "tls.key"),
+            Authority = _certificates.Authority
+        };
 
         Assert.NotNull(ClusterTls.Read(good with { Name = "node-1" }));
         Refused("Kv:Tls:Authority must name", good with { Authority = "" });
@@ -112,8 +120,12 @@ public sealed class ClusterTlsTests : IDisposable
     public void A_new_authority_goes_beside_the_old_one_until_all_have_changed()
     {
         var before =
-            new KvTlsOptions { Certificate = _certificates.PathOf("old.crt"), Key = _certificates.PathOf("old.key"),
-            Authority = _certificates.Authority };
+            new KvTlsOptions
+            {
+                Certificate = _certificates.PathOf("old.crt"),
+                Key = _certificates.PathOf("old.key"),
+                Authority = _certificates.Authority
+            };
         File.Copy(_certificates.Of("node-1", "tls.crt"), before.Certificate);
         File.Copy(_certificates.Of("node-1", "tls.key"), before.Key!);
         var (time, old) = (new ManualTime(), ClusterTls.Read(before));

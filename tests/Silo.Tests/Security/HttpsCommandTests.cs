@@ -54,7 +54,8 @@ public sealed class HttpsCommandTests : IDisposable
 
         var file = _certificates.PathOf("development.pem");
         var start = new ProcessStartInfo(
-            "dotnet", ["dev-certs", "https", "--format", "Pem", "--export-path", file]) { RedirectStandardOutput = true };
+            "dotnet", ["dev-certs", "https", "--format", "Pem", "--export-path", file])
+        { RedirectStandardOutput = true };
         foreach (var (name, value) in environment) start.Environment[name] = value;
         using (var export = Process.Start(start)!)
         {

@@ -160,7 +160,8 @@ internal sealed record SimulationPlan
     {
         Coordination = options.Coordination with
         {
-            ReplicaTimeout = TimeSpan.FromMilliseconds(100), RequestTimeout = TimeSpan.FromSeconds(1),
+            ReplicaTimeout = TimeSpan.FromMilliseconds(100),
+            RequestTimeout = TimeSpan.FromSeconds(1),
             MaxRequestTimeout = TimeSpan.FromSeconds(1),
         },
         Versioning = options.Versioning with { MaxClockDrift = TimeSpan.FromSeconds(1) },
