@@ -24,12 +24,15 @@ internal static class ClusterCommand
         var zone = Text("--zone", "The node's zone.");
         Option[] start =
         [
-            Text("--nodes", "How many nodes, 1 to 50."), port, Text("--postgres", "The connection string of a database that is there already."), data,
+            Text("--nodes", "How many nodes, 1 to 50."), port, data,
             Text("--fsync", "When the log stores sync: always, never, or interval:250ms."), Text("--silo-port", "The first port between nodes."),
-            Text("--gateway-port", "The first port for Orleans clients."), Text("--postgres-port", "The port of the cluster's own PostgreSQL."),
+            Text("--gateway-port", "The first port for Orleans clients."),
+            Text("--postgres", "Nodes find each other in the database of this connection string, not through seeds."),
+            Text("--postgres-port", "Nodes find each other in a PostgreSQL of the cluster's own, at this port."),
+            new Option<bool>("--no-postgres") { Description = "Moves a cluster that has used PostgreSQL to seeds, with its data." },
             new Option<bool>("--detach") { Description = "Returns when the cluster is ready, and leaves it running." },
         ];
-        return new Command("cluster", "Runs nodes as processes of their own, with PostgreSQL, on this machine.")
+        return new Command("cluster", "Runs nodes as processes of their own, on this machine.")
         {
             Step("up", "Starts a cluster.", start),
             Step("stop", "Ends all of it, or one process in order.", [name, data]),

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# A cluster of several processes on this machine: silos, a front door, and PostgreSQL for what Orleans keeps there. `kv cluster` calls it.
+# A cluster of several processes on this machine: silos and a front door. `kv cluster` calls it. They find each other through
+# seeds, or in PostgreSQL where `postgres` has a connection string.
 #
 # Everything that it knows is in its directory: for each process NAME a file NAME.env with its settings (readable by its owner alone), NAME.command, NAME.log, and NAME.pid while it
 # runs. NAME.exit has the code that it ended with. NAME.down means that it is not to run: it was ended by hand, or could not start. What ends otherwise is started again, as a
@@ -22,11 +23,12 @@ number() { [[ "$2" =~ ^[0-9]{1,5}$ ]] && [ "$2" -ge "$3" ] && [ "$2" -le "$4" ] 
 
 read_options() {
   local program
-  nodes=5 port=8080 silo_port=11111 gateway_port=30000 postgres_port=54329 postgres=""
+  nodes=5 port=8080 silo_port=11111 gateway_port=30000 postgres_port="" postgres="" no_postgres=""
   data=data/cluster detach="" fsync=always yes="" settings=()
   while [ $# -gt 0 ]; do
     case "$1" in
       --detach) detach=1; shift; continue ;;
+      --no-postgres) [ "$action" = up ] || fail "cluster: unknown option '$1'."; no_postgres=1; shift; continue ;;
       --yes) [ "$action" = remove ] || fail "cluster: unknown option '$1'."; yes=1; shift; continue ;;
       --weight|--zone) [ "$action" = add ] || fail "cluster: unknown option '$1'."; [ $# -ge 2 ] || fail "cluster: $1 needs a value." ;;
       --nodes|--port|--silo-port|--gateway-port|--postgres-port|--postgres|--data|--fsync) [ $# -ge 2 ] || fail "cluster: $1 needs a value." ;;
@@ -46,6 +48,7 @@ read_options() {
     esac
     shift 2
   done
+  [ -z "$no_postgres" ] || [ -z "$postgres$postgres_port" ] || fail "cluster: --no-postgres excludes --postgres and --postgres-port."
   mkdir -p "$data"
   data=$(cd "$data" && pwd)
   # Before anything is stopped. Processes start in a directory of their own.
@@ -122,13 +125,13 @@ start_postgres() {
 }
 
 stop_postgres() {
-  [ -d "$data/postgres/data" ] || return 0
+  [ -f "$data/postgres/data/postmaster.pid" ] || return 0
   as_postgres "'$(postgres_bin)/pg_ctl' -D '$data/postgres/data' -w -m ${1:-fast} stop" >/dev/null 2>&1 || true
 }
 
 # A server of its own, which only this machine reaches, with a password that nobody has to know.
 make_postgres() {
-  local directory bin password
+  local directory bin password postgres_port=${postgres_port:-54329}
   bash "$root/infra/postgres/install.sh"
   directory=$(postgres_directory)
   bin=$(postgres_bin)
@@ -144,6 +147,52 @@ make_postgres() {
   as_postgres "'$bin/pg_ctl' -D '$directory/data' status" >/dev/null 2>&1 || start_postgres
   password=$(cat "$directory/password")
   postgres="Host=127.0.0.1;Port=$postgres_port;Username=kv;Password=$password;Database=postgres"
+}
+
+# Whether all these programs have the setting Kv:Clustering:Seeds. Starting one to ask it could start a server, so this looks for the
+# setting in the library that nodes and front doors both have. An empty word names no program.
+know_seeds() {
+  local program
+  for program in "$@"; do
+    [ -z "$program" ] || grep -qs get_Seeds "$(dirname "$(realpath "$program")")/OrleansKv.Client.Api.dll" || return
+  done
+}
+
+uses_seeds() { grep -qsx 'postgres=""' "$data/up.options"; }
+
+# A directory keeps its PostgreSQL until it is told otherwise: with it, nodes can go back to an earlier release one at a time.
+needs_own_postgres() {
+  [ -z "$postgres$no_postgres" ] || return
+  [ -n "$postgres_port" ] || ! know_seeds "${KV_SILO:-}" "${KV_CLIENT_API:-}" || { [ -d "$data/postgres/data" ] && ! uses_seeds; }
+}
+
+# Before a program is started in a running cluster. Processes with seeds and those with a database do not see each other, so one that
+# knows no seeds takes all others with it.
+prepare_for() {
+  local name running=()
+  uses_seeds && ! know_seeds "$1" || return 0
+  echo "kv: $1 knows no seeds: all running processes are restarted with PostgreSQL." >&2
+  # shellcheck disable=SC1091
+  (. "$data/up.options"; make_postgres; write_clustering; write_options)
+  for name in $(processes); do ! is_running "$name" || running+=("$name"); done
+  stop "${running[@]}"
+  for name in "${running[@]}"; do start "$name"; done
+  for name in "${running[@]}"; do await_ready "$name"; done
+}
+
+# Tells all processes how to find the others from their next start on. Every node is a seed, as any of them may be removed.
+write_clustering() {
+  local name lines
+  if [ -n "$postgres" ]; then
+    lines=("Kv__Clustering__Kind='AdoNet'" "Kv__Clustering__ConnectionString='$postgres'")
+  else
+    lines=("Kv__Clustering__Seeds='$(awk -v first="$silo_port" '{ print "127.0.0.1:" first + $2 - 1 }' "$data/nodes.list" | paste -sd ,)'")
+  fi
+  for name in "$data"/*.env; do
+    # The supervisor may read the file at any time.
+    (umask 077 && { grep -v '^Kv__Clustering__' "$name"; printf '%s\n' "${lines[@]}"; } >"$name.new")
+    mv "$name.new" "$name"
+  done
 }
 
 # NAME and then settings as NAME=VALUE, kept for starts to come.
@@ -167,7 +216,7 @@ write_node() {
   members=$(seq -s , -f 'node-%g' "$nodes")
   # Each node counts on its share of the processors: threads that get in each other's way cost a sixth of the rate.
   write_settings "$name" Kv__Members="$members" Kv__Node__Name="$name" Kv__Node__SiloPort=$((silo_port + place - 1)) Kv__Node__GatewayPort=$((gateway_port + place - 1)) \
-    Kv__Clustering__Kind=AdoNet "Kv__Clustering__ConnectionString=$postgres" Kv__Store__Directory="$data/$name" Kv__Store__Fsync="$fsync" \
+    Kv__Store__Directory="$data/$name" Kv__Store__Fsync="$fsync" \
     ASPNETCORE_URLS="http://127.0.0.1:$((port + place))" Logging__LogLevel__Default=Warning Logging__LogLevel__OrleansKv=Information \
     Logging__Console__FormatterName=simple 'Logging__Console__FormatterOptions__TimestampFormat=HH:mm:ss.fff ' Kv__Api__Meters__0=OrleansKv Kv__Api__Meters__1=System.Runtime \
     Kv__Api__Meters__2=Microsoft.Orleans DOTNET_PROCESSOR_COUNT=$((($(nproc) + nodes - 1) / nodes)) "$@"
@@ -182,9 +231,10 @@ write_processes() {
   local node front="127.0.0.1:$port"
   if [ ! -f "$data/up.options" ]; then seq -f 'node-%g' "$nodes" | awk '{ print $0, NR }' >"$data/nodes.list"; fi
   while read -ra node; do write_node "${node[@]}"; done <"$data/nodes.list"
-  write_settings front-door Kv__Clustering__Kind=AdoNet "Kv__Clustering__ConnectionString=$postgres" ASPNETCORE_URLS="http://$front" Logging__LogLevel__Default=Warning \
+  write_settings front-door ASPNETCORE_URLS="http://$front" Logging__LogLevel__Default=Warning \
     Logging__Console__FormatterName=simple 'Logging__Console__FormatterOptions__TimestampFormat=HH:mm:ss.fff '
   write_command front-door
+  write_clustering
 }
 
 processes() { find "$data" -maxdepth 1 -name '*.command' -printf '%f\n' | sed 's/\.command$//' | sort -V; }
@@ -226,7 +276,8 @@ stop_all() {
   rm -f "$data/supervisor.pid"
 }
 
-# What ends by itself is started again: a silo that others have declared dead ends itself, and comes back as a new one. One that cannot start, as its node was removed, would end again.
+# What ends by itself is started again: with PostgreSQL, a silo that others have declared dead ends itself, and comes back as a new one.
+# One that cannot start, as its node was removed, would end again.
 supervise() {
   local name code
   local -A failures=()
@@ -261,11 +312,13 @@ up() {
     began=$(awk -F , '/^Kv__Members=/ { print NF; exit }' "$data"/node-*.env 2>/dev/null || true)
   fi
   [ "${began:-$nodes}" = "$nodes" ] || fail "the cluster in $data began with $began nodes, which never change: start it with --nodes $began."
+  [ -z "$no_postgres" ] || know_seeds "${KV_SILO:-}" "${KV_CLIENT_API:-}" \
+    || fail "cluster: --no-postgres needs programs that know seeds; KV_SILO or KV_CLIENT_API names one of an earlier release."
   rm -f "$data"/*.command "$data"/*.env "$data"/*.down "$data"/*.pid "$data"/*.exit
   # Whatever goes wrong, nothing is left behind.
   trap 'exit 1' INT TERM
   trap 'stop_all' EXIT
-  if [ -z "$postgres" ]; then make_postgres; fi
+  if needs_own_postgres; then make_postgres; fi
   write_processes
   [ -z "${began:-}" ] || write_options
   for name in $(processes); do start "$name"; done
@@ -278,6 +331,7 @@ $(wc -l <"$data/nodes.list") nodes and a front door, a process each. Data and lo
   http://127.0.0.1:$((port + 1)) and so on   the nodes
 $kv cluster status tells how they are, add|remove|kill|restart|freeze|thaw NAME changes that; what ends by itself is started again.
 TEXT
+  [ -z "$postgres" ] || echo "They find each other in PostgreSQL. After a stop, up --no-postgres moves them to seeds, with their data."
   if [ -n "$detach" ]; then
     trap - EXIT
     supervise </dev/null >/dev/null 2>&1 &
@@ -297,12 +351,13 @@ need_process() {
 control() {
   local action=$1 name=$2
   if [ "$name" = postgres ]; then
+    [[ "$action" =~ ^(kill|restart)$ ]] || fail "cluster: postgres can be killed and restarted only."
+    if uses_seeds; then
+      echo "postgres: nothing to $action: this cluster uses seeds, and runs no PostgreSQL"
+      return
+    fi
     [ -d "$data/postgres/data" ] || fail "this cluster has no PostgreSQL of its own."
-    case "$action" in
-      kill) stop_postgres immediate ;;
-      restart) stop_postgres; start_postgres ;;
-      *) fail "cluster: postgres can be killed and restarted only." ;;
-    esac
+    if [ "$action" = kill ]; then stop_postgres immediate; else stop_postgres; start_postgres; fi
     echo "postgres: $action done"
     return
   fi
@@ -315,6 +370,7 @@ control() {
       ;;
     stop) is_running "$name" || fail "$name is not running."; stop "$name" ;;
     restart)
+      if [ "$name" = front-door ]; then prepare_for "${KV_CLIENT_API:-}"; else prepare_for "${KV_SILO:-}"; fi
       stop "$name"; write_command "$name"; start "$name"; await_ready "$name"
       # Nodes that are added from now on run the new program too.
       if [ "$name" != front-door ] && [ -n "${KV_SILO:-}" ] && [ -f "$data/up.options" ]; then
@@ -354,6 +410,7 @@ forget() {
   stop "$1"
   rm -f "$data/$1".{command,env,exit}
   sed -i "/^$1 /d" "$data/nodes.list"
+  write_clustering
 }
 
 # The first place after those of all nodes whose ports nobody listens at.
@@ -373,11 +430,15 @@ add() {
     is_running "$name" || fail "$name is a node of this cluster and does not run: $kv cluster restart $name starts it."
     [ "$(ask_about "$name" role)" != member ] || fail "$name is a node of this cluster already."
   else
+    prepare_for "$KV_SILO"
+    # That may have changed the options.
+    need_cluster
     place=$(free_place)
     # The supervisor is not to start it too.
     touch "$data/$name.down"
     write_node "$name" "$place" "${settings[@]}"
     echo "$name $place ${settings[*]}" >>"$data/nodes.list"
+    write_clustering
     # What has become a member stays, whatever ends this script, and so does what may be one.
     trap '! role=$(ask_about "$name" role) || [ "$role" = member ] || forget "$name"' EXIT
     start "$name"

@@ -86,6 +86,7 @@ public sealed class CommandLineTests
     [InlineData(1, "cluster up --frobnicate")]
     [InlineData(1, "cluster up --nodes")]
     [InlineData(1, "cluster up --nodes none")]
+    [InlineData(1, "cluster up --no-postgres --postgres-port 54329")]
     [InlineData(1, "cluster kill")]
     [InlineData(1, "cluster add postgres")]
     [InlineData(2, "drill --nodes 2")]
