@@ -1,5 +1,6 @@
-# A cluster of five nodes (or three), each a container, with PostgreSQL for clustering, two front doors and a load balancer.
+# A cluster of five nodes (or three), each a container, with two front doors and a load balancer.
 # infra/README.md tells how to start it; .env.example what to set.
+# A cluster that runs with PostgreSQL must be stopped as a whole first: see "From PostgreSQL to seeds" there.
 name: orleanskv
 
 x-hardened: &hardened
@@ -11,8 +12,8 @@ x-hardened: &hardened
 x-common: &common
   Kv__ClusterId: compose
   Kv__ServiceId: orleanskv
-  Kv__Clustering__Kind: adonet
-  Kv__Clustering__ConnectionString: "Host=postgres;Database=kv;Username=kv;Password=${POSTGRES_PASSWORD:?set it in .env}"
+  # The alias of all nodes. Without a port, nodes ask at the silo port and front doors at the gateway port.
+  Kv__Clustering__Seeds: nodes
   # TLS within the cluster, and HTTPS at the doors, with the same certificate.
   Kv__Tls__Certificate: /tls/tls.crt
   Kv__Tls__Key: /tls/tls.key
@@ -42,11 +43,8 @@ x-node: &node
       REGISTRY: ${REGISTRY:-}
   # Longer than Kv__Node__StopTimeout.
   stop_grace_period: 30s
-  # By this name the figures of those that run are collected.
+  # By this name those that run are found as seeds, and their figures are collected.
   networks: { cluster: { aliases: [nodes] } }
-  depends_on: &needs-database
-    postgres:
-      condition: service_healthy
   healthcheck:
     test: [CMD, dotnet, OrleansKv.Silo.dll, health, --url, "https://localhost:8080/health/ready", --ca, /tls/ca.crt]
     interval: 5s
@@ -65,7 +63,6 @@ x-front-door: &front-door
   environment:
     <<: *common
   networks: { cluster: { aliases: [front-doors] } }
-  depends_on: *needs-database
   healthcheck:
     test: [CMD, dotnet, OrleansKv.Client.Api.dll, health, --url, "https://localhost:8080/health/ready", --ca, /tls/ca.crt]
     interval: 5s
@@ -74,24 +71,6 @@ x-front-door: &front-door
     start_period: 30s
 
 services:
-  postgres:
-    image: postgres:17
-    restart: unless-stopped
-    read_only: true
-    security_opt: ["no-new-privileges:true"]
-    tmpfs: [/tmp, /run/postgresql]
-    environment:
-      POSTGRES_DB: kv
-      POSTGRES_USER: kv
-      POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:?set it in .env}
-    volumes: ["postgres-data:/var/lib/postgresql/data"]
-    networks: [cluster]
-    healthcheck:
-      test: [CMD, pg_isready, --username=kv, --dbname=kv]
-      interval: 2s
-      timeout: 5s
-      retries: 30
-
   node-1:
     <<: *node
     environment: { <<: *node-settings, Kv__Node__Name: node-1, Kv__Node__AdvertisedAddress: node-1 }
@@ -155,7 +134,6 @@ networks:
   outside:
 
 volumes:
-  postgres-data:
   node-1-data:
   node-2-data:
   node-3-data:

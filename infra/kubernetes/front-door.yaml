@@ -96,11 +96,6 @@ spec:
             - configMapRef:
                 name: clustering
           env:
-            - name: Kv__Clustering__ConnectionString
-              valueFrom:
-                secretKeyRef:
-                  name: clustering
-                  key: connection-string
             - name: ASPNETCORE_URLS
               value: https://0.0.0.0:8080
           ports:

@@ -16,8 +16,14 @@ spec:
         - podSelector:
             matchLabels:
               app.kubernetes.io/part-of: orleanskv
+              app.kubernetes.io/name: node
       ports:
         - port: silo
+    - from:
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/part-of: orleanskv
+      ports:
         - port: gateway
     - from:
         - namespaceSelector:

@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/name: node
 spec:
   clusterIP: None
-  # Figures are collected from nodes that are not ready too.
+  # This name is the seed, so nodes must find each other by it before they are ready. Figures are collected from such nodes too.
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/part-of: orleanskv
@@ -88,11 +88,6 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: status.podIP
-            - name: Kv__Clustering__ConnectionString
-              valueFrom:
-                secretKeyRef:
-                  name: clustering
-                  key: connection-string
             - name: ASPNETCORE_URLS
               value: https://0.0.0.0:8080
           ports:

@@ -3,15 +3,6 @@
 apiVersion: v1
 kind: Secret
 metadata:
-  name: clustering
-  namespace: orleanskv
-type: Opaque
-stringData:
-  connection-string: "Host=DATABASE;Database=kv;Username=kv;Password=PASSWORD"
----
-apiVersion: v1
-kind: Secret
-metadata:
   name: node-tls
   namespace: orleanskv
 type: kubernetes.io/tls

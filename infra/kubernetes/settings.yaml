@@ -7,7 +7,9 @@ metadata:
 data:
   Kv__ClusterId: orleanskv
   Kv__ServiceId: orleanskv
-  Kv__Clustering__Kind: adonet
+  # The headless service of the nodes, in the pod's own namespace. Without a port, nodes ask at the silo port and front doors at the
+  # gateway port. A cluster that runs with PostgreSQL must be stopped as a whole first: see "From PostgreSQL to seeds" in infra/README.md.
+  Kv__Clustering__Seeds: node
   # TLS within the cluster, and HTTPS at the doors, with the same certificate: the files of a secret as cert-manager makes it.
   Kv__Tls__Certificate: /tls/tls.crt
   Kv__Tls__Key: /tls/tls.key

@@ -50,6 +50,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "A node of {{ $labels.cluster }} sees {{ $value }} members down."
+      # Only processes with AdoNet clustering have this metric.
       - alert: KvClusteringDatabaseAway
         expr: kv_clustering_database_up_ratio == 0
         for: 1m

@@ -17,8 +17,11 @@ public sealed class ComposeCheckTests
     [InlineData("networks: [cluster, outside]\n", "\n", "balancer: has no network")]
     [InlineData("      front-door-1:\n", "      front-door-3:\n", "balancer: depends on front-door-3, which is not there")]
     [InlineData("      front-door-1:\n", "      node-4:\n", "balancer: depends on node-4, which not every profile has")]
-    [InlineData("    healthcheck:\n      test: [CMD, pg_isready, --username=kv, --dbname=kv]\n      interval: 2s\n      timeout: 5s\n      retries: 30\n", "", "node-1: waits for postgres to be healthy, which has no health check")]
-    [InlineData("service_healthy", "service_completed_successfully", "node-1: waits for postgres to end, which is restarted")]
+    [InlineData(
+        "services:\n",
+        "services:\n  a: { image: a }\n  b: { depends_on: { a: { condition: service_healthy } } }\n",
+        "b: waits for a to be healthy, which has no health check")]
+    [InlineData("service_started", "service_completed_successfully", "balancer: waits for front-door-1 to end, which is restarted")]
     [InlineData("docker/ClientApi.Dockerfile", "docker/FrontDoor.Dockerfile", "front-door-1: is built from infra/docker/FrontDoor.Dockerfile, which is not there")]
     [InlineData("    ports:", "    port:", "balancer: has an unknown field port")]
     [InlineData("\nnetworks:", "\nnetwork:", "the file: has an unknown field network")]
@@ -32,7 +35,6 @@ public sealed class ComposeCheckTests
         var at = ComposeFile.Text.IndexOf(good, StringComparison.Ordinal);
         Assert.True(at >= 0, $"The file does not have: {good}");
         var values = ComposeFile.Example;
-        values["POSTGRES_PASSWORD"] = "secret";
 
         var file = ComposeVariables.Replace(YamlDocuments.Parse(ComposeFile.Text.Remove(at, good.Length).Insert(at, bad)).Single(), values)!.AsObject();
 
@@ -40,6 +42,11 @@ public sealed class ComposeCheckTests
     }
 
     [Fact]
-    public void A_variable_without_a_value_is_found() =>
-        Assert.Contains("POSTGRES_PASSWORD", Assert.Throws<KeyNotFoundException>(() => ComposeVariables.Replace(YamlDocuments.Parse(ComposeFile.Text).Single(), ComposeFile.Example)).Message, StringComparison.Ordinal);
+    public void A_variable_without_a_value_is_found()
+    {
+        var (file, values) = (YamlDocuments.Parse(ComposeFile.Text).Single(), ComposeFile.Example);
+        values["KV_MEMBERS"] = "";
+        var refusal = Assert.Throws<KeyNotFoundException>(() => ComposeVariables.Replace(file, values));
+        Assert.Contains("KV_MEMBERS", refusal.Message, StringComparison.Ordinal);
+    }
 }

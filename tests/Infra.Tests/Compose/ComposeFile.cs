@@ -15,11 +15,6 @@ internal static class ComposeFile
     /// <summary>The example of the environment file.</summary>
     public static Dictionary<string, string> Example => ComposeVariables.ReadFile(RepositoryFiles.Read($"{Folder}/.env.example"));
 
-    /// <summary>The file with the variables of the example, of which those without a default are filled in.</summary>
-    public static JsonObject Load()
-    {
-        var values = Example;
-        values["POSTGRES_PASSWORD"] = "secret";
-        return ComposeVariables.Replace(YamlDocuments.Parse(Text).Single(), values)!.AsObject();
-    }
+    /// <summary>The file with the variables of the example.</summary>
+    public static JsonObject Load() => ComposeVariables.Replace(YamlDocuments.Parse(Text).Single(), Example)!.AsObject();
 }

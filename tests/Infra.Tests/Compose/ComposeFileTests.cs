@@ -60,10 +60,18 @@ public sealed partial class ComposeFileTests
         used.Add("COMPOSE_PROFILES");
 
         Assert.Equal(used.Order(), ComposeFile.Example.Keys.Order());
-        Assert.Equal("", ComposeFile.Example["POSTGRES_PASSWORD"]);
-        var secrets = ComposeFile.Text.Split('\n').Where(static line => line.Contains("PASSWORD", StringComparison.OrdinalIgnoreCase)).ToList();
-        Assert.NotEmpty(secrets);
-        Assert.All(secrets, static line => Assert.Contains("${POSTGRES_PASSWORD:?", line));
+        Assert.DoesNotContain("PASSWORD", ComposeFile.Text, StringComparison.OrdinalIgnoreCase);
+    }
+
+    [Fact]
+    public void The_seed_is_a_name_that_all_nodes_have_and_nothing_else_has()
+    {
+        var file = ComposeFile.Load();
+        var seeds = Nodes.Concat(FrontDoors).Select(name => file.Text($"services.{name}.environment.Kv__Clustering__Seeds"));
+        var seed = Assert.Single(seeds.Distinct());
+        var named = file.Map("services").Where(service => service.Value.List("networks.cluster.aliases").Any(alias => $"{alias}" == seed));
+
+        Assert.Equal(Nodes, named.Select(static service => service.Key));
     }
 
     [Fact]

@@ -24,7 +24,10 @@ public sealed class KubernetesCheckTests
     [InlineData("    matchLabels:\n      app.kubernetes.io/part-of: orleanskv\n      app.kubernetes.io/name: front-door\n  strategy", "    matchLabels:\n      app.kubernetes.io/part-of: orleanskv\n      app.kubernetes.io/name: node\n  strategy", "Deployment/front-door: does not select its own pods")]
     [InlineData("  maxUnavailable: 1\n  selector:\n    matchLabels:\n      app.kubernetes.io/part-of: orleanskv", "  maxUnavailable: 1\n  selector:\n    matchLabels:\n      app.kubernetes.io/part-of: other", "PodDisruptionBudget/front-door: selects no pods with .spec.selector")]
     [InlineData("            - configMapRef:\n                name: node", "            - configMapRef:\n                name: nodes", "StatefulSet/node: takes its environment from ConfigMap nodes, which is not there")]
-    [InlineData("key: connection-string", "key: connectionstring", "Deployment/front-door: takes connectionstring from Secret clustering, which does not have it")]
+    [InlineData(
+        "value: https://0.0.0.0:8080",
+        "valueFrom: { secretKeyRef: { name: access, key: urls } }",
+        "Deployment/front-door: takes urls from Secret access, which does not have it")]
     [InlineData("Kv__Node__SiloPort: \"11111\"", "Kv__Node__SiloPort: 11111", "ConfigMap/node: has the value 11111 of Kv__Node__SiloPort, which is no text")]
     [InlineData("            - name: data\n", "            - name: dat\n", "StatefulSet/node: mounts dat, which is no volume")]
     [InlineData("runAsNonRoot: true", "runAsNonRoot: false", "Deployment/front-door: may run as root")]

@@ -28,16 +28,14 @@ internal static class KubernetesFiles
         foreach (var (name, value) in container.List("envFrom").SelectMany(from => KubernetesCheck.Find(objects, "ConfigMap", from.Text("configMapRef.name")).Texts("data")))
             variables[name] = value;
         foreach (var variable in container.List("env"))
-            variables[variable.Text("name")!] = ValueOf(objects, variable, pod);
+            variables[variable.Text("name")!] = ValueOf(variable, pod);
         return variables;
     }
 
-    private static string ValueOf(IReadOnlyList<JsonObject> objects, JsonNode variable, string pod) => variable.Text("valueFrom.fieldRef.fieldPath") switch
+    private static string ValueOf(JsonNode variable, string pod) => variable.Text("valueFrom.fieldRef.fieldPath") switch
     {
         "metadata.name" => pod,
         "status.podIP" => "10.0.0.1",
-        null when variable.At("valueFrom.secretKeyRef") is { } secret =>
-            KubernetesCheck.Find(objects, "Secret", secret.Text("name")).Texts("stringData")[secret.Text("key")!],
         null => variable.Text("value")!,
         var field => throw new ArgumentException($"The field {field} is not known."),
     };

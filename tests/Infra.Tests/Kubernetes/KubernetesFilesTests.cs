@@ -30,6 +30,29 @@ public sealed class KubernetesFilesTests
         Assert.Equal(Pods, MembersText.Parse(KubernetesFiles.EnvironmentOf(Objects, Node, "node-0")["Kv__Members"]).Select(static member => member.Node));
 
     [Fact]
+    public void The_seed_is_a_headless_service_of_all_nodes_ready_or_not() => Assert.All([Node, FrontDoor], static workload =>
+    {
+        var seed = KubernetesFiles.EnvironmentOf(Objects, workload, "pod")["Kv__Clustering__Seeds"];
+        var service = KubernetesCheck.Find(Objects, "Service", seed);
+
+        Assert.Equal(("None", "true"), (service.Text("spec.clusterIP"), service.Text("spec.publishNotReadyAddresses")));
+        Assert.Equal(Node.Texts("spec.selector.matchLabels"), service.Texts("spec.selector"));
+    });
+
+    [Theory]
+    [InlineData("silo", "node")]
+    [InlineData("gateway", "node", "front-door")]
+    public void A_port_of_the_nodes_is_open_to_the_pods_that_need_it(string port, params string[] workloads)
+    {
+        var rule = KubernetesCheck.Find(Objects, "NetworkPolicy", "node").List("spec.ingress")
+            .Single(each => each.List("ports").Any(open => open.Text("port") == port));
+        var labels = Assert.Single(rule.List("from")).Texts("podSelector.matchLabels");
+        var allowed = new[] { Node, FrontDoor }.Where(workload => labels.All(workload.Texts("spec.template.metadata.labels").Contains));
+
+        Assert.Equal(workloads, allowed.Select(static workload => workload.Text("metadata.name")));
+    }
+
+    [Fact]
     public void The_ports_are_those_that_the_program_listens_at()
     {
         var environment = KubernetesFiles.EnvironmentOf(Objects, Node, "node-0");
@@ -66,7 +89,7 @@ public sealed class KubernetesFilesTests
     public void The_example_of_the_secret_holds_none()
     {
         var secrets = Objects.Where(static item => item.Text("kind") == "Secret").SelectMany(static secret => secret.Texts("stringData").Values);
-        Assert.Equal(["AUTHORITY", "CERTIFICATE", "Host=DATABASE;Database=kv;Username=kv;Password=PASSWORD", "KEY"], secrets.Distinct().Order(StringComparer.Ordinal));
+        Assert.Equal(["AUTHORITY", "CERTIFICATE", "KEY"], secrets.Distinct().Order(StringComparer.Ordinal));
         Assert.All(Objects.Where(static item => item.Text("kind") == "ConfigMap"), static map =>
             Assert.DoesNotContain(map.Texts("data").Keys, static key => key.Contains("ConnectionString", StringComparison.Ordinal)));
     }

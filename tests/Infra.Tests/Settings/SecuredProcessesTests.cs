@@ -15,16 +15,16 @@ namespace OrleansKv.Infra.Settings;
 
 /// <summary>
 /// Two nodes and a front door as processes on this machine, with TLS, access keys and all other settings that their containers have, and the samples of the client library against
-/// them. Only what a container has of its own is replaced: its addresses, its mounted directories, and the database.
+/// them. Only what a container has of its own is replaced: its names, its addresses and its mounted directories.
 /// </summary>
 public sealed partial class SecuredProcessesTests : IAsyncLifetime
 {
+    private const string Seeds = "Kv__Clustering__Seeds";
     private static readonly string[] Names = ["node-1", "node-2", "front-door-1"];
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("kv-infra-");
     private readonly int[] _ports = [.. NodePorts.Find(5).SelectMany(static ports => new[] { ports.Silo, ports.Gateway })];
     private readonly string _key = AccessKeyText.Create();
-    private PostgresServer _database = null!;
 
     private string Authority => Path.Combine(_directory.FullName, "ca.crt");
 
@@ -32,39 +32,53 @@ public sealed partial class SecuredProcessesTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _database = await PostgresServer.StartPrivateAsync("fsync = off");
         using var error = new StringWriter();
         Assert.True(await KvCommandLine.RunAsync(["certs", _directory.FullName, "--nodes", string.Join(',', Names)], TextWriter.Null, error) == 0, error.ToString());
         await File.WriteAllTextAsync(Path.Combine(_directory.FullName, "admin-key"), $"{_key}\n");
     }
 
-    public async Task DisposeAsync()
+    public Task DisposeAsync()
     {
-        await _database.DisposeAsync();
         _directory.Delete(recursive: true);
+        return Task.CompletedTask;
     }
 
     [Fact]
-    public Task The_samples_work_against_processes_with_the_settings_of_the_compose_file()
+    public Task The_samples_work_against_processes_with_the_settings_of_the_compose_file() =>
+        RunSamplesAsync(index => SettingsOf(index, OfCompose));
+
+    /// <summary>So one run of the samples counts for both.</summary>
+    [Fact]
+    public void The_manifests_give_the_processes_the_same_settings() =>
+        Assert.All(Names, (_, index) => Assert.Equal(SettingsOf(index, OfCompose), SettingsOf(index, OfManifests)));
+
+    [Fact]
+    [Trait("Part", "slow")]
+    public async Task The_samples_also_work_with_a_database_in_the_place_of_seeds()
     {
-        var services = ComposeFile.Load().At("services");
-        return RunSamplesAsync(name => services.At(name).Texts("environment"));
+        await using var database = await PostgresServer.StartPrivateAsync("fsync = off");
+        await RunSamplesAsync(index => new(SettingsOf(index, OfManifests).Where(static setting => setting.Key != Seeds))
+        {
+            ["Kv__Clustering__Kind"] = "adonet",
+            ["Kv__Clustering__ConnectionString"] = database.ConnectionString,
+        });
     }
 
-    [Fact]
-    public Task The_samples_work_against_processes_with_the_settings_of_the_manifests()
+    private static Dictionary<string, string> OfCompose(string name) => ComposeFile.Load().Texts($"services.{name}.environment");
+
+    private static Dictionary<string, string> OfManifests(string name)
     {
         var objects = KubernetesFiles.Load();
-        return RunSamplesAsync(name => name.StartsWith("node", StringComparison.Ordinal)
+        return name.StartsWith("node", StringComparison.Ordinal)
             ? KubernetesFiles.EnvironmentOf(objects, KubernetesCheck.Find(objects, "StatefulSet", "node")!, name)
-            : KubernetesFiles.EnvironmentOf(objects, KubernetesCheck.Find(objects, "Deployment", "front-door")!, name));
+            : KubernetesFiles.EnvironmentOf(objects, KubernetesCheck.Find(objects, "Deployment", "front-door")!, name);
     }
 
-    private async Task RunSamplesAsync(Func<string, Dictionary<string, string>> settings)
+    private async Task RunSamplesAsync(Func<int, Dictionary<string, string>> settings)
     {
-        await using var first = KvProcess.Serve(SettingsOf(0, settings));
-        await using var second = KvProcess.Serve(SettingsOf(1, settings));
-        await using var door = KvProcess.FrontDoor(SettingsOf(2, settings));
+        await using var first = KvProcess.Serve(settings(0));
+        await using var second = KvProcess.Serve(settings(1));
+        await using var door = KvProcess.FrontDoor(settings(2));
         foreach (var (process, port) in new[] { (first, _ports[0]), (second, _ports[1]), (door, _ports[2]) })
         {
             // As the containers' own checks ask.
@@ -107,7 +121,10 @@ public sealed partial class SecuredProcessesTests : IAsyncLifetime
         Assert.Equal("https://0.0.0.0:8080", variables["ASPNETCORE_URLS"]);
         Assert.Contains("Kv__Tls__Authority", variables.Keys);
         variables["ASPNETCORE_URLS"] = $"https://127.0.0.1:{_ports[index]}";
-        variables["Kv__Clustering__ConnectionString"] = _database.ConnectionString;
+        Assert.Equal(settings(Names[0])["Kv__ClusterId"], variables["Kv__ClusterId"]);
+        variables["Kv__ClusterId"] = "secured";
+        // As in the containers, nodes ask at silo ports and the front door at gateway ports.
+        variables[Seeds] = string.Join(',', (isNode ? _ports[4..6] : _ports[6..8]).Select(static port => $"localhost:{port}"));
         if (!isNode) return variables;
         Assert.Equal(Path.Combine(_directory.FullName, "admin-key"), variables["Kv__Access__AdminKeyFile"]);
         variables["Kv__Members"] = "node-1,node-2";
