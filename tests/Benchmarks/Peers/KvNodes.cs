@@ -102,7 +102,7 @@ internal sealed class KvNodes : IAsyncDisposable
             ["Kv__Node__Name"] = name,
             ["Kv__Node__SiloPort"] = Text(ports[Nodes + node]),
             ["Kv__Node__GatewayPort"] = Text(ports[(2 * Nodes) + node]),
-            ["Kv__Clustering__Directory"] = Path.Combine(data.FullName, "tables"),
+            ["Kv__Clustering__Seeds"] = string.Join(',', ports[Nodes..(2 * Nodes)].Select(static port => $"127.0.0.1:{Text(port)}")),
             ["Kv__Store__Directory"] = Path.Combine(data.FullName, name),
             ["ASPNETCORE_URLS"] = $"http://127.0.0.1:{Text(ports[node])}",
             ["Logging__LogLevel__Default"] = "Warning",
