@@ -17,27 +17,27 @@ public sealed partial class BackupTests(ProcessCluster cluster) : IDisposable
     {
         await cluster.AwaitWholeAsync();
         var backup = Path.Combine(_directory.FullName, "backup");
-        var frontDoor = $"{cluster.FrontDoor.Port}";
         IReadOnlyCollection<string> acknowledged;
         await using (var load = Load.Start([.. Enumerable.Range(1, ProcessCluster.Nodes).Select(cluster.UrlOf)]))
         {
             await load.AwaitAsync(2_000);
             acknowledged = load.Acknowledged;
-            Assert.Contains("Backed up 5 nodes", await RunAsync("backup", backup, "--data", cluster.Data, "--port", frontDoor));
+            var said = await ProcessCluster.CommandAsync(cluster.FrontDoor, "backup", backup, "--data", cluster.Data);
+            Assert.Contains("Backed up 5 nodes", said);
             await load.AwaitAsync(100);
             Assert.Empty(load.Errors);
         }
 
         using var up = Start("up", "--nodes", "3", "--port", "0", "--data", Path.Combine(_directory.FullName, "data"), "--stop-with-input");
         var url = await FindUrlAsync(up.StandardOutput);
-        Assert.Contains("Restored", await RunAsync("restore", backup, "--port", $"{url.Port}"));
+        Assert.Contains("Restored", await ProcessCluster.CommandAsync(url, "restore", backup));
         Assert.InRange(acknowledged.Count, 900, int.MaxValue);
         Assert.Empty(await Load.FindLostAsync(acknowledged, url));
         up.StandardInput.Close();
         await up.WaitForExitAsync();
 
         // A front door without a node takes it just so, and for the old cluster it is nothing new.
-        Assert.Contains("Restored", await RunAsync("restore", backup, "--port", frontDoor));
+        Assert.Contains("Restored", await ProcessCluster.CommandAsync(cluster.FrontDoor, "restore", backup));
         Assert.Empty(await Load.FindLostAsync(acknowledged, cluster.FrontDoor));
     }
 
@@ -49,15 +49,6 @@ public sealed partial class BackupTests(ProcessCluster cluster) : IDisposable
             RedirectStandardOutput = true,
         };
         return Process.Start(start)!;
-    }
-
-    private static async Task<string> RunAsync(params string[] arguments)
-    {
-        using var process = Start(arguments);
-        var output = await process.StandardOutput.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == 0, $"{arguments[0]} ended with {process.ExitCode}: {output}");
-        return output;
     }
 
     private static async Task<Uri> FindUrlAsync(StreamReader output)

@@ -4,11 +4,8 @@ namespace OrleansKv.Cluster;
 
 /// <summary>What clients of five silos, and of a front door, see of a process that fails.</summary>
 [Collection(ProcessCollection.Name)]
-public sealed class ClusterFaultTests(ProcessCluster cluster) : IAsyncLifetime
+public class ClusterFaultTests(ProcessCluster cluster) : IAsyncLifetime
 {
-    /// <summary>Silos read the database every 5 s.</summary>
-    private static readonly TimeSpan Away = TimeSpan.FromSeconds(12);
-
     /// <summary>Each test begins with all nodes there, and seen by all.</summary>
     public Task InitializeAsync() => cluster.AwaitWholeAsync();
 
@@ -40,7 +37,7 @@ public sealed class ClusterFaultTests(ProcessCluster cluster) : IAsyncLifetime
         var watch = Stopwatch.StartNew();
         await ProcessCluster.EventuallyAsync("the freeze lasted for 12 s", () => Task.FromResult(watch.Elapsed > TimeSpan.FromSeconds(12)));
         await load.AwaitAsync(100);
-        // The others have declared it dead: it ends itself, and is started again.
+        // With a database the others have declared it dead: it ends itself, and is started again.
         await cluster.DoAsync("thaw", "node-4");
         await cluster.AwaitReadyAsync(4);
         await load.AwaitAsync(1_000);
@@ -64,40 +61,6 @@ public sealed class ClusterFaultTests(ProcessCluster cluster) : IAsyncLifetime
 
     [Fact]
     [Trait("Part", "slow")]
-    public async Task Without_its_database_the_cluster_goes_on_and_says_so()
-    {
-        await using var load = Load.Start([cluster.FrontDoor, .. Enumerable.Range(1, ProcessCluster.Nodes).Select(cluster.UrlOf)], clients: 12);
-        await load.AwaitAsync(500);
-        await cluster.DoAsync("kill", "postgres");
-        var watch = Stopwatch.StartNew();
-        foreach (var url in new[] { cluster.FrontDoor, cluster.UrlOf(1) }) await ProcessCluster.EventuallyAsync($"{url} is degraded", () => IsAsync(url, "degraded"));
-        await ProcessCluster.EventuallyAsync($"it was away for {Away}", () => Task.FromResult(watch.Elapsed > Away));
-        await load.AwaitAsync(500);
-        await cluster.DoAsync("restart", "postgres");
-        foreach (var url in new[] { cluster.FrontDoor, cluster.UrlOf(1) }) await ProcessCluster.EventuallyAsync($"{url} is well again", () => IsAsync(url, "ok"));
-        await load.AwaitAsync(500);
-        Assert.Empty(load.Errors);
-        Assert.Empty(await load.StopAndFindLostAsync(cluster.UrlOf(2)));
-
-        // The cluster recovers whole: who comes is taken in again.
-        await cluster.DoAsync("kill", "node-2");
-        await cluster.DoAsync("restart", "node-2");
-    }
-
-    [Fact]
-    [Trait("Part", "slow")]
-    public async Task A_silo_that_is_told_to_stop_without_its_database_ends_before_an_orchestrator_would_kill_it()
-    {
-        await cluster.DoAsync("kill", "postgres");
-        var watch = Stopwatch.StartNew();
-        await cluster.DoAsync("stop", "node-4");
-        Assert.InRange(watch.Elapsed, TimeSpan.Zero, TimeSpan.FromSeconds(30));
-        await cluster.DoAsync("restart", "postgres");
-        await cluster.DoAsync("restart", "node-4");
-    }
-
-    [Fact]
-    [Trait("Part", "slow")]
     public async Task After_a_crash_of_all_silos_one_that_stays_away_does_not_hold_up_the_others()
     {
         foreach (var node in Enumerable.Range(1, ProcessCluster.Nodes)) await cluster.DoAsync("kill", $"node-{node}");
@@ -110,11 +73,4 @@ public sealed class ClusterFaultTests(ProcessCluster cluster) : IAsyncLifetime
 
     /// <summary>The front door does without any one node too.</summary>
     private Uri[] OthersThan(int node) => [cluster.FrontDoor, .. Enumerable.Range(1, ProcessCluster.Nodes).Where(other => other != node).Select(cluster.UrlOf)];
-
-    private static async Task<bool> IsAsync(Uri url, string status)
-    {
-        using var http = new HttpClient { BaseAddress = url };
-        using var answer = await http.GetAsync("/health/ready");
-        return (await answer.Content.ReadAsStringAsync()).Contains($"\"status\":\"{status}\"", StringComparison.Ordinal);
-    }
 }

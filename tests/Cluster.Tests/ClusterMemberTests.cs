@@ -55,6 +55,31 @@ public sealed class ClusterMemberTests(ProcessCluster cluster) : IAsyncLifetime
 
     [Fact]
     [Trait("Part", "slow")]
+    public async Task A_running_node_and_a_dead_one_are_replaced_without_an_error_or_a_lost_write()
+    {
+        await using var load = Load.Start([cluster.FrontDoor, cluster.UrlOf(1)], clients: 4);
+        await cluster.DoAsync("add", "node-8");
+        // The script starts no spare: a node becomes one by leaving.
+        await PlanAsync("leave", "node-8");
+        await cluster.DoAsync("add", "node-9");
+        await PlanAsync("replace", "node-9", "--by", "node-8");
+        Assert.Equal(("member", "spare"), (await RoleOfAsync("node-8"), await RoleOfAsync("node-9")));
+
+        await cluster.DoAsync("kill", "node-8");
+        await ProcessCluster.EventuallyAsync("node-8 is down", async () => await AskAboutAsync("node-8", "status") == "down");
+        await PlanAsync("replace", "node-8", "--by", "node-9");
+        Assert.Equal("member", await RoleOfAsync("node-9"));
+        Assert.NotEqual("member", await RoleOfAsync("node-8"));
+        Assert.Empty(await load.StopAndFindLostAsync(cluster.UrlOf(3)));
+        Assert.Empty(load.Errors);
+        await cluster.DoAsync("remove", "node-8");
+        await cluster.DoAsync("remove", "node-9");
+
+        Task PlanAsync(params string[] change) => ProcessCluster.CommandAsync(cluster.UrlOf(1), ["plan", .. change, "--now"]);
+    }
+
+    [Fact]
+    [Trait("Part", "slow")]
     public async Task A_node_that_runs_is_restarted_as_another_process()
     {
         var before = await PidOfAsync("node-2");
@@ -75,15 +100,28 @@ public sealed class ClusterMemberTests(ProcessCluster cluster) : IAsyncLifetime
         Assert.Contains(sentence, Assert.Single(error.Split('\n', StringSplitOptions.RemoveEmptyEntries)), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("kill")]
+    [InlineData("restart")]
+    public async Task A_command_for_postgres_succeeds_and_says_that_there_is_none(string action)
+    {
+        var sentence = $"postgres: nothing to {action}: this cluster uses seeds, and runs no PostgreSQL\n";
+        Assert.Equal((0, sentence, ""), await cluster.AskAsync(action, "postgres"));
+        Assert.False(Directory.Exists(Path.Combine(cluster.Data, "postgres")));
+    }
+
     private async Task<string> PidOfAsync(string node) =>
         (await cluster.AskAsync("status")).Output.Split('\n').Single(line => line.StartsWith($"{node}: pid ", StringComparison.Ordinal)).Split(' ', ',')[2];
 
     /// <summary>What a node is to the ring; null for one that the cluster does not know.</summary>
-    private async Task<string?> RoleOfAsync(string node)
+    private Task<string?> RoleOfAsync(string node) => AskAboutAsync(node, "role");
+
+    private async Task<string?> AskAboutAsync(string node, string what)
     {
         using var http = new HttpClient { BaseAddress = cluster.UrlOf(1) };
         using var document = JsonDocument.Parse(await http.GetStringAsync("/v1/cluster/nodes"));
         return document.RootElement.GetProperty("nodes").EnumerateArray()
-            .Where(each => each.GetProperty("node").GetString() == node).Select(static each => each.GetProperty("role").GetString()).FirstOrDefault();
+            .Where(each => each.GetProperty("node").GetString() == node)
+            .Select(each => each.GetProperty(what).GetString()).FirstOrDefault();
     }
 }

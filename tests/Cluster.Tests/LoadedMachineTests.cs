@@ -5,7 +5,7 @@ namespace OrleansKv.Cluster;
 /// <summary>A machine whose processors others are busy with is no dead machine, and a process that has ended is noticed at once.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait("Part", "slow")]
-public sealed class LoadedMachineTests(ProcessCluster cluster) : IAsyncLifetime
+public class LoadedMachineTests(ProcessCluster cluster) : IAsyncLifetime
 {
     private const int BusyForEachProcessor = 10;
     private const int Clients = 8;
@@ -20,7 +20,7 @@ public sealed class LoadedMachineTests(ProcessCluster cluster) : IAsyncLifetime
     [Fact]
     public async Task Nodes_that_get_little_processor_time_start_and_are_not_declared_dead()
     {
-        // A node that the others declare dead ends itself, and is another process then.
+        // With a database, a node that the others declare dead ends itself, and is another process then.
         var others = (await ProcessesAsync()).Where(static line => !line.StartsWith("node-2:", StringComparison.Ordinal)).ToArray();
         Assert.Equal(ProcessCluster.Nodes, others.Length);
         var busy = Enumerable.Range(0, BusyForEachProcessor * Environment.ProcessorCount).Select(static _ => Process.Start("sh", ["-c", "while :; do :; done"])).ToArray();

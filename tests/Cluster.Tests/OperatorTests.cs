@@ -8,7 +8,7 @@ namespace OrleansKv.Cluster;
 /// <summary>What operators do to the processes, and what happens to them, under the load of <c>kv drill</c> at the front door.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait("Part", "slow")]
-public sealed partial class OperatorTests(ProcessCluster cluster, ITestOutputHelper output) : IAsyncLifetime
+public partial class OperatorTests(ProcessCluster cluster, ITestOutputHelper output) : IAsyncLifetime
 {
     /// <summary>A request without an answer after so long is an error: longer than any of the cluster's own time-outs.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(15);
@@ -27,10 +27,10 @@ public sealed partial class OperatorTests(ProcessCluster cluster, ITestOutputHel
     ];
 
     /// <summary>
-    /// What tells an operator of that: a node is down (1402), or was taken for it (1405) and so ends itself (100627); a coordinator does not
-    /// answer (5013); the database is away (5010). One that was frozen says so (86528487).
+    /// What tells an operator of that: a node is down (1402), or was taken for it (1405); a coordinator does not answer (5013). One that
+    /// was frozen says so (86528487).
     /// </summary>
-    private static readonly string[] Needed = ["1402", "1405", "100627", "5013", "5010", "86528487"];
+    protected virtual string[] Needed => ["1402", "1405", "5013", "86528487"];
 
     public Task InitializeAsync() => cluster.AwaitWholeAsync();
 
@@ -46,11 +46,11 @@ public sealed partial class OperatorTests(ProcessCluster cluster, ITestOutputHel
         var errors = new List<string>();
         try
         {
-            foreach (var (action, process, seconds) in Steps)
+            foreach (var (action, process, seconds) in Steps.Where(step => step.Process != "postgres" || cluster.RunsDatabase).ToArray())
             {
                 var figures = load.Figures = new StepFigures($"{action} {process}");
                 await load.Disturbances.RunAsync(() => cluster.DoAsync(action, process));
-                // The others have declared it dead: it ends itself, and is started again.
+                // With a database the others have declared it dead: it ends itself, and is started again.
                 if (action == "thaw") await cluster.AwaitWholeAsync();
                 var watch = Stopwatch.StartNew();
                 await ProcessCluster.EventuallyAsync($"{seconds} s have passed", () => Task.FromResult(watch.Elapsed.TotalSeconds > seconds));
@@ -78,7 +78,7 @@ public sealed partial class OperatorTests(ProcessCluster cluster, ITestOutputHel
     private IEnumerable<(string Name, string[] Lines)> Logs() =>
         Directory.EnumerateFiles(cluster.Data, "*.log").Select(static path => (Path.GetFileName(path), Trouble().Matches(File.ReadAllText(path)).Select(static match => match.Value).ToArray()));
 
-    private static bool IsNeedless(string warning) => !Needed.Any(needed => warning.Contains($"[{needed}]", StringComparison.Ordinal));
+    private bool IsNeedless(string warning) => !Needed.Any(needed => warning.Contains($"[{needed}]", StringComparison.Ordinal));
 
     /// <summary>A warning or an error, and the line with its message.</summary>
     [GeneratedRegex(@"^[0-9:.]+ (warn|fail|crit): .*\n.*", RegexOptions.Multiline)]

@@ -6,8 +6,11 @@ using System.Text.RegularExpressions;
 
 namespace OrleansKv.Cluster;
 
-/// <summary>Five silos, a front door and PostgreSQL, each a process, started and ended by the script of <c>kv cluster</c>. One for all tests: they leave all processes running.</summary>
-public sealed partial class ProcessCluster : IAsyncLifetime
+/// <summary>
+/// Five silos and a front door, each a process, started and ended by the script of <c>kv cluster</c>. Tests that share it leave all
+/// processes running.
+/// </summary>
+public partial class ProcessCluster : IAsyncLifetime
 {
     public const int Nodes = 5;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(120);
@@ -18,6 +21,12 @@ public sealed partial class ProcessCluster : IAsyncLifetime
 
     /// <summary>The outputs of an earlier release, while its programs are those that are started.</summary>
     public string? Released { get; set; }
+
+    /// <summary>The options of <c>up</c> that say how the processes find each other. Without any, a new cluster uses seeds.</summary>
+    public string[] Clustering { get; set; } = [];
+
+    /// <summary>Whether a PostgreSQL of the cluster's own runs.</summary>
+    public bool RunsDatabase => File.Exists(Path.Combine(Data, "postgres", "data", "postmaster.pid"));
 
     public Uri FrontDoor => UrlOf(0);
 
@@ -40,18 +49,19 @@ public sealed partial class ProcessCluster : IAsyncLifetime
         (_port, _gatewayPort) = (FreePorts(Nodes + 1), FreePorts(Nodes));
         _up =
         [
-            "up", "--detach", "--nodes", Text(Nodes), "--port", Text(_port), "--silo-port", Text(FreePorts(Nodes)), "--gateway-port", Text(_gatewayPort), "--postgres-port", Text(FreePorts(1)),
+            "up", "--detach", "--nodes", Text(Nodes), "--port", Text(_port), "--silo-port", Text(FreePorts(Nodes)),
+            "--gateway-port", Text(_gatewayPort),
         ];
         var watch = Stopwatch.StartNew();
-        await RunAsync(_up);
+        await RunAsync([.. _up, .. Clustering]);
         StartTime = watch.Elapsed;
     }
 
-    /// <summary>Stops everything, and starts it again by the same command.</summary>
+    /// <summary>Stops everything, and starts it again at the same ports.</summary>
     public async Task StopAndStartAsync()
     {
         await RunAsync("stop");
-        await RunAsync(_up);
+        await RunAsync([.. _up, .. Clustering]);
     }
 
     public async Task DisposeAsync()
@@ -70,6 +80,17 @@ public sealed partial class ProcessCluster : IAsyncLifetime
         var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
         await process.WaitForExitAsync();
         return (process.ExitCode, await output, await error);
+    }
+
+    /// <summary>Runs a command of the nodes' program against a front door, and returns what it said.</summary>
+    public static async Task<string> CommandAsync(Uri at, params string[] arguments)
+    {
+        string[] words = [Program("Silo", "OrleansKv.Silo"), .. arguments, "--port", Text(at.Port)];
+        using var process = Process.Start(new ProcessStartInfo("dotnet", words) { RedirectStandardOutput = true })!;
+        var output = await process.StandardOutput.ReadToEndAsync();
+        await process.WaitForExitAsync();
+        Assert.True(process.ExitCode == 0, $"{string.Join(' ', arguments)} ended with {process.ExitCode}: {output}");
+        return output;
     }
 
     /// <summary>Waits until a node says that it is ready, and returns how long that took.</summary>
@@ -158,7 +179,7 @@ public sealed partial class ProcessCluster : IAsyncLifetime
     }
 
     /// <summary>The first of some ports in a row that nobody listens at.</summary>
-    private static int FreePorts(int count)
+    protected static int FreePorts(int count)
     {
         for (var first = Random.Shared.Next(20_000, 30_000); ; first += count)
             if (Enumerable.Range(first, count).All(IsFree)) return first;

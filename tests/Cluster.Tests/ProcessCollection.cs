@@ -3,7 +3,7 @@
 
 namespace OrleansKv.Cluster;
 
-/// <summary>All tests of processes share one cluster, one after the other.</summary>
+/// <summary>Tests of processes with seeds share one cluster, one after the other.</summary>
 [CollectionDefinition(Name)]
 public sealed class ProcessCollection : ICollectionFixture<ProcessCluster>
 {

@@ -1,10 +1,13 @@
 using System.Diagnostics;
+using OrleansKv.Cluster.Database;
 
 namespace OrleansKv.Cluster;
 
 /// <summary>What clients see while the nodes of an earlier release are replaced by those of this one.</summary>
 public sealed class UpgradeTests
 {
+    private const string LastWithoutSeeds = "c601a0c";
+
     /// <summary>The releases whose contracts are kept, each by its commit.</summary>
     public static TheoryData<string> Releases =>
     [
@@ -24,10 +27,45 @@ public sealed class UpgradeTests
     [Trait("Part", "slow")]
     public async Task Neither_does_the_way_back(string release) => await ReplaceAllAsync(null, await BuildAsync(release));
 
+    [Fact]
+    [Trait("Part", "slow")]
+    public async Task A_program_that_knows_no_seeds_gets_a_database_in_a_new_cluster_and_in_a_running_one()
+    {
+        var released = await BuildAsync(LastWithoutSeeds);
+        var cluster = new ProcessCluster { Released = released };
+        await cluster.InitializeAsync();
+        try
+        {
+            Assert.True(cluster.RunsDatabase);
+            await using var load = Load.Start([cluster.FrontDoor]);
+            await load.AwaitAsync(300);
+            Assert.Empty(await load.StopAndFindLostAsync(cluster.UrlOf(1)));
+
+            cluster.Clustering = ["--no-postgres"];
+            var refusal = await Assert.ThrowsAsync<InvalidOperationException>(cluster.StopAndStartAsync);
+            Assert.Contains("--no-postgres needs programs that know seeds", refusal.Message, StringComparison.Ordinal);
+            cluster.Released = null;
+            await cluster.StopAndStartAsync();
+            Assert.False(cluster.RunsDatabase);
+            Assert.Empty(await Load.FindLostAsync(load.Acknowledged, cluster.FrontDoor));
+
+            cluster.Released = released;
+            await cluster.DoAsync("restart", "node-1");
+            Assert.True(cluster.RunsDatabase);
+            await cluster.AwaitWholeAsync();
+            Assert.Empty(await Load.FindLostAsync(load.Acknowledged, cluster.UrlOf(1)));
+        }
+        finally
+        {
+            await cluster.DisposeAsync();
+        }
+    }
+
     /// <summary>Replaces the programs of one release by those of another, each node and then the front door. Null is this release.</summary>
     private static async Task ReplaceAllAsync(string? before, string? after)
     {
-        var cluster = new ProcessCluster { Released = before };
+        // These releases know no seeds.
+        var cluster = new DatabaseCluster { Released = before };
         await cluster.InitializeAsync();
         var loads = new List<Load>();
         try
