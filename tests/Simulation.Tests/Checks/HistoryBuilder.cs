@@ -25,7 +25,7 @@ internal sealed class HistoryBuilder
     public HistoryBuilder(string bucket = "plain", int fallbacks = 0)
     {
         _replicas = [.. Enumerable.Repeat(VersionSet.Empty, N + fallbacks)];
-        Plan = SimulationPlan.Create(new SimulationOptions { Seed = 1, Nodes = _replicas.Length });
+        Plan = SimulationPlan.Create(new SimulationOptions { Seed = 1, Nodes = _replicas.Length }) with { Spares = [] };
         History = new History(Plan);
         Key = new ObjectKey(bucket, "k");
         Bucket = Plan.Buckets[bucket];
