@@ -23,6 +23,9 @@ internal sealed class ClusterTls : IDisposable
     /// <summary>Marks connections on which the other side was asked for its certificate.</summary>
     private static readonly object HasAnswered = new();
 
+    /// <summary>The key of a connection's item: a token that is cancelled when this side gives the connection up.</summary>
+    internal static readonly object GivenUp = new();
+
     private readonly RenewedCertificate _certificate;
     private readonly ILogger _logger;
     private readonly string? _name;
@@ -106,6 +109,7 @@ internal sealed class ClusterTls : IDisposable
     private ConnectionDelegate NoticePlain(ConnectionDelegate next) => async connection =>
     {
         await next(connection);
+        if (connection.Items.TryGetValue(GivenUp, out var token) && token is CancellationToken { IsCancellationRequested: true }) return;
         if (!connection.Items.ContainsKey(HasAnswered)) _logger.LogNoAnswer(PeerOf(connection));
     };
 

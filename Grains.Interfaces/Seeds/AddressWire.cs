@@ -6,6 +6,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text.Json;
 using Microsoft.AspNetCore.Connections;
+using OrleansKv.Security;
 
 namespace OrleansKv.Seeds;
 
@@ -122,6 +123,7 @@ internal sealed class AddressWire
         {
             (_stream, _request, _overdue) = (new NetworkStream(socket, ownsSocket: true), request, overdue);
             (LocalEndPoint, RemoteEndPoint) = (socket.LocalEndPoint, socket.RemoteEndPoint);
+            Items[ClusterTls.GivenUp] = overdue;
             Transport = new Ends(PipeReader.Create(_stream), PipeWriter.Create(_stream));
         }
 

@@ -32,10 +32,17 @@ internal sealed class NodeDiscovery(
 
     public void Participate(ISiloLifecycle lifecycle)
     {
-        // The store is open and the ring is read by then.
+        // The store is open and the ring is read by then. The silo's start goes on while silent nodes use up their time.
+        var looking = Task.CompletedTask;
         lifecycle.Subscribe(
-            nameof(NodeDiscovery), ServiceLifecycleStage.RuntimeServices + 1, LookAroundAsync,
+            nameof(NodeDiscovery), ServiceLifecycleStage.RuntimeServices + 1,
+            start =>
+            {
+                looking = LookAroundAsync(start);
+                return Task.CompletedTask;
+            },
             end => LeaveAsync(ProcessState.Stopped, end));
+        lifecycle.Subscribe(nameof(NodeDiscovery), ServiceLifecycleStage.BecomeActive - 1, _ => looking);
         lifecycle.Subscribe(nameof(NodeDiscovery), ServiceLifecycleStage.Active, JoinAsync, end => LeaveAsync(ProcessState.Stopping, end));
     }
 

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -95,6 +96,12 @@ public sealed class SeedClusteringTests : IAsyncLifetime
         await Assert.ThrowsAnyAsync<IOException>(() => AskPlainlyAsync(_nodes.Ports[0].Silo, stranger));
         await Assert.ThrowsAnyAsync<IOException>(() => AskPlainlyAsync(_nodes.Ports[0].Gateway, stranger));
         Assert.Equal("a b", NamesAt(0));
+
+        // A frozen node accepts connections and says nothing. That is no reason to warn that it lacks TLS.
+        using var frozen = new TcpListener(IPAddress.Loopback, 0);
+        frozen.Start();
+        Assert.Null(await _nodes.Service<AddressExchange>(0).AskAsync((IPEndPoint)frozen.LocalEndpoint, CancellationToken.None));
+        Assert.DoesNotContain(_nodes.Log.Entries, static entry => entry.Event.Id == 5208);
     }
 
     [Fact]
