@@ -34,7 +34,7 @@ public sealed class ActiveNodes(IClusterMembershipService membership)
     /// <summary>Notes how the gossip grain's call to a silo has ended.</summary>
     internal void NoteCall(string node, SiloAddress? silo, bool isAnswered, MemberSnapshot beliefs)
     {
-        if (isAnswered || silo is null) _silent.TryRemove(node, out _);
+        if (isAnswered || silo is null || !IsActive(node)) _silent.TryRemove(node, out _);
         else _silent[node] = (silo, beliefs.Find(node)?.Status ?? MemberStatus.Down);
     }
 

@@ -27,6 +27,7 @@ internal sealed class NodeDiscovery(
 
     private readonly CancellationTokenSource _stopping = new();
     private Task _rounds = Task.CompletedTask;
+    private Task _syncing = Task.CompletedTask;
 
     private AddressBook Book => table.Book;
 
@@ -96,7 +97,9 @@ internal sealed class NodeDiscovery(
         await _rounds;
         if (Book.Own.State == ProcessState.Starting || cancellationToken.IsCancellationRequested) return;
         table.Change(book => book.With(state));
-        await WaitBrieflyAsync(Task.WhenAll(SyncAsync(), TellAsync(Unmet(), cancellationToken)), cancellationToken);
+        // One save at a time, or an earlier state could reach the disk last.
+        _syncing = _syncing.ContinueWith(_ => SyncAsync(), TaskScheduler.Default).Unwrap();
+        await WaitBrieflyAsync(Task.WhenAll(_syncing, TellAsync(Unmet(), cancellationToken)), cancellationToken);
     }
 
     /// <summary>A round waits neither for exchanges nor for the disk: a silent node must not delay the next one.</summary>
@@ -104,7 +107,6 @@ internal sealed class NodeDiscovery(
     {
         using var timer = new PeriodicTimer(Round, time);
         await using var stop = _stopping.Token.Register(timer.Dispose);
-        var syncing = Task.CompletedTask;
         for (var round = 1L; await timer.WaitForNextTickAsync(); round++)
         {
             if (Book is { IsDuplicate: true, Namesake: { } first })
@@ -113,7 +115,7 @@ internal sealed class NodeDiscovery(
                 return;
             }
 
-            if (syncing.IsCompleted) syncing = SyncAsync();
+            if (_syncing.IsCompleted) _syncing = SyncAsync();
             var unmet = Unmet().Take(Fanout).ToList();
             var lacksMember = ring.Snapshot.Nodes.Any(
                 node => node != Book.Own.Node && !(Book.Others.TryGetValue(node, out var other) && exchange.HasMet(other)));

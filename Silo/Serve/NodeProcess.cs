@@ -71,7 +71,12 @@ internal static class NodeProcess
         {
             signals.AddTo(builder.Services);
         }
+
+        // The silo's errors count from the end of its start: a start that fails is told in a sentence.
+        var started = CancellationToken.None;
+        builder.Logging.AddFilter("Orleans.Runtime.Silo", level => level >= LogLevel.Error && started.IsCancellationRequested);
         await using var app = builder.Build();
+        started = app.Lifetime.ApplicationStarted;
         if (settings.Node.BatchScheduling)
             app.Lifetime.ApplicationStarted.Register(() => ThreadScheduling.UseBatches(app.Lifetime.ApplicationStopping));
         app.MapKvApi();
@@ -87,7 +92,6 @@ internal static class NodeProcess
         builder.Services.AddKvApi(settings.Api);
         // A start that fails is told in a sentence, not in a stack.
         builder.Logging.AddFilter("Microsoft.Extensions.Hosting.Internal.Host", LogLevel.None);
-        builder.Logging.AddFilter("Orleans.Runtime.Silo", LogLevel.Critical);
         FrontDoorApplication.UseDefaultUrl(builder);
         DoorHttps.Add(builder);
         NodeTuning.AddTo(builder);
