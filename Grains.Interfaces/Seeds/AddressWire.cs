@@ -40,6 +40,9 @@ internal sealed class AddressWire
     /// <summary>Orleans begins a connection with a length of at most 1,024. These bytes are no such length.</summary>
     private static ReadOnlySpan<byte> Magic => "OKVA"u8;
 
+    /// <summary>True for the caller's connection of an exchange, false for one of Orleans.</summary>
+    public static bool IsExchange(ConnectionContext connection) => connection is Call;
+
     /// <summary>Whether an exception only says that the other side is away, too slow, or does not speak this protocol.</summary>
     public static bool IsFailure(Exception exception) =>
         exception is IOException or SocketException or OperationCanceledException or AuthenticationException or ObjectDisposedException;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using OrleansKv.Seeds;
 
 namespace OrleansKv.Silo.Seeds;
@@ -20,18 +21,26 @@ internal sealed class NodeMembershipTable(AddressBook first, TimeProvider time) 
     private volatile int _version = FirstVersion;
     private SiloStatus _status;
 
+    /// <summary>Raised with the silo address of each process that is new in the book.</summary>
+    public event Action<IPEndPoint>? ProcessAppeared;
+
     public AddressBook Book => _book;
 
     public MembershipVersion Version => new(_version);
 
     public void Change(Func<AddressBook, AddressBook> change)
     {
+        AddressBook before, after;
         lock (_lock)
         {
-            var before = _book.Others;
-            _book = change(_book);
-            if (_book.Others != before) _version++;
+            before = _book;
+            _book = after = change(before);
+            if (after.Others == before.Others) return;
+            _version++;
         }
+
+        foreach (var (node, other) in after.Others)
+            if (before.Others.GetValueOrDefault(node)?.Process != other.Process) ProcessAppeared?.Invoke(other.Silo);
     }
 
     public Task<MembershipTableData> ReadAll() => ReadAsync(static _ => true);

@@ -29,6 +29,8 @@ internal static class SeedClustering
         {
             connections.ConfigureSiloInboundConnection(static builder => Answer(builder, isSiloPort: true));
             connections.ConfigureGatewayInboundConnection(static builder => Answer(builder, isSiloPort: false));
+            connections.ConfigureSiloOutboundConnection(
+                static builder => StaleConnections.AddTo(builder, builder.ApplicationServices.GetRequiredService<NodeMembershipTable>()));
         });
         silo.Services.AddSingleton(source).AddSingleton(IdentityOf).AddSingleton(TableOf).AddSingleton(WireOf);
         silo.Services.AddSingleton<AddressExchange>().LogSparingly<AddressExchange>().LogSparingly<NodeDiscovery>();
