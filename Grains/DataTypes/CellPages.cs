@@ -17,7 +17,8 @@ internal readonly record struct FoundCell(ShownCell Cell, bool IsSame);
 /// <param name="target">The value.</param>
 /// <param name="prefix">What the paths begin with; empty: all of the value.</param>
 /// <param name="withContent">Whether what readers see of the cells is wanted, and not only their digests.</param>
-internal sealed class CellPages(CoordinatorServices services, DataTarget target, string prefix, bool withContent)
+/// <param name="size">The most cells that a replica lists at once.</param>
+internal sealed class CellPages(CoordinatorServices services, DataTarget target, string prefix, bool withContent, int size = int.MaxValue)
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
 
@@ -30,6 +31,15 @@ internal sealed class CellPages(CoordinatorServices services, DataTarget target,
     /// <summary>Those who were asked last; null before.</summary>
     public RangeReplicas? Replicas { get; private set; }
 
+    /// <summary>Has the next page begin behind a path. False if the pages so far have reached beyond it.</summary>
+    public bool TrySkipPast(string path)
+    {
+        var name = CellNames.PrefixOf(target.Key.Key) + path;
+        if (IsLast || string.CompareOrdinal(name, _after) < 0) return false;
+        _after = name;
+        return true;
+    }
+
     /// <summary>The next ones.</summary>
     public async Task<(RequestError? Error, IEnumerable<FoundCell> Cells)> NextAsync()
     {
@@ -38,7 +48,7 @@ internal sealed class CellPages(CoordinatorServices services, DataTarget target,
             var range = KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, services.Replicas.Ring.KeyRanges);
             var replicas = Replicas = new RangeReplicas(services, range, target.Bucket.N, target.R, target.IsSloppy, target.Deadline);
             var request = new HeldNamesRequest(
-                CellNames.BucketOf(target.Key.Bucket), _cells, _after, int.MaxValue, replicas.RingVersion, OnlyThere: true);
+                CellNames.BucketOf(target.Key.Bucket), _cells, _after, size, replicas.RingVersion, OnlyThere: true);
             await replicas.ListAsync(request, withCells: withContent);
             var missed = replicas.Missed("Too few of the key's home replicas answered the read.");
             if (missed is not { } error) return (null, Join(replicas.Answers));

@@ -102,6 +102,30 @@ public sealed class DataGrainTests(DataGrainTests.ThreeNodes nodes) : IClassFixt
     }
 
     [Fact]
+    public async Task An_operation_for_another_type_than_the_field_has_is_refused_whole_until_the_field_is_removed()
+    {
+        var (one, large) = (DataOperation.Increment(1), DataOperation.ChangeSet([.. Enumerable.Range(0, 70).Select(i => $"{i}")], []));
+        DataOperation[] operations = [one, DataOperation.Assign("7"), large, Map(new FieldOperation("inner", one))];
+        var bucket = (await KeyAsync("typed-fields", DataType.Map)).Bucket;
+        foreach (var (first, second) in operations.SelectMany(_ => operations, static (first, second) => (first, second)))
+        {
+            var key = new ObjectKey(bucket, $"{first.Type}-{second.Type}");
+            await UpdateAsync(key, Map(new("b", large), new("c", Map(new FieldOperation("f", first)))));
+            var before = await Kv.ValuesAsync(key);
+            var change = Map(new("a", one), new("c", Map(new FieldOperation("f", second))));
+            var error = (await Data.UpdateAsync(new DataUpdate(key, change), CancellationToken.None)).Error;
+            Assert.Equal(first.Type == second.Type ? null : KvErrorCode.InvalidArgument, error?.Code);
+            if (error is null) continue;
+            Assert.Contains($"the field is a {OperationPlan.NameOf(first.Type)},", error.Detail, StringComparison.Ordinal);
+            Assert.Equal(before, await Kv.ValuesAsync(key));
+            await UpdateAsync(key, DataOperation.ChangeMap([], ["c"]));
+            await UpdateAsync(key, change);
+        }
+
+        static DataOperation Map(params FieldOperation[] fields) => DataOperation.ChangeMap([.. fields], []);
+    }
+
+    [Fact]
     public async Task A_map_has_fields_of_all_types_and_a_removal_takes_all_of_a_field()
     {
         var key = await KeyAsync("maps", DataType.Map);
