@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Unicode;
 
 namespace OrleansKv.Storage.Log;
 
@@ -69,7 +70,7 @@ internal static class RecordCodec
     {
         (range, key) = (0, default);
         if (!Varint.TryRead(ref bytes, out var number) || number > int.MaxValue) return false;
-        if (!Varint.TryReadBytes(ref bytes, out var bucket)) return false;
+        if (!Varint.TryReadBytes(ref bytes, out var bucket) || !Utf8.IsValid(bucket) || !Utf8.IsValid(bytes)) return false;
         range = (int)number;
         key = new ObjectKey(Text.GetString(bucket), Text.GetString(bytes));
         return true;
