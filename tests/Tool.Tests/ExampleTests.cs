@@ -29,6 +29,17 @@ public sealed class ExampleTests(BuiltPackages packages, ExampleTests.Cluster cl
         "AddSession", static http => http.GetStringAsync("/visits"), static (before, after) => Assert.Equal(("1", "2"), (before, after)));
 
     [Fact]
+    public Task A_hundred_requests_at_once_all_find_their_session() => RunAsync(
+        "AddSession",
+        static async http =>
+        {
+            await http.GetStringAsync("/visits");
+            var visits = await Task.WhenAll(Enumerable.Range(0, 100).Select(_ => http.GetStringAsync("/visits")));
+            return $"{visits.Count(static count => count == "1")} lost";
+        },
+        static (before, after) => Assert.Equal(("0 lost", "0 lost"), (before, after)));
+
+    [Fact]
     public Task A_grain_goes_on_with_its_state_in_another_process_while_a_node_is_dead() => RunAsync(
         "IPersistentState", static http => PostAsync(http, "/players/ada/wins"),
         static (before, after) => Assert.Equal(("1", "2"), (before, after)));

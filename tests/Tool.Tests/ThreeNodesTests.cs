@@ -20,7 +20,7 @@ public sealed class ThreeNodesTests(BuiltPackages packages)
         await using var second = await ServeAsync(lines[1]);
         await using (await ServeAsync(lines[0]))
             await packages.RunAsync(folder, tool, "import", "in.csv", "--bucket", "b", "--url", $"http://{network}1:8080");
-        await packages.RunAsync(folder, tool, "export", "b", "--file", "out.csv", "--url", $"http://{network}2:8080");
+        await packages.RunAsync(folder, tool, "export", "b", "--format", "csv", "--file", "out.csv", "--url", $"http://{network}2:8080");
 
         var exported = (await File.ReadAllLinesAsync(Path.Combine(folder, "out.csv"))).Select(static line => line.Split(',')).ToList();
         var (key, value) = (Array.IndexOf(exported[0], "key"), Array.IndexOf(exported[0], "value"));
