@@ -39,6 +39,7 @@ internal sealed class BucketEndpoints(ICoordinators coordinators, JsonBody json,
             await problems.WriteAsync(context, ProblemKind.InvalidArgument, problem);
             return;
         }
+        properties = properties with { KeepsConflictUnderKeys = context.Request.Headers.ContainsKey("X-Kv-Keep-Conflict") };
         await AnswerAsync(context, await coordinators.PutBucketAsync(bucket, properties, context.RequestAborted));
     }
 

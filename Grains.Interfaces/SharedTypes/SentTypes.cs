@@ -19,10 +19,14 @@ internal sealed class SentTypes : IConverter<ObjectKey, SentObjectKey>, IConvert
     public ReplicaOutcome ConvertFromSurrogate(in SentReplicaOutcome sent) => new(sent.Node, sent.Status, sent.Detail);
 
     public SentBucketProperties ConvertToSurrogate(in BucketProperties value) =>
-        new(value.N, value.R, value.W, value.Conflict, value.Consistency, value.Ttl, value.Type);
+        new(value.N, value.R, value.W, value.Conflict, value.Consistency, value.Ttl, value.Type, value.KeepsConflictUnderKeys);
 
     public BucketProperties ConvertFromSurrogate(in SentBucketProperties sent) =>
-        new(sent.N, sent.R, sent.W, sent.Conflict, sent.Consistency, sent.Ttl) { Type = sent.Type };
+        new(sent.N, sent.R, sent.W, sent.Conflict, sent.Consistency, sent.Ttl)
+        {
+            Type = sent.Type,
+            KeepsConflictUnderKeys = sent.KeepsConflictUnderKeys,
+        };
 }
 
 [GenerateSerializer, Immutable]
@@ -44,4 +48,5 @@ internal readonly record struct SentBucketProperties(
     [property: Id(3)] ConflictPolicy Conflict,
     [property: Id(4)] Consistency Consistency,
     [property: Id(5)] TimeSpan? Ttl,
-    [property: Id(6)] DataType? Type);
+    [property: Id(6)] DataType? Type,
+    [property: Id(7)] bool KeepsConflictUnderKeys);

@@ -107,6 +107,9 @@ internal sealed class BucketLookup(CoordinatorServices services, ILogger<BucketL
     {
         var present = await ReadAsync(bucket, deadline);
         if (present.Properties is not { } former) return present;
+        if (properties.KeepsConflictUnderKeys && former.Conflict != properties.Conflict && await HasKeysAsync(bucket, deadline))
+            return new BucketResult(new RequestError(KvErrorCode.BucketInUse, "The bucket has keys, so it keeps its conflict rule."), null);
+        properties = properties with { KeepsConflictUnderKeys = false };
         if ((former.N != properties.N || former.Type != properties.Type)
             && await RefuseWithKeysAsync(bucket, former, properties, deadline) is { } refusal)
             return new BucketResult(refusal, null);
@@ -143,6 +146,11 @@ internal sealed class BucketLookup(CoordinatorServices services, ILogger<BucketL
                 + "earlier release. Start or upgrade it first.")
             : null;
     }
+
+    /// <summary>Asks the nodes that can be reached: a cache must be able to start while a node is down.</summary>
+    private async Task<bool> HasKeysAsync(string bucket, DateTimeOffset deadline) =>
+        (await AskAsync(services.Replicas.Ring.Nodes, ring => ring.HasKeysAsync(bucket), Waits.Half(services, deadline)))
+        .ContainsValue(true);
 
     /// <summary>Null when no node has keys of the bucket. All are asked: any may keep some for others.</summary>
     private async Task<RequestError?> RefuseWithKeysAsync(

@@ -23,6 +23,10 @@ public sealed record BucketProperties(
     /// </summary>
     [Id(6)]
     public DataType? Type { get; init; }
+
+    /// <summary>A condition of a write of properties, never stored: refuse to change <see cref="Conflict"/> if there are keys.</summary>
+    [Id(7)]
+    internal bool KeepsConflictUnderKeys { get; init; }
 }
 
 /// <summary>What a bucket promises its readers.</summary>

@@ -1,4 +1,5 @@
 using OrleansKv.Coordination;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Client.Buckets;
 
@@ -22,13 +23,33 @@ internal sealed class PackageBucket(IKvClient client, string name, Func<BucketPr
         if (_isPrepared)
             return;
         var found = await client.GetBucketAsync(name, cancellationToken);
-        var needed = change(found);
-        if (needed != found)
-        {
-            // Two quorums have a replica in common: so what one host has written the others find at once.
-            needed = needed with { R = QuorumSize.Quorum, W = QuorumSize.Quorum };
-            await client.PutBucketAsync(name, needed, cancellationToken);
-        }
+        if (found.Type is not null)
+            throw new KvException(KvCodes.BucketInUse, $"The bucket '{name}' is for values of a data type. Choose another bucket.");
+        if (change(found) is var needed && needed != found)
+            await ChangeAsync(needed, cancellationToken);
         _isPrepared = true;
+    }
+
+    private async Task ChangeAsync(BucketProperties needed, CancellationToken cancellationToken)
+    {
+        // Two quorums have a replica in common: so what one host has written the others find at once.
+        needed = needed with { R = QuorumSize.Quorum, W = QuorumSize.Quorum };
+        // The cluster checks for keys, because the package's access key need not have the right to list.
+        var guarded = needed with { KeepsConflictUnderKeys = needed.Conflict == ConflictPolicy.LastWriteWins };
+        try
+        {
+            await client.PutBucketAsync(name, guarded, cancellationToken);
+        }
+        catch (KvException refusal) when (refusal.Code == KvCodes.BucketInUse && guarded.KeepsConflictUnderKeys)
+        {
+            // The keys may be those of a host that was faster.
+            if ((await client.GetBucketAsync(name, cancellationToken)).Conflict == needed.Conflict)
+                return;
+            throw new KvException(
+                KvCodes.BucketInUse,
+                $"The bucket '{name}' has keys, and conflict=lww would hide their siblings. Nothing was changed. Set the option Bucket to "
+                + $"another bucket. Or, if only the last write of each key matters, run: kv bucket {name} conflict=lww",
+                refusal);
+        }
     }
 }

@@ -131,6 +131,7 @@ internal sealed class HttpTransport : IKvTransport
     {
         using var message = new HttpRequestMessage(HttpMethod.Put, TargetWriter.Bucket(address, bucket));
         message.Content = new ByteArrayContent(BucketText.Write(properties)) { Headers = { ContentType = Json } };
+        if (properties.KeepsConflictUnderKeys) message.Headers.Add("X-Kv-Keep-Conflict", "if-keys");
         return await BucketAsync(message, cancellationToken);
     }
 

@@ -126,6 +126,23 @@ public sealed class DistributedCacheTests(CacheCluster cluster)
     }
 
     [Fact]
+    public async Task A_bucket_with_siblings_is_refused_and_stays_as_it_is_until_its_owner_changes_it()
+    {
+        var bucket = $"b-{Guid.NewGuid():N}";
+        await Task.WhenAll(cluster.Client.PutAsync(bucket, "cart", new byte[1]), cluster.Client.PutAsync(bucket, "cart", new byte[2]));
+        var before = await cluster.Client.GetBucketAsync(bucket);
+        var host = cluster.Host(configure: options => options with { Bucket = bucket });
+
+        var refusal = await Assert.ThrowsAsync<KvException>(() => host.SetAsync(_key, [1], Forever));
+
+        Assert.Contains($"kv bucket {bucket} conflict=lww", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(before, await cluster.Client.GetBucketAsync(bucket));
+        Assert.Equal(2, (await cluster.Client.GetAsync(bucket, "cart")).Siblings.Length);
+        await cluster.Client.PutBucketAsync(bucket, before with { Conflict = ConflictPolicy.LastWriteWins });
+        await host.SetAsync(_key, [1], Forever);
+    }
+
+    [Fact]
     public async Task A_bucket_that_keeps_the_last_write_already_stays_as_it_is()
     {
         var bucket = $"b-{Guid.NewGuid():N}";
