@@ -35,8 +35,14 @@ internal static class GetCommand
             }
 
             if (parsed.GetValue(file) is { } target)
-                await File.WriteAllBytesAsync(target.FullName, read.Siblings[0].Bytes, cancellationToken);
-            else await WriteAsync(read.Siblings[0], console, parsed.GetValue(raw), cancellationToken);
+            {
+                using var output = new OutputFile(target.FullName);
+                await output.Stream.WriteAsync(read.Siblings[0].Bytes, cancellationToken);
+                output.Commit();
+                return ExitCode.Done;
+            }
+
+            await WriteAsync(read.Siblings[0], console, parsed.GetValue(raw), cancellationToken);
             return ExitCode.Done;
         });
         command.Validators.Add(result =>
