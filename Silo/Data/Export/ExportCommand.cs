@@ -4,15 +4,12 @@ using System.Globalization;
 using OrleansKv.Silo.Backup;
 using OrleansKv.Silo.Data.Files;
 using OrleansKv.Silo.Data.Screen;
-using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Silo.Data.Export;
 
 /// <summary><c>kv export</c>: writes the keys of a bucket, or of all, with their values.</summary>
 internal static class ExportCommand
 {
-    private const string Devices = "/dev/";
-
     /// <summary>Makes the command.</summary>
     public static Command Create(DataConsole console)
     {
@@ -59,28 +56,11 @@ internal static class ExportCommand
         });
     }
 
-    /// <summary>
-    /// A file takes its name only once it is whole, so that a failure leaves the older one, or the whole new one.
-    /// A device keeps its place.
-    /// </summary>
+    /// <summary>A failure leaves the file as it was.</summary>
     private static async Task WriteAsync(FileInfo? file, DataConsole console, Func<Stream, Task> write)
     {
-        if (file is null || file.FullName.StartsWith(Devices, StringComparison.Ordinal))
-        {
-            await using var device = file?.OpenWrite();
-            await write(device ?? console.Output);
-            return;
-        }
-
-        var part = new FileInfo($"{file.FullName}.part");
-        try
-        {
-            await using (var output = part.Create()) await write(output);
-            DurableFiles.Rename(part.FullName, file.FullName, overwrite: true);
-        }
-        finally
-        {
-            File.Delete($"{file.FullName}.part");
-        }
+        using var output = file is null ? null : new OutputFile(file.FullName);
+        await write(output?.Stream ?? console.Output);
+        output?.Commit();
     }
 }
