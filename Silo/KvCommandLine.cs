@@ -46,7 +46,8 @@ internal static class KvCommandLine
         // Keys and values are words as they are: @ada names no file, -hot is no row of options, and /h asks for no help.
         foreach (var help in root.Options.OfType<HelpOption>()) foreach (var alias in new[] { "/h", "/?" }) help.Aliases.Remove(alias);
         var parsed = root.Parse(args, new ParserConfiguration { ResponseFileTokenReplacer = null, EnablePosixBundling = false });
-        if (parsed.Errors.Count == 0)
+        var unknown = UnknownOptions.Find(parsed, args);
+        if (unknown is null && parsed.Errors.Count == 0)
         {
             try
             {
@@ -66,7 +67,8 @@ internal static class KvCommandLine
             }
         }
 
-        foreach (var wrong in parsed.Errors) await error.WriteLineAsync(wrong.Message);
+        var problems = unknown is null ? parsed.Errors.Select(static wrong => wrong.Message) : [$"kv: {unknown}"];
+        foreach (var problem in problems) await error.WriteLineAsync(problem);
         await error.WriteLineAsync();
         var path = new Stack<string>(["--help"]);
         for (SymbolResult? at = parsed.CommandResult; at is CommandResult { Command: not RootCommand } command; at = at.Parent) path.Push(command.Command.Name);

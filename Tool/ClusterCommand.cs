@@ -55,6 +55,9 @@ internal static class ClusterCommand
                 if (symbol is Option option) step.Add(option);
             }
 
+            // Scripts may pass the options of `up` to every action.
+            foreach (var other in start.Except(step.Options).ToList())
+                step.Add(new Option<string?>(other.Name) { Hidden = true, Arity = ArgumentArity.ZeroOrOne });
             step.SetAction((parsed, cancellationToken) => RunAsync([.. parsed.Tokens.Select(static token => token.Value).SkipWhile(static word => word != "cluster").Skip(1)], error, cancellationToken));
             return step;
         }

@@ -13,7 +13,8 @@ internal static partial class ProgramArguments
 
     /// <summary>The usual settings of the web host. They stand in no section.</summary>
     private const string WebHostSettings =
-        "(urls|https?_ports|preferHostingUrls|AllowedHosts|contentRoot|environment|shutdownTimeoutSeconds)";
+        "(urls|https?_ports|preferHostingUrls|AllowedHosts|contentRoot|environment|shutdownTimeoutSeconds"
+        + "|applicationName|webroot|detailedErrors|suppressStatusMessages|startupTimeoutSeconds)";
 
     /// <summary>Refuses mistakes that plainly lose a setting. What may be harmless gets only a warning, so scripts keep working.</summary>
     /// <returns>The arguments, without an ignored one at their end. That one could take the caller's next argument as its value.</returns>
@@ -46,6 +47,13 @@ internal static partial class ProgramArguments
         }
 
         return args;
+    }
+
+    /// <summary>Whether an argument's name has several parts or is one of the web host's, unlike that of a mistyped flag.</summary>
+    public static bool MayBeSetting(string argument)
+    {
+        var name = argument.Split('=')[0];
+        return name.AsSpan().ContainsAny(":_.") || WebHostSetting().IsMatch(name);
     }
 
     /// <summary>.NET accepts any name. A mistyped section would go unnoticed, because nothing reads it.</summary>

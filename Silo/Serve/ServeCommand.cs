@@ -5,6 +5,9 @@ namespace OrleansKv.Silo.Serve;
 /// <summary><c>serve</c>: one node in this process, with a front door of its own.</summary>
 internal static class ServeCommand
 {
+    /// <summary>The command's name.</summary>
+    public const string Name = "serve";
+
     /// <summary>Has the node listen to the process that has started it: <see cref="ParentLink"/>.</summary>
     public const string WithParent = "--with-parent";
 
@@ -26,7 +29,7 @@ internal static class ServeCommand
         var seeds = Flag("--seeds", "Nodes to ask for the addresses of the others: host[:port],... The port is 11111 when left out.");
         var address = Flag("--address", "Where the node listens, and others reach it: host[:port]. HTTP is at port 8080 there.");
         var data = Flag("--data", "The directory for the node's data; data when left out.");
-        var command = new Command("serve", "Runs one node of a cluster of several processes, until it is told to stop.")
+        var command = new Command(Name, "Runs one node of a cluster of several processes, until it is told to stop.")
         {
             settings, name, members, seeds, address, data, withParent, run,
         };

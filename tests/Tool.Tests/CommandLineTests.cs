@@ -38,6 +38,7 @@ public sealed class CommandLineTests
         "cluster stop",
         "cluster stop NAME --data data/cluster",
         "cluster status",
+        "cluster status --port 8080 --nodes 3 --detach",
         "cluster kill NAME",
         "cluster restart NAME",
         "cluster freeze NAME",
@@ -83,7 +84,7 @@ public sealed class CommandLineTests
     [InlineData(2, "node replace node-1")]
     [InlineData(2, "cluster")]
     [InlineData(2, "cluster frobnicate")]
-    [InlineData(1, "cluster up --frobnicate")]
+    [InlineData(2, "cluster up --frobnicate")]
     [InlineData(1, "cluster up --nodes")]
     [InlineData(1, "cluster up --nodes none")]
     [InlineData(1, "cluster up --no-postgres --postgres-port 54329")]

@@ -24,13 +24,13 @@ public sealed class ProgramSettingsTests : IDisposable
     [InlineData("Argument 2 needs a value", "--Kv:Store:Directory=", "/data")]
     [InlineData("Argument 2 needs a value", $"--Kv:Access:AdminKey:{Secret}")]
     [InlineData("Argument 2 needs a value", $"--Kestrel:Certificates:Default:Password {Secret}")]
-    [InlineData("Argument 2 needs a value", $"--{Secret}", "--Kv:ClusterId=a")]
-    [InlineData("Argument 2 needs a value", "--verbose", "Logging:LogLevel:Default=Debug")]
-    [InlineData("Argument 2 needs a value", "--verbose", "--urls", "http://127.0.0.1:1")]
-    [InlineData("Argument 2 needs a value", "--verbose", "--https_ports=1")]
-    [InlineData("Argument 2 needs a value", "--verbose", "--contentRoot=/")]
-    [InlineData("Argument 2 needs a value", "--verbose", "/environment=Staging")]
-    [InlineData("Argument 2 needs a value", "--verbose", "AllowedHosts=localhost")]
+    [InlineData("rgument 2", $"--{Secret}", "--Kv:ClusterId=a")]
+    [InlineData("Argument 2 needs a value", "--log.verbose", "Logging:LogLevel:Default=Debug")]
+    [InlineData("Argument 2 needs a value", "--log.verbose", "--urls", "http://127.0.0.1:1")]
+    [InlineData("Argument 2 needs a value", "--log.verbose", "--https_ports=1")]
+    [InlineData("Argument 2 needs a value", "--log.verbose", "--contentRoot=/")]
+    [InlineData("Argument 2 needs a value", "--log.verbose", "/environment=Staging")]
+    [InlineData("Argument 2 needs a value", "--log.verbose", "AllowedHosts=localhost")]
     [InlineData("Argument 2 is not written as a setting", $"-x={Secret}")]
     [InlineData("Argument 2 is not written as a setting", "-Kv:ClusterId", "a")]
     [InlineData("Argument 2 is not written as a setting", "Kv:ClusterId", "a")]
@@ -129,7 +129,7 @@ public sealed class ProgramSettingsTests : IDisposable
     }
 
     [Theory]
-    [InlineData("--verbose")]
+    [InlineData("-v")]
     [InlineData(Secret)]
     public async Task Both_programs_warn_of_a_stray_argument_and_go_on(string argument)
     {

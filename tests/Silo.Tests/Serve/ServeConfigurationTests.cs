@@ -63,7 +63,7 @@ public sealed class ServeConfigurationTests
     [Theory]
     [InlineData("--data", "--Kv:ClusterId=a", "--data needs a value")]
     [InlineData("--members=a", "b", "Write lists with commas")]
-    [InlineData("--name=a", "--seed=b", "neither a flag nor a known setting")]
+    [InlineData("--name=a", "--seed=b", "The nearest option is --seeds")]
     [InlineData("--seeds", "", "--seeds needs a value")]
     [InlineData("--address", "0.0.0.0", "--address has '0.0.0.0'")]
     public async Task A_short_flag_without_a_usable_value_ends_with_2(string flag, string value, string reason)
