@@ -17,7 +17,7 @@ internal static class HealthProbe
     {
         // A proxy of the environment is not meant for the process next door.
         var handler = new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false };
-        if (authority is not null) handler.SslOptions.CertificateChainPolicy = AuthorityFile.Trust(AuthorityFile.Read(authority, "--ca"));
+        handler.SslOptions = AuthorityFile.ForHttps(authority, "--ca");
         using var client = new HttpClient(handler) { Timeout = timeout };
         try
         {

@@ -74,7 +74,7 @@ internal sealed class CertificateFile(string path, string? keyPath, string? pass
     }
 
     private static byte[] ReadFile(string file, string setting) =>
-        Try(() => File.ReadAllBytes(file), problem => $"{setting} names '{file}', which cannot be read: {problem.Message}");
+        Try(() => LimitedInput.ReadFile(file), problem => $"{setting} names '{file}', which cannot be read: {problem.Message}");
 
     /// <summary>Says by a setting what is wrong with what it names.</summary>
     private static T Try<T>(Func<T> read, Func<Exception, string> say)

@@ -49,7 +49,7 @@ internal sealed class ClusterTls : IDisposable
                 (server.ServerCertificateContext, server.CertificateChainPolicy) =
                     (_certificate.Current.Context, AuthorityFile.Trust(_certificate.Current.Authorities));
                 server.ClientCertificateRequired = true;
-                server.RemoteCertificateValidationCallback = (_, shown, chain, errors) => Takes(connection, shown, chain, errors);
+                server.RemoteCertificateValidationCallback = (_, shown, chain, _) => Takes(connection, shown, chain);
                 // A session that is taken up again has the caller's certificate without those between it and the authority.
                 server.AllowTlsResume = false;
             },
@@ -59,7 +59,7 @@ internal sealed class ClusterTls : IDisposable
                 (client.ClientCertificateContext, client.CertificateChainPolicy) =
                     (_certificate.Current.Context, AuthorityFile.Trust(_certificate.Current.Authorities));
                 client.TargetHost = options.Name ?? "orleanskv";
-                client.RemoteCertificateValidationCallback = (_, shown, chain, errors) => Takes(connection, shown, chain, errors);
+                client.RemoteCertificateValidationCallback = (_, shown, chain, _) => Takes(connection, shown, chain);
                 client.AllowTlsResume = false;
             },
         };
@@ -79,7 +79,7 @@ internal sealed class ClusterTls : IDisposable
         chain.ChainPolicy.ApplicationPolicy.Add(new Oid(ForServers));
         chain.ChainPolicy.ApplicationPolicy.Add(new Oid(ForClients));
         chain.Build(own.Certificate);
-        return ProblemOf(own.Certificate, chain.ChainStatus, options.Name) is not { } problem
+        return ProblemOf(own.Certificate, chain, options.Name) is not { } problem
             ? new HeldCertificate(own.Certificate, own.Chain, authorities)
             : throw new ArgumentException($"Kv:Tls:Certificate names '{options.Certificate}', which others would refuse: {problem}");
     }
@@ -113,21 +113,19 @@ internal sealed class ClusterTls : IDisposable
         if (!connection.Items.ContainsKey(HasAnswered)) _logger.LogNoAnswer(PeerOf(connection));
     };
 
-    private bool Takes(ConnectionContext connection, X509Certificate? shown, X509Chain? chain, SslPolicyErrors errors)
+    private bool Takes(ConnectionContext connection, X509Certificate? shown, X509Chain? chain)
     {
         connection.Items[HasAnswered] = true;
         var problem = shown is X509Certificate2 certificate
-            ? ProblemOf(certificate, chain?.ChainStatus ?? [], _name) : "it shows no certificate.";
-        if (problem is null && (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) != SslPolicyErrors.None)
-            problem = $"its certificate has a problem: {errors}.";
+            ? ProblemOf(certificate, chain, _name) : "it shows no certificate.";
         if (problem is not null) _logger.LogRefused(PeerOf(connection), problem);
         return problem is null;
     }
 
     /// <summary>Why a certificate is none of the cluster, for people; null when it is one.</summary>
-    private static string? ProblemOf(X509Certificate2 certificate, X509ChainStatus[] statuses, string? name)
+    private static string? ProblemOf(X509Certificate2 certificate, X509Chain? chain, string? name)
     {
-        var found = statuses.Aggregate(X509ChainStatusFlags.NoError, static (all, each) => all | each.Status);
+        var found = AuthorityFile.ErrorsOf(chain);
         var whose = $"its certificate ('{certificate.Subject}')";
         if ((found & X509ChainStatusFlags.NotTimeValid) != 0)
         {

@@ -1,9 +1,11 @@
+using System.Net.Security;
+using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
 namespace OrleansKv.Security;
 
-/// <summary>A file with the certificates of authorities, and the trust in these alone.</summary>
+/// <summary>A file with the certificates of authorities, and the trust in these alone. Each is a trust anchor, root or not.</summary>
 internal static class AuthorityFile
 {
     /// <summary>Reads it.</summary>
@@ -15,7 +17,7 @@ internal static class AuthorityFile
         X509Certificate2Collection found;
         try
         {
-            found = PemCertificates.Read(File.ReadAllText(path));
+            found = PemCertificates.Read(LimitedInput.ReadText(path));
         }
         catch (Exception exception) when (
             exception is IOException or UnauthorizedAccessException or CryptographicException or NotSupportedException)
@@ -23,9 +25,42 @@ internal static class AuthorityFile
             throw new ArgumentException($"{setting} names '{path}', which cannot be read: {exception.Message}", exception);
         }
 
-        if (found.Any(static each => each.SubjectName.RawData.AsSpan().SequenceEqual(each.IssuerName.RawData))) return found;
-        throw new ArgumentException(
-            $"{setting} names '{path}', which has no root certificate in PEM: the one at the end of the chain, which signs itself.");
+        if (found.Any(static each => IsRoot(each) || IsAuthority(each))) return found;
+        throw new ArgumentException($"{setting} names '{path}', which has no certificate of a root or intermediate authority in PEM.");
+    }
+
+    /// <summary>The settings of an HTTPS client that trusts a file's authorities; without a file, those of the machine.</summary>
+    /// <exception cref="ArgumentException">The file cannot be used.</exception>
+    public static SslClientAuthenticationOptions ForHttps(string? path, string setting)
+    {
+        if (path is null) return new SslClientAuthenticationOptions();
+        var authorities = Read(path, setting);
+        return new SslClientAuthenticationOptions
+        {
+            CertificateChainPolicy = Trust(authorities),
+            RemoteCertificateValidationCallback = authorities.All(IsRoot) ? null : CheckServer,
+        };
+    }
+
+    /// <summary>
+    /// What is wrong with a chain that was built with <see cref="Trust"/>. .NET ends trust only at roots. So the lack of a trusted root,
+    /// and nothing else, is forgiven where the chain passes through one of the authorities.
+    /// </summary>
+    public static X509ChainStatusFlags ErrorsOf(X509Chain? chain)
+    {
+        const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
+        if (chain is not { ChainElements.Count: > 0 }) return X509ChainStatusFlags.PartialChain;
+        var errors = chain.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, static (all, each) => all | each.Status);
+        if ((errors & NoRoot) == 0) return errors;
+        // All bytes are compared: Equals looks only at the issuer and the serial number, which anybody can copy.
+        var anchor = chain.ChainElements.Skip(1).Select(static element => element.Certificate).FirstOrDefault(
+            issuer => chain.ChainPolicy.CustomTrustStore.Any(trusted => trusted.RawData.AsSpan().SequenceEqual(issuer.RawData)));
+        if (anchor is null || !IsAuthority(anchor)) return errors;
+        // OpenSSL does not check the dates of the last certificate of a partial chain.
+        var now = TimeProvider.System.GetUtcNow().UtcDateTime;
+        if (now < anchor.NotBefore.ToUniversalTime() || now > anchor.NotAfter.ToUniversalTime())
+            errors |= X509ChainStatusFlags.NotTimeValid;
+        return errors & ~NoRoot;
     }
 
     /// <summary>
@@ -43,4 +78,19 @@ internal static class AuthorityFile
         policy.CustomTrustStore.AddRange(authorities);
         return policy;
     }
+
+    /// <summary>Throws to refuse, because .NET's own message would not say why.</summary>
+    private static bool CheckServer(object sender, X509Certificate? shown, X509Chain? chain, SslPolicyErrors errors)
+    {
+        if (ErrorsOf(chain) is not X509ChainStatusFlags.NoError and var found)
+            throw new AuthenticationException($"The remote certificate is invalid because of errors in the certificate chain: {found}");
+        errors &= ~SslPolicyErrors.RemoteCertificateChainErrors;
+        return errors == SslPolicyErrors.None ? true : throw new AuthenticationException($"The remote certificate is invalid: {errors}");
+    }
+
+    private static bool IsRoot(X509Certificate2 certificate) =>
+        certificate.SubjectName.RawData.AsSpan().SequenceEqual(certificate.IssuerName.RawData);
+
+    private static bool IsAuthority(X509Certificate2 certificate) =>
+        certificate.Extensions.Any(static extension => extension is X509BasicConstraintsExtension { CertificateAuthority: true });
 }

@@ -272,12 +272,7 @@ internal sealed class HttpTransport : IKvTransport
 
     private static SocketsHttpHandler DefaultHandler(KvClientOptions options) => new()
     {
-        SslOptions =
-        {
-            CertificateChainPolicy = options.AuthorityFile is { } file
-                ? AuthorityFile.Trust(AuthorityFile.Read(file, "KvClientOptions.AuthorityFile"))
-                : null,
-        },
+        SslOptions = AuthorityFile.ForHttps(options.AuthorityFile, "KvClientOptions.AuthorityFile"),
         // 300 is an answer, and cookies are nothing that a store gives.
         AllowAutoRedirect = false,
         UseCookies = false,

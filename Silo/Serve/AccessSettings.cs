@@ -20,7 +20,7 @@ internal sealed record AccessSettings
             throw new ArgumentException("Kv:Access:AdminKey and Kv:Access:AdminKeyFile exclude each other.");
         try
         {
-            return new AccessOptions { AdminKey = File.ReadAllText(AdminKeyFile).Trim() };
+            return new AccessOptions { AdminKey = LimitedInput.ReadText(AdminKeyFile).Trim() };
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

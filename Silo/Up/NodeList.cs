@@ -24,7 +24,8 @@ internal sealed record NodeList(int Founding, ImmutableArray<RingMember> Later)
         if (!File.Exists(file)) return null;
         try
         {
-            return JsonSerializer.Deserialize(File.ReadAllBytes(file), NodeListJson.Default.NodeList) is { Founding: > 0, Later.IsDefault: false } list
+            return JsonSerializer.Deserialize(LimitedInput.ReadFile(file), NodeListJson.Default.NodeList)
+                is { Founding: > 0, Later.IsDefault: false } list
                 ? list with { Removed = list.Removed.IsDefault ? [] : list.Removed }
                 : throw new IOException($"{file} is not the list of nodes that it should be.");
         }

@@ -18,7 +18,7 @@ internal static class UpKey
     public static string Read(StoreSettings store)
     {
         if (FileOf(store) is not { } path) return AccessKeyText.Create();
-        if (File.Exists(path)) return File.ReadAllText(path).Trim();
+        if (File.Exists(path)) return LimitedInput.ReadText(path).Trim();
         DurableFiles.CreateDirectory(store.Data.FullName);
         var key = AccessKeyText.Create();
         // A leftover file would pass its permissions on to the key.

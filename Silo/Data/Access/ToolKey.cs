@@ -36,7 +36,7 @@ internal static class ToolKey
     {
         try
         {
-            return File.ReadAllText(file.FullName);
+            return LimitedInput.ReadText(file.FullName);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
