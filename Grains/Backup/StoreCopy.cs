@@ -9,10 +9,11 @@ namespace OrleansKv.Backup;
 /// then: closed files, which nobody changes any more, and the segment that is being written, up to that moment. The calls block.
 /// </summary>
 /// <param name="source">The node's directory.</param>
-/// <param name="target">A directory of its own for the copy; it is made when it is not there.</param>
+/// <param name="target">A directory of its own for the copy; it is made, for its owner alone, when it is not there.</param>
 public sealed class StoreCopy(string source, string target)
 {
     private const int PieceBytes = 1024 * 1024;
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     private readonly HashSet<string> _copied = [];
     private string? _newest;
@@ -56,7 +57,7 @@ public sealed class StoreCopy(string source, string target)
     /// <exception cref="IOException">A file cannot be read or written.</exception>
     public string TakeClosed()
     {
-        DurableFiles.CreateDirectory(target);
+        DurableFiles.CreateDirectory(target, isPrivate: true);
         if (_newest is not null) File.Delete(Path.Combine(target, _newest));
         while (true)
         {
@@ -97,6 +98,15 @@ public sealed class StoreCopy(string source, string target)
     private static SafeFileHandle OpenToRead(string path) =>
         File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
 
+    /// <summary>A hard link shares its mode with the node's file, so only the directory protects it. A copy is made private too.</summary>
+    private void AddCopied(string name)
+    {
+        _copied.Add(name);
+        // The directory is not private on a file system without modes, which would refuse the change.
+        if (!OperatingSystem.IsWindows() && File.GetUnixFileMode(target) == (OwnerOnly | UnixFileMode.UserExecute))
+            File.SetUnixFileMode(Path.Combine(target, name), OwnerOnly);
+    }
+
     /// <summary>False when the file is gone.</summary>
     private bool TryTake(string name)
     {
@@ -105,7 +115,7 @@ public sealed class StoreCopy(string source, string target)
         try
         {
             File.Copy(from, to);
-            _copied.Add(name);
+            AddCopied(name);
             return true;
         }
         catch (FileNotFoundException)
@@ -139,7 +149,7 @@ public sealed class StoreCopy(string source, string target)
             _writtenBytes = end;
         }
 
-        _copied.Add(name);
+        AddCopied(name);
         return List(source).FindLast(IsSegment) == name;
     }
 

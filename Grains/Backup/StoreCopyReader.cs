@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
@@ -180,6 +181,21 @@ public enum BackupPart
 /// </summary>
 internal static class LooseRecords
 {
+    /// <summary>The largest n in records of bucket properties. What cannot be read counts as more than any cluster takes.</summary>
+    public static int MostReplicas(byte[] records)
+    {
+        if (!TryRead(records, out var sets)) return int.MaxValue;
+        try
+        {
+            return sets.SelectMany(static held => held.Set.Siblings)
+                .Select(static sibling => BucketDocument.Read(sibling.Content.Value.AsSpan()).N).DefaultIfEmpty().Max();
+        }
+        catch (JsonException)
+        {
+            return int.MaxValue;
+        }
+    }
+
     /// <summary>Reads all of them; false when they are not whole, or something else is among them.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out List<KeyVersions> sets)
     {

@@ -76,12 +76,9 @@ internal static class BackupCommand
     private static async Task BackUpAsync(
         DirectoryInfo target, List<string> sources, bool isNamed, Door door, TextWriter output, CancellationToken cancellationToken)
     {
-        if (File.Exists(target.FullName))
-            throw new BackupException($"{target.FullName} is not a directory: a backup needs a directory of its own.");
-        if (target.Exists && target.EnumerateFileSystemInfos().Any())
-            throw new BackupException($"{target.FullName} is not empty: a backup needs a directory of its own.");
+        using var directory = new BackupDirectory(target);
         var (began, watch, progress) = (DateTimeOffset.UtcNow, Stopwatch.StartNew(), new ProgressLine(output));
-        var copies = sources.ConvertAll(source => new StoreCopy(source, Path.Combine(target.FullName, Path.GetFileName(source))));
+        var copies = sources.ConvertAll(source => new StoreCopy(source, directory.PathFor(Path.GetFileName(source))));
         var names = sources.ConvertAll(static source => StoreCopy.NodeOf(source) ?? Path.GetFileName(source));
         var cluster = await AskClusterAsync(door, names, cancellationToken);
         if (cluster is not null && !await IsAnyInUseAsync(sources))
@@ -151,7 +148,8 @@ internal static class BackupCommand
         var removed = directory.Exists ? NodeList.Read(directory)?.Removed ?? [] : [];
         // kv cluster has a line for each node that is left, which begins with its name.
         var list = Path.Combine(directory.FullName, "nodes.list");
-        var left = File.Exists(list) ? File.ReadLines(list).Select(static line => line.Split(' ')[0]).ToHashSet() : null;
+        var left = File.Exists(list) ? LimitedInput.ReadText(list).Split('\n').Select(static line => line.Split(' ')[0]).ToHashSet()
+            : null;
         return
         [
             .. StoreCommand.StoresIn(directory)

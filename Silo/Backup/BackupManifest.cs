@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using OrleansKv.Backup;
-using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Silo.Backup;
 
@@ -21,6 +20,8 @@ internal sealed record BackupManifest(
 
     /// <summary>The form that this program writes, and the only one that it reads.</summary>
     public const int CurrentFormat = 1;
+
+    private const int LimitMiB = 16;
 
     /// <summary>Reads the manifest of a backup.</summary>
     /// <exception cref="BackupException">There is none, it is of another format, or files are missing; the message says which.</exception>
@@ -50,17 +51,18 @@ internal sealed record BackupManifest(
     /// <summary>Writes it, once all else is durable.</summary>
     public void Write(DirectoryInfo directory)
     {
-        var file = Path.Combine(directory.FullName, FileName);
-        File.WriteAllBytes(file + ".new", JsonSerializer.SerializeToUtf8Bytes(this, BackupJson.Default.BackupManifest));
-        DurableFiles.Rename(file + ".new", file, overwrite: false);
+        using var file = new OutputFile(Path.Combine(directory.FullName, FileName), isPrivate: true);
+        JsonSerializer.Serialize(file.Stream, this, BackupJson.Default.BackupManifest);
+        file.Commit();
     }
 
     private static BackupManifest Parse(string file)
     {
         try
         {
-            var manifest = JsonSerializer.Deserialize(File.ReadAllBytes(file), BackupJson.Default.BackupManifest);
-            return manifest is { Nodes.IsDefault: false } ? manifest : throw new JsonException("it names no nodes.");
+            var manifest = JsonSerializer.Deserialize(LimitedInput.ReadFile(file, LimitMiB), BackupJson.Default.BackupManifest);
+            return manifest is { Nodes.IsDefault: false } && manifest.Nodes.All(static node => node is { Directory: not null })
+                ? manifest : throw new JsonException("it names no nodes, or one without a directory.");
         }
         catch (JsonException exception)
         {

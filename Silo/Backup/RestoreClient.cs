@@ -37,6 +37,8 @@ internal sealed class RestoreClient(Door door) : IDisposable
         {
             if (await TryAsync(HttpMethod.Post, "v1/cluster/restore", records, cancellationToken) is not { } failure) return;
             if (!failure.IsPassing) throw new BackupException($"The cluster refuses what the backup has: {failure.Reason}");
+            // A cluster that limits its clients is slow, not broken.
+            if (failure.IsRateLimit) since.Restart();
             if (since.Elapsed > Patience)
             {
                 throw new BackupException(
@@ -44,7 +46,7 @@ internal sealed class RestoreClient(Door door) : IDisposable
                     + "Run the command again when that is mended: what is stored already does no harm.");
             }
 
-            await Task.Delay(wait * (0.5 + Random.Shared.NextDouble()), cancellationToken);
+            await Task.Delay(failure.RetryAfter + (wait * (0.5 + Random.Shared.NextDouble())), cancellationToken);
         }
     }
 
@@ -63,7 +65,9 @@ internal sealed class RestoreClient(Door door) : IDisposable
             if (response.IsSuccessStatusCode) return null;
             var body = await response.Content.ReadAsStringAsync(cancellationToken);
             var reason = PlanClient.DetailOf(body) ?? $"status {(int)response.StatusCode}.";
-            return new Failure(reason, response.StatusCode is HttpStatusCode.RequestTimeout or >= HttpStatusCode.InternalServerError);
+            var isRateLimit = response.StatusCode == HttpStatusCode.TooManyRequests;
+            var isPassing = isRateLimit || response.StatusCode is HttpStatusCode.RequestTimeout or >= HttpStatusCode.InternalServerError;
+            return new Failure(reason, isPassing, isRateLimit, RateLimitHandler.WaitOf(response));
         }
         catch (Exception exception) when (exception is HttpRequestException or OperationCanceledException)
         {
@@ -74,5 +78,7 @@ internal sealed class RestoreClient(Door door) : IDisposable
 
     /// <param name="Reason">A sentence.</param>
     /// <param name="IsPassing">Whether another try may go better.</param>
-    private sealed record Failure(string Reason, bool IsPassing);
+    /// <param name="IsRateLimit">Whether the answer was 429.</param>
+    /// <param name="RetryAfter">The wait that the cluster asks for.</param>
+    private sealed record Failure(string Reason, bool IsPassing, bool IsRateLimit = false, TimeSpan RetryAfter = default);
 }

@@ -70,9 +70,15 @@ internal static class RestoreCommand
         List<StoreCopyReader> copies, RestoreClient client, ProgressLine progress, CancellationToken cancellationToken)
     {
         // For all copies the same moment decides what has expired.
-        var (now, known, buckets, bytes) = (DateTimeOffset.UtcNow, new Dictionary<ulong, uint>(), 0, 0L);
+        var (now, known) = (DateTimeOffset.UtcNow, new Dictionary<ulong, uint>());
+        var properties = new List<byte[]>();
+        foreach (var copy in copies)
+            properties.AddRange(await copy.ReadAsync(BackupPart.Buckets, known, now).ToListAsync(cancellationToken));
+        // A cluster with too few nodes for some bucket then refuses the first piece, and nothing is stored.
+        foreach (var records in properties.OrderByDescending(LooseRecords.MostReplicas)) await client.SendAsync(records, cancellationToken);
+        var (buckets, bytes) = (known.Count, properties.Sum(static records => (long)records.Length));
         var options = new ParallelOptions { MaxDegreeOfParallelism = AtOnce, CancellationToken = cancellationToken };
-        foreach (var part in Enum.GetValues<BackupPart>())
+        foreach (var part in new[] { BackupPart.Values, BackupPart.Ended })
         {
             foreach (var copy in copies)
             {
@@ -83,8 +89,6 @@ internal static class RestoreCommand
                     progress.Show(() => $"{PlanText.Bytes(sent)} stored");
                 });
             }
-
-            if (part == BackupPart.Buckets) buckets = known.Count;
         }
 
         return (known.Count - buckets, buckets, bytes);

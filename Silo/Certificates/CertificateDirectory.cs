@@ -1,22 +1,27 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Silo.Certificates;
 
 /// <summary>
 /// A directory with an authority, and a directory in it for each process, with the three files that it needs. They have the names that
-/// cert-manager gives them: <c>tls.crt</c>, <c>tls.key</c> and <c>ca.crt</c>. Only their owner can read them.
+/// cert-manager gives them: <c>tls.crt</c>, <c>tls.key</c> and <c>ca.crt</c>. Only their owner can read new ones.
+/// No file changes before <see cref="Commit"/>.
 /// </summary>
-internal sealed class CertificateDirectory(DirectoryInfo directory, TimeProvider time)
+internal sealed class CertificateDirectory(DirectoryInfo directory, TimeProvider time) : IDisposable
 {
     public const string Certificate = "tls.crt";
     public const string Key = "tls.key";
     public const string Authority = "ca.crt";
     private const string AuthorityKey = "ca.key";
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     private static readonly TimeSpan AuthorityLifetime = TimeSpan.FromDays(3650);
+
+    private readonly List<OutputFile> _files = [];
+    private readonly Stack<string> _newDirectories = [];
+    private (string Certificates, string Key)? _authority;
 
     /// <summary>Whether there is an authority.</summary>
     public bool HasAuthority => File.Exists(PathOf(Authority)) || File.Exists(PathOf(AuthorityKey));
@@ -27,10 +32,11 @@ internal sealed class CertificateDirectory(DirectoryInfo directory, TimeProvider
     public void MakeAuthority()
     {
         using var made = CertificateAuthority.Create("OrleansKv cluster", time.GetUtcNow(), AuthorityLifetime);
-        var former = File.Exists(PathOf(Authority)) ? File.ReadAllText(PathOf(Authority)) : "";
-        DurableFiles.CreateDirectory(directory.FullName, isPrivate: true);
-        Write(PathOf(AuthorityKey), KeyOf(made.Certificate));
-        Write(PathOf(Authority), $"{made.Certificate.ExportCertificatePem()}\n{former}");
+        var former = File.Exists(PathOf(Authority)) ? LimitedInput.ReadText(PathOf(Authority)) : "";
+        _authority = ($"{made.Certificate.ExportCertificatePem()}\n{former}", KeyOf(made.Certificate));
+        CreateDirectory(directory.FullName);
+        Write(PathOf(AuthorityKey), _authority.Value.Key);
+        Write(PathOf(Authority), _authority.Value.Certificates);
     }
 
     /// <summary>Makes the three files of a process, or makes them anew.</summary>
@@ -44,18 +50,33 @@ internal sealed class CertificateDirectory(DirectoryInfo directory, TimeProvider
         using var authority = ReadAuthority();
         using var issued = authority.Issue(name, addresses, time.GetUtcNow(), lifetime);
         var own = Path.Combine(directory.FullName, name);
-        DurableFiles.CreateDirectory(own, isPrivate: true);
-        Write(Path.Combine(own, Authority), File.ReadAllText(PathOf(Authority)));
+        CreateDirectory(own);
+        Write(Path.Combine(own, Authority), _authority!.Value.Certificates);
         Write(Path.Combine(own, Key), KeyOf(issued));
         Write(Path.Combine(own, Certificate), issued.ExportCertificatePem() + "\n");
         return issued.NotAfter;
+    }
+
+    /// <summary>Puts all files in their places.</summary>
+    public void Commit()
+    {
+        _newDirectories.Clear();
+        foreach (var file in _files) file.Commit();
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        foreach (var file in _files) file.Dispose();
+        foreach (var made in _newDirectories) Directory.Delete(made);
     }
 
     private CertificateAuthority ReadAuthority()
     {
         try
         {
-            return new CertificateAuthority(X509Certificate2.CreateFromPemFile(PathOf(Authority), PathOf(AuthorityKey)));
+            _authority ??= (LimitedInput.ReadText(PathOf(Authority)), LimitedInput.ReadText(PathOf(AuthorityKey)));
+            return new CertificateAuthority(X509Certificate2.CreateFromPem(_authority.Value.Certificates, _authority.Value.Key));
         }
         catch (Exception exception) when (exception is CryptographicException or ArgumentException or FileNotFoundException)
         {
@@ -72,13 +93,16 @@ internal sealed class CertificateDirectory(DirectoryInfo directory, TimeProvider
         return key.ExportPkcs8PrivateKeyPem() + "\n";
     }
 
-    /// <summary>Whoever reads it has the old content or the new one.</summary>
-    private static void Write(string path, string text)
+    private void CreateDirectory(string path)
     {
-        var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = OwnerOnly;
-        File.Delete(path + ".new");
-        using (var writer = new StreamWriter(path + ".new", options)) writer.Write(text);
-        DurableFiles.Rename(path + ".new", path, overwrite: true);
+        if (Directory.Exists(path)) return;
+        DurableFiles.CreateDirectory(path, isPrivate: true);
+        _newDirectories.Push(path);
+    }
+
+    private void Write(string path, string text)
+    {
+        _files.Add(new OutputFile(path, isPrivate: true));
+        _files[^1].Stream.Write(Encoding.UTF8.GetBytes(text));
     }
 }

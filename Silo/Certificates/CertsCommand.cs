@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Security.Cryptography;
 using System.Text.RegularExpressions;
 
 namespace OrleansKv.Silo.Certificates;
@@ -48,7 +49,8 @@ internal static partial class CertsCommand
                 Make(parsed.GetValue(directory)!, NodesIn(parsed.GetValue(nodes)!), lifetime, parsed.GetValue(newAuthority), output);
                 return 0;
             }
-            catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+            catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException
+                or CryptographicException)
             {
                 error.WriteLine($"kv: {exception.Message}");
                 return 1;
@@ -59,11 +61,12 @@ internal static partial class CertsCommand
 
     private static void Make(DirectoryInfo directory, List<string[]> nodes, TimeSpan lifetime, bool isNew, TextWriter output)
     {
-        var files = new CertificateDirectory(directory, TimeProvider.System);
+        var report = new List<string>();
+        using var files = new CertificateDirectory(directory, TimeProvider.System);
         if (isNew || !files.HasAuthority)
         {
             files.MakeAuthority();
-            output.WriteLine($"{directory}: a new authority. Keep ca.key where no node is: whoever has it can join the cluster.");
+            report.Add($"{directory}: a new authority. Keep ca.key where no node is: whoever has it can join the cluster.");
         }
 
         foreach (var node in nodes)
@@ -71,12 +74,16 @@ internal static partial class CertsCommand
             // Who checks a process on its own machine asks for it by these.
             string[] addresses = [.. node.Concat(["localhost", "127.0.0.1", "::1"]).Distinct(StringComparer.OrdinalIgnoreCase)];
             var expires = files.Issue(node[0], addresses, lifetime);
-            output.WriteLine(
+            report.Add(
                 $"{Path.Combine(directory.ToString(), node[0])}: {string.Join(", ", addresses)}. Valid until {expires:yyyy-MM-dd}.");
         }
+
+        files.Commit();
+        report.ForEach(output.WriteLine);
     }
 
-    private static bool IsNode(string[] node) => NodeForm().IsMatch(node[0]) && node.All(NameForm().IsMatch);
+    private static bool IsNode(string[] node) =>
+        NodeForm().IsMatch(node[0]) && node[0] is not ("ca.crt" or "ca.key") && node.All(NameForm().IsMatch);
 
     private static List<string[]> NodesIn(string text) =>
         [.. text.Split(',', StringSplitOptions.TrimEntries).Select(static node => node.Split('/', StringSplitOptions.TrimEntries))];

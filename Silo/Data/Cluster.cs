@@ -6,7 +6,7 @@ namespace OrleansKv.Silo.Data;
 internal sealed class Cluster(Door door) : IAsyncDisposable
 {
     /// <summary>The cluster has a limit of its own, and says so.</summary>
-    private const int MostValueBytes = 64 << 20;
+    public const int MostValueMiB = 64;
 
     /// <summary>Its address.</summary>
     public Uri Url => door.Url;
@@ -17,12 +17,23 @@ internal sealed class Cluster(Door door) : IAsyncDisposable
         Endpoints = [door.Url],
         AuthorityFile = door.Authority,
         AccessKey = door.Key,
-        MaxValueBytes = MostValueBytes,
+        MaxValueBytes = MostValueMiB << 20,
         MaxRetries = 3,
     });
 
     /// <summary>For everything else.</summary>
     public HttpClient Http { get; } = door.Connect();
+
+    /// <summary>Makes a client for a long row of requests, which waits out a rate limit.</summary>
+    public KvClient CreateWaitingClient() => new(new KvClientOptions
+    {
+        Endpoints = [door.Url],
+        AccessKey = door.Key,
+        CreateHttpHandler = door.CreateHandler,
+        Timeout = RateLimitHandler.LongestWait + TimeSpan.FromSeconds(10),
+        AttemptTimeout = RateLimitHandler.LongestWait + TimeSpan.FromSeconds(10),
+        MaxRetries = 3,
+    });
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()

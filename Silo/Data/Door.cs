@@ -28,12 +28,18 @@ internal sealed record Door(Uri Url, string? Authority = null, string? Key = nul
     /// <summary>Makes a client whose requests begin at this address, and have the key.</summary>
     public HttpClient Connect()
     {
-        var handler = new SocketsHttpHandler();
-        if (Authority is not null) handler.SslOptions.CertificateChainPolicy = AuthorityFile.Trust(AuthorityFile.Read(Authority, "--ca"));
-        var http = new HttpClient(handler) { BaseAddress = new Uri($"{Url.GetLeftPart(UriPartial.Path).TrimEnd('/')}/") };
+        var http = new HttpClient(CreateHandler())
+        {
+            BaseAddress = new Uri($"{Url.GetLeftPart(UriPartial.Path).TrimEnd('/')}/"),
+            MaxResponseContentBufferSize = Cluster.MostValueMiB << 20,
+        };
         if (Key is not null) http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", Key);
         return http;
     }
+
+    /// <summary>Makes a handler that trusts the authority, and waits out a rate limit.</summary>
+    public HttpMessageHandler CreateHandler() =>
+        new RateLimitHandler(new SocketsHttpHandler { SslOptions = AuthorityFile.ForHttps(Authority, "--ca") });
 
     /// <summary>Without the key.</summary>
     public override string ToString() => Place;

@@ -61,10 +61,27 @@ internal static class KeysCommand
                 using var content = JsonContent.Create(wanted, KeysJson.Default.NewKey);
                 var made = JsonSerializer.Deserialize(
                     await SendAsync(cluster.Http, HttpMethod.Post, Path, content, cancellationToken), KeysJson.Default.Key);
-                await console.WriteLineAsync(made!.Text!, cancellationToken);
+                await ShowOrWithdrawAsync(made!, cluster.Http, console, cancellationToken);
                 await console.SayAsync("kv: keep it in a safe place: nobody can show it again.");
                 return ExitCode.Done;
             });
+    }
+
+    /// <summary>A key that nobody has seen must not stay in force.</summary>
+    private static async Task ShowOrWithdrawAsync(Key made, HttpClient http, DataConsole console, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await console.WriteLineAsync(made.Text!, cancellationToken);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            await console.SayAsync($"kv: the key {made.Id} cannot be written to the output: {exception.Message}");
+            // Once there is a first key, requests need it.
+            http.DefaultRequestHeaders.Authorization ??= new("Bearer", made.Text);
+            await SendAsync(http, HttpMethod.Delete, $"{Path}/{Uri.EscapeDataString(made.Id)}", null, cancellationToken);
+            throw new CommandException("It was withdrawn.");
+        }
     }
 
     private static Command List(DataConsole console)

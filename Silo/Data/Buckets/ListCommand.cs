@@ -24,9 +24,10 @@ internal static class ListCommand
         var command = DataCommand.Create(
             "ls", "Lists buckets, or the keys of one.", [bucket, prefix, json], console, async (parsed, cluster, cancellationToken) =>
         {
+            await using var client = cluster.CreateWaitingClient();
             var names = parsed.GetValue(bucket) is { } from
-                ? cluster.Client.ListKeysAsync(from, new KvListOptions { Prefix = parsed.GetValue(prefix) }, cancellationToken)
-                : cluster.Client.ListBucketsAsync(cancellationToken);
+                ? client.ListKeysAsync(from, new KvListOptions { Prefix = parsed.GetValue(prefix) }, cancellationToken)
+                : client.ListBucketsAsync(cancellationToken);
             var field = parsed.GetValue(bucket) is null ? "bucket" : "key";
             await using var lines = new StreamWriter(console.Output, new UTF8Encoding(false), BufferLength, leaveOpen: true)
             {

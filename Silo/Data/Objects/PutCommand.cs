@@ -51,7 +51,7 @@ internal static class PutCommand
                 }
                 else
                 {
-                    bytes = parsed.GetValue(file) is { } source ? await File.ReadAllBytesAsync(source.FullName, cancellationToken)
+                    bytes = parsed.GetValue(file) is { } source ? LimitedInput.ReadFile(source.FullName, Cluster.MostValueMiB)
                         : await ReadTextAsync(parsed.GetValue(value), console, cancellationToken);
                 }
 
@@ -137,8 +137,6 @@ internal static class PutCommand
     private static async Task<ReadOnlyMemory<byte>> ReadInputAsync(DataConsole console, CancellationToken cancellationToken)
     {
         if (console.IsInputTerminal) await console.SayAsync("kv: type the value, and end it with Ctrl-D on a line of its own.");
-        using var buffer = new MemoryStream();
-        await console.Input.CopyToAsync(buffer, cancellationToken);
-        return buffer.GetBuffer().AsMemory(0, (int)buffer.Length);
+        return await Task.Run(() => LimitedInput.Read(console.Input, "Standard input", Cluster.MostValueMiB), cancellationToken);
     }
 }

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
+using System.Runtime.Versioning;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -177,6 +178,23 @@ public sealed class BackupTests : IDisposable
         var port = NodePorts.Find(1)[0].Silo.ToString(CultureInfo.InvariantCulture);
         Assert.Equal(0, await RunAsync("backup", Backup("b"), "--data", _old.Info.FullName, "--port", port));
         Assert.Equal(["node-1", "node-3"], BackupManifest.Read(new DirectoryInfo(Backup("b"))).Nodes.Select(static node => node.Node));
+    }
+
+    [Fact]
+    [UnsupportedOSPlatform("windows")]
+    public async Task A_backup_is_private_and_one_that_fails_leaves_nothing()
+    {
+        await MakeStoreAsync("node-1");
+        var port = NodePorts.Find(1)[0].Silo.ToString(CultureInfo.InvariantCulture);
+        Assert.Equal(0, await RunAsync("backup", Backup("b"), "--data", _old.Info.FullName, "--port", port));
+        Assert.All(
+            Directory.GetFileSystemEntries(_backups.Info.FullName, "*", SearchOption.AllDirectories),
+            static path => Assert.Equal(0, (int)File.GetUnixFileMode(path) & 0b111_111));
+
+        // Its copy takes the manifest's place, so the last step fails.
+        await MakeStoreAsync(BackupManifest.FileName);
+        Assert.Equal(1, await RunAsync("backup", Backup("c"), "--data", _old.Info.FullName, "--port", port));
+        Assert.False(Path.Exists(Backup("c")));
     }
 
     private static string PortOf(UpApplication up) => new Uri(up.Url).Port.ToString(CultureInfo.InvariantCulture);

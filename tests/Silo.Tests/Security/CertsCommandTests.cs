@@ -56,6 +56,19 @@ public sealed class CertsCommandTests : IDisposable
             2, await KvCommandLine.RunAsync(["certs", _certificates.PathOf("none"), .. arguments], TextWriter.Null, TextWriter.Null));
 
     [Fact]
+    public async Task A_failure_at_the_last_node_changes_no_file()
+    {
+        File.WriteAllText(_certificates.PathOf("node-3"), "in the way");
+        var before = AllFiles();
+        string[] line = ["certs", _certificates.PathOf(""), "--new-authority", "--nodes", "node-1,node-2,node-3"];
+        Assert.Equal(1, await KvCommandLine.RunAsync(line, TextWriter.Null, TextWriter.Null));
+        Assert.Equal(before, AllFiles());
+
+        Dictionary<string, string> AllFiles() => Directory.GetFileSystemEntries(_certificates.PathOf(""), "*", SearchOption.AllDirectories)
+            .ToDictionary(static path => path, static path => File.Exists(path) ? File.ReadAllText(path) : "");
+    }
+
+    [Fact]
     public async Task An_authority_without_its_key_is_not_replaced()
     {
         File.Delete(_certificates.PathOf("ca.key"));
