@@ -15,19 +15,21 @@ internal sealed class ClusteringDatabase : IAsyncDisposable
     private const string GssMode = "GSS Encryption Mode";
 
     private readonly NpgsqlDataSource _source;
+    private readonly string _forOrleans;
 
     /// <param name="connectionString">How to reach it, in Npgsql's form.</param>
     public ClusteringDatabase(string connectionString)
     {
+        _forOrleans = ForOrleans(connectionString);
         // A pool of its own: a look must not wait for Orleans' connections.
-        var settings = new NpgsqlConnectionStringBuilder(connectionString)
+        var settings = new NpgsqlConnectionStringBuilder(_forOrleans)
         {
             Timeout = TimeoutSeconds,
             CommandTimeout = TimeoutSeconds,
+            MinPoolSize = 0,
             MaxPoolSize = 1,
             ApplicationName = "orleanskv clustering check",
         };
-        LeaveOutGss(settings);
         Place = $"{settings.Host}:{settings.Port}, database {settings.Database}";
         _source = NpgsqlDataSource.Create(settings);
     }
@@ -42,10 +44,14 @@ internal sealed class ClusteringDatabase : IAsyncDisposable
     public static string ForOrleans(string connectionString)
     {
         var settings = new NpgsqlConnectionStringBuilder(connectionString);
-        if (settings.MaxPoolSize == new NpgsqlConnectionStringBuilder().MaxPoolSize) settings.MaxPoolSize = PoolSize;
+        if (!settings.ShouldSerialize("Maximum Pool Size")) settings.MaxPoolSize = Math.Max(PoolSize, settings.MinPoolSize);
         settings.ApplicationName ??= "orleanskv";
         // Those of a start are not needed for long.
-        if (!settings.ShouldSerialize(IdleTime)) settings.ConnectionIdleLifetime = IdleSeconds;
+        if (!settings.ShouldSerialize(IdleTime))
+            settings.ConnectionIdleLifetime = Math.Max(IdleSeconds, settings.ConnectionPruningInterval);
+        // Of several hosts, Npgsql would take the first that answers, also a standby. For one host it refuses this setting.
+        if (settings.Host?.Contains(',') == true) settings.TargetSessionAttributes ??= "read-write";
+        else settings.Remove("Target Session Attributes");
         LeaveOutGss(settings);
         return settings.ConnectionString;
     }
@@ -65,18 +71,39 @@ internal sealed class ClusteringDatabase : IAsyncDisposable
         {
             _ = new NpgsqlConnectionStringBuilder(connection);
         }
-        catch (Exception exception) when (exception is ArgumentException or FormatException)
+        catch (Exception exception) when (exception is ArgumentException or FormatException or OverflowException)
         {
             throw new ArgumentException($"{setting} is not in Npgsql's form: Host=...;Username=...;Password=...;Database=....");
         }
     }
 
-    /// <summary>Returns when the database answers.</summary>
+    /// <summary>The same for the clustering database. It also refuses settings that contradict each other.</summary>
+    /// <exception cref="ArgumentException">It cannot be used; the message names the setting.</exception>
+    public static void CheckForOrleans(string? connection)
+    {
+        const string Setting = "Kv:Clustering:ConnectionString";
+        CheckConnectionString(connection, Setting);
+        try
+        {
+            NpgsqlDataSource.Create(ForOrleans(connection!)).Dispose();
+        }
+        catch (Exception exception) when (exception is ArgumentException or NotSupportedException or FormatException or OverflowException)
+        {
+            throw new ArgumentException($"{Setting} cannot be used: {exception.Message}", exception);
+        }
+    }
+
+    /// <summary>Returns when the database answers and takes writes.</summary>
     /// <exception cref="NpgsqlException">It does not, or refuses.</exception>
     public async Task PingAsync(CancellationToken cancellationToken)
     {
-        await using var command = _source.CreateCommand("SELECT 1");
-        await command.ExecuteScalarAsync(cancellationToken);
+        await using var command = _source.CreateCommand("SELECT current_setting('transaction_read_only')");
+        if (await command.ExecuteScalarAsync(cancellationToken) is not "on") return;
+        // The host's name may lead to the primary by the next look. Open connections, also those of Orleans, would stay with this server.
+        _source.Clear();
+        await using var ofOrleans = new NpgsqlConnection(_forOrleans);
+        NpgsqlConnection.ClearPool(ofOrleans);
+        throw new ReadOnlyDatabaseException();
     }
 
     /// <summary>Makes what is missing of Orleans' schema, all of it or nothing. What is there stays as it is.</summary>

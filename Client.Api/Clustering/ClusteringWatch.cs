@@ -20,7 +20,7 @@ internal sealed class ClusteringWatch : BackgroundService
     public ClusteringWatch(ClusteringDatabase database, ClusteringState state, TimeProvider time, ILogger<ClusteringWatch> logger)
     {
         (_database, _state, _time, _logger) = (database, state, time, logger);
-        ApiMeter.Meter.CreateObservableGauge("kv.clustering.database.up", () => state.Failure is null ? 1 : 0, "1", "1 while the clustering database answers, else 0.");
+        ApiMeter.Meter.CreateObservableGauge("kv.clustering.database.up", () => state.Failure is null ? 1 : 0, "1", "1 while the clustering database takes writes, else 0.");
     }
 
     /// <summary>
@@ -35,6 +35,8 @@ internal sealed class ClusteringWatch : BackgroundService
             try
             {
                 var report = await database.CheckAsync(parts, cancellationToken);
+                // A front door without a node only reads, once the schema is there.
+                if (report.Missing.Count > 0 || parts != OrleansSchema.Client) await database.PingAsync(cancellationToken);
                 if (report.Missing.Count > 0) report = await MakeAsync(database, parts, report, cancellationToken);
                 if (report.Changed.Count > 0) logger.ClusteringQueriesChanged(database.Place, string.Join(", ", report.Changed));
                 return;
@@ -97,11 +99,17 @@ internal sealed class ClusteringWatch : BackgroundService
         catch (NpgsqlException exception)
         {
             var isNews = _state.Failure is null;
-            _state.Failure = $"the clustering database ({_database.Place}) does not answer: {exception.Message}";
+            var problem = exception is ReadOnlyDatabaseException ? "takes no writes" : "does not answer";
+            _state.Failure = $"the clustering database ({_database.Place}) {problem}: {exception.Message}";
             if (isNews) _logger.ClusteringDatabaseAway(_database.Place, exception.Message);
         }
     }
 
     /// <summary>What a server says that is away, starts, or stops; a wrong password or a missing database is none of these.</summary>
-    private static bool IsPassing(Exception exception) => exception is NpgsqlException { IsTransient: true } || exception.InnerException is System.Net.Sockets.SocketException or TimeoutException;
+    private static bool IsPassing(Exception exception) =>
+        exception is NpgsqlException { IsTransient: true }
+        || exception.InnerException is System.Net.Sockets.SocketException or TimeoutException
+        // None of several hosts is the primary. Npgsql has no type or code for that.
+        || exception is NpgsqlException { Message: "No suitable host was found." }
+        || (exception.InnerException is AggregateException hosts && hosts.InnerExceptions.Any(IsPassing));
 }

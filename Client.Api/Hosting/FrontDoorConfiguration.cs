@@ -34,7 +34,7 @@ internal static class FrontDoorConfiguration
         settings.Api.Validate();
         settings.Failover.Validate();
         if (string.IsNullOrWhiteSpace(settings.ClusterId) || string.IsNullOrWhiteSpace(settings.ServiceId)) throw new ArgumentException("Kv:ClusterId and Kv:ServiceId must not be empty.");
-        if (settings.Clustering.Kind == GatewayList.AdoNet) ClusteringDatabase.CheckConnectionString(settings.Clustering.ConnectionString, "Kv:Clustering:ConnectionString");
+        if (settings.Clustering.Kind == GatewayList.AdoNet) ClusteringDatabase.CheckForOrleans(settings.Clustering.ConnectionString);
         if (settings.Clustering.Kind == GatewayList.AdoNet && settings.Gateways.Length > 0) throw new ArgumentException("Kv:Gateways is for Kv:Clustering:Kind Static; the database has the list otherwise.");
         return settings;
     }

@@ -51,20 +51,12 @@ internal static class ServeConfiguration
                 $"Kv:Node:Zone and Kv:Node:Weight are for nodes that come later; '{node.Name}' is one of Kv:Members, with zone '{founding.Zone}' and weight {founding.Weight}.");
         }
 
-        return new KvNodeOptions
+        return settings.ApplyTo(new KvNodeOptions
         {
             Members = members,
             Joining = founding is null ? new RingMember(node.Name, node.Weight ?? 1, node.Zone ?? UpCluster.ZoneOf(node.Name)) : null,
-            Ring = settings.Ring,
-            Versioning = settings.Versioning,
-            Coordination = settings.Coordination,
-            AntiEntropy = settings.AntiEntropy,
-            Gossip = settings.Gossip,
-            Handoff = settings.Handoff,
-            Reaping = settings.Reaping,
-            DataTypes = settings.DataTypes,
             Access = settings.Access.Read(),
-        };
+        });
     }
 
     /// <summary>The node's store.</summary>
@@ -111,7 +103,7 @@ internal static class ServeConfiguration
         if (!Enum.IsDefined(clustering.Kind)) throw new ArgumentException($"Kv:Clustering:Kind is {clustering.Kind}; it must be {string.Join(" or ", Enum.GetNames<SiloClustering>())}.");
         if (clustering.Kind == SiloClustering.Seeds) clustering.ReadSeeds();
         else if (!string.IsNullOrEmpty(clustering.Seeds)) throw new ArgumentException(FrontDoorConfiguration.SeedsOrDatabase);
-        if (clustering.Kind == SiloClustering.AdoNet) ClusteringDatabase.CheckConnectionString(clustering.ConnectionString, "Kv:Clustering:ConnectionString");
+        if (clustering.Kind == SiloClustering.AdoNet) ClusteringDatabase.CheckForOrleans(clustering.ConnectionString);
     }
 
     private static void Check(ServeStoreSettings store)

@@ -3,6 +3,7 @@ using OrleansKv.Client.Api;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
+using OrleansKv.Hosting;
 using OrleansKv.Membership;
 using OrleansKv.Reaping;
 using OrleansKv.Ring;
@@ -64,4 +65,17 @@ internal sealed record ServeSettings
 
     /// <summary>Limits and settings of counters, registers, sets and maps.</summary>
     public DataTypeOptions DataTypes { get; init; } = new();
+
+    /// <summary>Gives a node's options the sections that tune the grains.</summary>
+    public KvNodeOptions ApplyTo(KvNodeOptions options) => options with
+    {
+        Ring = Ring,
+        Versioning = Versioning,
+        Coordination = Coordination,
+        AntiEntropy = AntiEntropy,
+        Gossip = Gossip,
+        Handoff = Handoff,
+        Reaping = Reaping,
+        DataTypes = DataTypes,
+    };
 }

@@ -143,7 +143,7 @@ internal sealed class ChildNode : IRunningNode, INodeFaults
             // A directory without an appsettings.json, which would not be meant for this node.
             WorkingDirectory = RuntimeEnvironment.GetRuntimeDirectory(),
         };
-        // What this process was told is meant for its own front door, and paths in it for its own directory.
+        // Most of what this process was told is meant for its own front door, and paths in it for its own directory.
         foreach (var inherited in start.Environment.Keys.Where(IsOwn).ToArray()) start.Environment.Remove(inherited);
         // In the environment, not on the command line, which is everybody's to read.
         foreach (var (name, value) in Settings(node, options, store, seeds)) start.Environment[name] = value;
@@ -151,7 +151,7 @@ internal sealed class ChildNode : IRunningNode, INodeFaults
     }
 
     private static bool IsOwn(string variable) =>
-        variable.StartsWith("Kv__", StringComparison.OrdinalIgnoreCase)
+        (variable.StartsWith("Kv__", StringComparison.OrdinalIgnoreCase) && !UpVariables.IsForNodes(variable))
         || variable.StartsWith("Kestrel__", StringComparison.OrdinalIgnoreCase);
 
     private static IEnumerable<(string Name, string? Value)> Settings(

@@ -184,7 +184,7 @@ internal sealed class UpApplication : IAsyncDisposable
             builder.Services.AddSingleton<ICoordinators>(new LocalCoordinators(cluster));
             builder.Services.AddSingleton(LocalGrains.Of(() => cluster.EntryFrom(0)?.Grains ?? throw new InvalidOperationException("No node is running.")));
         }
-        builder.Services.AddKvApi(new ApiOptions { MaxValueBytes = coordination.MaxValueBytes });
+        builder.Services.AddKvApi(settings.Api ?? new ApiOptions { MaxValueBytes = coordination.MaxValueBytes });
         var app = builder.Build();
         app.MapKvApi();
         app.MapKvPage();

@@ -68,9 +68,10 @@ internal static class UpCommand
         IDisposable? exporting;
         try
         {
-            exporting = OtlpExport.Start(new ApiOptions().Meters);
+            settings = UpVariables.Apply(settings, new ConfigurationBuilder().AddEnvironmentVariables().Build());
+            exporting = OtlpExport.Start((settings.Api ?? new ApiOptions()).Meters);
         }
-        catch (ArgumentException exception)
+        catch (Exception exception) when (exception is ArgumentException or InvalidOperationException)
         {
             await error.WriteLineAsync(exception.Message);
             return 2;

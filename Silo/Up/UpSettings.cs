@@ -1,3 +1,4 @@
+using OrleansKv.Client.Api;
 using OrleansKv.Hosting;
 
 namespace OrleansKv.Silo.Up;
@@ -23,7 +24,10 @@ internal sealed record UpSettings(int Nodes, int Port, StoreSettings Store)
     /// <summary>Whether the end of the standard input stops it, so that it does not outlive the process that started it.</summary>
     public bool StopsWithInput { get; init; }
 
-    /// <summary>Changes the nodes' settings, where an operator cannot.</summary>
+    /// <summary>The front door's settings; null: the defaults.</summary>
+    public ApiOptions? Api { get; init; }
+
+    /// <summary>Changes the nodes' settings.</summary>
     public Func<KvNodeOptions, KvNodeOptions>? Configure { get; init; }
 
     /// <summary>The most nodes that one process is asked to hold.</summary>

@@ -21,6 +21,40 @@ fail() { echo "kv: $*" >&2; exit 1; }
 
 number() { [[ "$2" =~ ^[0-9]{1,5}$ ]] && [ "$2" -ge "$3" ] && [ "$2" -le "$4" ] || fail "cluster: $1 must be $3 to $4; it is '$2'."; }
 
+kv_variables() { compgen -e | grep -i '^Kv__' || true; }
+
+# The script's own settings would override these without a word.
+check_variables() {
+  local variable
+  for variable in $(kv_variables); do
+    case "${variable,,}" in
+      kv__members|kv__node__name|kv__node__*port|kv__store__directory|kv__store__fsync|kv__clustering__*|kv__api__meters__[012])
+        echo "kv: cluster cannot use $variable: it makes that setting itself. Unset it; '$kv cluster up --help' lists the options." >&2
+        exit 2 ;;
+    esac
+  done
+}
+
+# Keeps the variables of `up` for processes that start later, from another shell. A variable of that shell goes first.
+write_variables() (
+  umask 077
+  for variable in $(kv_variables); do
+    printf '[ -v %s ] || %s=%q\n' "$variable" "$variable" "${!variable}"
+  done >"$data/up.variables"
+)
+
+# Nodes refuse the settings of a front door, and a front door those of nodes.
+drop_variables_of_others() {
+  local variable
+  for variable in $(kv_variables); do
+    case "${variable,,}" in
+      kv__api__*|kv__tls__*|kv__clusterid|kv__serviceid) ;;
+      kv__failover__*) [ "$1" = front-door ] || unset "$variable" ;;
+      *) [ "$1" != front-door ] || unset "$variable" ;;
+    esac
+  done
+}
+
 read_options() {
   local program
   nodes=5 port=8080 silo_port=11111 gateway_port=30000 postgres_port="" postgres="" no_postgres=""
@@ -49,6 +83,7 @@ read_options() {
     shift 2
   done
   [ -z "$no_postgres" ] || [ -z "$postgres$postgres_port" ] || fail "cluster: --no-postgres excludes --postgres and --postgres-port."
+  [[ ! "$action" =~ ^(up|add|restart)$ ]] || check_variables
   mkdir -p "$data"
   data=$(cd "$data" && pwd)
   # Before anything is stopped. Processes start in a directory of their own.
@@ -68,6 +103,9 @@ start() {
   rm -f "$data/$name.pid" "$data/$name.exit"
   (
     set -a
+    # shellcheck disable=SC1091
+    [ ! -f "$data/up.variables" ] || . "$data/up.variables"
+    drop_variables_of_others "$name"
     # shellcheck disable=SC1090
     . "$data/$name.env"
     set +a
@@ -319,6 +357,7 @@ up() {
   trap 'exit 1' INT TERM
   trap 'stop_all' EXIT
   if needs_own_postgres; then make_postgres; fi
+  write_variables
   write_processes
   [ -z "${began:-}" ] || write_options
   for name in $(processes); do start "$name"; done

@@ -75,6 +75,11 @@ public sealed partial record PostgresStoreOptions : NodeStoreOptions
     private NpgsqlDataSource Create(string purpose, bool isPooled, string begin)
     {
         var settings = Parse();
+        // Of several hosts, Npgsql would take the first that answers, and a standby has stale data. For one host it refuses this setting.
+        if (settings.Host!.Contains(',')) settings.TargetSessionAttributes = "read-write";
+        else settings.Remove("Target Session Attributes");
+        // Npgsql refuses to look for idle connections less often than they may live.
+        settings.ConnectionIdleLifetime = Math.Max(settings.ConnectionIdleLifetime, settings.ConnectionPruningInterval);
         settings.Pooling = isPooled;
         if (isPooled)
         {

@@ -170,6 +170,47 @@ public sealed class ClusteringDatabaseTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Legal_settings_work_for_the_check_and_for_Orleans_and_contradictions_are_named()
+    {
+        string[] legal =
+        [
+            "Minimum Pool Size=2", "MinPoolSize=8", "Connection Pruning Interval=60", "Pooling=false", "Target Session Attributes=primary",
+        ];
+        foreach (var connection in legal.Select(setting => $"{_server.ConnectionString};Pooling=true;{setting}"))
+        {
+            ClusteringDatabase.CheckForOrleans(connection);
+            await using var database = new ClusteringDatabase(connection);
+            await database.PingAsync(CancellationToken.None);
+            await using var ofOrleans = new NpgsqlConnection(ClusteringDatabase.ForOrleans(connection));
+            await ofOrleans.OpenAsync();
+        }
+
+        var refusal = Assert.Throws<ArgumentException>(() => ClusteringDatabase.CheckForOrleans("Host=x;MinPoolSize=3;MaxPoolSize=2"));
+        Assert.StartsWith("Kv:Clustering:ConnectionString", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_read_only_database_is_not_healthy_and_a_node_waits_until_it_takes_writes()
+    {
+        await _database.MakeAsync(OrleansSchema.Silo, CancellationToken.None);
+        await _server.ExecuteAsync("CREATE ROLE late LOGIN SUPERUSER; ALTER ROLE late SET default_transaction_read_only = on");
+        await using var database = new ClusteringDatabase($"{_server.ConnectionString};Username=late");
+        var (state, log) = (new ClusteringState(), new CollectedLog());
+        using var watch = new ClusteringWatch(database, state, TimeProvider.System, log);
+        await watch.StartAsync(CancellationToken.None);
+        await log.WaitForAsync(5010, CancellationToken.None);
+        Assert.Contains("read-only", state.Failure!, StringComparison.Ordinal);
+        await WaitAsync(database, OrleansSchema.Client);
+        var waiting = ClusteringWatch.WaitAsync(database, OrleansSchema.Silo, TimeProvider.System, log, CancellationToken.None);
+        await log.WaitForAsync(5009, CancellationToken.None);
+
+        await _server.ExecuteAsync("ALTER ROLE late RESET default_transaction_read_only");
+        await waiting;
+        await log.WaitForAsync(5011, CancellationToken.None);
+        await watch.StopAsync(CancellationToken.None);
+    }
+
+    [Fact]
     public void A_process_takes_few_connections_unless_told_otherwise()
     {
         Assert.Equal(ClusteringDatabase.PoolSize, new NpgsqlConnectionStringBuilder(ClusteringDatabase.ForOrleans("Host=x")).MaxPoolSize);
