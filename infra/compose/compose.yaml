@@ -36,11 +36,8 @@ x-node-settings: &node-settings
 x-node: &node
   <<: *hardened
   image: orleanskv/silo:latest
-  build:
-    context: ../..
-    dockerfile: infra/docker/Silo.Dockerfile
-    args:
-      REGISTRY: ${REGISTRY:-}
+  # node-1 builds the image for all: several builds of one tag collide.
+  pull_policy: never
   # Longer than Kv__Node__StopTimeout.
   stop_grace_period: 30s
   # By this name those that run are found as seeds, and their figures are collected.
@@ -55,11 +52,8 @@ x-node: &node
 x-front-door: &front-door
   <<: *hardened
   image: orleanskv/client-api:latest
-  build:
-    context: ../..
-    dockerfile: infra/docker/ClientApi.Dockerfile
-    args:
-      REGISTRY: ${REGISTRY:-}
+  # front-door-1 builds it.
+  pull_policy: never
   environment:
     <<: *common
   networks: { cluster: { aliases: [front-doors] } }
@@ -73,6 +67,11 @@ x-front-door: &front-door
 services:
   node-1:
     <<: *node
+    build:
+      context: ../..
+      dockerfile: infra/docker/Silo.Dockerfile
+      args:
+        REGISTRY: ${REGISTRY:-}
     environment: { <<: *node-settings, Kv__Node__Name: node-1, Kv__Node__AdvertisedAddress: node-1 }
     volumes: ["node-1-data:/data", "./certs/node-1:/tls:ro", "./certs/access:/access:ro"]
 
@@ -100,6 +99,11 @@ services:
 
   front-door-1:
     <<: *front-door
+    build:
+      context: ../..
+      dockerfile: infra/docker/ClientApi.Dockerfile
+      args:
+        REGISTRY: ${REGISTRY:-}
     volumes: ["./certs/front-door-1:/tls:ro"]
 
   front-door-2:

@@ -4,7 +4,7 @@ ARG REGISTRY=
 FROM ${REGISTRY}dotnet/sdk:10.0 AS build
 WORKDIR /source
 COPY . .
-RUN --mount=type=cache,target=/root/.nuget/packages \
+RUN --mount=type=cache,target=/root/.nuget/packages,sharing=locked \
     dotnet publish Client.Api/Client.Api.csproj -c Release -p:UseAppHost=false -o /app
 
 # Chiseled: no shell, no package manager, and a user that is not root.

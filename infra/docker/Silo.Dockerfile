@@ -4,7 +4,7 @@ ARG REGISTRY=
 FROM ${REGISTRY}dotnet/sdk:10.0 AS build
 WORKDIR /source
 COPY . .
-RUN --mount=type=cache,target=/root/.nuget/packages \
+RUN --mount=type=cache,target=/root/.nuget/packages,sharing=locked \
     dotnet publish Silo/Silo.csproj -c Release -p:UseAppHost=false -o /app
 RUN mkdir /data
 

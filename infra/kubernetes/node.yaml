@@ -127,6 +127,7 @@ spec:
               cpu: 500m
               memory: 1Gi
             limits:
+              # .NET caps its heap at 75 % of this.
               memory: 2Gi
           securityContext:
             allowPrivilegeEscalation: false

@@ -9,7 +9,7 @@ internal sealed class ComposeCheck
     private static readonly HashSet<string> Fields = new(StringComparer.Ordinal)
     {
         "build", "cap_drop", "command", "depends_on", "entrypoint", "environment", "healthcheck", "image", "networks", "ports", "profiles", "read_only", "restart",
-        "security_opt", "stop_grace_period", "stop_signal", "tmpfs", "user", "volumes",
+        "pull_policy", "security_opt", "stop_grace_period", "stop_signal", "tmpfs", "user", "volumes",
     };
 
     /// <summary>What <c>kv certs</c> makes before the first start.</summary>

@@ -25,8 +25,9 @@ public sealed class DockerfileTests
         Assert.Equal(["publish", Images[name].Project, "-c", "Release", "-p:UseAppHost=false", "-o", "/app"], file.Publish);
         Assert.Equal($"""["dotnet", "{Images[name].Program}"]""", Assert.Single(file.All("ENTRYPOINT")));
         Assert.EndsWith($"""CMD ["dotnet", "{Images[name].Program}", "health"]""", Assert.Single(file.All("HEALTHCHECK")), StringComparison.Ordinal);
-        var built = ComposeFile.Load().Map("services").Where(service => service.Value.Text("image") == $"{Images[name].Name}:latest").Select(static service => service.Value.Text("build.dockerfile")).Distinct();
+        var built = ComposeFile.Load().Map("services").Where(service => service.Value.Text("image") == $"{Images[name].Name}:latest").Select(static service => service.Value.Text("build.dockerfile")).OfType<string>();
         Assert.Equal(Images[name].Path, Assert.Single(built));
+        Assert.Contains("sharing=locked", file.All("RUN")[0], StringComparison.Ordinal);
     }
 
     [Theory]
