@@ -30,7 +30,8 @@ internal sealed class ClusteringDatabase : IAsyncDisposable
             MaxPoolSize = 1,
             ApplicationName = "orleanskv clustering check",
         };
-        Place = $"{settings.Host}:{settings.Port}, database {settings.Database}";
+        var hosts = settings.Host?.Contains(':') == true ? settings.Host : $"{settings.Host}:{settings.Port}";
+        Place = $"{hosts}, database {settings.Database}";
         _source = NpgsqlDataSource.Create(settings);
     }
 

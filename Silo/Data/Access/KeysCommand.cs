@@ -77,8 +77,9 @@ internal static class KeysCommand
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             await console.SayAsync($"kv: the key {made.Id} cannot be written to the output: {exception.Message}");
-            // Once there is a first key, requests need it.
-            http.DefaultRequestHeaders.Authorization ??= new("Bearer", made.Text);
+            // The first key cannot be withdrawn, and without it everybody would be locked out.
+            if (http.DefaultRequestHeaders.Authorization is null)
+                throw new CommandException($"It is the cluster's first key, and stays in force. Keep it in a safe place: {made.Text}");
             await SendAsync(http, HttpMethod.Delete, $"{Path}/{Uri.EscapeDataString(made.Id)}", null, cancellationToken);
             throw new CommandException("It was withdrawn.");
         }

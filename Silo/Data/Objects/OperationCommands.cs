@@ -10,6 +10,9 @@ namespace OrleansKv.Silo.Data.Objects;
 /// <summary><c>kv increment</c>, <c>add</c>, <c>remove</c> and <c>update</c>: change values that merge by themselves.</summary>
 internal static class OperationCommands
 {
+    /// <summary>Less than for a value: parsed JSON takes many times the memory of its text.</summary>
+    private const int MostOperationMiB = 16;
+
     /// <summary>Makes the commands.</summary>
     public static IEnumerable<Command> Create(DataConsole console)
     {
@@ -44,7 +47,8 @@ internal static class OperationCommands
         };
         yield return Create(
             "update", "Changes a map, or any other value that merges by itself.", operation, console, isShown: false,
-            async (parsed, cancellation) => Read(await PutCommand.ReadTextAsync(parsed.GetValue(operation), console, cancellation)));
+            async (parsed, cancellation) =>
+                Read(await PutCommand.ReadTextAsync(parsed.GetValue(operation), MostOperationMiB, console, cancellation)));
     }
 
     /// <summary>The same operation as the client makes it.</summary>

@@ -52,7 +52,7 @@ internal static class PutCommand
                 else
                 {
                     bytes = parsed.GetValue(file) is { } source ? LimitedInput.ReadFile(source.FullName, Cluster.MostValueMiB)
-                        : await ReadTextAsync(parsed.GetValue(value), console, cancellationToken);
+                        : await ReadTextAsync(parsed.GetValue(value), Cluster.MostValueMiB, console, cancellationToken);
                 }
 
                 if (parsed.GetValue(absent)) options = options with { Condition = KvCondition.Absent };
@@ -131,12 +131,13 @@ internal static class PutCommand
             : TimeSpan.FromSeconds(Math.Max(1, Math.Ceiling((expires - DateTimeOffset.UtcNow).TotalSeconds)));
 
     /// <summary>What stands on the command line, or else on standard input.</summary>
-    public static async Task<ReadOnlyMemory<byte>> ReadTextAsync(string? text, DataConsole console, CancellationToken cancellationToken) =>
-        text is null ? await ReadInputAsync(console, cancellationToken) : Encoding.UTF8.GetBytes(text);
+    public static async Task<ReadOnlyMemory<byte>> ReadTextAsync(
+        string? text, int limitMiB, DataConsole console, CancellationToken cancellationToken) =>
+        text is null ? await ReadInputAsync(limitMiB, console, cancellationToken) : Encoding.UTF8.GetBytes(text);
 
-    private static async Task<ReadOnlyMemory<byte>> ReadInputAsync(DataConsole console, CancellationToken cancellationToken)
+    private static async Task<ReadOnlyMemory<byte>> ReadInputAsync(int limitMiB, DataConsole console, CancellationToken cancellationToken)
     {
         if (console.IsInputTerminal) await console.SayAsync("kv: type the value, and end it with Ctrl-D on a line of its own.");
-        return await Task.Run(() => LimitedInput.Read(console.Input, "Standard input", Cluster.MostValueMiB), cancellationToken);
+        return await Task.Run(() => LimitedInput.Read(console.Input, "Standard input", limitMiB), cancellationToken);
     }
 }

@@ -50,6 +50,15 @@ public sealed class CommandLimitTests : IAsyncLifetime
         Assert.Equal((code, 0), (result.Code, _requests));
     }
 
+    [Theory]
+    [InlineData("put", 64)]
+    [InlineData("update", 16)]
+    public async Task Standard_input_has_a_limit_too(string command, int limitMiB)
+    {
+        var result = await CommandRun.RunAsync(_door.Urls.Single(), new byte[(limitMiB << 20) + 1], false, command, "b", "k");
+        Assert.Contains($"limit of {limitMiB} MiB", result.Error, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_list_goes_on_after_many_refusals_but_does_not_wait_for_an_hour()
     {
