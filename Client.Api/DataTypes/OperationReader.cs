@@ -42,6 +42,8 @@ internal sealed class OperationReader
     private DataOperation? Read(JsonElement json)
     {
         if (json.ValueKind != JsonValueKind.Object) return Fail("", "an operation must be an object, such as {\"increment\": 1}.");
+        if (json.GetPropertyCount() == 2 && json.TryGetProperty("update", out var update) && json.TryGetProperty("retype", out var retype))
+            return Retype(update, retype);
         foreach (var member in json.EnumerateObject())
             if (member.Name is not ("increment" or "assign" or "add" or "remove" or "update"))
                 return Fail("", $"'{OperationPlace.Short(member.Name)}' is not known; known are: increment, assign, add, remove, update.");
@@ -116,6 +118,14 @@ internal sealed class OperationReader
         return names.Count > 0
             ? DataOperation.ChangeMap(fields.DrainToImmutable(), removed.DrainToImmutable())
             : Fail(".update", "no field is named.");
+    }
+
+    private DataOperation? Retype(JsonElement update, JsonElement retype)
+    {
+        if (Fields(update) is not { } map || Texts(".retype", retype) is not { } names) return null;
+        return names.Except(map.Fields.Select(static field => field.Name)).FirstOrDefault() is { } other
+            ? Fail(".retype", $"'update' has no operation for the field '{OperationPlace.Short(other)}'.")
+            : map with { Remove = [.. map.Remove.Union(names)] };
     }
 
     private DataOperation? Fail(string place, string problem)

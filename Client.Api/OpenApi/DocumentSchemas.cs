@@ -137,6 +137,7 @@ internal static class DocumentSchemas
             ["assign"] = new OpenApiSchema { Description = "What a register is to hold: any JSON." },
             ["add"] = Array(Text("What to put into a set.")),
             ["remove"] = Array(Text("What to take out of a set.")),
+            ["retype"] = Array(Text("A field of 'update' that may change its type.")),
             ["update"] = new OpenApiSchema
             {
                 Type = JsonSchemaType.Object,

@@ -6,7 +6,8 @@ namespace OrleansKv.DataTypes;
 /// <param name="Json">What a register is to hold, as JSON.</param>
 /// <param name="Add">What to put into a set. A text that is to be removed by the same operation is put in after that.</param>
 /// <param name="Remove">What to take out of a set, or the names of a map's fields that are to go, with all that is in them.</param>
-/// <param name="Fields">What to do with fields of a map, each named once, and none that is to be removed.</param>
+/// <param name="Fields">What to do with fields of a map, each named once. A field that is also to be removed changes its type: after
+/// the operation, only what it holds of other types is removed.</param>
 [GenerateSerializer, Immutable, Alias("kv.DataOperation")]
 public sealed record DataOperation(
     [property: Id(0)] DataType Type,

@@ -57,6 +57,10 @@ internal static class CellNames
         _ => throw new ArgumentOutOfRangeException(nameof(type), type, "A map has no cell of its own."),
     };
 
+    /// <summary>What the paths of a field's cells begin with, for all types but one.</summary>
+    public static IEnumerable<string> PrefixesExcept(string field, DataType type) => Enum.GetValues<DataType>()
+        .Where(other => other != type).Select(other => other == DataType.Map ? field + Field : field + LastPart(other));
+
     /// <summary>The type of value that a cell belongs to; null for a name that is none of a cell.</summary>
     public static DataType? TypeOf(ReadOnlySpan<char> cell)
     {

@@ -38,7 +38,7 @@ internal sealed class DataValues(CoordinatorServices services, DataTypeOptions o
         var own = IdOf(id);
         var plan = new OperationPlan(options, services.Options.MaxValueBytes, own);
         if (!plan.TryAdd(operation)) return (plan.Refusal, null);
-        if (await FieldTypes.CheckAsync(services, target, plan.Writes) is { } otherType) return (otherType, null);
+        if (await FieldTypes.CheckAsync(services, target, plan) is { } otherType) return (otherType, null);
         var written = withValue ? new Dictionary<string, VersionSet>(StringComparer.Ordinal) : null;
         var (error, done) = await WriteAsync(target, plan.Writes, written);
         foreach (var prefix in plan.Removals)

@@ -13,11 +13,14 @@ internal static class FieldTypes
     /// <summary>In the order in which <see cref="ValueBuilder"/> prefers them.</summary>
     private static readonly DataType[] Types = [DataType.Map, DataType.Set, DataType.Register, DataType.Counter];
 
-    public static async Task<RequestError?> CheckAsync(CoordinatorServices services, DataTarget target, IEnumerable<CellWrite> writes)
+    public static async Task<RequestError?> CheckAsync(CoordinatorServices services, DataTarget target, OperationPlan plan)
     {
         if (target.Bucket.Type != DataType.Map) return null;
-        var wanted = writes.Where(static write => write.Operation.Kind != CellOperationKind.Remove)
-            .SelectMany(static write => StemsOf(write.Path)).Distinct().ToList();
+        // A field that is retyped loses its other types in this operation.
+        var removed = plan.Removals.ToHashSet();
+        var wanted = plan.Writes.Where(static write => write.Operation.Kind != CellOperationKind.Remove)
+            .SelectMany(static write => StemsOf(write.Path)).Distinct()
+            .Where(stem => !Types.Any(type => removed.Contains(StemOf(stem, type)))).ToList();
         if (wanted.Count == 0) return null;
         // It waits for no more replicas than the write does, and leaves the write half of the time.
         var wait = Waits.Replica(services, services.Time.GetUtcNow() + Waits.Half(services, target.Deadline));

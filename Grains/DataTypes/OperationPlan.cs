@@ -93,15 +93,21 @@ internal sealed class OperationPlan(DataTypeOptions options, int maxJsonBytes, u
     {
         var (fields, remove) = (OrNone(operation.Fields), OrNone(operation.Remove));
         var named = new HashSet<string>(StringComparer.Ordinal);
+        var (removed, retyped) = (remove.ToHashSet(), new HashSet<string>());
         foreach (var field in fields)
         {
             if (!TryEnter(field?.Name, out var into, out var of)) return false;
             if (field!.Operation is null) return Refuse(of, "there is no operation");
             if (!TryAdd(field.Operation, into, of, depth + 1)) return false;
+            if (!removed.Contains(field.Name)) continue;
+            if (!HasRoom(of)) return false;
+            retyped.Add(field.Name);
+            Removals.AddRange(CellNames.PrefixesExcept(into, field.Operation.Type));
         }
 
         foreach (var name in remove)
         {
+            if (retyped.Contains(name)) continue;
             if (!TryEnter(name, out var into, out var of) || !HasRoom(of)) return false;
             Removals.Add(into);
         }

@@ -84,4 +84,7 @@ public sealed class KvOperation
     /// <summary>One operation that does what two on the same set do, one after the other.</summary>
     internal static KvOperation Join(KvOperation first, KvOperation second) =>
         ChangeSet(first.Added.Except(second.Removed).Union(second.Added), first.Removed.Union(second.Removed));
+
+    /// <summary>This map update, in which some of the updated fields may change their type. Only the HTTP transport sends it.</summary>
+    internal KvOperation Retyping(IEnumerable<string> fields) => new(DataType.Map) { Fields = Fields, Removed = [.. fields] };
 }

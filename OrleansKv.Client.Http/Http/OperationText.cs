@@ -43,6 +43,7 @@ internal static class OperationText
                     else Write(json, inner);
                 }
                 json.WriteEndObject();
+                if (!operation.Removed.IsEmpty) WriteTexts(json, "retype", operation.Removed);
                 break;
         }
         json.WriteEndObject();

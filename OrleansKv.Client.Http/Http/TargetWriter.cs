@@ -9,7 +9,7 @@ namespace OrleansKv.Client.Http;
 internal static class TargetWriter
 {
     /// <summary>A time to live that is longer is written in seconds: the API takes nine digits.</summary>
-    private const long MostMilliseconds = 999_999_999;
+    private const long MostUnits = 999_999_999;
 
     private static readonly UriCreationOptions AsWritten = new() { DangerousDisablePathAndQueryCanonicalization = true };
 
@@ -52,9 +52,10 @@ internal static class TargetWriter
     public static Uri Ring(string address) => new($"{address}/v1/cluster/ring", AsWritten);
 
     /// <summary>A time to live of whole milliseconds, or of whole seconds when it is long, as the API reads it.</summary>
-    public static string TtlOf(TimeSpan ttl) => ttl.TotalMilliseconds <= MostMilliseconds
+    public static string TtlOf(TimeSpan ttl) => ttl.TotalMilliseconds <= MostUnits
         ? string.Create(CultureInfo.InvariantCulture, $"{ttl.Ticks / TimeSpan.TicksPerMillisecond}ms")
-        : string.Create(CultureInfo.InvariantCulture, $"{ttl.Ticks / TimeSpan.TicksPerSecond}s");
+        : ttl.TotalSeconds <= MostUnits ? string.Create(CultureInfo.InvariantCulture, $"{ttl.Ticks / TimeSpan.TicksPerSecond}s")
+        : string.Create(CultureInfo.InvariantCulture, $"{Math.Ceiling(ttl.TotalMinutes):0}m");
 
     private static Uri List(string path, params (string Name, string? Value)[] parameters)
     {

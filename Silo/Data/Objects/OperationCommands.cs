@@ -60,8 +60,8 @@ internal static class OperationCommands
         _ => KvOperation.UpdateMap(map =>
         {
             foreach (var field in operation.Fields) map.Update(field.Name, Of(field.Operation));
-            foreach (var name in operation.Remove) map.RemoveField(name);
-        }),
+            foreach (var name in operation.Remove.Except(operation.Fields.Select(static field => field.Name))) map.RemoveField(name);
+        }).Retyping(operation.Remove.Intersect(operation.Fields.Select(static field => field.Name))),
     };
 
     private static Argument<string[]> Elements() => new("ELEMENT") { Description = "The texts.", Arity = ArgumentArity.OneOrMore };

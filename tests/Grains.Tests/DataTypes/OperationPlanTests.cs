@@ -48,7 +48,7 @@ public sealed class OperationPlanTests
         { "update.a: there is no operation.", Field("a", null!) },
         { "update[\"a b\"].add[0]: there is no text.", Field("a b", DataOperation.ChangeSet([null!], [])) },
         { "update: there is a field without a name.", DataOperation.ChangeMap([null!], []) },
-        { "update.a: the field is named twice.", DataOperation.ChangeMap([new FieldOperation("a", DataOperation.Increment(1))], ["a"]) },
+        { "update.a: the field is named twice.", DataOperation.ChangeMap([], ["a", "a"]) },
     };
 
     [Theory]
