@@ -1,7 +1,11 @@
-using System.IO.Pipelines;
 using System.Net.Http.Headers;
+using System.Text.Json;
+using OrleansKv.Client;
+using OrleansKv.Client.Api;
+using OrleansKv.Client.Api.Buckets;
+using OrleansKv.Client.Http;
+using OrleansKv.DataTypes;
 using OrleansKv.Silo.Data.Files;
-using OrleansKv.Silo.Plans;
 
 namespace OrleansKv.Silo.Data.Export;
 
@@ -9,36 +13,50 @@ namespace OrleansKv.Silo.Data.Export;
 internal static class BucketExport
 {
     private static readonly MediaTypeWithQualityHeaderValue JsonLines = new("application/x-ndjson");
-    private static readonly StreamPipeReaderOptions Options = new(bufferSize: 256 * 1024, minimumReadSize: 64 * 1024);
+
+    /// <summary>"." and ".." are names of buckets too.</summary>
+    private static readonly UriCreationOptions AsWritten = new() { DangerousDisablePathAndQueryCanonicalization = true };
+
+    /// <summary>Lists all buckets.</summary>
+    /// <exception cref="CommandException">The access key may not export all buckets.</exception>
+    public static async Task<string[]> ListAsync(Cluster cluster, CancellationToken cancellationToken)
+    {
+        const string scope = "all buckets (*). To export only some, name them";
+        var names = await AskAsync(
+            () => cluster.Client.ListBucketsAsync(cancellationToken).ToArrayAsync(cancellationToken).AsTask(), scope, cancellationToken);
+        if (cluster.Http.DefaultRequestHeaders.Authorization is null) return names;
+        // The list leaves out the buckets that the key may not list. Only a right on all buckets covers a name that nobody has chosen.
+        using var probe = await AskAsync(
+            () => OpenAsync(cluster, $"-{Guid.NewGuid():N}", "true", cancellationToken), scope, cancellationToken);
+        return names;
+    }
 
     /// <summary>Reads them.</summary>
     /// <param name="cluster">The cluster.</param>
     /// <param name="bucket">The bucket.</param>
+    /// <param name="withProperties">Whether its properties are written before its keys.</param>
     /// <param name="write">Takes each key.</param>
     /// <param name="cancellationToken">Ends it.</param>
     /// <returns>What the cluster says of values that it could not read.</returns>
     /// <exception cref="CommandException">The cluster refused it, or the stream is not whole.</exception>
     public static async Task<IReadOnlyList<string>> ReadAsync(
-        Cluster cluster, string bucket, Func<Entry, ValueTask> write, CancellationToken cancellationToken)
+        Cluster cluster, string bucket, bool withProperties, Func<Entry, ValueTask> write, CancellationToken cancellationToken)
     {
-        var properties = await cluster.Client.GetBucketAsync(bucket, cancellationToken);
+        var properties = await AskAsync(() => cluster.Client.GetBucketAsync(bucket, cancellationToken), bucket, cancellationToken);
         // Where values expire unless they say otherwise, those that never do have to say so.
         var never = properties.Ttl is null ? default(DateTimeOffset?) : EntryValue.Never;
         // What merges by itself is written as the operation that makes it: that tells the types of a map's fields too.
         var form = properties.Type is null ? "true" : "operations";
-        using var request = new HttpRequestMessage(HttpMethod.Get, $"v1/buckets/{Uri.EscapeDataString(bucket)}/keys?values={form}");
-        request.Headers.Accept.Add(JsonLines);
-        using var response = await cluster.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
-        if (!response.IsSuccessStatusCode)
+        using var response = await AskAsync(() => OpenAsync(cluster, bucket, form, cancellationToken), bucket, cancellationToken);
+        if (withProperties)
         {
-            var body = await response.Content.ReadAsStringAsync(cancellationToken);
-            throw new CommandException(
-                PlanClient.DetailOf(body) ?? $"The cluster answers {(int)response.StatusCode} when it is asked for the keys of {bucket}.",
-                Failures.ExitCodeOf((int)response.StatusCode));
+            var json = JsonSerializer.SerializeToUtf8Bytes(BucketDocument.Of(properties), ApiJson.Default.BucketDocument);
+            await write(Entry.OfProperties(bucket, json));
         }
 
-        var reader = PipeReader.Create(await response.Content.ReadAsStreamAsync(cancellationToken), Options);
-        await using var rows = JsonLinesReader.ReadAsync(reader, bucket, cancellationToken).GetAsyncEnumerator(cancellationToken);
+        var stream = await response.Content.ReadAsStreamAsync(cancellationToken);
+        var records = new JsonRecords(new EntryFile(bucket, null, null, null, null));
+        await using var rows = JsonLinesReader.ReadAsync(stream, records, cancellationToken).GetAsyncEnumerator(cancellationToken);
         var unread = new List<string>();
         while (await NextAsync(rows, bucket))
         {
@@ -51,10 +69,35 @@ internal static class BucketExport
             if (rows.Current.Entry is not { } entry)
                 throw new CommandException(
                     $"The cluster's list of the keys of {bucket} cannot be read: line {rows.Current.Line}, {rows.Current.Problem}");
-            await write(entry with { Values = [.. entry.Values.Select(value => Plain(value, never))] });
+            var isLiteral = properties.Type is null && entry.Values.Any(static value => value.ContentType == DataText.OperationMediaType);
+            await write(entry with { IsLiteral = isLiteral, Values = [.. entry.Values.Select(value => Plain(value, never))] });
         }
 
         return unread;
+    }
+
+    private static async Task<HttpResponseMessage> OpenAsync(
+        Cluster cluster, string bucket, string form, CancellationToken cancellationToken)
+    {
+        var target = $"{cluster.Http.BaseAddress!.AbsoluteUri}v1/buckets/{Uri.EscapeDataString(bucket)}/keys?values={form}";
+        using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(target, AsWritten));
+        request.Headers.Accept.Add(JsonLines);
+        var response = await cluster.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
+        if (response.IsSuccessStatusCode) return response;
+        using (response) throw await HttpErrors.ReadAsync(response, 0, cancellationToken);
+    }
+
+    /// <summary>Waits for the rate limit, and names the rights that are needed.</summary>
+    private static async Task<T> AskAsync<T>(Func<Task<T>> request, string scope, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await Patience.WithinRateAsync(request, cancellationToken);
+        }
+        catch (KvException exception) when (exception.Code == KvCodes.Forbidden)
+        {
+            throw new CommandException($"The access key lacks a right. The export needs 'list' and 'read' on {scope}.");
+        }
     }
 
     /// <summary>Tells a failure of the cluster from one of the file that is written.</summary>

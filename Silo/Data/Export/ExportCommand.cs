@@ -13,7 +13,8 @@ internal static class ExportCommand
     /// <summary>Makes the command.</summary>
     public static Command Create(DataConsole console)
     {
-        var bucket = new Argument<string?>("BUCKET") { Description = "The bucket; all when left out.", Arity = ArgumentArity.ZeroOrOne };
+        var bucket = new Argument<string[]>("BUCKET") { Description = "The buckets; all when left out.", Arity = ArgumentArity.ZeroOrMore };
+        var properties = new Option<bool>("--properties") { Description = "Writes each bucket's properties too, which an import sets." };
         var format = new Option<FileFormat>("--format")
         {
             Description = "jsonl, or csv for spreadsheets.",
@@ -22,25 +23,25 @@ internal static class ExportCommand
         };
         var file = new Option<FileInfo?>("--file") { Description = "The file; standard output when left out.", HelpName = "FILE" };
         return DataCommand.Create(
-            "export", "Writes keys with their values, for kv import and other programs.", [bucket, format, file], console,
+            "export", "Writes keys with their values, for kv import and other programs.", [bucket, format, file, properties], console,
             async (parsed, cluster, cancellationToken) =>
         {
-            var from = parsed.GetValue(bucket) is { } only ? AsyncEnumerable.Repeat(only, 1)
-                : cluster.Client.ListBucketsAsync(cancellationToken);
+            var from = parsed.GetValue(bucket) is { Length: > 0 } named ? named : await BucketExport.ListAsync(cluster, cancellationToken);
             var (watch, keys, unread) = (Stopwatch.StartNew(), 0L, new List<string>());
             var progress = new ProgressLine(console.Error, console.IsErrorTerminal);
             await WriteAsync(parsed.GetValue(file), console, async output =>
             {
                 await using IEntryWriter writer = parsed.GetValue(format) == FileFormat.Csv ? new CsvEntryWriter(output)
                     : new JsonLinesWriter(output);
-                await foreach (var name in from)
+                foreach (var name in from)
                 {
                     unread.AddRange(await BucketExport.ReadAsync(
                         cluster,
                         name,
+                        parsed.GetValue(properties),
                         entry =>
                         {
-                            keys++;
+                            if (!entry.IsProperties) keys++;
                             progress.Show(() => RateText.Of(keys, "keys", watch.Elapsed, null));
                             return writer.WriteAsync(entry, cancellationToken);
                         },

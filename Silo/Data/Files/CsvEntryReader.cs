@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
-using CsvHelper;
 using CsvHelper.Configuration;
 using OrleansKv.Silo.Data.Screen;
 
@@ -41,10 +40,8 @@ internal sealed class CsvEntryReader
         if (valueColumn is not null) (_base64Column, _typeColumn, _expiryColumn, _siblingColumn) = (-1, -1, -1, -1);
         _isTable = _valueColumn < 0 && _base64Column < 0;
         if (valueColumn is not null && _valueColumn < 0)
-            throw new CommandException($"There is no column '{valueColumn}'; there are {string.Join(", ", layout.Columns)}.");
-        if (bucket is null && (_isTable || _bucketColumn < 0))
-            throw new CommandException(
-                "The file does not say into which bucket its keys go: name it with --bucket.", ExitCode.WrongCommandLine);
+            throw new CommandException($"There is no column '{valueColumn}'; there are {FieldText.Names(layout.Columns)}.");
+        if (bucket is null && (_isTable || _bucketColumn < 0)) throw EntryFile.NoBucket();
         if (_isTable || valueColumn is not null) return;
 
         // A misspelt column of expiries that is passed over would have values live for ever.
@@ -52,7 +49,7 @@ internal sealed class CsvEntryReader
         var others = layout.Columns.Where((name, i) => name.Length > 0 && !known.Contains(i)).ToList();
         if (others.Count == 0) return;
         throw new CommandException(
-            $"There are columns beside the values that have no meaning: {string.Join(", ", others)}. "
+            $"There are columns beside the values that have no meaning: {string.Join(", ", others.Take(30).Select(FieldText.Short))}. "
             + "To leave them out, name the values with --value-column.");
     }
 
@@ -65,10 +62,11 @@ internal sealed class CsvEntryReader
         {
             if (_stray is null || IsOpened(found.Field)) _stray = found.Field;
         };
-        using var parser = new CsvParser(text, configuration);
+        using var rows = new CsvRows(text, configuration);
+        var (parser, heldLength) = (rows.Parser, 0L);
         FileRow? held = null;
         (string Bucket, string Key) broken = default;
-        while (await ReadRowAsync(parser))
+        while (await rows.NextAsync())
         {
             cancellationToken.ThrowIfCancellationRequested();
             if (parser.Row <= _layout.HeaderRow) continue;
@@ -78,6 +76,18 @@ internal sealed class CsvEntryReader
             var row = Read(cells, line, out var sibling);
             var name = (Bucket: BucketOf(cells), Key: KeyOf(cells));
             var isHeld = held is { Entry: { } first } && (first.Bucket, first.Key) == name;
+            if (IsCutOff(cells, rows.LacksLineEnd))
+            {
+                const string problem = "the row is cut off: each row of an export has all columns and a line end.";
+                (row, sibling) = (new FileRow(line, null, problem), 0);
+                // Without its whole key, the row may have been one more sibling.
+                isHeld |= cells.Length <= _layout.KeyColumn + 1;
+            }
+
+            heldLength = (sibling > 1 ? heldLength : 0) + (row.Entry?.Length ?? 0);
+            if (sibling > Entry.MaxValues || heldLength > InputBuffer.MaxRecordBytes)
+                throw new CommandException(
+                    $"Line {line}: the key is over the limit of {Entry.MaxValues} siblings or {InputBuffer.MaxRecordBytes >> 20} MiB.");
             if (sibling > 1 && isHeld && held is { Entry: { } begun } && begun.Values.Length == sibling - 1)
             {
                 held = held.Value with { Entry = begun with { Values = begun.Values.AddRange(row.Entry!.Values) } };
@@ -104,18 +114,9 @@ internal sealed class CsvEntryReader
 
     private static bool IsOpened(string field) => field.AsSpan().TrimStart().StartsWith('"');
 
-    private static async Task<bool> ReadRowAsync(CsvParser parser)
-    {
-        try
-        {
-            return await parser.ReadAsync();
-        }
-        catch (MaxFieldSizeException)
-        {
-            throw new CommandException(
-                $"Line {parser.RawRow + 1}: a quotation mark is not closed, and the rest of the file would be one value.");
-        }
-    }
+    private bool IsCutOff(string[] cells, bool lacksLineEnd) => _layout.IsAsExported
+        ? lacksLineEnd || cells.Length < _layout.Columns.Length
+        : _isExport && lacksLineEnd && cells.Length < _layout.Columns.Length;
 
     private FileRow Read(string[] cells, long line, out int sibling)
     {
@@ -136,7 +137,7 @@ internal sealed class CsvEntryReader
         }
 
         var key = KeyOf(cells);
-        if (key.Length == 0) return Failed(_layout.KeyColumn, "the row has no key.");
+        if (key.Length == 0 && CellOf(cells, _typeColumn) != Entry.PropertiesType) return Failed(_layout.KeyColumn, "the row has no key.");
         var bucket = BucketOf(cells);
         if (bucket.Length == 0) return Failed(_bucketColumn, "the row has no bucket: name one with --bucket.");
         if (_isTable) return new FileRow(line, new Entry(bucket, key, [new EntryValue(ObjectOf(cells), "application/json", null)]), null);
@@ -151,13 +152,13 @@ internal sealed class CsvEntryReader
         if (!Convert.TryFromBase64String(base64, bytes, out var length)) return Failed(_base64Column, "this is no base64.");
         var number = CellOf(cells, _siblingColumn).Trim();
         if (number.Length > 0 && !TryReadNumber(number, out sibling))
-            return Failed(_siblingColumn, $"'{number}' is no number of a sibling: it is 1, 2 and so on, or empty.");
+            return Failed(_siblingColumn, $"'{FieldText.Short(number)}' is no number of a sibling: it is 1, 2 and so on, or empty.");
         var type = TextOf(CellOf(cells, _typeColumn));
         var value = new EntryValue(
             base64.Length > 0 ? bytes.AsMemory(0, length) : Encoding.UTF8.GetBytes(TextOf(text)),
             type.Length > 0 ? type : null,
             expires);
-        return new FileRow(line, new Entry(bucket, key, [value]), null);
+        return new FileRow(line, new Entry(bucket, key, [value]) { IsLiteral = sibling > 0 }, null);
 
         FileRow Failed(int? column, string problem)
         {
@@ -194,7 +195,7 @@ internal sealed class CsvEntryReader
 
     private string KeyOf(string[] cells) => TextOf(CellOf(cells, _layout.KeyColumn));
 
-    private string BucketOf(string[] cells) => _bucket ?? CellOf(cells, _bucketColumn).Trim();
+    private string BucketOf(string[] cells) => _bucket ?? TextOf(CellOf(cells, _bucketColumn).Trim());
 
     private string TextOf(string cell) => _isExport ? CsvFields.FromCell(cell) : cell;
 

@@ -25,17 +25,18 @@ internal sealed class CsvEntryWriter : IEntryWriter
     /// <inheritdoc/>
     public async ValueTask WriteAsync(Entry entry, CancellationToken cancellationToken)
     {
+        var isLarge = entry.IsLarge;
         foreach (var (i, value) in entry.Values.Index())
         {
-            // A character that stands for bytes that are no text when a file is read cannot be written as itself.
-            var text = ValueText.Of(value.Bytes) is { } valid && !valid.Contains(TextInput.Invalid) ? valid : null;
-            _csv.WriteField(entry.Bucket);
+            // What stands for bytes that are no text when a file is read cannot be written as itself.
+            var text = !isLarge && ValueText.Of(value.Bytes) is { } valid && !valid.Contains(TextInput.Invalid) ? valid : null;
+            _csv.WriteField(CsvFields.ToFirstCell(entry.Bucket));
             _csv.WriteField(CsvFields.ToCell(entry.Key));
             _csv.WriteField(text is null ? "" : CsvFields.ToCell(text));
             _csv.WriteField(text is null ? Convert.ToBase64String(value.Bytes.Span) : "");
             _csv.WriteField(value.ContentType is { } type ? CsvFields.ToCell(type) : "");
             _csv.WriteField(value.Expires is { } expires ? FieldText.OfExpiry(expires) : "");
-            _csv.WriteField(entry.Values.Length == 1 ? "" : (i + 1).ToString(CultureInfo.InvariantCulture));
+            _csv.WriteField(entry.Values.Length == 1 && !entry.IsLiteral ? "" : (i + 1).ToString(CultureInfo.InvariantCulture));
             await _csv.NextRecordAsync();
         }
     }

@@ -19,25 +19,40 @@ internal sealed record CsvLayout(string Separator, int HeaderRow, ImmutableArray
     private static readonly string[] Separators = [",", ";", "\t", "|"];
 
     /// <summary>Names of columns that have the keys, the surest first.</summary>
-    private static readonly string[] UsualKeys = [CsvFields.Key, "id"];
+    public static readonly string[] UsualKeys = [CsvFields.Key, "id"];
+
+    /// <summary>Whether the file starts exactly as an export does. Then each row must have all columns and a line end.</summary>
+    public bool IsAsExported { get; private init; }
 
     /// <summary>Finds it.</summary>
     /// <param name="sample">How the file begins.</param>
     /// <param name="keyColumn">The name of the column with the keys; null: a usual one.</param>
+    /// <param name="isWhole">Whether the sample is the whole file.</param>
     /// <exception cref="CommandException">There is no such column, or two; the message says which there are.</exception>
-    public static CsvLayout Find(string sample, string? keyColumn)
+    public static CsvLayout Find(string sample, string? keyColumn, bool isWhole)
     {
         var rows = Separators.ToDictionary(static separator => separator, separator => RowsOf(sample, separator));
+        // The last row of a sample may be incomplete.
+        foreach (var found in rows.Values.Where(all => !isWhole && all.Count is > 0 and < MostRows)) found.RemoveAt(found.Count - 1);
+        if (!isWhole && rows.Values.All(static found => found.Count == 0))
+        {
+            var problem = $"The first row is over the limit of {TextInput.SampleLength >> 10} KiB for a CSV header.";
+            throw new CommandException($"{problem} {OtherFormats.ByContent(sample)}".TrimEnd());
+        }
+
         // A word of the data may be the name of a column, too: the first row with one counts, and above it are titles at most.
         var best = (keyColumn is null ? UsualKeys : [keyColumn])
             .SelectMany(name => Separators.Select(separator => At(separator, rows[separator], name))).OfType<CsvLayout>()
             .OrderBy(static layout => layout.HeaderRow).ThenByDescending(static layout => layout.Columns.Length).FirstOrDefault();
         if (best is null || rows[best.Separator].TakeWhile(row => row.Row < best.HeaderRow).Any(row => Filled(row.Cells) >= Filled(best.Columns)))
             throw new CommandException(
-                NoKeys([.. rows.Values.SelectMany(static found => found).Select(static row => row.Cells)], keyColumn));
+                OtherFormats.ByContent(sample)
+                ?? NoKeys([.. rows.Values.SelectMany(static found => found).Select(static row => row.Cells)], keyColumn));
         var twice = best.Columns.Where(static name => name.Length > 0).GroupBy(static name => name, StringComparer.OrdinalIgnoreCase)
             .FirstOrDefault(static same => same.Count() > 1);
-        return twice is null ? best : throw new CommandException($"Two columns have the name '{twice.Key}': give each its own.");
+        return twice is null
+            ? best with { IsAsExported = sample.StartsWith($"{string.Join(',', CsvFields.All)}\r\n", StringComparison.Ordinal) }
+            : throw new CommandException($"Two columns have the name '{FieldText.Short(twice.Key)}': give each its own.");
     }
 
     /// <summary>The index of a column; -1 when there is none.</summary>
@@ -77,8 +92,7 @@ internal sealed record CsvLayout(string Separator, int HeaderRow, ImmutableArray
     private static string NoKeys(List<string[]> rows, string? keyColumn)
     {
         var widest = rows.MaxBy(Filled) ?? [];
-        var names = string.Join(
-            ", ", widest.Where(static cell => !string.IsNullOrWhiteSpace(cell)).Select(static cell => $"'{cell.Trim()}'"));
+        var names = FieldText.Names(widest.Select(static cell => cell.Trim()).Where(static cell => cell.Length > 0));
         return keyColumn is null
             ? $"Which column has the keys? The file has {names}. Name the column with --key-column, or call it 'key'."
             : $"There is no column '{keyColumn}'. The file has {names}.";

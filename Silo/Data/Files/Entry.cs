@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Silo.Data.Files;
 
@@ -8,8 +9,26 @@ namespace OrleansKv.Silo.Data.Files;
 /// <param name="Values">Its values: several where it has siblings.</param>
 internal sealed record Entry(string Bucket, string Key, ImmutableArray<EntryValue> Values)
 {
-    /// <summary>The bytes of all values.</summary>
-    public long Length => Values.Sum(static value => (long)value.Bytes.Length);
+    /// <summary>Marks the properties of a bucket. They are the value of the empty key, which no bucket has.</summary>
+    public const string PropertiesType = "application/vnd.orleanskv.bucket+json";
+
+    /// <summary>The most values of a key that are read.</summary>
+    public const int MaxValues = 2 * VersioningOptions.MaxSiblingsLimit;
+
+    /// <summary>Whether a value with the media type of an operation is only bytes. Files write it as a single sibling.</summary>
+    public bool IsLiteral { get; init; }
+
+    /// <summary>Whether this is no key but the properties of its bucket.</summary>
+    public bool IsProperties => Key.Length == 0 && Values is [{ ContentType: PropertiesType }];
+
+    /// <summary>About how many bytes it has.</summary>
+    public long Length => Bucket.Length + Key.Length + Values.Sum(static value => value.Bytes.Length + (value.ContentType?.Length ?? 0L));
+
+    /// <summary>Whether its text is written in base64 too. Escapes could make it six times as long, and too long to be read.</summary>
+    public bool IsLarge => Length > 24 << 20;
+
+    /// <summary>The properties of a bucket, in JSON as the API has them.</summary>
+    public static Entry OfProperties(string bucket, byte[] json) => new(bucket, "", [new EntryValue(json, PropertiesType, null)]);
 }
 
 /// <summary>A value as a file has it.</summary>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using OrleansKv.Silo.Data.Screen;
 
 namespace OrleansKv.Silo.Data.Files;
 
@@ -30,7 +31,15 @@ internal static partial class FieldText
     }
 
     /// <summary>What an expiry must look like, for messages.</summary>
-    public static string ExpiryProblem(string text) => $"'{text}' is no time: write it as 2026-12-31T00:00:00Z, or {EntryValue.NeverText}.";
+    public static string ExpiryProblem(string text) =>
+        $"'{Short(text)}' is no time: write it as 2026-12-31T00:00:00Z, or {EntryValue.NeverText}.";
+
+    /// <summary>Text of a file as a message quotes it.</summary>
+    public static string Short(string text) => TerminalText.OneLine(TerminalText.Cut(text, 60).Replace(TextInput.Invalid, "?"));
+
+    /// <summary>The first names of columns or fields, for messages.</summary>
+    public static string Names(IEnumerable<string> names) =>
+        string.Join(", ", names.Take(31).Select(static (name, i) => i < 30 ? $"'{Short(name)}'" : "…").DefaultIfEmpty("none"));
 
     [GeneratedRegex(@"^\s*\d{4}-\d{2}-\d{2}[T ]\d{2}:\d{2}(:\d{2}(\.\d+)?)?\s?(Z|[+-]\d{2}:?\d{2})\s*$", RegexOptions.IgnoreCase)]
     private static partial Regex Iso();

@@ -5,7 +5,7 @@ using OrleansKv.Silo.Data.Screen;
 
 namespace OrleansKv.Silo.Data.Files;
 
-/// <summary>Writes JSON lines as <see cref="JsonLinesReader"/> reads them.</summary>
+/// <summary>Writes JSON lines as <see cref="JsonEntryReader"/> reads them.</summary>
 internal sealed class JsonLinesWriter(Stream output) : IEntryWriter
 {
     private const int FlushLength = 256 * 1024;
@@ -35,15 +35,25 @@ internal sealed class JsonLinesWriter(Stream output) : IEntryWriter
         _json.Reset(_lines);
         _json.WriteStartObject();
         _json.WriteString("bucket"u8, entry.Bucket);
-        _json.WriteString("key"u8, entry.Key);
-        if (entry.Values is [var only]) WriteFields(only);
+        var isLarge = entry.IsLarge;
+        if (entry.IsProperties)
+        {
+            _json.WritePropertyName("properties"u8);
+            _json.WriteRawValue(entry.Values[0].Bytes.Span);
+        }
+        else if (entry is { IsLiteral: false, Values: [var only] })
+        {
+            _json.WriteString("key"u8, entry.Key);
+            WriteFields(only, isLarge);
+        }
         else
         {
+            _json.WriteString("key"u8, entry.Key);
             _json.WriteStartArray("siblings"u8);
             foreach (var value in entry.Values)
             {
                 _json.WriteStartObject();
-                WriteFields(value);
+                WriteFields(value, isLarge);
                 _json.WriteEndObject();
             }
 
@@ -55,9 +65,9 @@ internal sealed class JsonLinesWriter(Stream output) : IEntryWriter
         _lines.Write("\n"u8);
     }
 
-    private void WriteFields(EntryValue value)
+    private void WriteFields(EntryValue value, bool isLarge)
     {
-        if (Utf8.IsValid(value.Bytes.Span)) _json.WriteString("value"u8, value.Bytes.Span);
+        if (!isLarge && Utf8.IsValid(value.Bytes.Span)) _json.WriteString("value"u8, value.Bytes.Span);
         else _json.WriteBase64String("base64"u8, value.Bytes.Span);
         if (value.ContentType is { } type) _json.WriteString("contentType"u8, type);
         if (value.Expires is { } expires) _json.WriteString("expires"u8, FieldText.OfExpiry(expires));

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Globalization;
+using System.IO.Compression;
 using System.IO.Pipelines;
 using System.Text;
 
@@ -7,6 +8,7 @@ namespace OrleansKv.Silo.Data.Files;
 
 /// <summary>
 /// Opens text as people and programs save it: with or without a byte-order mark, in UTF-8, UTF-16, UTF-32 or a code page that was named.
+/// It may be compressed with gzip.
 /// </summary>
 /// <param name="Reader">The file from its first character on.</param>
 /// <param name="Encoding">Its encoding. What is not valid in it becomes <see cref="Invalid"/>.</param>
@@ -14,15 +16,17 @@ namespace OrleansKv.Silo.Data.Files;
 /// <param name="IsWhole">Whether the sample is all of it.</param>
 internal sealed record TextInput(PipeReader Reader, Encoding Encoding, string Sample, bool IsWhole)
 {
-    /// <summary>Stands for bytes that are no text. Unicode never gives this character a meaning, so no file has it.</summary>
-    public const char Invalid = '\uFDD0';
+    /// <summary>Stands for bytes that are no text. Several noncharacters, because a key may have any one of them.</summary>
+    public const string Invalid = "\uFDD0\uFDEF\uFDD7\uFDE3";
 
     /// <summary>What to do about it, for messages.</summary>
     public const string InvalidProblem =
         "this is not UTF-8. Save the file as UTF-8, or name its code page: "
         + "--encoding windows-1252 for Western Europe, windows-1251 for Cyrillic.";
 
-    private const int SampleLength = 64 * 1024;
+    /// <summary>The most bytes of a sample.</summary>
+    public const int SampleLength = 64 * 1024;
+
     private static readonly StreamPipeReaderOptions Options = new(bufferSize: SampleLength, minimumReadSize: SampleLength / 4);
 
     /// <summary>Encodings that a file can say by its first bytes. UTF-32 is first: it begins as UTF-16 does.</summary>
@@ -36,7 +40,16 @@ internal sealed record TextInput(PipeReader Reader, Encoding Encoding, string Sa
     {
         var reader = PipeReader.Create(stream, Options);
         var read = await reader.ReadAtLeastAsync(SampleLength, cancellationToken);
+        if (new SequenceReader<byte>(read.Buffer).IsNext([0x1F, 0x8B]))
+        {
+            // GZipStream reports data that is cut off only with UseStrictValidation, which Directory.Build.props sets.
+            reader.AdvanceTo(read.Buffer.Start);
+            reader = PipeReader.Create(new GZipStream(reader.AsStream(), CompressionMode.Decompress), Options);
+            read = await reader.ReadAtLeastAsync(SampleLength, cancellationToken);
+        }
+
         var head = read.Buffer.Slice(0, Math.Min(read.Buffer.Length, SampleLength)).ToArray();
+        if (OtherFormats.BySignature(head) is { } refusal) throw new CommandException(refusal);
         var marked = Array.Find(Marked, known => head.AsSpan().StartsWith(known.Preamble));
         var mark = marked?.Preamble.Length ?? 0;
         var found = marked ?? encoding ?? Unmarked(head);
@@ -53,7 +66,7 @@ internal sealed record TextInput(PipeReader Reader, Encoding Encoding, string Sa
         var number = name.StartsWith("cp", StringComparison.OrdinalIgnoreCase) ? name[2..] : name;
         try
         {
-            var (encoder, decoder) = (EncoderFallback.ExceptionFallback, new DecoderReplacementFallback($"{Invalid}"));
+            var (encoder, decoder) = (EncoderFallback.ExceptionFallback, new DecoderReplacementFallback(Invalid));
             return int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var page)
                 ? Encoding.GetEncoding(page, encoder, decoder) : Encoding.GetEncoding(name, encoder, decoder);
         }
@@ -66,12 +79,12 @@ internal sealed record TextInput(PipeReader Reader, Encoding Encoding, string Sa
     }
 
     /// <summary>The file as UTF-8.</summary>
-    public PipeReader ToUtf8() => Encoding.CodePage == Encoding.UTF8.CodePage ? Reader
-        : PipeReader.Create(Encoding.CreateTranscodingStream(Reader.AsStream(), Encoding, Encoding.UTF8), Options);
+    public Stream ToUtf8() => Encoding.CodePage == Encoding.UTF8.CodePage ? Reader.AsStream()
+        : Encoding.CreateTranscodingStream(Reader.AsStream(), Encoding, Encoding.UTF8);
 
     /// <summary>The file as text.</summary>
     public TextReader ToText() =>
-        new StreamReader(Reader.AsStream(), Encoding, detectEncodingFromByteOrderMarks: false, bufferSize: SampleLength);
+        new StreamReader(Reader.AsStream(), Encoding, detectEncodingFromByteOrderMarks: false, bufferSize: SampleLength / 8);
 
     /// <summary>Text in UTF-16 is full of zero bytes, also where it lacks the mark; in UTF-8 and code pages there is none.</summary>
     private static Encoding Unmarked(ReadOnlySpan<byte> head)

@@ -1,48 +1,75 @@
 using System.Collections.Immutable;
+using System.Text.Json;
 using OrleansKv.Client;
 using OrleansKv.Client.Api.Buckets;
 using OrleansKv.Client.Api.DataTypes;
+using OrleansKv.Client.Http;
 using OrleansKv.DataTypes;
 using OrleansKv.Silo.Data.Objects;
+using CoordinationOptions = OrleansKv.Coordination.CoordinationOptions;
 
 namespace OrleansKv.Silo.Data.Import;
 
 /// <summary>
-/// Brings values that merge by themselves into a cluster. A file has the operation that makes a value where there is none, so another value
-/// is deleted first; what others write meanwhile stays.
+/// Brings values that merge by themselves into a cluster. It writes the file's value over the stored one, and only then
+/// removes what the file does not have. So no failure leaves a key without a value.
 /// </summary>
 /// <param name="client">The cluster.</param>
 /// <param name="keepsExisting">Whether a key that has another value stays as it is.</param>
 internal sealed class DataImporter(IKvClient client, bool keepsExisting)
 {
+    private static readonly DataTypeOptions DefaultLimits = new();
+    private static readonly int DefaultValueBytes = new CoordinationOptions().MaxValueBytes;
+
     /// <summary>Imports a value.</summary>
     /// <exception cref="KvException">The operation is none, or the cluster refused it, or did not take it for minutes.</exception>
     public async Task<ImportOutcome> ImportAsync(string bucket, string key, ReadOnlyMemory<byte> json, CancellationToken cancellationToken)
     {
         if (!OperationReader.TryRead(json, out var operation, out var problem)) throw new KvException(KvCodes.InvalidArgument, problem);
-        var read = await TryAsync(() => client.GetAsync(bucket, key, null, cancellationToken), cancellationToken);
+        var wanted = ValueOf(operation)
+            ?? throw new KvException(KvCodes.InvalidArgument, "The operation makes no value, and an import does not delete keys.");
+        var read = await ReadAsync();
         if (read.IsFound)
         {
-            if (ValueOf(operation) is { } value && read.Value!.Bytes.Span.SequenceEqual(DataText.ValueOf(value)))
-                return ImportOutcome.Unchanged;
+            if (read.Siblings is [var only] && only.Bytes.Span.SequenceEqual(DataText.ValueOf(wanted))) return ImportOutcome.Unchanged;
             if (keepsExisting) return ImportOutcome.Kept;
-            // Nothing is deleted that could not be replaced.
-            var type = (await TryAsync(() => client.GetBucketAsync(bucket, cancellationToken), cancellationToken)).Type;
+            var type = (await Patience.TryAsync(() => client.GetBucketAsync(bucket, cancellationToken), cancellationToken)).Type;
             if (type != operation.Type)
                 throw new KvException(
                     KvCodes.InvalidArgument, $"The bucket has {NameOf(type)}, and the file has {NameOf(operation.Type)}.");
-            await TryAsync(() => client.DeleteAsync(bucket, key, null, cancellationToken), cancellationToken);
         }
 
-        foreach (var piece in OperationPieces.Of(operation))
+        var (stored, isBegun) = (JsonOf(read), false);
+        try
         {
-            // All tries have one name, so that it counts once.
-            var options = new KvUpdateOptions { Id = Guid.NewGuid().ToString("N") };
-            var change = OperationCommands.Of(piece);
-            await TryAsync(() => client.UpdateAsync(bucket, key, change, options, cancellationToken), cancellationToken);
+            await SendAsync(DataChanges.Writes(wanted, stored));
+        }
+        catch (KvException refusal) when (refusal.Code == KvCodes.PartlyDone || (isBegun && refusal.Status is 400 or 409 or 413))
+        {
+            await SendAsync(DataChanges.Undo(wanted, stored));
+            throw new KvException(
+                refusal.Code, $"{refusal.Message} The import removed the elements and fields that it had added.", refusal);
         }
 
+        if (!read.IsFound) return ImportOutcome.Written;
+        await SendAsync(DataChanges.Removals(wanted, stored));
+        if (wanted.Type == DataType.Map) await SendAsync(DataChanges.Corrections(wanted, JsonOf(await ReadAsync())));
         return ImportOutcome.Written;
+
+        Task<KvGetResult> ReadAsync() => Patience.TryAsync(() => client.GetAsync(bucket, key, null, cancellationToken), cancellationToken);
+
+        async Task SendAsync(DataOperation? change)
+        {
+            if (change is null) return;
+            // Pieces that the cluster will probably refuse go first, while nothing has changed.
+            foreach (var piece in OperationPieces.Of(change).OrderBy(IsWithinDefaultLimits).Select(OperationCommands.Of))
+            {
+                // All tries have one id, so that the piece counts once.
+                var options = new KvUpdateOptions { Id = Guid.NewGuid().ToString("N") };
+                await Patience.TryAsync(() => client.UpdateAsync(bucket, key, piece, options, cancellationToken), cancellationToken);
+                isBegun = true;
+            }
+        }
     }
 
     /// <summary>What an operation makes where there is nothing; null: no value.</summary>
@@ -66,6 +93,11 @@ internal sealed class DataImporter(IKvClient client, bool keepsExisting)
 
     private static string NameOf(DataType? type) => type is { } known ? $"values of the type '{BucketNames.TextOf(known)}'" : "no type";
 
-    private static Task<T> TryAsync<T>(Func<Task<T>> attempt, CancellationToken cancellationToken) =>
-        Patience.TryAsync(attempt, static _ => { }, cancellationToken);
+    /// <summary>The front door limits the whole body, and the node its parts.</summary>
+    private static bool IsWithinDefaultLimits(DataOperation piece) => new OperationPlan(DefaultLimits, DefaultValueBytes, 0).TryAdd(piece)
+        && OperationText.Write(OperationCommands.Of(piece)).Length <= DefaultValueBytes;
+
+    /// <summary>A register may have 64 levels, inside 32 maps.</summary>
+    private static JsonElement JsonOf(KvGetResult read) =>
+        read.IsFound ? JsonElement.Parse(read.Value!.Bytes.Span, new JsonDocumentOptions { MaxDepth = 96 }) : default;
 }

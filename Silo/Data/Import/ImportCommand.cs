@@ -21,7 +21,7 @@ internal static class ImportCommand
     {
         var files = new Argument<string[]>("FILE")
         {
-            Description = "JSON lines or CSV; - is standard input.",
+            Description = "JSON, JSON lines or CSV, also with gzip; - is standard input.",
             Arity = ArgumentArity.OneOrMore,
         };
         var bucket = new Option<string?>("--bucket")
@@ -31,17 +31,17 @@ internal static class ImportCommand
         };
         var format = new Option<FileFormat?>("--format")
         {
-            Description = "jsonl or csv; when left out the first character tells.",
+            Description = "jsonl (any JSON) or csv; when left out the first character tells.",
             HelpName = "FORMAT",
         };
         var keyColumn = new Option<string?>("--key-column")
         {
-            Description = "The CSV column with the keys; 'key' or 'id' when left out.",
+            Description = "The column or field with the keys; 'key' or 'id' when left out.",
             HelpName = "NAME",
         };
         var valueColumn = new Option<string?>("--value-column")
         {
-            Description = "The CSV column with the values; 'value' when left out, or else the whole row as a JSON object.",
+            Description = "The column or field with the values; 'value' when left out, or else the whole row as a JSON object.",
             HelpName = "NAME",
         };
         var encoding = new Option<Encoding?>("--encoding")
@@ -75,6 +75,15 @@ internal static class ImportCommand
         });
     }
 
+    private static string? ProblemOf(Exception exception) => exception switch
+    {
+        CommandException => exception.Message,
+        InvalidDataException => "The gzip data is cut off or damaged.",
+        OutOfMemoryException =>
+            $"A row does not fit the memory limit of this process, {GC.GetGCMemoryInfo().TotalAvailableMemoryBytes >> 20} MiB.",
+        _ => null,
+    };
+
     private static long LengthOf(string file) => file == StandardInput ? 0 : new FileInfo(file).Length;
 
     private static async Task<int> ImportAsync(
@@ -97,10 +106,10 @@ internal static class ImportCommand
             {
                 isWhole &= await importer.ImportAsync(Watched(await how.ReadAsync(stream, cancellationToken), stream), cancellationToken);
             }
-            catch (CommandException exception)
+            catch (Exception exception) when (ProblemOf(exception) is { } problem)
             {
                 // The file as a whole cannot be read, or its rest.
-                progress.Say(TerminalText.Lines($"kv: {current}: {exception.Message}"));
+                progress.Say(TerminalText.Lines($"kv: {current}: {problem}"));
                 isWhole = false;
             }
 

@@ -30,6 +30,7 @@ internal sealed class ImportCounts
         foreach (var (outcome, name) in new[]
         {
             (ImportOutcome.Unchanged, "the same already"), (ImportOutcome.Kept, "kept as they were"), (ImportOutcome.Expired, "expired"),
+            (ImportOutcome.Configured, "bucket(s) configured"),
         }) if (Of(outcome) > 0) parts.Add(Text(Of(outcome), name));
         if (Problems > 0) parts.Add(Text(Problems, "not imported"));
         return string.Join(", ", parts);

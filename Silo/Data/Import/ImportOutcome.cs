@@ -14,4 +14,7 @@ internal enum ImportOutcome
 
     /// <summary>It had expired before it could be written.</summary>
     Expired,
+
+    /// <summary>It was no key but the properties of a bucket, and they were changed.</summary>
+    Configured,
 }

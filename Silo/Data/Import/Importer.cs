@@ -40,6 +40,14 @@ internal sealed class Importer(KeyImporter keys, Action<long, string> report, bo
                     continue;
                 }
 
+                if (entry.IsProperties)
+                {
+                    // The keys that follow depend on them.
+                    await ImportAsync(row, stop, cancellationToken);
+                    stop.Token.ThrowIfCancellationRequested();
+                    continue;
+                }
+
                 for (var units = UnitsOf(entry); units > 0; units--) await _room.WaitAsync(stop.Token);
                 await lanes[(uint)HashCode.Combine(entry.Bucket, entry.Key) % Lanes].Writer.WriteAsync(row, stop.Token);
             }
@@ -64,11 +72,7 @@ internal sealed class Importer(KeyImporter keys, Action<long, string> report, bo
             if (stop.IsCancellationRequested) continue;
             try
             {
-                Counts.Add(await keys.ImportAsync(row.Entry!, cancellationToken));
-            }
-            catch (KvException exception)
-            {
-                await FailAsync(row.Line, exception.Message, stop);
+                await ImportAsync(row, stop, cancellationToken);
             }
             catch
             {
@@ -78,6 +82,23 @@ internal sealed class Importer(KeyImporter keys, Action<long, string> report, bo
             }
 
             if (UnitsOf(row.Entry!) is > 0 and var units) _room.Release(units);
+        }
+    }
+
+    private async Task ImportAsync(FileRow row, CancellationTokenSource stop, CancellationToken cancellationToken)
+    {
+        if (stop.IsCancellationRequested) return;
+        var entry = row.Entry!;
+        try
+        {
+            var outcome = await keys.ImportAsync(entry, cancellationToken);
+            if (!entry.IsProperties || outcome == ImportOutcome.Configured) Counts.Add(outcome);
+        }
+        catch (KvException exception)
+        {
+            var rights = entry.IsProperties ? "'administer' and 'list'" : "'read' and 'write'";
+            var hint = exception.Code == KvCodes.Forbidden ? $" The import needs the rights {rights} on {entry.Bucket}." : "";
+            await FailAsync(row.Line, exception.Message + hint, stop);
         }
     }
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using OrleansKv.Client;
 using OrleansKv.DataTypes;
 using OrleansKv.Silo.Data.Files;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Silo.Data.Import;
 
@@ -15,6 +16,9 @@ internal sealed class KeyImporter(IKvClient client, bool keepsExisting)
     /// <summary>An expiry is sent as the time that is left, which is rounded up and takes its way. Such a difference is none.</summary>
     private static readonly TimeSpan SameExpiry = TimeSpan.FromMinutes(1);
 
+    private static readonly KvCondition NeverHolds = KvCondition.Matches("0");
+    private static readonly int DefaultSiblingBytes = new VersioningOptions().MaxSiblingBytes;
+
     private readonly DataImporter _data = new(client, keepsExisting);
 
     /// <summary>Whether the last keys were there already: then it is cheaper to read first. A guess, which may be out of date.</summary>
@@ -24,7 +28,10 @@ internal sealed class KeyImporter(IKvClient client, bool keepsExisting)
     /// <exception cref="KvException">The cluster refused it, or did not take it for minutes.</exception>
     public async Task<ImportOutcome> ImportAsync(Entry entry, CancellationToken cancellationToken)
     {
-        if (entry.Values is [{ ContentType: DataText.OperationMediaType } operation])
+        if (entry.IsProperties) return await BucketImporter.ImportAsync(client, entry, keepsExisting, cancellationToken);
+        if (entry.Key.Contains('\0'))
+            throw new KvException(KvCodes.InvalidArgument, "The key has the character NUL, which HTTP cannot carry. A backup keeps it.");
+        if (entry is { IsLiteral: false, Values: [{ ContentType: DataText.OperationMediaType } operation] })
             return await _data.ImportAsync(entry.Bucket, entry.Key, operation.Bytes, cancellationToken);
         var now = DateTimeOffset.UtcNow;
         if (entry.Values.Any(value => value.Expires <= now))
@@ -47,49 +54,80 @@ internal sealed class KeyImporter(IKvClient client, bool keepsExisting)
     /// <param name="cancellationToken">Ends the wait.</param>
     private async Task<ImportOutcome> TryAsync(Entry entry, bool isDoubtful, CancellationToken cancellationToken)
     {
-        if (!isDoubtful && !_isReadFirst && await TryCreateAsync(entry, cancellationToken)) return ImportOutcome.Written;
-        var read = await client.GetAsync(entry.Bucket, entry.Key, null, cancellationToken);
+        if (!isDoubtful && !_isReadFirst && entry.Values.Length == 1 && await TryWriteAsync(entry, 0, KvCondition.Absent, cancellationToken))
+            return ImportOutcome.Written;
+        var read = await Patience.WithinRateAsync(
+            () => client.GetAsync(entry.Bucket, entry.Key, null, cancellationToken), cancellationToken);
         _isReadFirst = read.IsFound;
         // Where the file says nothing of an end, and the bucket neither, a value is to live for ever.
         if (read.Siblings.Any(static stored => stored.ExpiresAt is not null) && entry.Values.Any(static value => value.Expires is null)
-            && (await client.GetBucketAsync(entry.Bucket, cancellationToken)).Ttl is null)
+            && (await Patience.WithinRateAsync(() => client.GetBucketAsync(entry.Bucket, cancellationToken), cancellationToken)).Ttl is null)
             entry = entry with { Values = [.. entry.Values.Select(static value => value with { Expires = value.Expires ?? EntryValue.Never })] };
         var isSame = IsSame(read.Siblings, entry.Values);
         if (isSame && !isDoubtful) return ImportOutcome.Unchanged;
         var isOthers = isDoubtful ? read.Siblings.Any(stored => !entry.Values.Any(value => IsSame(stored, value))) : read.IsFound;
         if (keepsExisting && isOthers) return ImportOutcome.Kept;
-        await WriteAsync(entry, 0, new KvPutOptions { Context = read.Context }, cancellationToken);
-        await AddSiblingsAsync(entry, cancellationToken);
+        if (entry.Values.Length == 1) await WriteAsync(entry, 0, new KvPutOptions { Context = read.Context }, cancellationToken);
+        else await WriteSiblingsAsync(entry, read, cancellationToken);
         return ImportOutcome.Written;
     }
 
-    /// <summary>False when the key has a value.</summary>
-    private async Task<bool> TryCreateAsync(Entry entry, CancellationToken cancellationToken)
+    /// <summary>False when the condition does not hold.</summary>
+    private async Task<bool> TryWriteAsync(Entry entry, int index, KvCondition condition, CancellationToken cancellationToken)
     {
         try
         {
-            await WriteAsync(entry, 0, new KvPutOptions { Condition = KvCondition.Absent }, cancellationToken);
+            await WriteAsync(entry, index, new KvPutOptions { Condition = condition }, cancellationToken);
+            return true;
         }
         catch (KvException exception) when (exception.Code == KvCodes.PreconditionFailed)
         {
             return false;
         }
-
-        await AddSiblingsAsync(entry, cancellationToken);
-        return true;
     }
 
-    /// <summary>A write without a context replaces nothing: its value stands beside the others.</summary>
-    private async Task AddSiblingsAsync(Entry entry, CancellationToken cancellationToken)
+    /// <summary>Only the last write has the context, so the old values stay until all new ones are stored.</summary>
+    private async Task WriteSiblingsAsync(Entry entry, KvGetResult old, CancellationToken cancellationToken)
     {
-        for (var i = 1; i < entry.Values.Length; i++) await WriteAsync(entry, i, new KvPutOptions(), cancellationToken);
+        // A dry run: the cluster checks size, media type and expiry before the condition.
+        for (var i = 1; i < entry.Values.Length; i++) await TryWriteAsync(entry, i, NeverHolds, cancellationToken);
+        // The limit on the bytes of siblings does not count the last one, so that must be the largest.
+        if (entry.Length >= DefaultSiblingBytes)
+            entry = entry with { Values = [.. entry.Values.OrderBy(static value => value.Bytes.Length)] };
+        var (added, last) = (0, entry.Values.Length - 1);
+        try
+        {
+            for (; added <= last; added++)
+                await WriteAsync(entry, added, new KvPutOptions { Context = added == last ? old.Context : null }, cancellationToken);
+        }
+        catch (KvException refusal) when (refusal.Code == KvCodes.TooManySiblings && added > 0)
+        {
+            if (await TryUndoAsync(entry, old, added, cancellationToken)) throw;
+            throw new KvException(refusal.Code, $"{refusal.Message} It has its old values, and {added} of the file's.", refusal);
+        }
+    }
+
+    /// <summary>Takes the added siblings back if one write can do that, and nobody else has written.</summary>
+    private async Task<bool> TryUndoAsync(Entry entry, KvGetResult old, int added, CancellationToken cancellationToken)
+    {
+        var now = await Patience.TryAsync(() => client.GetAsync(entry.Bucket, entry.Key, null, cancellationToken), cancellationToken);
+        ImmutableArray<EntryValue> values =
+            [.. old.Siblings.Select(static value => new EntryValue(value.Bytes, value.ContentType, value.ExpiresAt ?? EntryValue.Never))];
+        if (values.Length > 1 || !IsSame(now.Siblings, values.AddRange(entry.Values[..added]))) return false;
+        await (values.IsEmpty
+            ? Patience.TryAsync(
+                () => client.DeleteAsync(entry.Bucket, entry.Key, new() { Context = now.Context }, cancellationToken), cancellationToken)
+            : WriteAsync(entry with { Values = values }, 0, new KvPutOptions { Context = now.Context }, cancellationToken));
+        return true;
     }
 
     private Task<KvWriteResult> WriteAsync(Entry entry, int index, KvPutOptions options, CancellationToken cancellationToken)
     {
         var value = entry.Values[index];
-        return client.PutAsync(
-            entry.Bucket, entry.Key, value.Bytes, options with { ContentType = value.ContentType, Ttl = TtlOf(value.Expires) },
+        return Patience.WithinRateAsync(
+            () => client.PutAsync(
+                entry.Bucket, entry.Key, value.Bytes, options with { ContentType = value.ContentType, Ttl = TtlOf(value.Expires) },
+                cancellationToken),
             cancellationToken);
     }
 

@@ -8,10 +8,11 @@ namespace OrleansKv.Silo.Data;
 /// <summary>Files of keys for tests.</summary>
 internal static class Entries
 {
-    private static readonly string[] Texts = ["", "a", "=1+1", "'-x", "''@y", "-5", "1e3", "a,b;c\td", "say \"hi\"", "two\r\nlines\n",
-        " space ", "né 日本 👍", "\u0001\u202e", "\ufdd0"];
+    /// <summary>Texts that files and URLs have trouble with.</summary>
+    public static readonly string[] Texts = ["", "a", "=1+1", "'-x", "''@y", "-5", "1e3", "a,b;c\td", "say \"hi\"", "two\r\nlines\n",
+        " space ", "né 日本 👍", "\u0001\u202e", "\ufdd0", "x;=1+1", "x;'=1", "|'\u2060=\n@", "\r", " ", "\0", "\ufeff", "..", "a/%2F?#+"];
 
-    private static readonly Gen<string> Keys = Gen.Elements(Texts).Where(static text => text.Length > 0 && text != "\ufdd0");
+    private static readonly Gen<string> Keys = Gen.Elements(Texts).Where(static text => text.Length > 0);
 
     private static readonly Gen<ReadOnlyMemory<byte>> Bytes = Gen.OneOf(
         Gen.Elements(Texts).Select(static text => (ReadOnlyMemory<byte>)Encoding.UTF8.GetBytes(text)),
@@ -26,7 +27,7 @@ internal static class Entries
 
     /// <summary>Some keys, with values of all kinds.</summary>
     public static readonly Arbitrary<Entry[]> Any = Arb.From(
-        (from bucket in Gen.Elements("users", "a.b-c")
+        (from bucket in Gen.Elements("users", "a.b-c", "-5")
          from key in Keys
          from values in Values.NonEmptyListOf()
          select new Entry(bucket, key, [.. values])).ArrayOf());

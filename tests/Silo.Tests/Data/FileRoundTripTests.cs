@@ -50,6 +50,27 @@ public sealed class FileRoundTripTests
         Assert.Equal(text, CsvFields.FromCell(cell));
     }
 
+    [Theory]
+    [InlineData(';')]
+    [InlineData('\t')]
+    [InlineData('|')]
+    public async Task No_cell_is_a_formula_under_another_separator(char separator)
+    {
+        var text = "x;=1+1|@a\t+b\n-c;\"=d; =e";
+        var file = await WriteAsync(FileFormat.Csv, new Entry("-5", text, [new EntryValue(Encoding.UTF8.GetBytes(text), "a/b;=1", null)]));
+        Assert.All(Encoding.UTF8.GetString(file).Split(separator, '\n'), static cell => Assert.DoesNotMatch("^[ \"]*[-=+@]", cell));
+        Assert.Equal("x;'=1", CsvFields.FromCell("x;'=1"));
+    }
+
+    [Fact]
+    public async Task An_export_that_is_cut_off_in_a_row_is_refused_with_all_siblings()
+    {
+        var value = new EntryValue("a \"é\"\nb"u8.ToArray(), "text/plain", EntryValue.Never);
+        var file = await WriteAsync(FileFormat.Csv, new Entry("bucket", "key", [value, new("plain"u8.ToArray(), null, null)]));
+        for (var length = Array.IndexOf(file, (byte)'\n') + 2; length < file.Length; length++)
+            if (file[..length] is not ([.., 13] or [.., 13, 10])) Assert.Null(Assert.Single(await Entries.ReadAsync(file[..length])).Entry);
+    }
+
     private static async Task<byte[]> WriteAsync(FileFormat format, params Entry[] entries)
     {
         using var file = new MemoryStream();

@@ -56,6 +56,33 @@ public sealed class KeysCommandTests : IAsyncLifetime
         Assert.Equal(1, (await CommandRun.RunAsync(again.Url, [], false, "ls")).Code);
     }
 
+    [Fact]
+    public async Task An_export_or_import_without_a_right_names_it_and_changes_nothing()
+    {
+        using var directory = new DataDirectory();
+        var file = Path.Combine(directory.Info.FullName, "nightly.jsonl");
+        await RunAsync(_up.Key!, "bucket", "a", "conflict=merge", "type=set");
+        await RunAsync(_up.Key!, "add", "a", "k", "x");
+        await RunAsync(_up.Key!, "put", "b", "k", "v");
+        Assert.Equal(0, (await RunAsync(_up.Key!, "export", "--file", file)).Code);
+        var before = await File.ReadAllTextAsync(file);
+        await RunAsync(_up.Key!, "add", "a", "k", "y");
+        foreach (var (i, rights) in new[] { "--read * --delete *", "--list *", "--list a --read a" }.Index())
+        {
+            var key = (await RunAsync(_up.Key!, ["keys", "add", $"key{i}", .. rights.Split(' ')])).Text.Trim();
+            foreach (var buckets in new string[][] { [], ["a", "b"] })
+            {
+                var refused = await RunAsync(key, ["export", .. buckets, "--file", file]);
+                Assert.Contains("needs 'list' and 'read' on", refused.Error);
+                Assert.Equal((1, before), (refused.Code, await File.ReadAllTextAsync(file)));
+            }
+
+            Assert.Equal(i == 2 ? 0 : 1, (await RunAsync(key, "export", "a")).Code);
+            Assert.Contains("'write' on a", (await RunAsync(key, "import", file, "--keep-going")).Error);
+            Assert.Equal("""["x","y"]""", (await RunAsync(_up.Key!, "get", "a", "k")).Text);
+        }
+    }
+
     private async Task<CommandRun.Result> RunAsync(string key, params string[] args)
     {
         await File.WriteAllTextAsync(_keyFile, key);

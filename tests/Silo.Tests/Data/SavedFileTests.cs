@@ -56,7 +56,7 @@ public sealed class SavedFileTests
     [InlineData("""{"bucket":"b","key":"k","base64":"*"}""", "line 1, column 34: this is no valid text, or no valid base64.")]
     [InlineData("""{"bucket":"b","key":"k","value":"v","expires":"01/02/2027"}""", "line 1, column 47: '01/02/2027' is no time")]
     [InlineData("""{"bucket":"b","key":"k","value":"v"} {}""", "line 1, column 38: there is more behind the object")]
-    [InlineData("\n[{}]", "line 2, column 1: this is a JSON array")]
+    [InlineData("\n[{}]", "line 2, column 2: the line has no key")]
     [InlineData("bucket,key,value,expires\nb,k,v,31.12.2027", "line 2, column 'expires': '31.12.2027' is no time")]
     [InlineData("bucket,key,value\nb,,v", "line 2, column 'key': the row has no key.")]
     [InlineData("bucket,key,value\nb,k,1,5\n", "line 2, column 4: the row has more columns than the header, which has 3.")]

@@ -135,6 +135,23 @@ public sealed class UnreliableClusterTests : IAsyncLifetime
         Assert.Equal(2, (await CommandRun.RunAsync("ftp://x", [], isTerminal: false, "get", "b", "k")).Code);
     }
 
+    [Theory]
+    [InlineData("import - --bucket b")]
+    [InlineData("export b")]
+    public async Task A_rate_limit_is_waited_for_as_long_as_it_says(string command)
+    {
+        var times = new List<long>();
+        _cluster.Map("/v1/buckets/b/keys/{key?}", (HttpContext context) =>
+        {
+            times.Add(Environment.TickCount64);
+            // After the fourth try the client's own retries are used up.
+            context.Response.Headers.RetryAfter = times.Count == 4 ? "1" : "0";
+            return times.Count <= 4 ? Problem(429, "too-many-requests") : Results.NoContent();
+        });
+        Assert.Equal(0, (await RunAsync("key,value\nk,v\n", command.Split(' '))).Code);
+        Assert.InRange(times[4] - times[3], 950, long.MaxValue);
+    }
+
     private static IResult Problem(int status, string code) =>
         Results.Text(
             $$"""{"status":{{status}},"code":"{{code}}","detail":"the reason"}""", "application/problem+json", Encoding.UTF8, status);

@@ -1,0 +1,123 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Json;
+
+namespace OrleansKv.Silo.Data.Files;
+
+/// <summary>
+/// Splits JSON into records without regard to lines: an array, indented objects one after the other, or the array inside a response of
+/// DynamoDB or etcd. Only one record is in memory at a time.
+/// </summary>
+internal sealed class JsonArrayReader(bool isResponse)
+{
+    private static readonly JsonReaderOptions Options = new()
+    {
+        AllowTrailingCommas = true,
+        AllowMultipleValues = true,
+        CommentHandling = JsonCommentHandling.Skip,
+    };
+
+    private JsonReaderState _state = new(Options);
+    private JsonSource? _source;
+
+    /// <summary>A reader for a file that starts with this sample; null if the file has JSON lines.</summary>
+    public static JsonArrayReader? For(string sample)
+    {
+        var text = Encoding.UTF8.GetBytes(sample.TrimStart());
+        if (text is not [(byte)'{', ..]) return text is [(byte)'[', ..] ? new(isResponse: false) : null;
+        var json = new Utf8JsonReader(text, isFinalBlock: false, new JsonReaderState(Options));
+        var (hasRecords, hasOthers) = (false, false);
+        try
+        {
+            json.Read();
+            for (var field = ""; json.Read() && json.CurrentDepth > 0;)
+            {
+                if (json.TokenType != JsonTokenType.PropertyName) continue;
+                if (json.CurrentDepth == 1) field = json.GetString()!;
+                // etcd leaves "kvs" out if there are no keys.
+                hasRecords |= SourceOf(field) is not null || (field == "header" && json.ValueTextEquals("cluster_id"u8));
+                hasOthers |= SourceOf(field) is null && !IsMetadata(field);
+            }
+        }
+        catch (Exception exception) when (exception is JsonException or InvalidOperationException)
+        {
+            // The chosen reader reports the place of the damage.
+            if (!hasRecords) return text is [_, (byte)'\r' or (byte)'\n', ..] ? new(isResponse: false) : null;
+        }
+
+        return hasRecords && !hasOthers ? new(isResponse: true)
+            : text.AsSpan(0, (int)json.BytesConsumed).TrimEnd("\r\n"u8).ContainsAny("\r\n"u8) ? new(isResponse: false) : null;
+    }
+
+    /// <summary>Reads all records of a UTF-8 stream.</summary>
+    /// <exception cref="CommandException">The JSON is malformed, or a record is over a limit.</exception>
+    public async IAsyncEnumerable<FileRow> ReadAsync(
+        Stream stream, JsonRecords records, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var (input, line) = (new InputBuffer(stream), 1L);
+        while (true)
+        {
+            if (Next(input, line) is not var (start, end))
+            {
+                if (input.IsLast) yield break;
+                await input.FillAsync(line, cancellationToken);
+                continue;
+            }
+
+            var text = input.Pending[..end];
+            if (start < end) yield return records.Read(text[start..], line + text.Span[..start].Count((byte)'\n'), _source);
+            line += text.Span.Count((byte)'\n');
+            input.Advance(end);
+        }
+    }
+
+    private static JsonSource? SourceOf(string field) => field switch
+    {
+        "Items" => JsonSource.DynamoItem,
+        "kvs" => JsonSource.Etcd,
+        _ => null,
+    };
+
+    private static bool IsMetadata(string field) => field is "header" or "more" or "count"
+        or "Count" or "ScannedCount" or "ConsumedCapacity" or "LastEvaluatedKey" or "NextToken" or "ResponseMetadata" or "$metadata";
+
+    /// <summary>Where the next record is. The range is empty for what stands between records, and null if more input is needed.</summary>
+    private (int Start, int End)? Next(InputBuffer input, long line)
+    {
+        var json = new Utf8JsonReader(input.Pending.Span, input.IsLast, _state);
+        try
+        {
+            if (!json.Read()) return null;
+            int? start = null;
+            if (json.TokenType == JsonTokenType.PropertyName)
+            {
+                var field = json.GetString()!;
+                _source = SourceOf(field);
+                if (_source is null && !IsMetadata(field))
+                    throw new CommandException($"Line {line}: a response of DynamoDB or etcd has no field '{FieldText.Short(field)}'.");
+                if (!(_source is null ? json.TrySkip() : json.Read())) return null;
+                if (_source is not null && json.TokenType is not (JsonTokenType.StartArray or JsonTokenType.Null))
+                    throw new CommandException($"Line {line}: '{field}' must be an array.");
+            }
+            else if (json.TokenType is not (JsonTokenType.EndArray or JsonTokenType.EndObject)
+                && (json.CurrentDepth > 0 || json.TokenType != (isResponse ? JsonTokenType.StartObject : JsonTokenType.StartArray)))
+            {
+                start = (int)json.TokenStartIndex;
+                if (!json.TrySkip()) return null;
+            }
+
+            _state = json.CurrentState;
+            return (start ?? (int)json.BytesConsumed, (int)json.BytesConsumed);
+        }
+        catch (JsonException exception)
+        {
+            throw new CommandException(
+                $"Line {exception.LineNumber + 1}, byte {exception.BytePositionInLine + 1}: "
+                + "the JSON is malformed, cut off, or nested deeper than the limit of 64 levels.");
+        }
+        catch (InvalidOperationException)
+        {
+            throw new CommandException($"Line {line}: the name of a field is not valid Unicode.");
+        }
+    }
+}

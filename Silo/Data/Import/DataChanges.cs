@@ -1,0 +1,75 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using OrleansKv.DataTypes;
+
+namespace OrleansKv.Silo.Data.Import;
+
+/// <summary>
+/// Works out the operations that turn a stored value into the one of a file. The stored value is plain JSON, which does not tell the types
+/// of a map's fields: a number may be a counter or a register. An undefined element stands for no value.
+/// </summary>
+internal static class DataChanges
+{
+    /// <summary>Writes all that is wanted. A field that may have another type is retyped.</summary>
+    public static DataOperation Writes(DataValue wanted, JsonElement stored)
+    {
+        if (wanted.Type == DataType.Counter) return DataOperation.Increment(unchecked(wanted.Number - NumberOf(stored)));
+        if (wanted.Type == DataType.Register) return DataOperation.Assign(wanted.Json!);
+        if (wanted.Type == DataType.Set) return DataOperation.ChangeSet(wanted.Elements, []);
+        var old = FieldsOf(stored);
+        var retyped = wanted.Fields.Where(field => old.TryGetValue(field.Name, out var value)
+            && (field.Value.Type != DataType.Register
+                || value.ValueKind is JsonValueKind.Number or JsonValueKind.Array or JsonValueKind.Object));
+        return DataOperation.ChangeMap(
+            [.. wanted.Fields.Select(field => new FieldOperation(field.Name, Writes(field.Value, old.GetValueOrDefault(field.Name))))],
+            [.. retyped.Select(static field => field.Name)]);
+    }
+
+    /// <summary>Removes the stored elements and fields that are not wanted. Null: nothing to do.</summary>
+    public static DataOperation? Removals(DataValue wanted, JsonElement stored)
+    {
+        if (wanted.Type is DataType.Counter or DataType.Register) return null;
+        if (wanted.Type == DataType.Set) return DataOperation.ChangeSet([], [.. ElementsOf(stored).Except(wanted.Elements)]);
+        var old = FieldsOf(stored);
+        return DataOperation.ChangeMap(Within(wanted, old, Removals), [.. old.Keys.Except(NamesOf(wanted))]);
+    }
+
+    /// <summary>After the writes, corrects counters that took the place of a register. Null: nothing to do.</summary>
+    public static DataOperation? Corrections(DataValue wanted, JsonElement written) => wanted.Type switch
+    {
+        DataType.Counter when wanted.Number != NumberOf(written) => Writes(wanted, written),
+        DataType.Map => DataOperation.ChangeMap(Within(wanted, FieldsOf(written), Corrections), []),
+        _ => null,
+    };
+
+    /// <summary>Removes the elements and fields that the writes add. Null: nothing to do.</summary>
+    public static DataOperation? Undo(DataValue wanted, JsonElement stored)
+    {
+        if (wanted.Type == DataType.Set && stored.ValueKind is JsonValueKind.Array or JsonValueKind.Undefined)
+            return DataOperation.ChangeSet([], [.. wanted.Elements.Except(ElementsOf(stored))]);
+        if (wanted.Type != DataType.Map || stored.ValueKind is not (JsonValueKind.Object or JsonValueKind.Undefined)) return null;
+        var old = FieldsOf(stored);
+        return DataOperation.ChangeMap(Within(wanted, old, Undo), [.. NamesOf(wanted).Except(old.Keys)]);
+    }
+
+    private static ImmutableArray<FieldOperation> Within(
+        DataValue map, Dictionary<string, JsonElement> old, Func<DataValue, JsonElement, DataOperation?> change)
+    {
+        var fields = ImmutableArray.CreateBuilder<FieldOperation>();
+        foreach (var field in map.Fields)
+            if (old.TryGetValue(field.Name, out var value) && change(field.Value, value) is { } inner) fields.Add(new(field.Name, inner));
+        return fields.DrainToImmutable();
+    }
+
+    private static IEnumerable<string> NamesOf(DataValue map) => map.Fields.Select(static field => field.Name);
+
+    private static long NumberOf(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out var number) ? number : 0;
+
+    private static IEnumerable<string> ElementsOf(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Array ? value.EnumerateArray().Select(static element => element.ToString()) : [];
+
+    private static Dictionary<string, JsonElement> FieldsOf(JsonElement value) => value.ValueKind != JsonValueKind.Object ? []
+        : value.EnumerateObject().DistinctBy(static field => field.Name)
+            .ToDictionary(static field => field.Name, static field => field.Value);
+}

@@ -1,0 +1,50 @@
+using System.Diagnostics;
+using OrleansKv.Client;
+
+namespace OrleansKv.Silo.Data;
+
+/// <summary>Tries again while a cluster lacks nodes or limits the rate of requests.</summary>
+internal static class Patience
+{
+    private static readonly TimeSpan FirstWait = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(5);
+
+    /// <summary>So long it is tried again: a node that was restarted is back by then.</summary>
+    private static readonly TimeSpan Longest = TimeSpan.FromMinutes(3);
+
+    /// <summary>A rate limit is no failure, and many requests share it: one of them may have to wait long.</summary>
+    private static readonly TimeSpan LongestLimited = TimeSpan.FromHours(1);
+
+    /// <summary>Runs a request that can safely be repeated.</summary>
+    /// <exception cref="KvException">The cluster refused it, or did not take it for minutes.</exception>
+    public static Task<T> TryAsync<T>(Func<Task<T>> attempt, CancellationToken cancellationToken) =>
+        TryAsync(() => WithinRateAsync(attempt, cancellationToken), static _ => { }, cancellationToken);
+
+    /// <summary>Tries again while the cluster is unavailable, and tells <paramref name="failed"/> of each failure.</summary>
+    public static Task<T> TryAsync<T>(Func<Task<T>> attempt, Action<KvException> failed, CancellationToken cancellationToken) =>
+        RepeatAsync(attempt, static status => status is 408 or 502 or 503 or 504, Longest, failed, cancellationToken);
+
+    /// <summary>Sends one request until the rate limit admits it.</summary>
+    public static Task<T> WithinRateAsync<T>(Func<Task<T>> attempt, CancellationToken cancellationToken) =>
+        RepeatAsync(attempt, static status => status == 429, LongestLimited, static _ => { }, cancellationToken);
+
+    private static async Task<T> RepeatAsync<T>(
+        Func<Task<T>> attempt, Func<int, bool> mayPass, TimeSpan longest, Action<KvException> failed, CancellationToken cancellationToken)
+    {
+        var since = new Stopwatch();
+        for (var wait = FirstWait; ; wait = TimeSpan.FromTicks(Math.Min(2 * wait.Ticks, LongestWait.Ticks)))
+        {
+            try
+            {
+                return await attempt();
+            }
+            catch (KvException exception)
+                when (mayPass(exception.Status) && since.Elapsed + exception.RetryAfter.GetValueOrDefault() < longest)
+            {
+                since.Start();
+                failed(exception);
+                await Task.Delay((exception.RetryAfter ?? (wait / 2)) + (wait * Random.Shared.NextDouble()), cancellationToken);
+            }
+        }
+    }
+}
