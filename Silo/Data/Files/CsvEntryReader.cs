@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
@@ -10,6 +11,10 @@ namespace OrleansKv.Silo.Data.Files;
 /// <summary>Reads CSV: what an export wrote, or any table with a column of keys, each row of which becomes a JSON object.</summary>
 internal sealed class CsvEntryReader
 {
+    /// <summary>The parser copies the whole row for each cell with a stray quotation mark.</summary>
+    private const int MaxStrays = 256;
+
+    private readonly ArrayBufferWriter<byte> _object = new();
     private readonly CsvLayout _layout;
     private readonly string? _bucket;
     private readonly int _bucketColumn;
@@ -23,6 +28,7 @@ internal sealed class CsvEntryReader
     /// <summary>Only exports put an apostrophe in front of what looks like a formula.</summary>
     private readonly bool _isExport;
     private string? _stray;
+    private int _strays;
 
     /// <param name="layout">The file's layout.</param>
     /// <param name="bucket">The bucket of all keys; null: a column says it.</param>
@@ -60,6 +66,9 @@ internal sealed class CsvEntryReader
         if (_layout.IsSpaced) configuration.TrimOptions = TrimOptions.Trim;
         configuration.BadDataFound = found =>
         {
+            if (++_strays > MaxStrays)
+                throw new CommandException(
+                    $"Line {found.Context.Parser!.RawRow}: the row is over the limit of {MaxStrays} cells with a stray quotation mark.");
             if (_stray is null || IsOpened(found.Field)) _stray = found.Field;
         };
         using var rows = new CsvRows(text, configuration);
@@ -123,7 +132,7 @@ internal sealed class CsvEntryReader
         sibling = 0;
         // A quotation mark within text without any is itself, as in 5" pipe.
         var stray = _stray;
-        _stray = null;
+        (_stray, _strays) = (null, 0);
         if (stray is not null && IsOpened(stray))
             return Failed(null, "a quotation mark is not closed, or not doubled. Within quotation marks write \"\" for each.");
         for (var i = 0; i < cells.Length; i++)
@@ -180,8 +189,8 @@ internal sealed class CsvEntryReader
     /// <summary>A row's other columns, by their names; each is text, as the file has it.</summary>
     private byte[] ObjectOf(string[] cells)
     {
-        using var buffer = new MemoryStream();
-        using (var json = new Utf8JsonWriter(buffer, DataConsole.JsonOptions))
+        _object.ResetWrittenCount();
+        using (var json = new Utf8JsonWriter(_object, DataConsole.JsonOptions))
         {
             json.WriteStartObject();
             for (var i = 0; i < _layout.Columns.Length; i++)
@@ -190,7 +199,7 @@ internal sealed class CsvEntryReader
             json.WriteEndObject();
         }
 
-        return buffer.ToArray();
+        return _object.WrittenSpan.ToArray();
     }
 
     private string KeyOf(string[] cells) => TextOf(CellOf(cells, _layout.KeyColumn));

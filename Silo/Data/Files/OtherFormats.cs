@@ -42,6 +42,8 @@ internal static class OtherFormats
         Of("ORC[\\x00-\\x1F]", "an ORC file"),
         Of(@"\s*<(?i:!doctype html|html)", "HTML"),
         Of(@"\s*<[?!\w]", "XML"),
+        Of(@"\s*```", "Markdown"),
+        Of(@"\s*(//|/\*|#)[^\n]*\n\s*(\[\s*)?\{", "JSON with a comment above it"),
         Of(@"\*[0-9]+\r\n\$", "a Redis command log (AOF)"),
         Of(@"(.*\n)?(?i:create table|insert into) ", "an SQL dump"),
         Of(@".*[\x00-\x08\x0E-\x1A]", "binary data of an unknown format"),

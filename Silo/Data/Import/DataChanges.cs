@@ -21,7 +21,7 @@ internal static class DataChanges
             && (field.Value.Type != DataType.Register
                 || value.ValueKind is JsonValueKind.Number or JsonValueKind.Array or JsonValueKind.Object));
         return DataOperation.ChangeMap(
-            [.. wanted.Fields.Select(field => new FieldOperation(field.Name, Writes(field.Value, old.GetValueOrDefault(field.Name))))],
+            [.. wanted.Fields.Select(field => new FieldOperation(field.Name, FieldWrites(field.Value, old.GetValueOrDefault(field.Name))))],
             [.. retyped.Select(static field => field.Name)]);
     }
 
@@ -51,6 +51,10 @@ internal static class DataChanges
         var old = FieldsOf(stored);
         return DataOperation.ChangeMap(Within(wanted, old, Undo), [.. NamesOf(wanted).Except(old.Keys)]);
     }
+
+    /// <summary>If the stored number is a register, the new counter could not hold a huge difference. The corrections add it.</summary>
+    private static DataOperation FieldWrites(DataValue wanted, JsonElement stored) =>
+        Writes(wanted, stored) is var writes && Int128.Abs(writes.Amount) > CounterCell.MaxNumber ? DataOperation.Increment(0) : writes;
 
     private static ImmutableArray<FieldOperation> Within(
         DataValue map, Dictionary<string, JsonElement> old, Func<DataValue, JsonElement, DataOperation?> change)

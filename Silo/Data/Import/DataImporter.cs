@@ -39,6 +39,8 @@ internal sealed class DataImporter(IKvClient client, bool keepsExisting)
                     KvCodes.InvalidArgument, $"The bucket has {NameOf(type)}, and the file has {NameOf(operation.Type)}.");
         }
 
+        // A node finds this out only while it writes the other fields.
+        if (HasHugeCounter(wanted)) throw new KvException(KvCodes.InvalidArgument, "A counter is outside the limits of -2^53 and 2^53.");
         var (stored, isBegun) = (JsonOf(read), false);
         try
         {
@@ -90,6 +92,10 @@ internal sealed class DataImporter(IKvClient client, bool keepsExisting)
                 return fields.Count == 0 ? null : DataValue.Map(fields.DrainToImmutable());
         }
     }
+
+    private static bool HasHugeCounter(DataValue value) => value.Type == DataType.Map
+        ? value.Fields.Any(static field => HasHugeCounter(field.Value))
+        : Int128.Abs(value.Number) > CounterCell.MaxNumber;
 
     private static string NameOf(DataType? type) => type is { } known ? $"values of the type '{BucketNames.TextOf(known)}'" : "no type";
 

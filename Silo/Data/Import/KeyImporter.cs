@@ -54,14 +54,16 @@ internal sealed class KeyImporter(IKvClient client, bool keepsExisting)
     /// <param name="cancellationToken">Ends the wait.</param>
     private async Task<ImportOutcome> TryAsync(Entry entry, bool isDoubtful, CancellationToken cancellationToken)
     {
-        if (!isDoubtful && !_isReadFirst && entry.Values.Length == 1 && await TryWriteAsync(entry, 0, KvCondition.Absent, cancellationToken))
+        if (!isDoubtful && !_isReadFirst && entry.Values.Length == 1
+            && await TryWriteAsync(entry, 0, KvCondition.Absent, cancellationToken))
             return ImportOutcome.Written;
         var read = await Patience.WithinRateAsync(
             () => client.GetAsync(entry.Bucket, entry.Key, null, cancellationToken), cancellationToken);
         _isReadFirst = read.IsFound;
         // Where the file says nothing of an end, and the bucket neither, a value is to live for ever.
         if (read.Siblings.Any(static stored => stored.ExpiresAt is not null) && entry.Values.Any(static value => value.Expires is null)
-            && (await Patience.WithinRateAsync(() => client.GetBucketAsync(entry.Bucket, cancellationToken), cancellationToken)).Ttl is null)
+            && (await Patience.WithinRateAsync(() => client.GetBucketAsync(entry.Bucket, cancellationToken), cancellationToken))
+                .Ttl is null)
             entry = entry with { Values = [.. entry.Values.Select(static value => value with { Expires = value.Expires ?? EntryValue.Never })] };
         var isSame = IsSame(read.Siblings, entry.Values);
         if (isSame && !isDoubtful) return ImportOutcome.Unchanged;

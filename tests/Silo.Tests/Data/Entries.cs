@@ -10,7 +10,8 @@ internal static class Entries
 {
     /// <summary>Texts that files and URLs have trouble with.</summary>
     public static readonly string[] Texts = ["", "a", "=1+1", "'-x", "''@y", "-5", "1e3", "a,b;c\td", "say \"hi\"", "two\r\nlines\n",
-        " space ", "né 日本 👍", "\u0001\u202e", "\ufdd0", "x;=1+1", "x;'=1", "|'\u2060=\n@", "\r", " ", "\0", "\ufeff", "..", "a/%2F?#+"];
+        " space ", "né 日本 👍", "\u0001\u202e", "\ufdd0", "x;=1+1", "x;'=1", "|'\u2060=\n@", "\r", " ", "\0", "\ufeff",
+        "..", "a/%2F?#+"];
 
     private static readonly Gen<string> Keys = Gen.Elements(Texts).Where(static text => text.Length > 0);
 

@@ -55,7 +55,8 @@ public sealed class ExportImportTests(ExportImportTests.Clusters clusters) : ICl
     {
         object[] values =
         [
-            new { increment = 5 }, new { assign = 7 }, new { assign = "x" }, new { add = new[] { "a", "b" } },
+            new { increment = 5 }, new { assign = 7 }, new { assign = long.MaxValue }, new { assign = "x" },
+            new { add = new[] { "a", "b" } },
             new { assign = new[] { "a", "c" } }, new { update = new { a = new { increment = 1 } } }, new { assign = new { a = 2, b = 3 } },
         ];
         var pairs = values.SelectMany(_ => values, static (first, second) => new[] { first, second }).Index().ToList();
@@ -85,6 +86,7 @@ public sealed class ExportImportTests(ExportImportTests.Clusters clusters) : ICl
             [
                 LineOf(new { update = new { a = new { increment = 1 }, b = new { assign = 1 } } }),
                 LineOf(new { update = new { a = new { assign = 2 }, z = new { assign = tooLarge } } }),
+                LineOf(new { update = new { a = new { increment = (1L << 53) + 1 }, b = new { assign = 2 } } }),
                 LineOf(new { update = new { a = new { add = tooMany.Append(tooLong) } } }),
             ],
             "register" => [LineOf(new { assign = 1 }), LineOf(new { assign = tooLarge })],
@@ -114,7 +116,7 @@ public sealed class ExportImportTests(ExportImportTests.Clusters clusters) : ICl
 
     private static KvOperation OperationOf(DataType type, Random random, int depth) => type switch
     {
-        DataType.Counter => KvOperation.Increment(Any(random, 0, -1, 5, long.MinValue, long.MaxValue)),
+        DataType.Counter => KvOperation.Increment(Any(random, 0, -1, 5, -(1L << 53), 1L << 53)),
         DataType.Register => KvOperation.AssignJson(Any(random, Registers)),
         DataType.Set => KvOperation.Add(random.GetItems(Names, 3)),
         _ => KvOperation.UpdateMap(map =>

@@ -99,6 +99,14 @@ public sealed class ImportFormatTests
     public Task A_reader_takes_its_longest_row_and_no_more(string start, char filler, int count, string end, string limit) =>
         CheckLimitAsync(start, filler, count, end, limit);
 
+    [Fact]
+    public async Task Stray_quotation_marks_in_a_row_have_a_limit()
+    {
+        var file = $"id{new string(',', 300)}\n1{string.Concat(Enumerable.Repeat(",5\"", 256))}";
+        Assert.Equal("1={}", await ReadAsync(file));
+        Assert.Contains("limit of 256", (await Assert.ThrowsAsync<CommandException>(() => ReadAsync(file + ",5\""))).Message);
+    }
+
     internal static byte[] Gzip(byte[] bytes)
     {
         using var file = new MemoryStream();
