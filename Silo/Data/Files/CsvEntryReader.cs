@@ -12,7 +12,7 @@ namespace OrleansKv.Silo.Data.Files;
 internal sealed class CsvEntryReader
 {
     /// <summary>The parser copies the whole row for each cell with a stray quotation mark.</summary>
-    private const int MaxStrays = 256;
+    public const int MaxStrays = 64;
 
     private readonly ArrayBufferWriter<byte> _object = new();
     private readonly CsvLayout _layout;

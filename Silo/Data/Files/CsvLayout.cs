@@ -82,10 +82,18 @@ internal sealed record CsvLayout(string Separator, int HeaderRow, ImmutableArray
     private static List<(int Row, string[] Cells)> RowsOf(string sample, string separator)
     {
         var configuration = CsvFields.Configuration(separator);
-        configuration.BadDataFound = null;
+        var strays = 0;
+        configuration.BadDataFound = _ => strays++;
         using var parser = new CsvParser(new StringReader(sample), configuration);
         var rows = new List<(int Row, string[] Cells)>();
-        while (rows.Count < MostRows && parser.Read()) rows.Add((parser.Row, parser.Record!));
+        while (rows.Count < MostRows && parser.Read())
+        {
+            // No refusal here: the separator may be the wrong one.
+            strays = 0;
+            var cells = Enumerable.Range(0, parser.Count).TakeWhile(_ => strays <= CsvEntryReader.MaxStrays).Select(i => parser[i]);
+            rows.Add((parser.Row, [.. cells]));
+        }
+
         return rows;
     }
 

@@ -102,9 +102,9 @@ public sealed class ImportFormatTests
     [Fact]
     public async Task Stray_quotation_marks_in_a_row_have_a_limit()
     {
-        var file = $"id{new string(',', 300)}\n1{string.Concat(Enumerable.Repeat(",5\"", 256))}";
+        var file = $"id{new string(',', 300)}\n1{string.Concat(Enumerable.Repeat(",5\"", 64))}";
         Assert.Equal("1={}", await ReadAsync(file));
-        Assert.Contains("limit of 256", (await Assert.ThrowsAsync<CommandException>(() => ReadAsync(file + ",5\""))).Message);
+        Assert.Contains("limit of 64", (await Assert.ThrowsAsync<CommandException>(() => ReadAsync(file + ",5\""))).Message);
     }
 
     internal static byte[] Gzip(byte[] bytes)
