@@ -1,3 +1,4 @@
+using OrleansKv.Client.Api.Access;
 using OrleansKv.Configuration;
 
 namespace OrleansKv.Client.Api;
@@ -46,7 +47,16 @@ public sealed record ApiOptions
     /// </summary>
     public long ClientBytesPerSecond { get; init; }
 
-    /// <summary>How many connections may be open: 1 to 1,000,000, 20,000 by default. The web server closes those over it.</summary>
+    /// <summary>
+    /// Other origins whose pages may send changes, separated by semicolons, such as <c>https://shop.example</c>. None by default.
+    /// It adds no CORS headers.
+    /// </summary>
+    public string AllowedOrigins { get; init; } = "";
+
+    /// <summary>
+    /// How many connections may be open: 1 to 1,000,000, 20,000 by default. The web server closes those over it. In your own application
+    /// it applies only through <see cref="Hosting.KvKestrelLimits.Apply"/>.
+    /// </summary>
     public int MaxConnections { get; init; } = 20_000;
 
     /// <summary>How long a readiness check waits for the cluster's answer: over 0 to 60 seconds, 1 second by default.</summary>
@@ -78,6 +88,8 @@ public sealed record ApiOptions
             nameof(MaxValueBytesInFlight), MaxValueBytesInFlight, $"{MaxValueBytes} (ApiOptions.MaxValueBytes) to 68719476736 bytes");
         Check(ClientRequestsPerSecond is >= 0 and <= 1_000_000, nameof(ClientRequestsPerSecond), ClientRequestsPerSecond, "1 to 1000000 requests, or 0 for no limit");
         Check(ClientBytesPerSecond is 0 or >= 1_024 and <= 68_719_476_736, nameof(ClientBytesPerSecond), ClientBytesPerSecond, "1024 to 68719476736 bytes, or 0 for no limit");
+        foreach (var origin in BrowserGuard.Split(AllowedOrigins))
+            Check(IsOrigin(origin), nameof(AllowedOrigins), $"'{origin}'", "origins without a path, such as https://shop.example");
         Check(MaxConnections is >= 1 and <= 1_000_000, nameof(MaxConnections), MaxConnections, "1 to 1000000 connections");
         Check(HealthTimeout > TimeSpan.Zero && HealthTimeout <= TimeSpan.FromSeconds(60), nameof(HealthTimeout), HealthTimeout, "over 0 to 60 seconds");
         Check(RetryAfterSeconds is >= 1 and <= 3_600, nameof(RetryAfterSeconds), RetryAfterSeconds, "1 to 3600 seconds");
@@ -87,6 +99,10 @@ public sealed record ApiOptions
             Check(!string.IsNullOrWhiteSpace(meter) && meter.Length <= 255, nameof(Meters), $"with '{meter}'", "names of 1 to 255 characters");
         Check(MaxSeriesPerInstrument is >= 1 and <= 100_000, nameof(MaxSeriesPerInstrument), MaxSeriesPerInstrument, "1 to 100000 series");
     }
+
+    private static bool IsOrigin(string text) =>
+        Uri.TryCreate(text, UriKind.Absolute, out var url)
+        && text.Equals($"{url.Scheme}://{url.Authority}", StringComparison.OrdinalIgnoreCase);
 
     private static void Check(bool holds, string name, object value, string bounds)
     {

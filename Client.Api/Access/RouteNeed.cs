@@ -1,12 +1,15 @@
 using OrleansKv.Access;
+using OrleansKv.Client.Api.Hosting;
+using OrleansKv.Client.Api.Objects;
+using OrleansKv.Client.Api.Routing;
 
 namespace OrleansKv.Client.Api.Access;
 
 /// <summary>What a caller must have for a route. Every route of the API is mapped with it.</summary>
 internal sealed record RouteNeed(AccessNeed Need);
 
-/// <summary>Marks the routes of the API, so that one without a <see cref="RouteNeed"/> is found.</summary>
-internal sealed record ApiRoute;
+/// <summary>Marks our routes. Routes that were mapped together share an instance.</summary>
+internal sealed class ApiRoute;
 
 /// <summary>Maps routes with what callers must have.</summary>
 internal static class RouteNeeds
@@ -16,7 +19,26 @@ internal static class RouteNeeds
         this IEndpointRouteBuilder routes, AccessNeed need, string pattern, string[] methods, RequestDelegate handler)
     {
         var gate = routes.ServiceProvider.GetRequiredService<AccessGate>();
-        return routes.MapMethods(pattern, methods, context => gate.RunAsync(context, need, handler)).WithMetadata(new RouteNeed(need));
+        RequestDelegate run = context => gate.RunAsync(context, need, handler);
+        if (routes.ServiceProvider.GetService<EmbeddedRouting>() is not null)
+            run = Embed(routes.ServiceProvider, run, pattern.StartsWith("/v1/", StringComparison.Ordinal));
+        return routes.MapMethods(pattern, methods, run).WithMetadata(new RouteNeed(need));
+    }
+
+    /// <summary>Maps a route for all methods and callers. Its handler must not touch the cluster.</summary>
+    public static IEndpointConventionBuilder MapOpen(this IEndpointRouteBuilder routes, string pattern, RequestDelegate handler) =>
+        routes.Map(pattern, handler).WithMetadata(new RouteNeed(AccessNeed.Nothing));
+
+    /// <summary>Does for one route of another application what our own programs do for the whole server.</summary>
+    private static RequestDelegate Embed(IServiceProvider services, RequestDelegate handler, bool isLimited)
+    {
+        var door = services.GetRequiredService<FrontDoor>();
+        var maxBytes = KvKestrelLimits.BodyLimitOf(services.GetRequiredService<ApiOptions>());
+        return context =>
+        {
+            BodyReader.SetServerLimit(context, maxBytes);
+            return door.RunAsync(context, handler, isLimited);
+        };
     }
 
     /// <summary>Finds a route that somebody has mapped in another way, and that would be open.</summary>

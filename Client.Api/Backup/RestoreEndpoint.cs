@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
-using Microsoft.AspNetCore.Http.Features;
 using OrleansKv.Backup;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Objects;
@@ -23,15 +22,14 @@ internal sealed class RestoreEndpoint(ClusterGrains grains, FrontDoorAdmission a
     {
         if (await problems.RefuseQueryAsync(context))
             return;
-        if (context.Request.ContentType != MediaType)
+        if (context.Request.GetTypedHeaders().ContentType?.MediaType.Equals(MediaType, StringComparison.OrdinalIgnoreCase) != true)
         {
             await problems.WriteAsync(
                 context, ProblemKind.UnsupportedMediaType, $"The body must be records of a backup, with Content-Type: {MediaType}.");
             return;
         }
 
-        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
-            limit.MaxRequestBodySize = 2L * MaxBytes;
+        BodyReader.SetServerLimit(context, 2L * MaxBytes);
         using var room = admission.Reserve(BodyReader.MostBytes(context.Request, MaxBytes));
         if (room is null)
         {

@@ -53,7 +53,7 @@ internal sealed class BucketEndpoints(ICoordinators coordinators, JsonBody json,
     private static bool TryReadTarget(HttpContext context, out string bucket, out string problem)
     {
         var known = RawPath.Of(context).TryGetBucket(out var name, out var reason);
-        if (known && context.Request.QueryString.HasValue)
+        if (known && !QueryReader.IsEmpty(context.Request.QueryString.Value))
         {
             known = false;
             reason = "A bucket takes no query parameters.";

@@ -10,13 +10,13 @@ using OrleansKv.Logging;
 namespace OrleansKv.Client.Api.Export;
 
 /// <summary>
-/// Sends the traces, metrics and logs of this process to an OpenTelemetry collector when <see cref="Variable"/> names one. OpenTelemetry's
-/// packages read this variable and the others, and are not even loaded without it.
+/// Sends the traces, metrics and logs of this process to an OpenTelemetry collector when a variable names one. OpenTelemetry's
+/// packages read the variables, and are not even loaded without an address.
 /// </summary>
 internal static class OtlpExport
 {
-    /// <summary>The variable with the collector's address.</summary>
-    public const string Variable = "OTEL_EXPORTER_OTLP_ENDPOINT";
+    /// <summary>The variable with the collector's address for all signals.</summary>
+    private const string Variable = "OTEL_EXPORTER_OTLP_ENDPOINT";
 
     private const string ServiceName = "orleanskv";
 
@@ -26,16 +26,29 @@ internal static class OtlpExport
     /// <summary>For the logs of all hosts of this process; null when they are not sent.</summary>
     private static ILoggerProvider? _logs;
 
+    private static bool _isRunning;
+
     /// <summary>Begins; null when no collector is named. What it returns sends the rest when disposed of.</summary>
     /// <param name="meters">Whose metrics are sent.</param>
     /// <param name="instance">What tells this process from others of the service; null: a random name.</param>
     /// <exception cref="ArgumentException">The collector's address cannot be used.</exception>
     public static IDisposable? Start(IReadOnlyList<string> meters, string? instance = null)
     {
-        if (Environment.GetEnvironmentVariable(Variable) is not { Length: > 0 } address) return null;
+        var signals = new Signals(IsExported("TRACES"), IsExported("METRICS"), IsExported("LOGS"));
+        return signals == default ? null : new Running(signals, meters, instance);
+    }
+
+    /// <summary>A signal is sent if it has an address, its own or the common one, and is not turned off.</summary>
+    private static bool IsExported(string signal) =>
+        !string.Equals(Environment.GetEnvironmentVariable($"OTEL_{signal}_EXPORTER"), "none", StringComparison.OrdinalIgnoreCase)
+        && (HasAddress($"OTEL_EXPORTER_OTLP_{signal}_ENDPOINT") || HasAddress(Variable));
+
+    private static bool HasAddress(string variable)
+    {
+        if (Environment.GetEnvironmentVariable(variable) is not { Length: > 0 } address) return false;
         if (!Uri.TryCreate(address, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
-            throw new ArgumentException($"{Variable} is '{address}'; it must be an address with http or https.");
-        return new Running(meters, instance);
+            throw new ArgumentException($"{variable} is '{address}'; it must be an address with http or https.");
+        return true;
     }
 
     /// <summary>Has a host's logs sent too, however often it is called.</summary>
@@ -47,36 +60,38 @@ internal static class OtlpExport
     /// <summary>Has a host's logs sent too, and the host say in them when the collector cannot be reached.</summary>
     public static void AddTo(WebApplicationBuilder builder)
     {
-        if (_logs is null) return;
+        if (!_isRunning) return;
         AddTo(builder.Logging);
         builder.Services.LogSparingly<ExportTroubles>().AddHostedService<ExportTroubles>();
     }
+
+    private readonly record struct Signals(bool Traces, bool Metrics, bool Logs);
 
     private sealed class Running : IDisposable
     {
         private readonly OpenTelemetrySdk _sdk;
 
         [MethodImpl(MethodImplOptions.NoInlining)]
-        public Running(IReadOnlyList<string> meters, string? instance)
+        public Running(Signals signals, IReadOnlyList<string> meters, string? instance)
         {
             _sdk = OpenTelemetrySdk.Create(builder =>
             {
                 // What the variables say counts more than these names.
                 builder.ConfigureResource(resource => resource.Clear()
                     .AddService(ServiceName, serviceInstanceId: instance).AddTelemetrySdk().AddEnvironmentVariableDetector());
-                builder.WithTracing(static traces => traces.AddSource("OrleansKv", "Microsoft.AspNetCore"));
-                builder.WithMetrics(metrics => metrics.AddMeter([.. meters]));
+                if (signals.Traces) builder.WithTracing(static traces => traces.AddSource("OrleansKv", "Microsoft.AspNetCore"));
+                if (signals.Metrics) builder.WithMetrics(metrics => metrics.AddMeter([.. meters]));
                 builder.WithLogging(null, static logs => logs.IncludeFormattedMessage = true);
                 builder.UseOtlpExporter();
                 // The hosts have chosen what is logged.
                 builder.Services.Configure<LoggerFilterOptions>(static filter => filter.MinLevel = LogLevel.Trace);
             });
-            _logs = new Logs(_sdk.GetLoggerFactory());
+            (_isRunning, _logs) = (true, signals.Logs ? new Logs(_sdk.GetLoggerFactory()) : null);
         }
 
         public void Dispose()
         {
-            _logs = null;
+            (_isRunning, _logs) = (false, null);
             Parallel.Invoke(
                 () => _sdk.TracerProvider.Shutdown(LastMomentMilliseconds),
                 () => _sdk.MeterProvider.Shutdown(LastMomentMilliseconds),

@@ -42,7 +42,7 @@ internal static class FrontDoorApplication
             builder = ProgramSettings.CreateBuilder(args, error);
             settings = FrontDoorConfiguration.Read(builder.Configuration);
             OrleansClientComposition.Add(builder, settings);
-            builder.Services.AddFailover(settings.Failover).AddKvApi(settings.Api);
+            builder.Services.AddFailover(settings.Failover).AddKvServer(settings.Api);
             UseDefaultUrl(builder);
             DoorHttps.Add(builder);
             export = OtlpExport.Start(settings.Api.Meters);

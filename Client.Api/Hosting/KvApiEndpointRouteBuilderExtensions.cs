@@ -9,8 +9,10 @@ using OrleansKv.Client.Api.Health;
 using OrleansKv.Client.Api.Listing;
 using OrleansKv.Client.Api.Metrics;
 using OrleansKv.Client.Api.Objects;
+using OrleansKv.Client.Api.OpenApi;
 using OrleansKv.Client.Api.Page;
 using OrleansKv.Client.Api.Plans;
+using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Repair;
 using OrleansKv.Client.Api.Routing;
 
@@ -19,65 +21,81 @@ namespace OrleansKv.Client.Api.Hosting;
 /// <summary>Maps the front door's endpoints.</summary>
 public static class KvApiEndpointRouteBuilderExtensions
 {
-    private static readonly string[] Get = [HttpMethods.Get];
-    private static readonly string[] GetAndHead = [HttpMethods.Get, HttpMethods.Head];
+    private static readonly string[] Get = [HttpMethods.Get, HttpMethods.Head];
     private static readonly string[] Post = [HttpMethods.Post];
     private static readonly string[] Put = [HttpMethods.Put];
     private static readonly string[] Delete = [HttpMethods.Delete];
 
     /// <summary>Maps every endpoint of docs/http-api.md. Conventions on the result apply to all of them.</summary>
-    /// <param name="routes">The application, with <see cref="KvApiServiceCollectionExtensions.AddKvApi"/> among its services.</param>
+    /// <param name="routes">The application or a route group, with <see cref="KvApiServiceCollectionExtensions.AddKvApi"/> among its services.</param>
     public static IEndpointConventionBuilder MapKvApi(this IEndpointRouteBuilder routes)
     {
         var group = routes.MapGroup("");
-        group.WithMetadata(new ApiRoute());
+        group.WithMetadata(new ApiRoute()).ExcludeFromDescription();
+        var methodsByPattern = new Dictionary<string, string[]>();
         MapRawRoutes(group, routes.ServiceProvider);
 
         var cluster = routes.ServiceProvider.GetRequiredService<ClusterEndpoints>();
-        group.MapFor(AccessNeed.AdministerCluster, "/v1/cluster", Get, cluster.GetClusterAsync);
-        group.MapFor(AccessNeed.AdministerCluster, "/v1/cluster/nodes", Get, cluster.GetNodesAsync);
-        group.MapFor(AccessNeed.Key, "/v1/cluster/ring", Get, cluster.GetRingAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster", Get, cluster.GetClusterAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/nodes", Get, cluster.GetNodesAsync);
+        Map(AccessNeed.Key, "/v1/cluster/ring", Get, cluster.GetRingAsync);
 
         var repair = routes.ServiceProvider.GetRequiredService<RepairEndpoints>();
-        group.MapFor(AccessNeed.AdministerCluster, "/v1/cluster/repair", Get, repair.GetAsync);
-        group.MapFor(AccessNeed.AdministerCluster, "/v1/cluster/repair", Post, repair.StartAsync);
-        group.MapFor(AccessNeed.AdministerCluster, "/v1/cluster/anti-entropy/pause", Post, repair.PauseAsync);
-        group.MapFor(AccessNeed.AdministerCluster, "/v1/cluster/anti-entropy/resume", Post, repair.ResumeAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/repair", Get, repair.GetAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/repair", Post, repair.StartAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/anti-entropy/pause", Post, repair.PauseAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/anti-entropy/resume", Post, repair.ResumeAsync);
 
-        group.MapFor(AccessNeed.AdministerCluster, "/v1/cluster/restore", Post, routes.ServiceProvider.GetRequiredService<RestoreEndpoint>().PostAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/restore", Post, routes.ServiceProvider.GetRequiredService<RestoreEndpoint>().PostAsync);
 
         var plans = routes.ServiceProvider.GetRequiredService<PlanEndpoints>();
-        group.MapFor(AccessNeed.AdministerCluster, "/v1/cluster/plans", Get, plans.ListAsync);
-        group.MapFor(AccessNeed.AdministerCluster, "/v1/cluster/plans", Post, plans.StageAsync);
-        group.MapFor(AccessNeed.AdministerCluster, "/v1/cluster/plans/{id}", Get, plans.GetAsync);
-        group.MapFor(AccessNeed.AdministerCluster, "/v1/cluster/plans/{id}", Delete, plans.CancelAsync);
-        group.MapFor(AccessNeed.AdministerCluster, "/v1/cluster/plans/{id}/commit", Post, plans.CommitAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/plans", Get, plans.ListAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/plans", Post, plans.StageAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/plans/{id}", Get, plans.GetAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/plans/{id}", Delete, plans.CancelAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/plans/{id}/commit", Post, plans.CommitAsync);
 
         var health = routes.ServiceProvider.GetRequiredService<HealthEndpoints>();
-        group.MapFor(AccessNeed.Nothing, "/health/startup", Get, health.StartupAsync);
-        group.MapFor(AccessNeed.Nothing, "/health/ready", Get, health.ReadyAsync);
-        group.MapFor(AccessNeed.Nothing, "/health/live", Get, health.LiveAsync);
+        Map(AccessNeed.Nothing, "/health/startup", Get, health.StartupAsync);
+        Map(AccessNeed.Nothing, "/health/ready", Get, health.ReadyAsync);
+        Map(AccessNeed.Nothing, "/health/live", Get, health.LiveAsync);
 
-        group.MapFor(AccessNeed.AdministerCluster, "/metrics", Get, routes.ServiceProvider.GetRequiredService<MetricsEndpoint>().GetAsync);
+        Map(AccessNeed.AdministerCluster, "/metrics", Get, routes.ServiceProvider.GetRequiredService<MetricsEndpoint>().GetAsync);
 
         var keys = routes.ServiceProvider.GetRequiredService<KeyEndpoints>();
-        group.MapFor(AccessNeed.AdministerCluster, "/v1/keys", Get, keys.ListAsync);
-        group.MapFor(AccessNeed.AdministerCluster, "/v1/keys", Post, keys.AddAsync);
-        group.MapFor(AccessNeed.AdministerCluster, "/v1/keys/{id}", Delete, keys.WithdrawAsync);
-        group.MapFor(AccessNeed.AdministerCluster, "/v1/cluster/hot", Get, routes.ServiceProvider.GetRequiredService<HotKeys>().GetAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/keys", Get, keys.ListAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/keys", Post, keys.AddAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/keys/{id}", Delete, keys.WithdrawAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/hot", Get, routes.ServiceProvider.GetRequiredService<HotKeys>().GetAsync);
 
-        group.MapOpenApi("/openapi/{documentName}.json").WithMetadata(new RouteNeed(AccessNeed.Nothing));
+        Map(AccessNeed.Nothing, KvDocument.Path, Get, routes.ServiceProvider.GetRequiredService<KvDocument>().GetAsync);
+
+        if (routes.ServiceProvider.GetService<EmbeddedRouting>() is { } embedded)
+        {
+            embedded.MapDataRoots(group);
+            // Routing's own 405 has no problem details.
+            var problems = routes.ServiceProvider.GetRequiredService<ProblemWriter>();
+            foreach (var (pattern, methods) in methodsByPattern)
+                group.MapOpen(pattern, context => problems.RefuseMethodAsync(context, string.Join(", ", methods)));
+        }
         return group;
+
+        void Map(AccessNeed need, string pattern, string[] methods, RequestDelegate handler)
+        {
+            group.MapFor(need, pattern, methods, handler);
+            methodsByPattern[pattern] = [.. methodsByPattern.GetValueOrDefault(pattern, []).Concat(methods).Order(StringComparer.Ordinal)];
+        }
     }
 
     /// <summary>
     /// Maps the live page of docs/live-page.md to <c>/</c> for browsers, and its files to <c>/page</c>. An application with a page of its own there leaves it out.
     /// </summary>
     /// <param name="routes">The application, with <see cref="MapKvApi"/>, which the page asks.</param>
-    public static void MapKvPage(this IEndpointRouteBuilder routes) => PageEndpoints.Map(routes);
+    public static void MapKvPage(this IEndpointRouteBuilder routes) =>
+        PageEndpoints.Map(routes.MapGroup("").WithMetadata(new ApiRoute(), new RouteNeed(AccessNeed.Nothing)).ExcludeFromDescription());
 
     /// <summary>
-    /// Routes with a bucket or a key. <see cref="FrontDoor"/> chooses among them by the raw target, so routing does not match
+    /// Routes with a bucket or a key. They are chosen by the raw target, so routing does not match
     /// them; their patterns are for descriptions.
     /// </summary>
     private static void MapRawRoutes(RouteGroupBuilder group, IServiceProvider services)
@@ -86,7 +104,7 @@ public static class KvApiEndpointRouteBuilderExtensions
         var buckets = services.GetRequiredService<BucketEndpoints>();
         var lists = services.GetRequiredService<ListEndpoints>();
         var cluster = services.GetRequiredService<ClusterEndpoints>();
-        Map(AccessNeed.Read, "/v1/buckets/{bucket}/keys/{key}", GetAndHead, objects.GetAsync, RawRoute.Object);
+        Map(AccessNeed.Read, "/v1/buckets/{bucket}/keys/{key}", Get, objects.GetAsync, RawRoute.Object);
         Map(AccessNeed.Write, "/v1/buckets/{bucket}/keys/{key}", Put, objects.PutAsync, RawRoute.Object);
         Map(AccessNeed.Write, "/v1/buckets/{bucket}/keys/{key}", Post, objects.UpdateAsync, RawRoute.Object);
         Map(AccessNeed.Delete, "/v1/buckets/{bucket}/keys/{key}", Delete, objects.DeleteAsync, RawRoute.Object);

@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.HostFiltering;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -26,13 +27,39 @@ namespace OrleansKv.Client.Api.Hosting;
 public static class KvApiServiceCollectionExtensions
 {
     /// <summary>
-    /// Adds what <see cref="KvApiEndpointRouteBuilderExtensions.MapKvApi"/> needs, sets the web server's limits, and puts
-    /// error handling in front of the application's pipeline. The application must offer an <see cref="IGrainFactory"/>.
+    /// Adds what <see cref="KvApiEndpointRouteBuilderExtensions.MapKvApi"/> needs. It leaves the web server's limits, the pipeline and the
+    /// log levels as they are. The application must offer an <see cref="IGrainFactory"/>.
     /// </summary>
     /// <param name="services">The application's services.</param>
     /// <param name="options">The front door's settings.</param>
     /// <exception cref="ArgumentException">A setting is out of its bounds.</exception>
     public static IServiceCollection AddKvApi(this IServiceCollection services, ApiOptions options)
+    {
+        AddEndpoints(services, options);
+        services.AddSingleton(provider => new BrowserGuard(options, provider.GetRequiredService<AccessAnswers>()));
+        services.AddSingleton<EmbeddedRouting>();
+        return services.AddSingleton<MatcherPolicy>(static provider => provider.GetRequiredService<EmbeddedRouting>());
+    }
+
+    /// <summary>Replaces <see cref="AddKvApi"/> in our own programs, where limits and error handling apply to the whole server.</summary>
+    internal static IServiceCollection AddKvServer(this IServiceCollection services, ApiOptions options)
+    {
+        AddEndpoints(services, options);
+        // At lower levels the web framework logs the path of every request, and with it the keys.
+        services.AddLogging(logging => logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning));
+        services.AddSingleton(provider => new BrowserGuard(
+            options, provider.GetRequiredService<AccessAnswers>(), provider.GetRequiredService<IConfiguration>()["AllowedHosts"] ?? ""));
+        services.AddSingleton<IStartupFilter, ServerStartupFilter>();
+        services.Configure<KestrelServerOptions>(server => KvKestrelLimits.Apply(server, options));
+        // It saves a system call with each request. In return an idle connection keeps 4 KiB of memory.
+        return services.Configure<SocketTransportOptions>(static sockets => sockets.WaitForDataBeforeAllocatingBuffer = false);
+    }
+
+    /// <summary>Leaves <c>AllowedHosts</c> to <see cref="BrowserGuard"/>. The framework would also refuse programs, and localhost.</summary>
+    internal static IServiceCollection CheckHostsOfBrowsersOnly(this IServiceCollection services) =>
+        services.Configure<HostFilteringOptions>(static filter => filter.AllowedHosts = ["*"]);
+
+    private static void AddEndpoints(IServiceCollection services, ApiOptions options)
     {
         options.Validate();
         services.TryAddSingleton(TimeProvider.System);
@@ -41,8 +68,7 @@ public static class KvApiServiceCollectionExtensions
         // Their troubles come with each request, check or scrape.
         services.LogSparingly<FrontDoor>().LogSparingly<HealthEndpoints>().LogSparingly<MetricsCollector>().LogSparingly<GatewayCoordinators>();
 
-        // At lower levels the web framework logs the path of every request, and with it the keys.
-        services.AddLogging(logging => logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning));
+        services.AddLogging();
         services.AddSingleton(options);
         services.AddSingleton<ProblemWriter>();
         services.AddSingleton<JsonBody>();
@@ -51,7 +77,7 @@ public static class KvApiServiceCollectionExtensions
         services.TryAddSingleton(provider => new Lanes(1, TimeSpan.Zero, provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton<ClusterGrains>();
         services.TryAddSingleton<ICoordinators, OwnCoordinator>();
-        services.AddSingleton<RawEndpoints>();
+        services.AddSingleton<FrontDoor>();
         services.AddSingleton<ObjectEndpoints>();
         services.AddSingleton<BucketEndpoints>();
         services.AddSingleton<KeyStream>();
@@ -71,12 +97,8 @@ public static class KvApiServiceCollectionExtensions
         services.AddSingleton<MetricsEndpoint>();
         services.AddSingleton<MetricsCollector>();
         services.AddHostedService(provider => provider.GetRequiredService<MetricsCollector>());
-        services.AddSingleton<IStartupFilter, FrontDoorStartupFilter>();
-        services.Configure<KestrelServerOptions>(server => KvKestrelLimits.Apply(server, options));
-        // It saves a system call with each request. In return an idle connection keeps 4 KiB of memory.
-        services.Configure<SocketTransportOptions>(static sockets => sockets.WaitForDataBeforeAllocatingBuffer = false);
-        services.AddOpenApi(KvDocument.Name, openApi => openApi.AddDocumentTransformer(new KvDocumentTransformer(options)));
-        return services;
+        services.AddSingleton<KvDocument>();
+        services.AddSingleton<IStartupFilter, RouteCheckStartupFilter>();
     }
 
     /// <summary>Has the front door reach the cluster through its gateways, any of which may fail. Goes ahead of <see cref="AddKvApi"/>.</summary>

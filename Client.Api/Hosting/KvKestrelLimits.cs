@@ -23,7 +23,7 @@ public static class KvKestrelLimits
     /// </summary>
     public const long MinRequestBodyBytes = 67_108_864;
 
-    /// <summary>Sets the limits.</summary>
+    /// <summary>Sets the limits of the whole server. <c>AddKvApi</c> does not call this.</summary>
     /// <param name="server">The web server's options.</param>
     /// <param name="api">The front door's options.</param>
     public static void Apply(KestrelServerOptions server, ApiOptions api)
@@ -34,9 +34,12 @@ public static class KvKestrelLimits
         server.Limits.MaxRequestHeaderCount = 100;
         server.Limits.Http2.MaxRequestHeaderFieldSize = MaxRequestHeadersBytes;
         server.Limits.MaxConcurrentConnections = api.MaxConnections;
-
-        // The endpoints count a value's own bytes while they read. This limit counts the framing of chunks as well, which
-        // is six bytes for each byte of the value at worst.
-        server.Limits.MaxRequestBodySize = Math.Max(MinRequestBodyBytes, 8L * api.MaxValueBytes);
+        server.Limits.MaxRequestBodySize = BodyLimitOf(api);
     }
+
+    /// <summary>
+    /// The endpoints count a value's own bytes while they read. The server's limit counts the framing of chunks as well, which is six
+    /// bytes for each byte of the value at worst.
+    /// </summary>
+    internal static long BodyLimitOf(ApiOptions api) => Math.Max(MinRequestBodyBytes, 8L * api.MaxValueBytes);
 }

@@ -53,6 +53,9 @@ internal sealed class KeyStream(ICoordinators coordinators, FrontDoorAdmission a
 
         context.Response.Headers.ContentType = MediaType;
         context.Response.Headers.CacheControl = "no-store";
+        BrowserGuard.Sandbox(context.Response);
+        if (HttpMethods.IsHead(context.Request.Method))
+            return;
         var unread = page.Unread.ToList();
         while (page.Next is not null)
         {

@@ -32,7 +32,7 @@ internal readonly record struct ListQuery(string? Prefix, string? After, int? Li
             var name = reader.Name.ToString();
             if (!names.Contains(name))
                 problem = $"The query parameter '{name}' is not known here; known are: {known}.";
-            else if (!PercentEncoding.TryDecode(reader.Value, out var value, out var reason))
+            else if (!reader.TryDecodeValue(out var value, out var reason))
                 problem = $"The value of the query parameter '{name}' {reason}.";
             else
                 query = query.With(name, value, out problem);

@@ -1,13 +1,23 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Http.Metadata;
 
 namespace OrleansKv.Client.Api.Objects;
 
 /// <summary>Reads a request's body into one array of its own size, never more than a limit.</summary>
 internal static class BodyReader
 {
-    /// <summary>The first buffer for a body of unknown length, in bytes.</summary>
-    private const int FirstBuffer = 4_096;
+    /// <summary>A body of unknown length is collected in small pooled segments. A doubling buffer would take twice the limit.</summary>
+    private static readonly PipeOptions Segments = new(pauseWriterThreshold: 0, minimumSegmentSize: 16_384);
+
+    /// <summary>Sets the server's body limit for this request, unless the application has given the route a limit of its own.</summary>
+    public static void SetServerLimit(HttpContext context, long maxBytes)
+    {
+        if (context.GetEndpoint()?.Metadata.GetMetadata<IRequestSizeLimitMetadata>() is null
+            && context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
+            limit.MaxRequestBodySize = maxBytes;
+    }
 
     /// <summary>How many bytes <see cref="ReadAsync"/> may come to hold: as many as are declared, else as many as are allowed.</summary>
     public static long MostBytes(HttpRequest request, int maxBytes) => request.ContentLength switch
@@ -51,7 +61,7 @@ internal static class BodyReader
 
     private static async ValueTask<byte[]?> ReadUnknownAsync(PipeReader reader, int maxBytes, CancellationToken cancellationToken)
     {
-        var buffer = ArrayPool<byte>.Shared.Rent(Math.Min(FirstBuffer, maxBytes));
+        var buffer = new Pipe(Segments);
         var filled = 0;
         try
         {
@@ -63,27 +73,20 @@ internal static class BodyReader
                     reader.AdvanceTo(read.Buffer.End);
                     return null;
                 }
-                var total = filled + (int)read.Buffer.Length;
-                if (total > buffer.Length)
-                    buffer = Grow(buffer, filled, (int)Math.Min(Math.Max(total, 2L * buffer.Length), maxBytes));
-                read.Buffer.CopyTo(buffer.AsSpan(filled));
-                filled = total;
+                foreach (var segment in read.Buffer)
+                    buffer.Writer.Write(segment.Span);
+                filled += (int)read.Buffer.Length;
                 reader.AdvanceTo(read.Buffer.End);
-                if (read.IsCompleted)
-                    return buffer.AsSpan(0, filled).ToArray();
+                if (!read.IsCompleted)
+                    continue;
+                await buffer.Writer.CompleteAsync();
+                return (await buffer.Reader.ReadAsync(cancellationToken)).Buffer.ToArray();
             }
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(buffer);
+            await buffer.Writer.CompleteAsync();
+            await buffer.Reader.CompleteAsync();
         }
-    }
-
-    private static byte[] Grow(byte[] buffer, int filled, int size)
-    {
-        var larger = ArrayPool<byte>.Shared.Rent(size);
-        buffer.AsSpan(0, filled).CopyTo(larger);
-        ArrayPool<byte>.Shared.Return(buffer);
-        return larger;
     }
 }

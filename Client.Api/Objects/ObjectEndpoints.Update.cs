@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.DataTypes;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.DataTypes;
@@ -54,6 +55,7 @@ internal sealed partial class ObjectEndpoints
     {
         limits.Spend(context, value.Length);
         var response = context.Response;
+        BrowserGuard.Sandbox(response);
         response.Headers.ContentType = DataText.MediaType;
         response.Headers.CacheControl = "no-store";
         response.ContentLength = value.Length;

@@ -28,8 +28,7 @@ internal sealed partial class ObjectEndpoints(
     {
         var request = context.Request;
         if (!RawPath.Of(context).TryGetKey(out var key, out var problem)
-            || !ObjectQuery.TryParse(request.QueryString.Value, ObjectQuery.OfRead, out var query, out problem)
-            || !RequestHeaders.TryCheckConditions(request.Headers, isWrite: false, out problem))
+            || !ObjectQuery.TryParse(request.QueryString.Value, ObjectQuery.OfRead, out var query, out problem))
         {
             await RefuseAsync(context, problem);
             return;
@@ -76,6 +75,7 @@ internal sealed partial class ObjectEndpoints(
         if (etag is not null)
             headers.ETag = EntityTags.Quote(etag);
 
+        BrowserGuard.Sandbox(context.Response);
         // A cache may keep an answer only to ask with its entity tag whether it still holds.
         headers.CacheControl = "no-cache";
         var latest = LastWritten(picked, result);
@@ -86,6 +86,8 @@ internal sealed partial class ObjectEndpoints(
             headers[HeaderNames.ReadAt] = ExpiryText(readAt.ToUnixTimeMilliseconds());
         if (etag is not null && !EntityTags.Matches(context.Request.Headers.IfMatch, etag))
             return RefuseConditionAsync(context, "If-Match lists no entity tag that the key has now.");
+        if (RequestHeaders.UnmodifiedSince(context.Request.Headers)?.ToUnixTimeSeconds() < latest.ToUnixTimeSeconds())
+            return RefuseConditionAsync(context, "The value was written after the date in If-Unmodified-Since.");
         if (etag is not null && IsUnchanged(context.Request.Headers, etag, latest))
         {
             context.Response.StatusCode = StatusCodes.Status304NotModified;
@@ -160,7 +162,7 @@ internal sealed partial class ObjectEndpoints(
             || !TryReadContext(request, out var causal, out problem)
             || !TryReadContentType(request, out var contentType, out problem)
             || !RequestHeaders.TryCheckBody(request.Headers, out problem)
-            || !RequestHeaders.TryCheckConditions(request.Headers, isWrite: true, out problem)
+            || !RequestHeaders.TryCheckConditions(request.Headers, out problem)
             || !EntityTags.TryReadCondition(request.Headers, out condition, out neverHolds, out problem))
         {
             await RefuseAsync(context, problem);
@@ -200,7 +202,7 @@ internal sealed partial class ObjectEndpoints(
         if (!RawPath.Of(context).TryGetKey(out var key, out var problem)
             || !ObjectQuery.TryParse(request.QueryString.Value, ObjectQuery.OfDelete, out var query, out problem)
             || !RequestHeaders.TryCheckBody(request.Headers, out problem)
-            || !RequestHeaders.TryCheckConditions(request.Headers, isWrite: true, out problem)
+            || !RequestHeaders.TryCheckConditions(request.Headers, out problem)
             || !TryReadContext(request, out var causal, out problem)
             || !EntityTags.TryReadCondition(request.Headers, out condition, out neverHolds, out problem))
         {

@@ -47,7 +47,7 @@ internal readonly record struct ObjectQuery(
                 problem = $"The query parameter '{reader.Name}' is not known here; known are: {Names(allowed)}.";
             else if ((seen & parameter) != 0)
                 problem = $"The query parameter '{reader.Name}' is given more than once.";
-            else if (!PercentEncoding.TryDecode(reader.Value, out var value, out var reason))
+            else if (!reader.TryDecodeValue(out var value, out var reason))
                 problem = $"The value of the query parameter '{reader.Name}' {reason}.";
             else
                 query = query.With(parameter, value, out problem);

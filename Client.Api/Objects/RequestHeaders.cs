@@ -1,14 +1,14 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Primitives;
+using Microsoft.Net.Http.Headers;
 
 namespace OrleansKv.Client.Api.Objects;
 
 /// <summary>Refuses headers that change what a request means, and that this API does not act upon. Each problem is a sentence for the client.</summary>
 internal static class RequestHeaders
 {
-    private static readonly string[] NotOfTouch = ["If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since", HeaderNames.Context];
-    private static readonly string[] NotOfDocuments =
-        ["If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since", "Content-Range", HeaderNames.Context];
+    private static readonly string[] NotOfTouch = ["If-Match", "If-None-Match", HeaderNames.Context];
+    private static readonly string[] NotOfDocuments = ["If-Match", "If-None-Match", "Content-Range", HeaderNames.Context];
 
     /// <summary>Checks what a request says of its body, which is kept as it is and whole.</summary>
     public static bool TryCheckBody(IHeaderDictionary headers, [NotNullWhen(false)] out string? problem)
@@ -19,11 +19,19 @@ internal static class RequestHeaders
         return problem is null;
     }
 
-    /// <summary>Checks conditions by date: seconds are too coarse to tell two writes apart.</summary>
-    public static bool TryCheckConditions(IHeaderDictionary headers, bool isWrite, [NotNullWhen(false)] out string? problem)
+    /// <summary>The date of <c>If-Unmodified-Since</c>. RFC 9110, section 13.1.4, ignores an invalid one, and one beside <c>If-Match</c>.</summary>
+    public static DateTimeOffset? UnmodifiedSince(IHeaderDictionary headers) =>
+        headers.IfUnmodifiedSince is [{ } text] && headers.IfMatch.Count == 0 && HeaderUtilities.TryParseDate(text, out var date)
+            ? date
+            : null;
+
+    /// <summary>Refuses a write that depends on a date. <c>If-Modified-Since</c> is ignored on writes, as section 13.1.3 requires.</summary>
+    public static bool TryCheckConditions(IHeaderDictionary headers, [NotNullWhen(false)] out string? problem)
     {
-        var name = headers.IfUnmodifiedSince.Count > 0 ? "If-Unmodified-Since" : isWrite && headers.IfModifiedSince.Count > 0 ? "If-Modified-Since" : null;
-        problem = name is null ? null : $"{name} is not supported{(isWrite ? " with a write" : "")}, as its seconds are too coarse to tell two writes apart: use If-Match with the entity tag of a read.";
+        problem = UnmodifiedSince(headers) is null
+            ? null
+            : "If-Unmodified-Since is not supported with a write, as its seconds are too coarse to tell two writes apart: "
+                + "use If-Match with the entity tag of a read.";
         return problem is null;
     }
 
@@ -33,8 +41,7 @@ internal static class RequestHeaders
     /// <param name="problem">What is wrong.</param>
     public static bool TryCheckDocument(IHeaderDictionary headers, string what, [NotNullWhen(false)] out string? problem)
     {
-        var name = NotOfDocuments.FirstOrDefault(name => headers.ContainsKey(name))
-            ?? (IsIdentity(headers.ContentEncoding) ? null : "Content-Encoding");
+        var name = FindUnsupported(headers, NotOfDocuments) ?? (IsIdentity(headers.ContentEncoding) ? null : "Content-Encoding");
         problem = name is null ? null : $"{name} is not supported for {what}.";
         return problem is null;
     }
@@ -42,9 +49,13 @@ internal static class RequestHeaders
     /// <summary>Checks a touch, which renews whatever value there is.</summary>
     public static bool TryCheckTouch(IHeaderDictionary headers, [NotNullWhen(false)] out string? problem)
     {
-        problem = NotOfTouch.FirstOrDefault(name => headers.ContainsKey(name)) is { } name ? $"{name} is not supported for a touch." : null;
+        problem = FindUnsupported(headers, NotOfTouch) is { } name ? $"{name} is not supported for a touch." : null;
         return problem is null;
     }
 
-    private static bool IsIdentity(StringValues encoding) => encoding.Count == 0 || string.Equals(encoding, "identity", StringComparison.OrdinalIgnoreCase);
+    private static string? FindUnsupported(IHeaderDictionary headers, string[] names) =>
+        names.FirstOrDefault(headers.ContainsKey) ?? (UnmodifiedSince(headers) is null ? null : "If-Unmodified-Since");
+
+    private static bool IsIdentity(StringValues encoding) =>
+        StringValues.IsNullOrEmpty(encoding) || string.Equals(encoding, "identity", StringComparison.OrdinalIgnoreCase);
 }

@@ -1,4 +1,5 @@
 using OrleansKv.Client.Api.Objects;
+using OrleansKv.Client.Api.Routing;
 
 namespace OrleansKv.Client.Api.Page;
 
@@ -23,7 +24,7 @@ internal static class PageEndpoints
         var files = PageFile.ReadAll();
         var start = files.Single(static file => file.Name == Start);
         // Of any method: to programs, which do not prefer a page, the path has no resource.
-        routes.Map("/", context => IsPreferred(context.Request) ? WriteAsync(context, start) : RefuseAsync(context));
+        routes.Map("/", context => IsPreferred(context.Request) ? WriteStartAsync(context, start) : RefuseAsync(context));
         foreach (var file in files.Remove(start))
             routes.MapMethods($"/page/{file.Name}", Methods, context => WriteAsync(context, file));
     }
@@ -31,19 +32,25 @@ internal static class PageEndpoints
     private static bool IsPreferred(HttpRequest request) =>
         Methods.Contains(request.Method) && Negotiation.Prefers(request.Headers.Accept, "text/html");
 
+    /// <summary>The page's links are relative, so below a prefix its address must end with a slash.</summary>
+    private static Task WriteStartAsync(HttpContext context, PageFile start) => context.Request.Path.Value is [.., '/']
+        ? WriteAsync(context, start)
+        : TypedResults.Redirect(Links.Below(context.Request, "") + context.Request.QueryString.Value).ExecuteAsync(context);
+
     private static Task WriteAsync(HttpContext context, PageFile file)
     {
         var headers = context.Response.Headers;
         headers.ContentSecurityPolicy = ContentPolicy;
         headers.XContentTypeOptions = "nosniff";
         headers.XFrameOptions = "DENY";
-        headers["Referrer-Policy"] = "no-referrer";
+        // With no-referrer a browser may send "Origin: null", which counts as another site.
+        headers["Referrer-Policy"] = "same-origin";
         headers.CacheControl = "no-cache";
         headers.Vary = "Accept";
         return TypedResults.Bytes(file.Bytes, file.ContentType, entityTag: file.EntityTag).ExecuteAsync(context);
     }
 
-    /// <summary>The front door gives the status its body.</summary>
+    /// <summary>The front door, or the application, gives the status its body.</summary>
     private static Task RefuseAsync(HttpContext context)
     {
         context.Response.StatusCode = StatusCodes.Status404NotFound;

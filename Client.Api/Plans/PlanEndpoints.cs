@@ -1,5 +1,6 @@
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Problems;
+using OrleansKv.Client.Api.Routing;
 using OrleansKv.Ring;
 
 namespace OrleansKv.Client.Api.Plans;
@@ -20,7 +21,7 @@ internal sealed class PlanEndpoints(ClusterGrains grains, JsonBody json, Problem
 
         var reply = await grains.Plans.StageAsync(changes).AsTask().WaitAsync(context.RequestAborted);
         if (reply is { Refusal: null, Plans: [var plan] })
-            context.Response.Headers.Location = $"/v1/cluster/plans/{plan.Plan.Id}";
+            context.Response.Headers.Location = Links.Below(context.Request, plan.Plan.Id);
         await AnswerAsync(context, reply, StatusCodes.Status201Created);
     }
 

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http.Features;
+using OrleansKv.Client.Api.Routing;
 using OrleansKv.Coordination;
 
 namespace OrleansKv.Client.Api.Problems;
@@ -25,10 +26,18 @@ internal sealed class ProblemWriter(ApiOptions options)
     /// <summary>Answers with a coordinator's error, naming each replica's part where replicas were asked.</summary>
     public Task WriteAsync(HttpContext context, RequestError error) => WriteAsync(context, ProblemKind.Of(error.Code), error.Detail, error);
 
+    /// <summary>Answers 405, and names the allowed methods.</summary>
+    public Task RefuseMethodAsync(HttpContext context, string allowed)
+    {
+        context.Response.Headers.Allow = allowed;
+        return WriteAsync(
+            context, ProblemKind.MethodNotAllowed, $"The method {context.Request.Method} is not supported here; use one of: {allowed}.");
+    }
+
     /// <summary>Refuses query parameters, for resources that take none; false when there are none.</summary>
     public async ValueTask<bool> RefuseQueryAsync(HttpContext context)
     {
-        if (!context.Request.QueryString.HasValue)
+        if (QueryReader.IsEmpty(context.Request.QueryString.Value))
             return false;
         await WriteAsync(context, ProblemKind.InvalidArgument, "This resource takes no query parameters.");
         return true;
@@ -43,6 +52,7 @@ internal sealed class ProblemWriter(ApiOptions options)
         var response = context.Response;
         response.StatusCode = kind.Status;
         response.Headers.ContentType = MediaType;
+        response.Headers.XContentTypeOptions = "nosniff";
         response.Headers.CacheControl = "no-store";
         response.ContentLength = body.WrittenCount;
         if (kind.Status == StatusCodes.Status503ServiceUnavailable)

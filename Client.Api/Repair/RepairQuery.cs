@@ -16,7 +16,7 @@ internal readonly record struct RepairQuery(int? Range, string? Node)
         var reader = new QueryReader(text);
         while (problem is null && reader.Read())
         {
-            if (!PercentEncoding.TryDecode(reader.Value, out var value, out var reason))
+            if (!reader.TryDecodeValue(out var value, out var reason))
                 problem = $"The value of the query parameter '{reader.Name}' {reason}.";
             else
                 query = query.With(reader.Name, value, out problem);

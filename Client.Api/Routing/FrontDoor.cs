@@ -9,21 +9,18 @@ using OrleansKv.Telemetry;
 namespace OrleansKv.Client.Api.Routing;
 
 /// <summary>
-/// The outermost step of every request: refuses what is more than may be under way, picks the endpoint of the raw routes before routing sees the normalised path, and
-/// turns whatever goes wrong further in into problem details.
+/// Runs each request of the API: refuses overload and forged requests of browsers, and turns failures into problem details.
 /// </summary>
-internal sealed class FrontDoor(
-    RequestDelegate next, IServiceProvider services, FrontDoorAdmission admission, ProblemWriter problems, ILogger<FrontDoor> logger)
+internal sealed class FrontDoor(FrontDoorAdmission admission, BrowserGuard browsers, ProblemWriter problems, ILogger<FrontDoor> logger)
 {
     /// <summary>The client went away: nobody reads this status, it only shows in access logs.</summary>
     private const int ClientClosedRequest = 499;
 
-    /// <summary>Looked up with the first request: the endpoints are mapped after this step is built.</summary>
-    private RawEndpoints? _endpoints;
-
-    public async Task InvokeAsync(HttpContext context)
+    /// <param name="context">The request.</param>
+    /// <param name="next">Handles it.</param>
+    /// <param name="isLimited">False for health and metrics, which must answer under any load.</param>
+    public async Task RunAsync(HttpContext context, RequestDelegate next, bool isLimited)
     {
-        var isLimited = IsLimited(context);
         if (isLimited && !admission.TryEnter())
         {
             await problems.WriteAsync(context, ProblemKind.Overloaded, "As many requests are under way as may be. Nothing was asked or written: try again later.");
@@ -32,10 +29,10 @@ internal sealed class FrontDoor(
         try
         {
             TraceParent.Send();
-            if (ChooseEndpoint(context) is { } refused)
+            if (BrowserGuard.IsBrowser(context.Request.Headers) && await browsers.FindRefusalAsync(context) is { } refusal)
             {
-                context.Response.Headers.Allow = refused;
-                await problems.WriteAsync(context, ProblemKind.MethodNotAllowed, MethodDetail(context, refused));
+                ApiMeter.Denials.Add(1, "forbidden");
+                await problems.WriteAsync(context, ProblemKind.BrowserForbidden, refusal);
                 return;
             }
             await next(context);
@@ -54,10 +51,6 @@ internal sealed class FrontDoor(
         }
     }
 
-    /// <summary>True for the API's requests; health and metrics are to be seen under any load.</summary>
-    private static bool IsLimited(HttpContext context) =>
-        RawPath.Of(context).Route != RawRoute.None || context.Request.Path.StartsWithSegments("/v1", StringComparison.Ordinal);
-
     /// <summary>Tells the request's span by its route: the path has the key in it.</summary>
     private static void NameSpan(HttpContext context)
     {
@@ -74,21 +67,6 @@ internal sealed class FrontDoor(
         span.DisplayName = $"{method} {route}";
     }
 
-    /// <summary>Sets the endpoint of a raw route; returns the allowed methods when the method is not one of them, else null.</summary>
-    private string? ChooseEndpoint(HttpContext context)
-    {
-        var route = RawPath.Of(context).Route;
-        if (route == RawRoute.None)
-            return null;
-        var endpoints = _endpoints ??= services.GetRequiredService<RawEndpoints>();
-        if (!endpoints.Has(route))
-            return null;
-        if (endpoints.Find(route, context.Request.Method) is not { } endpoint)
-            return endpoints.Allowed(route);
-        context.SetEndpoint(endpoint);
-        return null;
-    }
-
     /// <summary>Gives a body to a status that routing set without one.</summary>
     private Task ExplainBareStatusAsync(HttpContext context)
     {
@@ -98,14 +76,11 @@ internal sealed class FrontDoor(
         return response.StatusCode switch
         {
             404 => problems.WriteAsync(context, ProblemKind.NotFound, "No resource has this path; docs/http-api.md lists them."),
-            405 => problems.WriteAsync(context, ProblemKind.MethodNotAllowed, MethodDetail(context, response.Headers.Allow.ToString())),
+            405 => problems.RefuseMethodAsync(context, response.Headers.Allow.ToString()),
             415 => problems.WriteAsync(context, ProblemKind.UnsupportedMediaType, "The media type of the body is not supported here."),
             _ => Task.CompletedTask,
         };
     }
-
-    private static string MethodDetail(HttpContext context, string allowed) =>
-        $"The method {context.Request.Method} is not supported here; use one of: {allowed}.";
 
     private Task ExplainAsync(HttpContext context, Exception exception)
     {

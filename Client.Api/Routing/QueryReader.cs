@@ -1,6 +1,9 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text;
+
 namespace OrleansKv.Client.Api.Routing;
 
-/// <summary>Walks the parameters of a query string in order, allocating nothing.</summary>
+/// <summary>Walks the parameters of a query string in order.</summary>
 internal ref struct QueryReader
 {
     private ReadOnlySpan<char> _rest;
@@ -8,11 +11,23 @@ internal ref struct QueryReader
     /// <param name="query">The query with its leading <c>?</c>, or empty.</param>
     public QueryReader(ReadOnlySpan<char> query) => _rest = query.StartsWith('?') ? query[1..] : query;
 
-    /// <summary>The present parameter's name, as it was sent.</summary>
+    /// <summary>The present parameter's name, decoded.</summary>
     public ReadOnlySpan<char> Name { get; private set; }
 
     /// <summary>The present parameter's value, still percent-encoded; empty when it has none.</summary>
     public ReadOnlySpan<char> Value { get; private set; }
+
+    /// <summary>True if a query has no parameter, also if it is only a <c>?</c>.</summary>
+    public static bool IsEmpty(string? query) => !new QueryReader(query).Read();
+
+    /// <summary>Decodes the present value. Unlike in a path, a plus is a space, and <c>/</c> and <c>?</c> need no encoding.</summary>
+    public readonly bool TryDecodeValue([NotNullWhen(true)] out string? value, [NotNullWhen(false)] out string? problem)
+    {
+        var segment = Value.ContainsAny('+', '/', '?')
+            ? new StringBuilder().Append(Value).Replace("+", "%20").Replace("/", "%2F").Replace("?", "%3F").ToString()
+            : Value;
+        return PercentEncoding.TryDecode(segment, out value, out problem);
+    }
 
     /// <summary>Goes to the next parameter; false at the end.</summary>
     public bool Read()
@@ -26,6 +41,8 @@ internal ref struct QueryReader
                 continue;
             var equals = pair.IndexOf('=');
             Name = equals < 0 ? pair : pair[..equals];
+            if (Name.Contains('%'))
+                Name = Uri.UnescapeDataString(Name);
             Value = equals < 0 ? [] : pair[(equals + 1)..];
             return true;
         }

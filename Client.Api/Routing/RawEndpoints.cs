@@ -6,7 +6,7 @@ internal sealed class RawEndpoints
     private readonly Dictionary<string, Endpoint>[] _byMethod;
     private readonly string[] _allowed;
 
-    public RawEndpoints(EndpointDataSource endpoints)
+    public RawEndpoints(IEnumerable<Endpoint> endpoints)
     {
         var routes = Enum.GetValues<RawRoute>().Length;
         _byMethod = new Dictionary<string, Endpoint>[routes];
@@ -14,7 +14,7 @@ internal sealed class RawEndpoints
         for (var route = 0; route < routes; route++)
             _byMethod[route] = new(StringComparer.Ordinal);
 
-        foreach (var endpoint in endpoints.Endpoints)
+        foreach (var endpoint in endpoints)
         {
             if (endpoint.Metadata.GetMetadata<RawRouteMetadata>() is not { } raw)
                 continue;

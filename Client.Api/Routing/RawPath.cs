@@ -33,7 +33,7 @@ internal readonly struct RawPath
     /// <summary>Reads a request's target.</summary>
     public static RawPath Of(HttpContext context)
     {
-        var target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
+        var target = context.Features.Get<EmbeddedTarget>()?.Path ?? context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
 
         // The in-memory test server keeps no raw target. Its path has been decoded once, but for %2F: good enough there.
         return Parse(target.Length > 0 ? target : context.Request.Path.ToUriComponent());

@@ -26,7 +26,7 @@ internal sealed class FrontDoor : IAsyncDisposable
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         logging?.Invoke(builder.Logging);
         builder.Services.AddSingleton(grains);
-        builder.Services.AddKvApi(new ApiOptions());
+        builder.Services.AddKvServer(new ApiOptions());
         builder.WebHost.UseKestrel(server => server.Listen(IPAddress.Loopback, port));
         var app = builder.Build();
         app.MapKvApi();

@@ -66,6 +66,7 @@ internal static class NodeProcess
         {
             UpLogging.ConfigureChild(builder.Logging);
             builder.Services.AddSingleton<IHostLifetime, LedLifetime>();
+            builder.Services.CheckHostsOfBrowsersOnly();
         }
         else
         {
@@ -89,7 +90,7 @@ internal static class NodeProcess
     {
         if (settings.Clustering.Kind == SiloClustering.AdoNet) builder.Services.AddClusteringWatch(settings.Clustering.ConnectionString!);
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = settings.Node.StopTimeout);
-        builder.Services.AddKvApi(settings.Api);
+        builder.Services.AddKvServer(settings.Api);
         // A start that fails is told in a sentence, not in a stack.
         builder.Logging.AddFilter("Microsoft.Extensions.Hosting.Internal.Host", LogLevel.None);
         FrontDoorApplication.UseDefaultUrl(builder);

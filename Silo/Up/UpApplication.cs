@@ -174,6 +174,7 @@ internal sealed class UpApplication : IAsyncDisposable
         builder.WebHost.UseUrls(settings.OtherUrl is null ? [url] : [url, settings.OtherUrl]);
         if (settings.IsHttps || settings.OtherUrl is not null) AddHttps(builder);
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = DrainTime);
+        builder.Services.CheckHostsOfBrowsersOnly();
         if (cluster.HasFaults)
         {
             builder.Services.AddFailover(new FailoverOptions());
@@ -184,7 +185,7 @@ internal sealed class UpApplication : IAsyncDisposable
             builder.Services.AddSingleton<ICoordinators>(new LocalCoordinators(cluster));
             builder.Services.AddSingleton(LocalGrains.Of(() => cluster.EntryFrom(0)?.Grains ?? throw new InvalidOperationException("No node is running.")));
         }
-        builder.Services.AddKvApi(settings.Api ?? new ApiOptions { MaxValueBytes = coordination.MaxValueBytes });
+        builder.Services.AddKvServer(settings.Api ?? new ApiOptions { MaxValueBytes = coordination.MaxValueBytes });
         var app = builder.Build();
         app.MapKvApi();
         app.MapKvPage();

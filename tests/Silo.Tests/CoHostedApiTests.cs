@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using OrleansKv.Client;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Hosting;
@@ -32,13 +33,16 @@ public sealed class CoHostedApiTests
         });
         builder.Services.AddKvApi(new ApiOptions());
         await using var app = builder.Build();
-        app.MapKvApi();
+        app.MapGroup("/kv").MapKvApi();
         await app.StartAsync();
 
         using var http = new HttpClient { BaseAddress = new Uri(app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.First()) };
         using var value = new StringContent("here");
-        using var put = await http.PutAsync("/v1/buckets/b/keys/k", value);
+        using var put = await http.PutAsync("/kv/v1/buckets/b/keys/k", value);
         Assert.Equal(HttpStatusCode.NoContent, put.StatusCode);
-        Assert.Equal("here", await http.GetStringAsync("/v1/buckets/b/keys/k"));
+        Assert.Equal("here", await http.GetStringAsync("/kv/v1/buckets/b/keys/k"));
+
+        await using var client = new KvClient(new KvClientOptions { Endpoints = [new Uri(http.BaseAddress, "/kv")] });
+        Assert.True((await client.GetAsync("b", "k")).IsFound);
     }
 }

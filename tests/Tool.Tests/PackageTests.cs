@@ -20,7 +20,7 @@ public sealed class PackageTests(BuiltPackages packages)
     [InlineData("OrleansKv.Caching", "OrleansKv.Client.Http")]
     [InlineData("OrleansKv.AspNetCore", "OrleansKv.Client.Http")]
     [InlineData("OrleansKv.Client", "OrleansKv.Client.Http", "OrleansKv.Grains.Interfaces", "Microsoft.Orleans.Client", "Microsoft.Orleans.Sdk")]
-    [InlineData("OrleansKv.Client.Api", "OrleansKv.Grains.Interfaces", "Microsoft.AspNetCore.OpenApi", "Microsoft.OpenApi", "Microsoft.Orleans.Clustering.AdoNet", "Microsoft.Orleans.Sdk")]
+    [InlineData("OrleansKv.Client.Api", "OrleansKv.Grains.Interfaces", "Microsoft.OpenApi", "Microsoft.Orleans.Clustering.AdoNet", "Microsoft.Orleans.Sdk")]
     [InlineData("OrleansKv.Client.Http", "OrleansKv.Abstractions", "Microsoft.Extensions.Logging.Abstractions")]
     [InlineData("OrleansKv.Grains", "OrleansKv.Grains.Interfaces", "Microsoft.Orleans.Reminders", "Microsoft.Orleans.Sdk", "Microsoft.Orleans.Server", "Npgsql")]
     [InlineData("OrleansKv.OpenTelemetry", "OpenTelemetry.Api")]

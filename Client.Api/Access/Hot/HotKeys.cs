@@ -73,7 +73,8 @@ internal sealed class HotKeys(ProblemWriter problems, TimeProvider time)
         var reader = new QueryReader(query);
         while (reader.Read())
         {
-            if (!int.TryParse(reader.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var value))
+            if (!reader.TryDecodeValue(out var text, out _)
+                || !int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var value))
                 return false;
             if (reader.Name is "seconds")
                 seconds = value;

@@ -1,6 +1,7 @@
 using OrleansKv.Access;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Problems;
+using OrleansKv.Client.Api.Routing;
 
 namespace OrleansKv.Client.Api.Access.Keys;
 
@@ -40,7 +41,7 @@ internal sealed class KeyEndpoints(ClusterGrains grains, AccessAnswers answers, 
         if (await RefuseAsync(context, reply))
             return;
         context.Response.StatusCode = StatusCodes.Status201Created;
-        context.Response.Headers.Location = $"/v1/keys/{key.Id}";
+        context.Response.Headers.Location = Links.Below(context.Request, key.Id);
         await JsonText.WriteAsync(context, AccessKeyDocument.Of(key) with { Key = text }, ApiJson.Default.AccessKeyDocument);
     }
 

@@ -48,7 +48,7 @@ public sealed class ApiHost : IAsyncDisposable
             builder.Services.AddFailover(new FailoverOptions());
         if (time is not null)
             builder.Services.AddSingleton(time);
-        builder.Services.AddKvApi(options ?? new ApiOptions());
+        builder.Services.AddKvServer(options ?? new ApiOptions());
         if (kestrel)
             builder.WebHost.UseKestrel(server =>
             {

@@ -51,10 +51,9 @@ public sealed class MapKvApiTests
         Assert.Equal("own", await client.GetStringAsync("/own"));
         Assert.Equal((HttpStatusCode)418, (await client.GetAsync("/own/teapot")).StatusCode);
         Assert.Equal(HttpStatusCode.NotFound, (await client.GetAsync("/v1/buckets/b/keys/k")).StatusCode);
-        Assert.Equal(
-            32,
-            app.Services.GetRequiredService<EndpointDataSource>().Endpoints.Count(
-                endpoint => endpoint.Metadata.GetMetadata<string>() == "convention"));
+        var others = app.Services.GetRequiredService<EndpointDataSource>().Endpoints.Cast<RouteEndpoint>()
+            .Where(endpoint => endpoint.Metadata.GetMetadata<string>() != "convention");
+        Assert.Equal(["/own", "/own/teapot"], others.Select(endpoint => endpoint.RoutePattern.RawText));
     }
 
     [Fact]

@@ -10,7 +10,6 @@ public sealed class HeaderTests : ApiTest
     [InlineData("Content-Range", "bytes 0-1/5", "Content-Range")]
     [InlineData("Content-Encoding", "gzip", "application/gzip")]
     [InlineData("If-Unmodified-Since", "Fri, 02 Jan 2026 03:04:05 GMT", "If-Match")]
-    [InlineData("If-Modified-Since", "Fri, 02 Jan 2026 03:04:05 GMT", "If-Match")]
     public async Task A_put_that_asks_for_what_is_not_supported_is_refused_and_writes_nothing(string header, string value, string advice)
     {
         var response = await RawAsync("PUT", Object("k"), $"{header}: {value}", "Content-Length: 0");

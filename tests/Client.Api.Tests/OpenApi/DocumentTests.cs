@@ -50,9 +50,10 @@ public sealed class DocumentTests : ApiTest
     {
         var mapped = Host.Services.GetRequiredService<EndpointDataSource>().Endpoints.Cast<RouteEndpoint>()
             .SelectMany(endpoint => endpoint.Metadata.GetRequiredMetadata<HttpMethodMetadata>().HttpMethods
-                .Select(method => $"{method} {endpoint.RoutePattern.RawText!.Replace("{documentName}", "v1", StringComparison.Ordinal)}"));
+                .Select(method => $"{method} {endpoint.RoutePattern.RawText}"));
         var described = (await ReadAsync()).Paths.SelectMany(path => path.Value.Operations!.Keys.Select(method => $"{method} {path.Key}"));
-        Assert.Equal(mapped.Order(), described.Order());
+        var withHead = described.SelectMany(route => new[] { route, route.Replace("GET ", "HEAD ", StringComparison.Ordinal) }).Distinct();
+        Assert.Equal(mapped.Order(), withHead.Order());
     }
 
     [Fact]

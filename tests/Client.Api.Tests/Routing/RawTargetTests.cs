@@ -170,10 +170,10 @@ public sealed class RawTargetTests : ApiTest
     [InlineData("OPTIONS", "/v1/buckets/b/keys/..", "DELETE, GET, HEAD, POST, PUT")]
     [InlineData("BREW", "/v1/buckets/b/keys/k", "DELETE, GET, HEAD, POST, PUT")]
     [InlineData("get", "/v1/buckets/b/keys/k", "DELETE, GET, HEAD, POST, PUT")]
-    [InlineData("DELETE", "/v1/buckets/b", "GET, PUT")]
-    [InlineData("PUT", "/v1/cluster/locate/b/k", "GET")]
-    [InlineData("POST", "/v1/cluster", "GET")]
-    [InlineData("DELETE", "/health/live", "GET")]
+    [InlineData("DELETE", "/v1/buckets/b", "GET, HEAD, PUT")]
+    [InlineData("PUT", "/v1/cluster/locate/b/k", "GET, HEAD")]
+    [InlineData("POST", "/v1/cluster", "GET, HEAD")]
+    [InlineData("DELETE", "/health/live", "GET, HEAD")]
     public async Task A_method_that_a_route_lacks_is_refused_with_those_it_has(string method, string target, string allowed)
     {
         var response = await RawAsync(method, target, "Content-Length: 0");

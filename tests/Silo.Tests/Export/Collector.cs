@@ -24,6 +24,8 @@ internal sealed class Collector : IAsyncDisposable
     /// <summary>All that came, as far as it is text.</summary>
     public string Text => string.Join('\n', _received.Select(static request => Encoding.Latin1.GetString(request.Body)));
 
+    public IEnumerable<string> Paths => _received.Select(static request => request.Path).Distinct();
+
     public bool IsEmpty => _received.IsEmpty;
 
     /// <summary>The spans, with the service that each is of.</summary>

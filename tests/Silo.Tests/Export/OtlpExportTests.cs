@@ -89,6 +89,24 @@ public sealed class OtlpExportTests
         Assert.DoesNotContain("OpenTelemetry", up.LoadedFiles, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [Trait("Part", "slow")]
+    [InlineData("TRACES", false)]
+    [InlineData("METRICS", false)]
+    [InlineData("TRACES", true)]
+    public async Task A_signal_goes_to_its_own_address_and_the_others_go_nowhere(string signal, bool areOthersTurnedOff)
+    {
+        await using var collector = await Collector.StartAsync();
+        var own = ($"OTEL_EXPORTER_OTLP_{signal}_ENDPOINT", collector.Url + "/own");
+        await using var up = KvProcess.Up(
+            areOthersTurnedOff ? To(collector.Url, own, ("OTEL_METRICS_EXPORTER", "none"), ("OTEL_LOGS_EXPORTER", "none")) : To("", own));
+        await using (var client = new KvClient(new KvClientOptions { Endpoints = [await up.UrlAsync()] }))
+            await client.GetAsync(Bucket, Key);
+        Assert.Equal(0, (await up.StopAsync()).Code);
+        Assert.Equal(["/own"], collector.Paths);
+        Assert.DoesNotContain("could not be sent", up.Said, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_disabled_SDK_sends_nothing()
     {
