@@ -79,10 +79,13 @@ internal static class OtlpExport
                 // What the variables say counts more than these names.
                 builder.ConfigureResource(resource => resource.Clear()
                     .AddService(ServiceName, serviceInstanceId: instance).AddTelemetrySdk().AddEnvironmentVariableDetector());
-                if (signals.Traces) builder.WithTracing(static traces => traces.AddSource("OrleansKv", "Microsoft.AspNetCore"));
-                if (signals.Metrics) builder.WithMetrics(metrics => metrics.AddMeter([.. meters]));
+                builder.WithTracing(static traces => traces.AddSource("OrleansKv", "Microsoft.AspNetCore"));
+                builder.WithMetrics(metrics => metrics.AddMeter([.. meters]));
                 builder.WithLogging(null, static logs => logs.IncludeFormattedMessage = true);
                 builder.UseOtlpExporter();
+                // Only this call reads the per-signal variables, but it turns all signals on, with localhost as their default address.
+                if (!signals.Traces) builder.Services.RemoveAll<TracerProvider>();
+                if (!signals.Metrics) builder.Services.RemoveAll<MeterProvider>();
                 // The hosts have chosen what is logged.
                 builder.Services.Configure<LoggerFilterOptions>(static filter => filter.MinLevel = LogLevel.Trace);
             });

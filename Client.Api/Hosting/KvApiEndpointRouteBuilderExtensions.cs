@@ -27,7 +27,7 @@ public static class KvApiEndpointRouteBuilderExtensions
     private static readonly string[] Delete = [HttpMethods.Delete];
 
     /// <summary>Maps every endpoint of docs/http-api.md. Conventions on the result apply to all of them.</summary>
-    /// <param name="routes">The application or a route group, with <see cref="KvApiServiceCollectionExtensions.AddKvApi"/> among its services.</param>
+    /// <param name="routes">The application or a route group. It needs <see cref="KvApiServiceCollectionExtensions.AddKvApi"/>.</param>
     public static IEndpointConventionBuilder MapKvApi(this IEndpointRouteBuilder routes)
     {
         var group = routes.MapGroup("");
@@ -46,7 +46,8 @@ public static class KvApiEndpointRouteBuilderExtensions
         Map(AccessNeed.AdministerCluster, "/v1/cluster/anti-entropy/pause", Post, repair.PauseAsync);
         Map(AccessNeed.AdministerCluster, "/v1/cluster/anti-entropy/resume", Post, repair.ResumeAsync);
 
-        Map(AccessNeed.AdministerCluster, "/v1/cluster/restore", Post, routes.ServiceProvider.GetRequiredService<RestoreEndpoint>().PostAsync);
+        var restore = routes.ServiceProvider.GetRequiredService<RestoreEndpoint>();
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/restore", Post, restore.PostAsync);
 
         var plans = routes.ServiceProvider.GetRequiredService<PlanEndpoints>();
         Map(AccessNeed.AdministerCluster, "/v1/cluster/plans", Get, plans.ListAsync);

@@ -55,7 +55,7 @@ public static class KvApiServiceCollectionExtensions
         return services.Configure<SocketTransportOptions>(static sockets => sockets.WaitForDataBeforeAllocatingBuffer = false);
     }
 
-    /// <summary>Leaves <c>AllowedHosts</c> to <see cref="BrowserGuard"/>. The framework would also refuse programs, and localhost.</summary>
+    /// <summary>Leaves <c>AllowedHosts</c> to <see cref="BrowserGuard"/>. The framework also refuses programs and localhost.</summary>
     internal static IServiceCollection CheckHostsOfBrowsersOnly(this IServiceCollection services) =>
         services.Configure<HostFilteringOptions>(static filter => filter.AllowedHosts = ["*"]);
 

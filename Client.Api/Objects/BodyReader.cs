@@ -52,10 +52,9 @@ internal static class BodyReader
             read.Buffer.CopyTo(value.AsSpan(filled));
             filled += (int)read.Buffer.Length;
             reader.AdvanceTo(read.Buffer.End);
-            if (filled == length)
-                return value;
+            // Read to the end: behind middleware that decompresses, more bytes may follow than were declared.
             if (read.IsCompleted)
-                throw new BadHttpRequestException("The body is shorter than its Content-Length.");
+                return filled == length ? value : throw new BadHttpRequestException("The body is shorter than its Content-Length.");
         }
     }
 

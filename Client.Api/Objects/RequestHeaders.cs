@@ -19,13 +19,13 @@ internal static class RequestHeaders
         return problem is null;
     }
 
-    /// <summary>The date of <c>If-Unmodified-Since</c>. RFC 9110, section 13.1.4, ignores an invalid one, and one beside <c>If-Match</c>.</summary>
+    /// <summary>The date of <c>If-Unmodified-Since</c>; null if invalid or beside <c>If-Match</c> (RFC 9110, section 13.1.4).</summary>
     public static DateTimeOffset? UnmodifiedSince(IHeaderDictionary headers) =>
         headers.IfUnmodifiedSince is [{ } text] && headers.IfMatch.Count == 0 && HeaderUtilities.TryParseDate(text, out var date)
             ? date
             : null;
 
-    /// <summary>Refuses a write that depends on a date. <c>If-Modified-Since</c> is ignored on writes, as section 13.1.3 requires.</summary>
+    /// <summary>Refuses a write that depends on a date. <c>If-Modified-Since</c> is ignored on writes (section 13.1.3).</summary>
     public static bool TryCheckConditions(IHeaderDictionary headers, [NotNullWhen(false)] out string? problem)
     {
         problem = UnmodifiedSince(headers) is null

@@ -1,13 +1,13 @@
 namespace OrleansKv.Client.Api.Routing;
 
-/// <summary>A request feature: the path of a data request in another application, still encoded and without that application's prefix.</summary>
+/// <summary>A request feature: the path of a data request in another application, still encoded and without its prefix.</summary>
 /// <param name="Path">The path from <c>/v1</c> on.</param>
 internal sealed record EmbeddedTarget(string Path)
 {
     /// <summary>Bounds the work for a target that repeats <c>/v1/</c> many times.</summary>
     private const int MaxAttempts = 8;
 
-    /// <summary>Finds the end of the raw target that means the routed path. So we act on the path that the application has checked.</summary>
+    /// <summary>Finds the end of the raw target that means the routed path, which is the one that the application has checked.</summary>
     /// <param name="rawTarget">The request target as it was sent.</param>
     /// <param name="routed">The decoded path that routing matched, from <c>/v1</c> on.</param>
     public static EmbeddedTarget Find(string rawTarget, string routed)
@@ -16,7 +16,9 @@ internal sealed record EmbeddedTarget(string Path)
         var start = -1;
         for (var attempt = 0; attempt < MaxAttempts && (start = raw.IndexOf("/v1/", start + 1, StringComparison.Ordinal)) >= 0; attempt++)
         {
-            if (Normalize(raw[start..]) == routed)
+            var path = Normalize(raw[start..]);
+            // In a target in absolute form the server decodes %2F too.
+            if (path == routed || (raw[0] != '/' && path?.Replace("%2F", "/", StringComparison.OrdinalIgnoreCase) == routed))
                 return new(raw[start..]);
         }
 

@@ -112,11 +112,14 @@ public sealed class EmbeddedApiTests : IAsyncLifetime
             Assert.Equal(Uri.UnescapeDataString(key), _cluster.Last<PutRequest>().Key.Key);
             Assert.Equal(200, (await SendAsync("GET", $"{prefix}/v1/cluster/locate/b/{key}")).Status);
         }
+        Assert.Equal(204, (await SendAsync("PUT", $"http://localhost{prefix}{Keys}a%2F..%2Fb")).Status);
+        Assert.Equal("a/../b", _cluster.Last<PutRequest>().Key.Key);
         foreach (var key in (string[])["a/b", "a/../b", "%FF", "%", ""])
             Assert.Equal(400, (await SendAsync("PUT", prefix + Keys + key)).Status);
         Assert.Equal(200, (await SendAsync("GET", prefix + "/v1/buckets")).Status);
 
-        var plan = await Http.PostAsJsonAsync(prefix + "/v1/cluster/plans", new { changes = new[] { new { change = "join", node = "n4" } } });
+        var changes = new[] { new { change = "join", node = "n4" } };
+        var plan = await Http.PostAsJsonAsync(prefix + "/v1/cluster/plans", new { changes });
         Assert.StartsWith(prefix + "/v1/cluster/plans/plan", plan.Headers.Location!.OriginalString, StringComparison.Ordinal);
         var document = await Http.GetFromJsonAsync<JsonElement>(prefix + "/openapi/v1.json");
         Assert.Equal(_app.Urls.Single() + prefix, document.GetProperty("servers")[0].GetProperty("url").GetString());
@@ -141,7 +144,9 @@ public sealed class EmbeddedApiTests : IAsyncLifetime
                 call.HttpContext.Request.RouteValues["bucket"] is "open" ? await next(call) : Results.Conflict()).MapKvApi();
         });
         (string, int)[] refusals =
-            [("", 404), ("/closed", 418), ("/users", 401), ("/internal", 404), ("/filtered", 409), ("/closed/..", 404), ("/x/../users", 401)];
+        [
+            ("", 404), ("/closed", 418), ("/users", 401), ("/internal", 404), ("/filtered", 409), ("/closed/..", 404), ("/x/../users", 401),
+        ];
         foreach (var (prefix, status) in refusals)
             Assert.Equal((prefix, status), (prefix, (await SendAsync("PUT", $"{prefix}{Keys}k")).Status));
         Assert.Empty(_cluster.Requests);
@@ -167,6 +172,21 @@ public sealed class EmbeddedApiTests : IAsyncLifetime
         Assert.Equal((204, 404), (await PutAsync($"/kv{Keys}k", 1), await PutAsync(Keys + "k", 1)));
     }
 
+    [Fact]
+    public async Task A_body_that_middleware_has_made_longer_is_not_stored_short()
+    {
+        await StartAsync(app =>
+        {
+            app.Use((context, next) =>
+            {
+                context.Request.Body = new MemoryStream(new byte[8_192]);
+                return next(context);
+            });
+            app.MapKvApi();
+        });
+        Assert.Equal(400, await PutAsync(Keys + "k", 4_096));
+    }
+
     private async Task StartAsync(Action<WebApplication> map)
     {
         var builder = WebApplication.CreateSlimBuilder();
@@ -180,7 +200,8 @@ public sealed class EmbeddedApiTests : IAsyncLifetime
         Http = new HttpClient { BaseAddress = new Uri(_app.Urls.Single()) };
     }
 
-    private async Task<int> PutAsync(string path, int bytes) => (int)(await Http.PutAsync(path, new ByteArrayContent(new byte[bytes]))).StatusCode;
+    private async Task<int> PutAsync(string path, int bytes) =>
+        (int)(await Http.PutAsync(path, new ByteArrayContent(new byte[bytes]))).StatusCode;
 
     private Task<RawResponse> SendAsync(string method, string target, params string[] headers) =>
         RawConnection.SendAsync(Http.BaseAddress!.Port, method, target, ["Content-Length: 0", .. headers]);

@@ -65,7 +65,8 @@ public sealed class StandardClientTests : ApiTest
     public async Task A_chunk_of_a_gigabyte_is_refused_at_the_first_byte_over_the_limit(string request, string type, int limit)
     {
         await using var connection = await RawConnection.OpenAsync(Host.Port);
-        await connection.WriteAsync($"{request} HTTP/1.1\r\nHost: x\r\nContent-Type: {type}\r\nTransfer-Encoding: chunked\r\n\r\n40000000\r\nx");
+        await connection.WriteAsync(
+            $"{request} HTTP/1.1\r\nHost: x\r\nContent-Type: {type}\r\nTransfer-Encoding: chunked\r\n\r\n40000000\r\nx");
         var piece = new byte[16_384];
         for (var sent = 0; sent < limit; sent += piece.Length)
             await connection.WriteAsync(piece);
