@@ -34,7 +34,8 @@ internal sealed class OutputFile : IDisposable
         }
 
         existing?.Dispose();
-        var temporary = CreateTemporary(exists: existing is not null);
+        HasOldFile = existing is not null;
+        var temporary = CreateTemporary(HasOldFile);
         (Stream, _temporary) = (temporary, temporary.Name);
         PosixSignal[] ends = [PosixSignal.SIGINT, PosixSignal.SIGTERM, PosixSignal.SIGHUP];
         _signals = [.. ends.Select(signal => PosixSignalRegistration.Create(signal, _ => DeleteTemporary()))];
@@ -42,6 +43,9 @@ internal sealed class OutputFile : IDisposable
 
     /// <summary>Takes the output. It has no buffer.</summary>
     public Stream Stream { get; }
+
+    /// <summary>Whether <see cref="Commit"/> would replace the content of a file.</summary>
+    public bool HasOldFile { get; }
 
     private bool IsRegular => FileStatus.Of(_path, followLinks: true)?.IsRegular ?? !_path.StartsWith("/dev/", StringComparison.Ordinal);
 

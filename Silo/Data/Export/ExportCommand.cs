@@ -29,10 +29,10 @@ internal static class ExportCommand
             var from = parsed.GetValue(bucket) is { Length: > 0 } named ? named : await BucketExport.ListAsync(cluster, cancellationToken);
             var (watch, keys, unread) = (Stopwatch.StartNew(), 0L, new List<string>());
             var progress = new ProgressLine(console.Error, console.IsErrorTerminal);
-            await WriteAsync(parsed.GetValue(file), console, async output =>
+            using var target = parsed.GetValue(file) is { } path ? new OutputFile(path.FullName) : null;
+            var (output, isCsv) = (target?.Stream ?? console.Output, parsed.GetValue(format) == FileFormat.Csv);
+            await using (IEntryWriter writer = isCsv ? new CsvEntryWriter(output) : new JsonLinesWriter(output))
             {
-                await using IEntryWriter writer = parsed.GetValue(format) == FileFormat.Csv ? new CsvEntryWriter(output)
-                    : new JsonLinesWriter(output);
                 foreach (var name in from)
                 {
                     unread.AddRange(await BucketExport.ReadAsync(
@@ -49,19 +49,16 @@ internal static class ExportCommand
                 }
 
                 await writer.FlushAsync(cancellationToken);
-            });
-            progress.End(
-                string.Create(CultureInfo.InvariantCulture, $"{keys:N0} keys exported, in {BackupCommand.Seconds(watch.Elapsed)}"));
+            }
+
+            // The old file may have the last good copy of an unread value.
+            var keepsOld = unread.Count > 0 && target is { HasOldFile: true };
+            if (!keepsOld) target?.Commit();
+            progress.End(keepsOld
+                ? "Some values could not be read, so the file stays as it was. To export the others, name a new file."
+                : string.Create(CultureInfo.InvariantCulture, $"{keys:N0} keys exported, in {BackupCommand.Seconds(watch.Elapsed)}"));
             foreach (var problem in unread) await console.SayAsync($"kv: not exported: {problem}");
             return unread.Count == 0 ? ExitCode.Done : ExitCode.Failed;
         });
-    }
-
-    /// <summary>A failure leaves the file as it was.</summary>
-    private static async Task WriteAsync(FileInfo? file, DataConsole console, Func<Stream, Task> write)
-    {
-        using var output = file is null ? null : new OutputFile(file.FullName);
-        await write(output?.Stream ?? console.Output);
-        output?.Commit();
     }
 }

@@ -105,6 +105,16 @@ public sealed class UnreliableClusterTests : IAsyncLifetime
         Assert.Equal((1, "{\"bucket\":\"b\",\"key\":\"small\",\"value\":\"x\"}\n"), (result.Code, result.Text));
         Assert.Contains("kv: not exported: b: the cluster could not read the value of 'large': Too many bytes.", result.Error);
 
+        using var directory = new DataDirectory();
+        directory.Info.Create();
+        var file = Path.Combine(directory.Info.FullName, "nightly.jsonl");
+        Assert.Equal(1, (await RunAsync("", "export", "b", "--file", file)).Code);
+        Assert.Equal(result.Text, await File.ReadAllTextAsync(file));
+        await File.WriteAllTextAsync(file, "last night");
+        var again = await RunAsync("", "export", "b", "--file", file);
+        Assert.Equal((1, "last night"), (again.Code, await File.ReadAllTextAsync(file)));
+        Assert.Contains("the file stays as it was", again.Error);
+
         var import = await RunAsync(stream.Split('\n')[1], "import", "-", "--bucket", "b");
         Assert.Equal(1, import.Code);
         Assert.Contains("line 1, the cluster could not read the value of 'large'", import.Error);
