@@ -54,7 +54,16 @@ internal sealed class DataImporter(IKvClient client, bool keepsExisting)
         }
 
         if (!read.IsFound) return ImportOutcome.Written;
-        await SendAsync(DataChanges.Removals(wanted, stored));
+        try
+        {
+            await SendAsync(DataChanges.Removals(wanted, stored));
+        }
+        catch (KvException refusal) when (wanted.Type == DataType.Map && refusal.Status is 400 or 413)
+        {
+            // A register's JSON looks like a set or a map, but its texts may be too long to name. The writes have replaced it by now.
+            await SendAsync(DataChanges.Removals(wanted, JsonOf(await ReadAsync())));
+        }
+
         if (wanted.Type == DataType.Map) await SendAsync(DataChanges.Corrections(wanted, JsonOf(await ReadAsync())));
         return ImportOutcome.Written;
 

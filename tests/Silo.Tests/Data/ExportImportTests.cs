@@ -56,7 +56,7 @@ public sealed class ExportImportTests(ExportImportTests.Clusters clusters) : ICl
         object[] values =
         [
             new { increment = 5 }, new { assign = 7 }, new { assign = long.MaxValue }, new { assign = "x" },
-            new { add = new[] { "a", "b" } },
+            new { add = new[] { "a", "b" } }, new { assign = new[] { new string('z', 513) } },
             new { assign = new[] { "a", "c" } }, new { update = new { a = new { increment = 1 } } }, new { assign = new { a = 2, b = 3 } },
         ];
         var pairs = values.SelectMany(_ => values, static (first, second) => new[] { first, second }).Index().ToList();
