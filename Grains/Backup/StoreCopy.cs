@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Microsoft.Win32.SafeHandles;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;
@@ -13,6 +14,7 @@ namespace OrleansKv.Backup;
 public sealed class StoreCopy(string source, string target)
 {
     private const int PieceBytes = 1024 * 1024;
+    private const int TailBytes = 64;
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     private readonly HashSet<string> _copied = [];
@@ -84,6 +86,19 @@ public sealed class StoreCopy(string source, string target)
     {
         foreach (var name in _copied.Intersect(List(target))) DurableFiles.Sync(Path.Combine(target, name));
         Posix.SyncDirectory(target);
+    }
+
+    /// <summary>
+    /// Where the data of a copy's newest segment ends, with a hash of its last bytes. The checksums of records do not reveal a lost end:
+    /// it looks like a write that was under way during the backup.
+    /// </summary>
+    internal static string TailOf(string directory)
+    {
+        using var file = OpenToRead(Path.Combine(directory, List(directory).Last(IsSegment)));
+        var end = EndOfData(file, RandomAccess.GetLength(file), new byte[PieceBytes]);
+        var tail = new byte[Math.Min(end, TailBytes)];
+        var read = RandomAccess.Read(file, tail, end - tail.Length);
+        return $"{end}:{Convert.ToHexStringLower(SHA256.HashData(tail.AsSpan(0, read)))}";
     }
 
     private static List<string> List(string directory) =>

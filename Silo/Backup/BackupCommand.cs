@@ -110,7 +110,8 @@ internal static class BackupCommand
 
         foreach (var copy in copies) copy.Sync();
         var version = typeof(BackupCommand).Assembly.GetName().Version!.ToString(3);
-        var nodes = copies.Zip(names, static (copy, name) => new BackupNode(name, copy.Name, copy.Files, copy.Bytes));
+        var nodes = copies.Zip(names, static (copy, name) => new BackupNode(name, copy.Name, copy.Files, copy.Bytes))
+            .Select(node => node with { Tail = StoreCopy.TailOf(node.PathIn(target)) });
         var manifest = new BackupManifest(BackupManifest.CurrentFormat, version, began, DateTimeOffset.UtcNow, [.. nodes], cluster);
         manifest.Write(target);
 

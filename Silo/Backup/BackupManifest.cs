@@ -76,7 +76,8 @@ internal sealed record BackupManifest(
 /// <param name="Directory">The directory below that of the backup.</param>
 /// <param name="Files">How many files it has.</param>
 /// <param name="Bytes">Their bytes.</param>
-internal sealed record BackupNode(string Node, string Directory, int Files, long Bytes)
+/// <param name="Tail">See <see cref="StoreCopy.TailOf"/>. Older backups have none.</param>
+internal sealed record BackupNode(string Node, string Directory, int Files, long Bytes, string? Tail = null)
 {
     /// <summary>Where it is in a backup.</summary>
     public string PathIn(DirectoryInfo backup) => Path.Combine(backup.FullName, Directory);

@@ -32,9 +32,9 @@ internal static class RestoreCommand
     private static async Task<bool> RestoreAsync(
         DirectoryInfo[] backups, Door door, TextWriter output, TextWriter error, CancellationToken cancellationToken)
     {
-        var nodes = new List<(string Name, string Path)>();
+        var nodes = new List<(string Name, string Path, string? Tail)>();
         foreach (var backup in backups)
-            nodes.AddRange(BackupManifest.Read(backup).Nodes.Select(node => (node.Node, node.PathIn(backup))));
+            nodes.AddRange(BackupManifest.Read(backup).Nodes.Select(node => (node.Node, node.PathIn(backup), node.Tail)));
         var progress = new ProgressLine(output);
         using var client = new RestoreClient(door);
         await client.CheckAsync(cancellationToken);
@@ -42,7 +42,7 @@ internal static class RestoreCommand
         try
         {
             var watch = Stopwatch.StartNew();
-            foreach (var (name, path) in nodes)
+            foreach (var (name, path, _) in nodes)
             {
                 progress.Show(() => $"reading the copy of {name}");
                 copies.Add(await StoreCopyReader.OpenAsync(new SystemStoreDirectory(path, isReadOnly: true)));
@@ -51,14 +51,22 @@ internal static class RestoreCommand
             var (keys, buckets, bytes) = await SendAsync(copies, client, progress, cancellationToken);
             var time = BackupCommand.Seconds(watch.Elapsed);
             progress.End($"Restored {keys} keys and the properties of {buckets} buckets, {PlanText.Bytes(bytes)}, in {time}");
-            foreach (var ((name, path), copy) in nodes.Zip(copies).Where(static pair => pair.Second.Damaged > 0))
+            foreach (var ((name, path, _), copy) in nodes.Zip(copies).Where(static pair => pair.Second.Damaged > 0))
             {
                 await error.WriteLineAsync(
                     $"kv: {copy.Damaged} damaged records were left out of what {name} had: 'kv store check {path}' names them. "
                     + "Copies of other nodes may have the same keys.");
             }
 
-            return copies.TrueForAll(static copy => copy.Damaged == 0);
+            var cut = nodes.FindAll(static node => node.Tail is not null && node.Tail != StoreCopy.TailOf(node.Path));
+            foreach (var (name, path, _) in cut)
+            {
+                await error.WriteLineAsync(
+                    $"kv: The log in {path} was cut off or changed after the backup, so the last writes of {name} may be missing. "
+                    + "Copies of other nodes may have the same keys.");
+            }
+
+            return cut.Count == 0 && copies.TrueForAll(static copy => copy.Damaged == 0);
         }
         finally
         {

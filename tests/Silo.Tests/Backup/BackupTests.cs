@@ -79,6 +79,19 @@ public sealed class BackupTests : IDisposable
         Assert.Equal(0, await RunAsync(["restore", .. each.Select(Backup), "--port", PortOf(fewer)]));
         Assert.Equal(before, await TagsAsync(fewer));
 
+        // A lost end that was padded looks like a write that was under way.
+        var log = Directory.GetFiles(Path.Combine(Backup("node-1"), "node-1"), "*.log").Max()!;
+        var bytes = await File.ReadAllBytesAsync(log);
+        var end = bytes.AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
+        foreach (var padding in new byte[] { 0xA5, 0 })
+        {
+            bytes.AsSpan(end - 200, 200).Fill(padding);
+            await File.WriteAllBytesAsync(log, bytes);
+            _error.GetStringBuilder().Clear();
+            Assert.Equal(1, await RunAsync("restore", Backup("node-1"), "--port", PortOf(fewer)));
+            Assert.Contains("the last writes of node-1 may be missing", _error.ToString());
+        }
+
         // The copies of the other nodes have the key too, but something is not as it should be.
         Damage("older");
         Assert.Equal(0, await RunAsync("restore", Backup("first"), "--port", PortOf(fewer)));
@@ -166,7 +179,8 @@ public sealed class BackupTests : IDisposable
         var port = NodePorts.Find(1)[0].Silo.ToString(CultureInfo.InvariantCulture);
         var node = Path.Combine(_old.Info.FullName, "node-1");
         Assert.Equal(0, await RunAsync("backup", Backup("b") + "/", "--data", node + "/", "--port", port));
-        Assert.Equal(new BackupNode("node-1", "node-1", 1, 0), BackupManifest.Read(new DirectoryInfo(Backup("b"))).Nodes.Single() with { Bytes = 0 });
+        var copy = BackupManifest.Read(new DirectoryInfo(Backup("b"))).Nodes.Single();
+        Assert.Equal(new BackupNode("node-1", "node-1", 1, 0), copy with { Bytes = 0, Tail = null });
         Assert.True(Directory.Exists(Path.Combine(Backup("b"), "node-1")));
     }
 
