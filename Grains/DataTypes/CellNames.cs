@@ -57,9 +57,12 @@ internal static class CellNames
         _ => throw new ArgumentOutOfRangeException(nameof(type), type, "A map has no cell of its own."),
     };
 
-    /// <summary>What the paths of a field's cells begin with, for all types but one.</summary>
-    public static IEnumerable<string> PrefixesExcept(string field, DataType type) => Enum.GetValues<DataType>()
-        .Where(other => other != type).Select(other => other == DataType.Map ? field + Field : field + LastPart(other));
+    /// <summary>What the paths of a field's cells of one type begin with.</summary>
+    public static string StemOf(string field, DataType type) => type == DataType.Map ? field + Field : field + LastPart(type);
+
+    /// <summary>The same for all types but one.</summary>
+    public static IEnumerable<string> PrefixesExcept(string field, DataType type) =>
+        Enum.GetValues<DataType>().Where(other => other != type).Select(other => StemOf(field, other));
 
     /// <summary>The type of value that a cell belongs to; null for a name that is none of a cell.</summary>
     public static DataType? TypeOf(ReadOnlySpan<char> cell)

@@ -23,7 +23,7 @@ internal static class FieldTypes
             .Where(stem => !Types.Any(type => removed.Contains(StemOf(stem, type)))).ToList();
         if (wanted.Count == 0) return null;
         // It waits for no more replicas than the write does, and leaves the write half of the time.
-        var wait = Waits.Replica(services, services.Time.GetUtcNow() + Waits.Half(services, target.Deadline));
+        var wait = Waits.Half(services, target.Deadline);
         target = target with { Bucket = target.Bucket with { R = target.Bucket.W }, Deadline = services.Time.GetUtcNow() + wait };
         var found = await FindAsync(services, target, [.. wanted.SelectMany(static stem => Types.Select(type => StemOf(stem, type)))]);
         foreach (var stem in wanted)
@@ -71,8 +71,7 @@ internal static class FieldTypes
         for (var end = path.IndexOf(CellNames.End); end >= 0; end = path.IndexOf(CellNames.End, end + 1)) yield return path[..(end + 2)];
     }
 
-    private static string StemOf(string stem, DataType type) =>
-        stem[..^1] + (type == DataType.Map ? $"{CellNames.Field}" : CellNames.LastPart(type));
+    private static string StemOf(string stem, DataType type) => CellNames.StemOf(stem[..^1], type);
 
     private static RequestError Refusal(string stem, DataType stored)
     {
