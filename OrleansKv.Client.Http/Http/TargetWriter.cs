@@ -49,6 +49,9 @@ internal static class TargetWriter
         $"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}/keys",
         ("prefix", options.Prefix), ("after", after), ("limit", options.PageSize.ToString(CultureInfo.InvariantCulture)));
 
+    public static Uri Values(string address, string bucket, string form) =>
+        List($"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}/keys", ("values", form));
+
     public static Uri Ring(string address) => new($"{address}/v1/cluster/ring", AsWritten);
 
     /// <summary>A time to live of whole milliseconds, or of whole seconds when it is long, as the API reads it.</summary>

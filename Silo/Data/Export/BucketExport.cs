@@ -14,9 +14,6 @@ internal static class BucketExport
 {
     private static readonly MediaTypeWithQualityHeaderValue JsonLines = new("application/x-ndjson");
 
-    /// <summary>"." and ".." are names of buckets too.</summary>
-    private static readonly UriCreationOptions AsWritten = new() { DangerousDisablePathAndQueryCanonicalization = true };
-
     /// <summary>Lists all buckets.</summary>
     /// <exception cref="CommandException">The access key may not export all buckets.</exception>
     public static async Task<string[]> ListAsync(Cluster cluster, CancellationToken cancellationToken)
@@ -79,8 +76,8 @@ internal static class BucketExport
     private static async Task<HttpResponseMessage> OpenAsync(
         Cluster cluster, string bucket, string form, CancellationToken cancellationToken)
     {
-        var target = $"{cluster.Http.BaseAddress!.AbsoluteUri}v1/buckets/{Uri.EscapeDataString(bucket)}/keys?values={form}";
-        using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(target, AsWritten));
+        var target = TargetWriter.Values(cluster.Http.BaseAddress!.AbsoluteUri.TrimEnd('/'), bucket, form);
+        using var request = new HttpRequestMessage(HttpMethod.Get, target);
         request.Headers.Accept.Add(JsonLines);
         var response = await cluster.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
         if (response.IsSuccessStatusCode) return response;

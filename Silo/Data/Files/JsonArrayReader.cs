@@ -10,14 +10,7 @@ namespace OrleansKv.Silo.Data.Files;
 /// </summary>
 internal sealed class JsonArrayReader(bool isResponse)
 {
-    private static readonly JsonReaderOptions Options = new()
-    {
-        AllowTrailingCommas = true,
-        AllowMultipleValues = true,
-        CommentHandling = JsonCommentHandling.Skip,
-    };
-
-    private JsonReaderState _state = new(Options);
+    private JsonReaderState _state = new(JsonEntryReader.Options);
     private JsonSource? _source;
 
     /// <summary>A reader for a file that starts with this sample; null if the file has JSON lines.</summary>
@@ -25,7 +18,7 @@ internal sealed class JsonArrayReader(bool isResponse)
     {
         var text = Encoding.UTF8.GetBytes(sample.TrimStart());
         if (text is not [(byte)'{', ..]) return text is [(byte)'[', ..] ? new(isResponse: false) : null;
-        var json = new Utf8JsonReader(text, isFinalBlock: false, new JsonReaderState(Options));
+        var json = new Utf8JsonReader(text, isFinalBlock: false, new JsonReaderState(JsonEntryReader.Options));
         var (hasRecords, hasOthers) = (false, false);
         try
         {

@@ -14,7 +14,8 @@ internal static class JsonEntryReader
 
     private static readonly byte[] Invalid = Encoding.UTF8.GetBytes(TextInput.Invalid);
 
-    private static readonly JsonReaderOptions Options = new()
+    /// <summary>What an import accepts beyond strict JSON.</summary>
+    public static readonly JsonReaderOptions Options = new()
     {
         AllowTrailingCommas = true,
         AllowMultipleValues = true,
