@@ -16,7 +16,7 @@ public sealed class CachePackageTests(BuiltPackages packages)
     [Fact]
     public async Task An_application_keeps_its_cache_and_its_sessions_while_a_node_dies()
     {
-        var readme = new Readme("OrleansKv.Caching/README.md");
+        var readme = new Readme("Libraries/OrleansKv.Caching/README.md");
         var (app, tools) = (Directory.CreateDirectory(Path.Combine(packages.Directory, "CachedApp")).FullName, Path.Combine(packages.Directory, "cache-tool"));
         await packages.RunAsync(packages.Directory, "dotnet", "tool", "install", "--tool-path", tools, "--source", packages.Own, "OrleansKv");
         await packages.RunAsync(app, "bash", "-ec", readme.Blocks("sh")[0]);

@@ -58,7 +58,7 @@ public sealed class ExampleTests(BuiltPackages packages, ExampleTests.Cluster cl
     [Fact]
     public async Task Hosts_read_what_others_have_protected_as_the_readme_says()
     {
-        var (readme, folder) = (new Readme("OrleansKv.AspNetCore/README.md"), await MakeAsync("web", "OrleansKv.AspNetCore/README.md"));
+        var (readme, folder) = (new Readme("Libraries/OrleansKv.AspNetCore/README.md"), await MakeAsync("web", "Libraries/OrleansKv.AspNetCore/README.md"));
         await packages.RunAsync(folder, "dotnet", "build");
         var commands = readme.Blocks("sh")[1];
         await using var first = await ServeAsync(":5001");
@@ -76,7 +76,7 @@ public sealed class ExampleTests(BuiltPackages packages, ExampleTests.Cluster cl
     [Fact]
     public async Task A_program_shows_its_traces_and_metrics_as_the_readme_says()
     {
-        var said = await packages.RunAsync(await MakeAsync("console", "OrleansKv.OpenTelemetry/README.md"), "dotnet", "run");
+        var said = await packages.RunAsync(await MakeAsync("console", "Libraries/OrleansKv.OpenTelemetry/README.md"), "dotnet", "run");
         Assert.Contains("kv.client.get", said, StringComparison.Ordinal);
         Assert.Contains("kv.client.call.duration", said, StringComparison.Ordinal);
     }

@@ -10,7 +10,7 @@ public sealed class GrainStoragePackageTests(BuiltPackages packages)
     [Fact]
     public async Task A_silo_keeps_its_grains_as_the_readme_says_also_when_a_node_is_killed()
     {
-        var readme = new Readme("OrleansKv.GrainStorage/README.md");
+        var readme = new Readme("Libraries/OrleansKv.GrainStorage/README.md");
         await using var cluster = await KvTestCluster.StartAsync(new KvTestClusterOptions { Http = true });
         await packages.RunAsync(packages.Directory, "bash", "-ec", readme.Blocks("sh")[0]);
         var folder = Path.Combine(packages.Directory, "Visits");

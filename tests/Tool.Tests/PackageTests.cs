@@ -74,7 +74,7 @@ public sealed class PackageTests(BuiltPackages packages)
     [Fact]
     public async Task A_program_uses_the_client_as_its_readme_says()
     {
-        var readme = new Readme("OrleansKv.Client/README.md");
+        var readme = new Readme("Libraries/OrleansKv.Client/README.md");
         var (tool, folder, port) = (await packages.InstallToolAsync(packages.Own), packages.EmptyFolder(), BuiltPackages.FreePort());
         await packages.RunAsync(folder, "dotnet", "new", "console");
         await ShellAsync(folder, readme.Blocks("sh")[0], port);

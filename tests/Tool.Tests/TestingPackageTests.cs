@@ -8,7 +8,7 @@ public sealed class TestingPackageTests(BuiltPackages packages)
     [Fact]
     public async Task A_test_project_kills_a_node_as_the_readme_says()
     {
-        var readme = new Readme("OrleansKv.Testing/README.md");
+        var readme = new Readme("Libraries/OrleansKv.Testing/README.md");
         var shell = readme.Blocks("sh");
         await packages.RunAsync(packages.Directory, "bash", "-ec", shell[0]);
         var folder = Path.Combine(packages.Directory, "CartTests");

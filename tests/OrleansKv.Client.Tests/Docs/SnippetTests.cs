@@ -22,8 +22,8 @@ public sealed partial class SnippetTests(ClientCluster cluster) : IClassFixture<
 
     [Theory]
     [InlineData("docs/client.md", 19)]
-    [InlineData("OrleansKv.Client/README.md", 2)]
-    [InlineData("OrleansKv.Client.Http/README.md", 2)]
+    [InlineData("Libraries/OrleansKv.Client/README.md", 2)]
+    [InlineData("Libraries/OrleansKv.Client.Http/README.md", 2)]
     public void All_code_of_a_page_is_compiled(string page, int count)
     {
         var blocks = Block().Matches(File.ReadAllText(Path.Combine(Here(), "../../..", page))).Select(static block => block.Groups[1].Value).ToArray();

@@ -4,7 +4,7 @@ using OrleansKv.Replicas;
 
 namespace OrleansKv.Client.PublicApi;
 
-/// <summary>The library's public surface is what OrleansKv.Client/PublicApi.txt says: it does not change by accident.</summary>
+/// <summary>The library's public surface is what Libraries/OrleansKv.Client/PublicApi.txt says: it does not change by accident.</summary>
 public sealed class PublicApiTests
 {
     private const string Renew = "KV_WRITE_BASELINE";
@@ -20,7 +20,7 @@ public sealed class PublicApiTests
         var added = surface.Except(written, StringComparer.Ordinal).Select(static line => $"+ {line}");
         Assert.True(
             written.SequenceEqual(surface, StringComparer.Ordinal),
-            "The public surface is not what OrleansKv.Client/PublicApi.txt says. If that is meant, run this test with " + Renew + "=1:\n" + string.Join('\n', gone.Concat(added)));
+            "The public surface is not what Libraries/OrleansKv.Client/PublicApi.txt says. If that is meant, run this test with " + Renew + "=1:\n" + string.Join('\n', gone.Concat(added)));
     }
 
     /// <summary>Types may move to another assembly of the client, and get more members and bases.</summary>
@@ -62,5 +62,5 @@ public sealed class PublicApiTests
         .Order(StringComparer.Ordinal);
 
     /// <summary>The folder with the lists.</summary>
-    private static string Here([CallerFilePath] string source = "") => Path.GetFullPath(Path.Combine(Path.GetDirectoryName(source)!, "../../../OrleansKv.Client"));
+    private static string Here([CallerFilePath] string source = "") => Path.GetFullPath(Path.Combine(Path.GetDirectoryName(source)!, "../../../Libraries/OrleansKv.Client"));
 }
