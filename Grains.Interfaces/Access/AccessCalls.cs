@@ -1,3 +1,5 @@
+using OrleansKv.Coordination;
+
 namespace OrleansKv.Access;
 
 /// <summary>Knows the access keys. A stateless worker, of any key, and always on the silo that took the call.</summary>

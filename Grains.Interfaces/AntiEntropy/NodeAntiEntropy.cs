@@ -1,3 +1,4 @@
+using OrleansKv.Ring;
 
 namespace OrleansKv.AntiEntropy;
 

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using OrleansKv.Access;
+using OrleansKv.Coordination;
 
 namespace OrleansKv.Backup;
 

@@ -1,4 +1,5 @@
 using OrleansKv.Access;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
 

@@ -1,5 +1,7 @@
 using System.Runtime.InteropServices;
 using OrleansKv.Access;
+using OrleansKv.Replicas;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
 

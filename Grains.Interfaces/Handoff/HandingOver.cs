@@ -1,4 +1,5 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Replicas;
 
 namespace OrleansKv.Handoff;
 

@@ -1,3 +1,5 @@
+using OrleansKv.Replicas;
+
 namespace OrleansKv.Handoff;
 
 /// <summary>

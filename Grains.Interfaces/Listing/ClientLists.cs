@@ -1,4 +1,6 @@
 using OrleansKv.Access;
+using OrleansKv.Coordination;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Listing;
 

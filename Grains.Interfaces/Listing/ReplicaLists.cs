@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Replicas;
 
 namespace OrleansKv.Listing;
 

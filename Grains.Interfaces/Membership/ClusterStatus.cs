@@ -1,7 +1,10 @@
 using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Coordination;
 using OrleansKv.Handoff;
 using OrleansKv.Reaping;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
 
 namespace OrleansKv.Membership;
 

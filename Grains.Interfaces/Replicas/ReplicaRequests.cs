@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
 

@@ -1,5 +1,7 @@
 using OrleansKv.Access;
+using OrleansKv.Coordination;
 using OrleansKv.Membership;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Ring;
 

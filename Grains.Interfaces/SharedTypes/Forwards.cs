@@ -1,5 +1,8 @@
 using System.Runtime.CompilerServices;
+using OrleansKv.Coordination;
 using OrleansKv.Listing;
+using OrleansKv.Replicas;
+using OrleansKv.Versioning;
 
 // These types were in this assembly: programs that were compiled then find them.
 [assembly: TypeForwardedTo(typeof(BucketProperties))]

@@ -1,4 +1,7 @@
+using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Replicas;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.SharedTypes;
 

@@ -1,3 +1,7 @@
+using OrleansKv.Replicas;
+using OrleansKv.Telemetry;
+using OrleansKv.Versioning;
+
 namespace OrleansKv.Coordination;
 
 /// <summary>Renews how long a value lives, without its bytes going to the client and back.</summary>
@@ -20,20 +24,20 @@ public sealed partial class CoordinatorGrain
 
     private async Task<PutResult> TouchCoreAsync(TouchRequest request)
     {
-        if (RequestRules.CheckTtl(request.Ttl, _services.Options) is { } badTtl) return Refused(badTtl);
+        if (RequestRules.CheckTtl(request.Ttl, _peers.Options) is { } badTtl) return Refused(badTtl);
         var (refusal, target) = await _runner.PrepareAsync(request.Key, r: null, request.W, request.Timeout, request.Sloppy);
         if (refusal is not null) return Refused(refusal);
         if (target!.Bucket.Conflict != ConflictPolicy.LastWriteWins) return Refused(RequestRules.Invalid(AmongSiblings));
 
         while (true)
         {
-            var (error, known) = await QuorumRead.RunAsync(_services, target);
+            var (error, known) = await _reader.ReadAsync(target);
             if (error is not null) return Refused(error);
-            var now = _services.Time.GetUtcNow();
+            var now = _peers.Time.GetUtcNow();
             if (known?.Live(now) is not [var value]) return new PutResult(null, null, null) { RingVersion = RingVersion };
             var tag = VersionSetTag.Of(known, now)!;
             if (LivesAsLong(value.Content, request.Ttl, now))
-                return new PutResult(null, _services.Tokens.Encode(target.Key, known.Context), tag) { RingVersion = RingVersion };
+                return new PutResult(null, _tokens.Encode(target.Key, known.Context), tag) { RingVersion = RingVersion };
 
             var outcome = await RewriteAsync(target, value.Content, request.Ttl, tag, known);
             if (outcome.Error is null) return Written(target.Key, CausalContext.Empty, outcome.Set!, outcome.Dot);
@@ -45,16 +49,16 @@ public sealed partial class CoordinatorGrain
     private async Task<WriteOutcome> RewriteAsync(DataTarget target, ValueContent content, TimeSpan ttl, string tag, VersionSet known)
     {
         var bytes = content.Value.Length;
-        if (!_services.Requests.TryHold(bytes)) return new WriteOutcome(_runner.TooManyBytes());
+        if (!_requests.TryHold(bytes)) return new WriteOutcome(_runner.TooManyBytes());
         try
         {
             var renewed = ValueChecksum.Create(content.Value, content.ContentType, ExpiryOf(ttl + (ttl / Spare)));
-            return await new QuorumWrite(_services, target)
-                .RunAsync(renewed, CausalContext.Empty, new Precondition(MustBeAbsent: false, [tag]), known, isTouch: true);
+            return await _writer.WriteAsync(
+                target, new(renewed, CausalContext.Empty, new Precondition(MustBeAbsent: false, [tag]), known, IsTouch: true));
         }
         finally
         {
-            _services.Requests.Release(bytes);
+            _requests.Release(bytes);
         }
     }
 

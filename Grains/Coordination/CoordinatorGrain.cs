@@ -2,8 +2,12 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using OrleansKv.Access.Clients;
+using OrleansKv.Configuration;
 using OrleansKv.DataTypes;
 using OrleansKv.Pinning;
+using OrleansKv.Replicas;
+using OrleansKv.Telemetry;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
 
@@ -15,7 +19,13 @@ namespace OrleansKv.Coordination;
 [StatelessWorker(-1, removeIdleWorkers: false), Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
 public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain, ICoordinatorGrain, IOpenToClients
 {
-    private readonly CoordinatorServices _services = services.GetRequiredService<CoordinatorServices>();
+    private readonly Peers _peers = services.GetRequiredService<Peers>();
+    private readonly QuorumReader _reader = services.GetRequiredService<QuorumReader>();
+    private readonly QuorumWriter _writer = services.GetRequiredService<QuorumWriter>();
+    private readonly ContextTokens _tokens = services.GetRequiredService<ContextTokens>();
+    private readonly ValueMerges _merges = services.GetRequiredService<ValueMerges>();
+    private readonly SiblingPace _siblingPace = services.GetRequiredService<SiblingPace>();
+    private readonly WorkUnderWay _requests = services.GetRequiredService<WorkUnderWay>();
     private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
     private readonly RequestRunner _runner = services.GetRequiredService<RequestRunner>();
     private readonly DataValues _data = services.GetRequiredService<DataValues>();
@@ -65,7 +75,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     public ValueTask<BucketResult> PutBucketAsync(string bucket, BucketProperties properties, CancellationToken cancellationToken)
     {
         var refusal = RequestRules.CheckBucket(bucket);
-        if (BucketRules.Check(properties, _services.Replicas.Ring.Ring.Members.Length, _services.Options.MaxTtl) is { } reason)
+        if (BucketRules.Check(properties, _peers.Replicas.Ring.Ring.Members.Length, _peers.Options.MaxTtl) is { } reason)
             refusal ??= RequestRules.Invalid(reason);
         return RunAsync(refusal, () => _buckets.WriteAsync(bucket, properties, _runner.DeadlineOf(null)), cancellationToken);
     }
@@ -80,7 +90,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         }
         finally
         {
-            _services.Requests.EndAfter(work, 0);
+            _requests.EndAfter(work, 0);
         }
     }
 
@@ -91,17 +101,14 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         var bucket = target!.Bucket;
         if (bucket.Type is not null) return await GetDataAsync(request, target);
 
-        var started = _services.Time.GetTimestamp();
-        var (error, read) = await QuorumRead.RunAsync(_services, target);
+        var started = _peers.Time.GetTimestamp();
+        var (error, read) = await _reader.ReadAsync(target);
         if (error is not null) return Failed(error);
-        await _services.SiblingPace.WaitAsync(read!, started, target.Deadline);
-        var (set, now) = (read!, _services.Time.GetUtcNow());
+        await _siblingPace.WaitAsync(read!, started, target.Deadline);
+        var (set, now) = (read!, _peers.Time.GetUtcNow());
         var live = set.Live(now);
-        if (bucket.Conflict == ConflictPolicy.Merge && request.Sibling is null) live = _services.Merges.Show(live);
-        KvMetrics.ReadFound(live.Length);
-#if PLANTED_BUGS
-        if (PlantedBug.Is(PlantedBug.SiblingContextCoversAll)) request = request with { Sibling = null };
-#endif
+        if (bucket.Conflict == ConflictPolicy.Merge && request.Sibling is null) live = _merges.Show(live);
+        CoordinationMetrics.ReadFound(live.Length);
         var (context, tag) = (set.Context, VersionSetTag.Of(set, now));
         if (request.Sibling is { } shown && live.Any(sibling => sibling.Dot != shown))
         {
@@ -111,13 +118,13 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
             tag = version is null ? null : VersionSetTag.Of(set, shown, now);
         }
 
-        var token = context.IsEmpty ? null : _services.Tokens.Encode(request.Key, context);
+        var token = context.IsEmpty ? null : _tokens.Encode(request.Key, context);
         // What is left of a value's life is told from when it was read, whatever the client's clock says.
         DateTimeOffset? readAt = live.Any(static version => version.Content.ExpiresAt is not null) ? now : null;
         return new GetResult(null, live, token, tag) { RingVersion = RingVersion, ReadAt = readAt };
     }
 
-    private Task<PutResult> PutCoreAsync(PutRequest request) => RequestRules.CheckContent(request, _services.Options) is { } badContent
+    private Task<PutResult> PutCoreAsync(PutRequest request) => RequestRules.CheckContent(request, _peers.Options) is { } badContent
         ? Task.FromResult(Refused(badContent))
         : WriteAsync(request, isDelete: false);
 
@@ -136,18 +143,18 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         if (bucket.Type is not null)
             return await WriteDataAsync(target, isPut: !isDelete, isConditional: token is not null || precondition is not null);
         var context = CausalContext.Empty;
-        if (token is not null && !_services.Tokens.TryDecode(key, token, out context, out var problem))
+        if (token is not null && !_tokens.TryDecode(key, token, out context, out var problem))
             return Refused(RequestRules.Invalid($"The context is not usable: {problem}"));
 
         if (precondition is null) target = target.WithReadsOfWrite();
         VersionSet? known = null;
-        var started = _services.Time.GetTimestamp();
+        var started = _peers.Time.GetTimestamp();
         var content = isDelete
             ? ValueChecksum.CreateTombstone()
             : ValueChecksum.Create(request.Value, request.ContentType, ExpiryOf(request.Ttl ?? bucket.Ttl));
         if (precondition is not null || (isDelete && token is null))
         {
-            (var error, known) = await QuorumRead.RunAsync(_services, target, isForCondition: precondition is not null);
+            (var error, known) = await _reader.ReadAsync(target, isForCondition: precondition is not null);
             if (error is not null) return Refused(error);
             if (isDelete && token is null)
             {
@@ -156,10 +163,9 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
             }
         }
 
-        var outcome = await new QuorumWrite(_services, target)
-            .RunAsync(content, context, precondition, precondition is null ? null : known);
+        var outcome = await _writer.WriteAsync(target, new(content, context, precondition, precondition is null ? null : known));
         if (outcome.Error is not null) return Refused(outcome.Error);
-        await _services.SiblingPace.WaitAsync(outcome.Set!, started, target.Deadline);
+        await _siblingPace.WaitAsync(outcome.Set!, started, target.Deadline);
         return Written(key, context, outcome.LacksDelete && !isDelete ? await ReadBackAsync(target, outcome) : outcome.Set!, outcome.Dot);
     }
 
@@ -170,8 +176,8 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     private async Task<VersionSet> ReadBackAsync(DataTarget target, WriteOutcome written)
     {
         // Half of the time is left for the answer: a client that gives up at the deadline would take the write for failed.
-        var deadline = _services.Time.GetUtcNow() + Waits.Half(_services, target.Deadline);
-        var (error, known) = await QuorumRead.RunAsync(_services, target with { Deadline = deadline });
+        var deadline = _peers.Time.GetUtcNow() + Waits.Half(_peers, target.Deadline);
+        var (error, known) = await _reader.ReadAsync(target with { Deadline = deadline });
         var set = error is null ? VersionSets.Sync(written.Set!, known!) : written.Set!;
         // Another write may have replaced the version already.
         return set.Siblings.Any(sibling => sibling.Dot == written.Dot) ? set : written.Set!;
@@ -180,7 +186,8 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     /// <summary>
     /// From when on a value reads as deleted, in Unix milliseconds; null for never. It is settled here, once, so that it is the same on every replica.
     /// </summary>
-    private long? ExpiryOf(TimeSpan? life) => life is { } ttl && ttl != TimeSpan.Zero ? (_services.Time.GetUtcNow() + ttl).ToUnixTimeMilliseconds() : null;
+    private long? ExpiryOf(TimeSpan? life) =>
+        life is { } ttl && ttl != TimeSpan.Zero ? (_peers.Time.GetUtcNow() + ttl).ToUnixTimeMilliseconds() : null;
 
     /// <summary>
     /// The writer's next context covers what it had read and what it has now written, never a sibling that it has not
@@ -189,18 +196,16 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     private PutResult Written(ObjectKey key, CausalContext context, VersionSet set, Dot dot)
     {
         var next = set.Siblings.Length == 1 && set.Siblings[0].Dot == dot
-            ? ContextPruning.LimitDots(set.Context, set.Context, [dot], _services.Versioning.MaxSingleDots)
-            : context.ReplyContext(dot, set.Siblings.First(sibling => sibling.Dot == dot).Written, _services.Versioning);
-#if PLANTED_BUGS
-        if (PlantedBug.Is(PlantedBug.WriteTagNamesAll)) return new PutResult(null, _services.Tokens.Encode(key, next), VersionSetTag.Of(set, _services.Time.GetUtcNow()));
-#endif
-        return new PutResult(null, _services.Tokens.Encode(key, next), VersionSetTag.Of(set, dot, _services.Time.GetUtcNow())) { RingVersion = RingVersion };
+            ? ContextPruning.LimitDots(set.Context, set.Context, [dot], _writer.Versioning.MaxSingleDots)
+            : context.ReplyContext(dot, set.Siblings.First(sibling => sibling.Dot == dot).Written, _writer.Versioning);
+        return new PutResult(
+            null, _tokens.Encode(key, next), VersionSetTag.Of(set, dot, _peers.Time.GetUtcNow())) { RingVersion = RingVersion };
     }
 
     /// <summary>A value over the limit is refused for that.</summary>
-    private long BytesOf(PutRequest request) => request.Value.IsDefault ? 0 : Math.Min(request.Value.Length, _services.Options.MaxValueBytes);
+    private long BytesOf(PutRequest request) => request.Value.IsDefault ? 0 : Math.Min(request.Value.Length, _peers.Options.MaxValueBytes);
 
-    private long RingVersion => _services.Replicas.Ring.Version;
+    private long RingVersion => _peers.Replicas.Ring.Version;
 
     private GetResult Failed(RequestError error) => new(error, [], null, null) { RingVersion = RingVersion };
 

@@ -1,9 +1,13 @@
+using OrleansKv.Configuration;
 using OrleansKv.Pacing;
+using OrleansKv.Replicas;
+using OrleansKv.Telemetry;
 
 namespace OrleansKv.Coordination;
 
 /// <summary>What all coordinators of client requests do alike: they let one in while the node has room, and note how it ends.</summary>
-internal sealed class RequestRunner(CoordinatorServices services, BucketLookup buckets, ForegroundLatency latency)
+internal sealed class RequestRunner(
+    WorkUnderWay requests, CoordinationOptions options, TimeProvider time, BucketLookup buckets, ForegroundLatency latency)
 {
     private static readonly RequestError TooLate =
         new(KvErrorCode.DeadlineExceeded, "The deadline passed before the request began; nothing was asked or written.");
@@ -14,17 +18,17 @@ internal sealed class RequestRunner(CoordinatorServices services, BucketLookup b
     /// <param name="bytes">Of the value that it writes; 0 for other requests.</param>
     public RequestError? Enter(long bytes)
     {
-        if (!services.Requests.TryBegin())
-            return Overloaded("requests", $"The node runs {services.Options.MaxConcurrentRequests} requests already, as many as it may");
-        if (services.Requests.TryHold(bytes)) return null;
-        services.Requests.End();
+        if (!requests.TryBegin())
+            return Overloaded("requests", $"The node runs {options.MaxConcurrentRequests} requests already, as many as it may");
+        if (requests.TryHold(bytes)) return null;
+        requests.End();
         return TooManyBytes();
     }
 
     /// <summary>The refusal of a request for whose value there is no room.</summary>
     public RequestError TooManyBytes() =>
         Overloaded(
-            "bytes", $"The values that the node is writing have as many bytes as they may, {services.Options.MaxRequestBytesInFlight}");
+            "bytes", $"The values that the node is writing have as many bytes as they may, {options.MaxRequestBytesInFlight}");
 
     /// <summary>Runs a request, if the node has room for it, with its span and its metrics, whichever way it ends.</summary>
     public async ValueTask<TResult> MeasureAsync<TGrain, TRequest, TResult>(
@@ -37,13 +41,13 @@ internal sealed class RequestRunner(CoordinatorServices services, BucketLookup b
         Func<TResult, RequestError?> errorOf,
         CancellationToken cancellationToken)
     {
-        var started = services.Time.GetTimestamp();
+        var started = time.GetTimestamp();
         using var span = KvTracing.Start(operation);
         var outcome = KvOutcome.Failed;
         if (Enter(bytes) is { } overload)
         {
             span.Note(overload);
-            KvMetrics.RequestEnded(operation, KvOutcome.Of(overload), services.Time.GetElapsedTime(started));
+            CoordinationMetrics.RequestEnded(operation, KvOutcome.Of(overload), time.GetElapsedTime(started));
             return refuse(grain, overload);
         }
 
@@ -63,9 +67,9 @@ internal sealed class RequestRunner(CoordinatorServices services, BucketLookup b
         }
         finally
         {
-            services.Requests.EndAfter(work, bytes);
-            var duration = services.Time.GetElapsedTime(started);
-            KvMetrics.RequestEnded(operation, outcome, duration);
+            requests.EndAfter(work, bytes);
+            var duration = time.GetElapsedTime(started);
+            CoordinationMetrics.RequestEnded(operation, outcome, duration);
             latency.Record(duration);
         }
     }
@@ -74,7 +78,7 @@ internal sealed class RequestRunner(CoordinatorServices services, BucketLookup b
     public async ValueTask<(RequestError? Refusal, DataTarget? Target)> PrepareAsync(
         ObjectKey key, QuorumSize? r, QuorumSize? w, TimeSpan? timeout, bool? sloppy, DateTimeOffset? notAfter = null)
     {
-        if ((RequestRules.Check(key) ?? RequestRules.CheckTimeout(timeout, services.Options)) is { } badRequest) return (badRequest, null);
+        if ((RequestRules.Check(key) ?? RequestRules.CheckTimeout(timeout, options)) is { } badRequest) return (badRequest, null);
         var deadline = DeadlineOf(timeout);
         if (notAfter < deadline) deadline = notAfter.Value;
         var found = await buckets.FindAsync(key.Bucket, deadline);
@@ -82,7 +86,7 @@ internal sealed class RequestRunner(CoordinatorServices services, BucketLookup b
         if (found.Properties is { } known && !(sloppy ?? known.Consistency != Consistency.Strong))
             found = await buckets.FindAsync(key.Bucket, deadline, isStrict: true);
         if (found.Properties is not { } bucket) return (found.Error, null);
-        if (services.Time.GetUtcNow() >= deadline) return (TooLate, null);
+        if (time.GetUtcNow() >= deadline) return (TooLate, null);
         if (r is not null || w is not null)
         {
             bucket = bucket with { R = r ?? bucket.R, W = w ?? bucket.W };
@@ -96,7 +100,7 @@ internal sealed class RequestRunner(CoordinatorServices services, BucketLookup b
     }
 
     /// <summary>When a request must be answered.</summary>
-    public DateTimeOffset DeadlineOf(TimeSpan? timeout) => services.Time.GetUtcNow() + (timeout ?? services.Options.RequestTimeout);
+    public DateTimeOffset DeadlineOf(TimeSpan? timeout) => time.GetUtcNow() + (timeout ?? options.RequestTimeout);
 
     private static RequestError Overloaded(string limit, string reason)
     {

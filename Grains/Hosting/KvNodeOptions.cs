@@ -1,9 +1,12 @@
 using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
 using OrleansKv.Membership;
 using OrleansKv.Reaping;
+using OrleansKv.Ring;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Hosting;
 
@@ -89,4 +92,8 @@ public sealed record KvNodeOptions
         if (BucketRules.Check(Coordination.DefaultBucketAmong(Members.Length), Members.Length, Coordination.MaxTtl) is { } reason)
             throw new ArgumentException($"The default bucket properties do not suit a cluster of {Members.Length} nodes: {reason}", nameof(Coordination));
     }
+
+    /// <summary>A node as these options describe it.</summary>
+    internal RingMember MemberOf(string node) =>
+        Joining?.Node == node ? Joining : Members.FirstOrDefault(member => member.Node == node) ?? new RingMember(node);
 }

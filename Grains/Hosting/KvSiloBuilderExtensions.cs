@@ -7,19 +7,25 @@ using OrleansKv.Access;
 using OrleansKv.Access.Clients;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Configuration;
+using OrleansKv.Coordination;
 using OrleansKv.Coordination.Batches;
 using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
+using OrleansKv.Listing;
 using OrleansKv.Logging;
 using OrleansKv.Membership;
 using OrleansKv.Pacing;
 using OrleansKv.Pinning;
 using OrleansKv.Reaping;
 using OrleansKv.Reminders;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Log;
 using OrleansKv.Storage.Postgres;
 using OrleansKv.Storage.States;
+using OrleansKv.Telemetry;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Hosting;
 
@@ -34,7 +40,10 @@ public static class KvSiloBuilderExtensions
     public static ISiloBuilder AddOrleansKv(this ISiloBuilder silo, KvNodeOptions options)
     {
         options.Validate();
-        KvMetrics.Start();
+        // Every metric is there, at 0, before its first event.
+        KvMetrics.Start(
+            typeof(MembershipMetrics), typeof(ReplicaMetrics), typeof(CoordinationMetrics), typeof(ListMetrics), typeof(HandoffMetrics),
+            typeof(AntiEntropyMetrics), typeof(ReapMetrics));
         silo.Services.AddNode(options);
         silo.Services.AddCoordination(options);
         silo.Services.AddSparingLogs();
@@ -86,19 +95,19 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<NodeStates>();
         services.AddSingleton<StoreFailure>();
         services.AddSingleton(static provider =>
-            KvMetrics.HintTables.Add(NodeOf(provider), ActivatorUtilities.CreateInstance<HintTable>(provider)));
+            HandoffMetrics.HintTables.Add(NodeOf(provider), ActivatorUtilities.CreateInstance<HintTable>(provider)));
         services.AddSingleton<OwnReplicas>();
         services.AddSingleton<RangeCompleteness>();
         services.AddSingleton(new CurrentRing(new RingSnapshot(1, new HashRing(options.Members, options.Ring))));
         services.AddSingleton<RingJournal>();
-        services.AddSingleton<RingAgreement>();
-        services.AddSingleton<RingChanges>();
+        services.AddSingleton(WithRingLog<RingAgreement>);
+        services.AddSingleton(WithRingLog<RingChanges>);
         services.AddSingleton<PlanViews>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<RingJournal>());
         services.AddSingleton<NodeReminders>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<NodeReminders>());
         services.AddSingleton<ActiveNodes>();
-        services.AddSingleton(static provider => KvMetrics.Beliefs.Add(NodeOf(provider), new MemberStates()));
+        services.AddSingleton(static provider => MembershipMetrics.Beliefs.Add(NodeOf(provider), new MemberStates()));
         services.AddSingleton<IMemberStates>(static provider => provider.GetRequiredService<MemberStates>());
     }
 
@@ -117,9 +126,10 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton(provider => CoordinationMetrics.Nodes.Add(
             NodeOf(provider), new WorkUnderWay(options.Coordination.MaxConcurrentRequests, options.Coordination.MaxRequestBytesInFlight)));
         services.AddSingleton<ReadRepair>();
-        services.AddSingleton(provider => new OwnZone(NodeOf(provider), options));
+        services.AddSingleton(provider => new OwnZone(options.MemberOf(NodeOf(provider))));
         services.TryAddSingleton(new ReadyWork(IdleQueue.Shared.ForMessages()));
-        services.AddSingleton<CoordinatorServices>();
+        services.AddSingleton<Peers>().AddSingleton<BatchPace>().AddSingleton<SiblingPace>();
+        services.AddSingleton<QuorumReader>().AddSingleton<QuorumWriter>();
         services.AddSingleton<OwnCoordinators>();
         services.AddSingleton<ICoordinatorGrain>(static provider => provider.GetRequiredService<OwnCoordinators>());
         services.AddSingleton<BucketLookup>();
@@ -151,4 +161,7 @@ public static class KvSiloBuilderExtensions
         .LogSparingly<PostgresNodeStore>();
 
     private static string NodeOf(IServiceProvider provider) => provider.GetRequiredService<ILocalSiloDetails>().Name;
+
+    private static T WithRingLog<T>(IServiceProvider provider) =>
+        ActivatorUtilities.CreateInstance<T>(provider, provider.GetRequiredService<ILogger<RingGrain>>());
 }

@@ -1,3 +1,5 @@
+using OrleansKv.Versioning;
+
 namespace OrleansKv.Replicas;
 
 /// <summary>Judges a conditional write against a version set.</summary>

@@ -1,6 +1,6 @@
 namespace OrleansKv.Replicas;
 
-/// <summary>Log messages of replicas: event ids 1100 to 1199.</summary>
+/// <summary>Log messages of replicas: event ids 1100 to 1199, 1602 and 1603.</summary>
 internal static partial class ReplicaLog
 {
     [LoggerMessage(1100, LogLevel.Error, "Replica {Replica}: content arrived that does not match its checksum; refused")]
@@ -17,4 +17,10 @@ internal static partial class ReplicaLog
 
     [LoggerMessage(1103, LogLevel.Error, "Replica {Replica}: the store did not take a write")]
     public static partial void NotStored(this ILogger logger, KeyRangeId replica, Exception exception);
+
+    [LoggerMessage(1602, LogLevel.Error, "Replica {Replica}: its tree did not say of {Keys} keys what the store has; it was made anew")]
+    public static partial void TreeRebuilt(this ILogger logger, KeyRangeId replica, int keys);
+
+    [LoggerMessage(1603, LogLevel.Error, "Replica {Replica}: the store could not be read for an exchange: {Reason}")]
+    public static partial void StoreNotRead(this ILogger logger, KeyRangeId replica, string reason);
 }

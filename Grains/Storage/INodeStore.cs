@@ -1,3 +1,7 @@
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Versioning;
+
 namespace OrleansKv.Storage;
 
 /// <summary>A node's store: what its replicas keep. One per silo, shared by all of the node's key ranges.</summary>

@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using OrleansKv.Replicas;
 using OrleansKv.Storage.Log;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage;
 

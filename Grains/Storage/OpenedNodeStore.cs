@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Hosting;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage;
 

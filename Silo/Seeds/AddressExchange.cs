@@ -50,7 +50,7 @@ internal sealed class AddressExchange(
         try
         {
             var reply = await wire.AskAsync(target, new AddressMessage(cluster, book.Own, book.Digest()), cancellationToken);
-            KvMetrics.AddressExchanges.Add(1, reply.Refusal is null ? "done" : "refused");
+            MembershipMetrics.AddressExchanges.Add(1, reply.Refusal is null ? "done" : "refused");
             if (reply.Refusal is { } refusal) logger.RefusedBy(target.ToString(), refusal);
             else await LearnAsync(reply.Addresses);
             // A gateway port takes no address.
@@ -123,7 +123,7 @@ internal sealed class AddressExchange(
 
     private void Failed(object target, Exception exception)
     {
-        KvMetrics.AddressExchanges.Add(1, "failed");
+        MembershipMetrics.AddressExchanges.Add(1, "failed");
         logger.ExchangeFailed(_lastFailure = $"{target}: {AddressWire.ReasonOf(exception)}");
     }
 }

@@ -68,7 +68,7 @@ internal sealed class StallWatch : IDuplexPipe
         while (await timer.WaitForNextTickAsync())
         {
             if (!Tick()) continue;
-            KvMetrics.StalledConnections.Add(1);
+            MembershipMetrics.StalledConnections.Add(1);
             connection.Abort(new ConnectionAbortedException("The other silo does not answer."));
             return;
         }

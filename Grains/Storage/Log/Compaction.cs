@@ -1,5 +1,6 @@
 using System.Buffers;
 using OrleansKv.Pacing;
+using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Storage.Log;

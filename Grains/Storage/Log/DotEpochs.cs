@@ -1,3 +1,5 @@
+using OrleansKv.Versioning;
+
 namespace OrleansKv.Storage.Log;
 
 /// <summary>
@@ -42,9 +44,6 @@ internal sealed class DotEpochs
         if (mark is { } last)
         {
             (_start, _durable) = (checked(last + Block), last);
-#if PLANTED_BUGS
-            if (PlantedBug.Is(PlantedBug.CounterRestarts)) _start = 0;
-#endif
             _mark = _start;
         }
         else

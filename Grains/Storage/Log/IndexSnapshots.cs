@@ -3,7 +3,9 @@ using System.Globalization;
 using System.Numerics;
 using System.Text;
 using OrleansKv.Pacing;
+using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using OrleansKv.Replicas;
 
 namespace OrleansKv.Storage.Log;
 

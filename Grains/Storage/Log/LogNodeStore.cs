@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using System.Text;
 using OrleansKv.Pacing;
+using OrleansKv.Ring;
 using OrleansKv.Storage.Files;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 

@@ -1,4 +1,6 @@
 using System.Buffers;
+using OrleansKv.Replicas;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 

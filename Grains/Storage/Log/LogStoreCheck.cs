@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.States;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 

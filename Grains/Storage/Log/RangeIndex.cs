@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
+using OrleansKv.Replicas;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 

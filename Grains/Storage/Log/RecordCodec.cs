@@ -1,5 +1,7 @@
 using System.Text;
 using System.Text.Unicode;
+using OrleansKv.Replicas;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 

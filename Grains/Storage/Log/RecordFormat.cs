@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 
@@ -83,9 +84,6 @@ internal static class RecordFormat
         TryReadHead(bytes, storeId, position, out head) && head.Length <= bytes.Length && HasWholeBody(bytes, head);
 
     internal static bool HasWholeBody(ReadOnlySpan<byte> record, in RecordHead head) =>
-#if PLANTED_BUGS
-        PlantedBug.Is(PlantedBug.CorruptValueServed) ||
-#endif
         BodyChecksum(record[(HeadBytes + head.KeyLength)..head.Length]) == head.BodyChecksum;
 
     /// <summary>How long a record is by its first bytes, whether they are whole or not.</summary>

@@ -157,10 +157,6 @@ internal sealed class SegmentLog(
         _preparation?.Continue();
         _writtenBytes += length;
         _hasUnsynced = true;
-#if PLANTED_BUGS
-        // The sync comes when the segment is full.
-        if (PlantedBug.Is(PlantedBug.AckBeforeSync)) return;
-#endif
         var isDue = options.Fsync != FsyncPolicy.Never && time.GetElapsedTime(_lastSync) >= options.Fsync.LeastInterval;
         if (isDue || records.Any(static record => record.MustSync)) await SyncAsync(segment);
     }

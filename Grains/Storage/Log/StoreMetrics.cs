@@ -1,3 +1,5 @@
+using OrleansKv.Telemetry;
+
 namespace OrleansKv.Storage.Log;
 
 /// <summary>What a log store holds, and what it wrote since it was opened.</summary>

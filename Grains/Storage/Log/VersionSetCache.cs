@@ -1,4 +1,6 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Replicas;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using System.Text;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 

@@ -1,4 +1,6 @@
+using OrleansKv.Replicas;
 using OrleansKv.Storage.Log;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Postgres;
 

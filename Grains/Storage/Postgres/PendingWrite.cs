@@ -1,7 +1,9 @@
 using System.Numerics;
 using System.Runtime.InteropServices;
 using System.Text;
+using OrleansKv.Replicas;
 using OrleansKv.Storage.Log;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Postgres;
 

@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using Npgsql;
+using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Postgres;
 

@@ -1,6 +1,8 @@
 using System.Text;
 using Npgsql;
+using OrleansKv.Replicas;
 using OrleansKv.Storage.Log;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Postgres;
 

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Npgsql;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Postgres;
 

@@ -3,6 +3,8 @@ using System.Runtime.InteropServices;
 using System.Text.Json;
 using Orleans.Storage;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Replicas;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.States;
 

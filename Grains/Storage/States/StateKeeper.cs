@@ -1,4 +1,5 @@
 using System.Text.Json;
+using OrleansKv.Telemetry;
 
 namespace OrleansKv.Storage.States;
 

@@ -1,4 +1,5 @@
 using OrleansKv.DataTypes;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
 

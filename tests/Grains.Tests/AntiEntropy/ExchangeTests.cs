@@ -150,12 +150,12 @@ public sealed class ExchangeTests(ITestOutputHelper output)
         Assert.Equal(0, (await left.ExchangeAsync(right)).Differing);
 
         store.Damaged.Add(Key(7));
-        await Assert.ThrowsAsync<RecordDamagedException>(async () => await right.Store.ReadAsync(Key(7)));
+        await Assert.ThrowsAsync<RecordDamagedException>(async () => await right.Reads.ReadRecordAsync(Key(7)));
         var result = await left.ExchangeAsync(right);
         Assert.Equal((1, 1), (result.Differing, result.Pushed));
         Assert.NotNull(await right.Store.ReadAsync(Key(7)));
         store.Damaged.Add(Key(8));
-        await Assert.ThrowsAsync<RecordDamagedException>(async () => await right.Store.ReadAsync(Key(8)));
+        await Assert.ThrowsAsync<RecordDamagedException>(async () => await right.Reads.ReadRecordAsync(Key(8)));
         Assert.Equal(1, (await right.ExchangeAsync(left)).Pulled);
         await AssertEqualAsync(left, right);
     }

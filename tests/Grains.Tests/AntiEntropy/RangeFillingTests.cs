@@ -98,7 +98,7 @@ public sealed class RangeFillingTests : ThreeFoundersTests
         var (completeness, log, node) = (new RangeCompleteness(), new CollectingLogger(), "Silo_9");
         var ended = new RangeFilling(
             node, NewStore(node), Kv.ServiceOf<NodeStates>("Silo_0").KeeperOf<FillState>("filled", GrainId.Create("ended", node)), Kv.ServiceOf<RingJournal>("Silo_0"), completeness,
-            Kv.ServiceOf<CoordinatorServices>("Silo_0"), TimeSpan.FromSeconds(10), log);
+            Kv.ServiceOf<Peers>("Silo_0"), TimeSpan.FromSeconds(10), log);
         await ended.ContinueAsync();
         await reached.Task;
         // A node that waits for a store that hangs waits once.

@@ -27,21 +27,24 @@ internal sealed class TestReplica : IReplicaExchangeGrain
     public TestReplica(string node, INodeStore store, AntiEntropyOptions? options, params (string Name, int N)[] buckets)
     {
         _actor = store.Actor;
-        var coordination = new FakeReplicas(7).Services;
-        foreach (var (name, n) in buckets.DefaultIfEmpty(("b", 3))) coordination.Buckets.Learn(name, FakeReplicas.Bucket(n), default);
+        var (fakes, own) = (new FakeReplicas(7), new OwnReplicas());
+        var coordination = fakes.Services;
+        foreach (var (name, n) in buckets.DefaultIfEmpty(("b", 3))) fakes.Catalog.Learn(name, FakeReplicas.Bucket(n), default);
         var (silo, time) = (new LocalNode(node), coordination.Time);
         var services = new ServiceCollection()
-            .AddSingleton(new BucketLookup(coordination, NullLogger<BucketLookup>.Instance))
+            .AddSingleton(fakes.Buckets())
             .AddSingleton(coordination)
-            .AddSingleton(coordination.Merges)
+            .AddSingleton(fakes.Reader)
+            .AddSingleton(new ValueMerges([], fakes.Options.MaxValueBytes, NullLogger<ValueMerges>.Instance))
             .AddSingleton(new DataTypeOptions())
             .AddSingleton(options ?? new AntiEntropyOptions())
             .BuildServiceProvider();
         _replica = new KeyRangeGrain(
             store, new CurrentRing(coordination.Replicas.Ring), new HybridLogicalClock(time, TimeSpan.FromMinutes(1)), time, new VersioningOptions(),
             new StoreFailure(silo, NullLogger<StoreFailure>.Instance), new HintTable(new HandoffOptions(), silo, time, NullLogger<HintTable>.Instance),
-            new RangeCompleteness(), new OwnReplicas(), NullLogger<KeyRangeGrain>.Instance);
+            new RangeCompleteness(), own, NullLogger<KeyRangeGrain>.Instance);
         _replica.OpenAsync(new KeyRangeId(0, node), services, default).GetAwaiter().GetResult();
+        (Store, Reads) = (store.OpenRangeAsync(0, default).AsTask().GetAwaiter().GetResult(), own.Find(0)!.Reads);
     }
 
     /// <summary>What happens to the next message: null, it arrives; true, the answer is lost; false, the request is.</summary>
@@ -53,7 +56,9 @@ internal sealed class TestReplica : IReplicaExchangeGrain
     /// <summary>Calls that arrived, by name.</summary>
     public List<string> Calls { get; } = [];
 
-    public IRangeStore Store => _replica.Tree;
+    public IRangeStore Store { get; }
+
+    public ReplicaReads Reads { get; }
 
     public async Task<VersionSet> PutAsync(ObjectKey key, string value, VersionSet? over = null)
     {
@@ -61,11 +66,11 @@ internal sealed class TestReplica : IReplicaExchangeGrain
         var set = VersionSets.Write(
             current, new Dot(_actor, ++_minted), ValueChecksum.Create([.. Encoding.UTF8.GetBytes(value)], null), current.Context,
             new HybridTimestamp((long)_minted << 16), ConflictPolicy.Siblings, new VersioningOptions());
-        await Store.WriteAsync(key, set);
+        await Store.WriteAsync(_replica.Indexes, key, set);
         return set;
     }
 
-    public Task StoreAsync(ObjectKey key, VersionSet set) => Store.WriteAsync(key, set).AsTask();
+    public Task StoreAsync(ObjectKey key, VersionSet set) => Store.WriteAsync(_replica.Indexes, key, set).AsTask();
 
     public async Task<SortedDictionary<string, uint>> ContentsAsync() =>
         new((await Store.ListAsync()).ToDictionary(static stored => $"{stored.Key.Bucket}/{stored.Key.Key}", static stored => stored.Digest), StringComparer.Ordinal);
@@ -90,7 +95,7 @@ internal sealed class TestReplica : IReplicaExchangeGrain
     public async Task<ExchangeResult> ExchangeAsync(TestReplica peer, AntiEntropyOptions? options = null, int sharedBy = 2, bool pushesOnly = false)
     {
         var result = new ExchangeResult();
-        await new Exchange(
+        await new RangeExchange(
             new ExchangeScope(1, sharedBy), this, peer, static _ => ValueTask.FromResult<ConflictPolicy?>(ConflictPolicy.Siblings),
             static _ => Task.CompletedTask, options ?? new AntiEntropyOptions(), TimeProvider.System, result, pushesOnly).RunAsync();
         return result;

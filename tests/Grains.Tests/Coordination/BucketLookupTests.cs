@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
@@ -9,7 +8,7 @@ public sealed class BucketLookupTests
     private readonly FakeReplicas _replicas = new(3);
     private readonly BucketLookup _buckets;
 
-    public BucketLookupTests() => _buckets = new BucketLookup(_replicas.Services, NullLogger<BucketLookup>.Instance);
+    public BucketLookupTests() => _buckets = _replicas.Buckets();
 
     [Fact]
     public void A_lookup_that_met_no_quorum_is_not_repeated_by_each_request_but_soon()

@@ -120,7 +120,7 @@ public sealed class CallBatcherTests
         Assert.Equal((ReadStatus.Same, ReadStatus.Missing), ((await same).Status, (await other).Status));
 
         Task<ReadReply> ReadAsync(string key) =>
-            _nodes.Work.BeginAsync(() => reads.SendAsync(new BatchedRead(_replica, new(1, 1, 7, new("b", key))), _nodes.Services));
+            _nodes.Work.BeginAsync(() => reads.SendAsync(new BatchedRead(_replica, new(1, 1, 7, new("b", key))), _nodes.Reader.Batches));
     }
 
     [Fact]
@@ -158,7 +158,8 @@ public sealed class CallBatcherTests
     private BatchedMerge Merge(string key, string value = "") =>
         new(_replica, 0, new MergeCommand(new ObjectKey("b", key), FakeReplicas.Minted("n", 1, value), ConflictPolicy.Siblings, 1));
 
-    private Task<WriteStatus> SendAsync(BatchedMerge merge) => _nodes.Work.BeginAsync(() => _merges.SendAsync(merge, _nodes.Services));
+    private Task<WriteStatus> SendAsync(BatchedMerge merge) =>
+        _nodes.Work.BeginAsync(() => _merges.SendAsync(merge, _nodes.Reader.Batches));
 
     private Task<WriteStatus>[] SendTwo()
     {

@@ -2,8 +2,6 @@ using System.Collections.Immutable;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Configuration;
 using OrleansKv.Coordination.Batches;
-using OrleansKv.DataTypes;
-using OrleansKv.Hosting;
 using OrleansKv.Membership;
 using OrleansKv.Pacing;
 using OrleansKv.Replicas;
@@ -40,11 +38,11 @@ internal sealed class FakeReplicas
         Requests = new WorkUnderWay(Options.MaxConcurrentRequests, Options.MaxRequestBytesInFlight);
         var order = ring.Snapshot.Ring.PreferenceList(KeySpace.RangeOf(Key.Bucket, Key.Key, ring.Snapshot.Ring.KeyRanges));
         Homes = [.. order.Select(name => _replicas[name])];
-        var ownZone = new OwnZone(coordinator < 0 ? "elsewhere" : order[coordinator], new KvNodeOptions { Members = ring.Snapshot.Ring.Members });
-        Services = new CoordinatorServices(
-            ring, new ActiveNodes(Membership), new FakeMemberStates(Suspected), grains, new BucketCatalog(Options, Time),
-            ReadRepairs(), Requests, new ContextTokens(new VersioningOptions(), "test"), Options, new VersioningOptions(), Time, ownZone, new OwnReplicas(),
-            new ValueMerges([], Options.MaxValueBytes, NullLogger<ValueMerges>.Instance), new ReadyWork(Work), Process: Process);
+        var own = new OwnZone(new RingMember(coordinator < 0 ? "elsewhere" : order[coordinator]));
+        Services = new Peers(ring, new ActiveNodes(Membership), new FakeMemberStates(Suspected), own, new(), grains, Options, Time);
+        Reader = new QuorumReader(Services, ReadRepairs(), new BatchPace(Requests, new ReadyWork(Work), Options, Time, Process));
+        Writer = new QuorumWriter(Services, Reader.Repair, Reader.Batches, new VersioningOptions());
+        Catalog = new BucketCatalog(Options, Time);
         if (justStarted) return;
         foreach (var home in Homes) _ = Services.MayLag(Services.Replicas.Fallback(0, home.Node));
         Time.Advance(Options.CatchUpTime);
@@ -65,7 +63,15 @@ internal sealed class FakeReplicas
 
     public ProcessLoad Process { get; } = new();
 
-    public CoordinatorServices Services { get; }
+    public Peers Services { get; }
+
+    public QuorumReader Reader { get; }
+
+    public QuorumWriter Writer { get; }
+
+    public BucketCatalog Catalog { get; }
+
+    public BucketLookup Buckets() => new(Services, Reader, Writer, Catalog, NullLogger<BucketLookup>.Instance);
 
     /// <summary>All replicas in the preference order of <see cref="Key"/>.</summary>
     public ImmutableArray<FakeReplica> Homes { get; }
@@ -96,7 +102,7 @@ internal sealed class FakeReplicas
     }
 
     /// <summary>Lets the key have had so many bytes when it was last read.</summary>
-    public void WasRead(int bytes) => Services.ValueSizes.Note(KeySpace.PositionOf(Key.Bucket, Key.Key), bytes);
+    public void WasRead(int bytes) => Reader.ValueSizes.Note(KeySpace.PositionOf(Key.Bucket, Key.Key), bytes);
 
     public static BucketProperties Bucket(int n, ConflictPolicy conflict = ConflictPolicy.Siblings) =>
         new(n, QuorumSize.Quorum, QuorumSize.Quorum, conflict, Consistency.Eventual);

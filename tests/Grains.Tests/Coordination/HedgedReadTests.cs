@@ -190,7 +190,7 @@ public sealed class HedgedReadTests
     private (QuorumRead Read, Task<RequestError?> Answer) Start(int needed, bool isSloppy = true)
     {
         var deadline = _replicas.Time.GetUtcNow() + _replicas.Options.RequestTimeout;
-        var read = QuorumRead.Start(_replicas.Services, FakeReplicas.Target(FakeReplicas.Bucket(3), new(needed), deadline, isSloppy));
+        var read = QuorumRead.Start(_replicas.Reader, FakeReplicas.Target(FakeReplicas.Bucket(3), new(needed), deadline, isSloppy));
         return (read, read.WaitAsync().AsTask());
     }
 

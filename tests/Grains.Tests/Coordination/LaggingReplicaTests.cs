@@ -141,8 +141,9 @@ public sealed class LaggingReplicaTests
     {
         Down(home);
         var deadline = _replicas.Time.GetUtcNow() + _replicas.Options.RequestTimeout;
-        var write = new QuorumWrite(_replicas.Services, FakeReplicas.Target(FakeReplicas.Bucket(3), new(2), deadline, isSloppy: true))
-            .RunAsync(FakeReplicas.Content("a"), CausalContext.Empty, null, null);
+        var write = _replicas.Writer.WriteAsync(
+            FakeReplicas.Target(FakeReplicas.Bucket(3), new(2), deadline, isSloppy: true),
+            new(FakeReplicas.Content("a"), CausalContext.Empty));
         _replicas.Homes[0].Writes[0].Answer(new WriteReply(WriteStatus.Stored, FakeReplicas.Minted(_replicas.Homes[0].Node, 1, "a"), default));
         _replicas.Homes[3].Merges[0].Answer(WriteStatus.Stored);
         Assert.Null(write.Finished().Error);
@@ -153,7 +154,7 @@ public sealed class LaggingReplicaTests
     {
         replicas ??= _replicas;
         var deadline = replicas.Time.GetUtcNow() + replicas.Options.RequestTimeout;
-        var read = QuorumRead.Start(replicas.Services, FakeReplicas.Target(FakeReplicas.Bucket(3), new(needed), deadline, isSloppy));
+        var read = QuorumRead.Start(replicas.Reader, FakeReplicas.Target(FakeReplicas.Bucket(3), new(needed), deadline, isSloppy));
         return (read, read.WaitAsync().AsTask());
     }
 

@@ -189,7 +189,7 @@ public sealed class LocalQuorumTests
     {
         var (replicas, time) = (InThreeZones(coordinator: 0), TimeSpan.FromMilliseconds(600));
         var target = FakeReplicas.Target(FakeReplicas.Bucket(3), new(2), replicas.Time.GetUtcNow() + time, isSloppy: false);
-        var read = QuorumRead.RunAsync(replicas.Services, target, isForCondition: true);
+        var read = QuorumRead.RunAsync(replicas.Reader, target, isForCondition: true);
         foreach (var home in replicas.Homes[..2]) home.Reads[0].Answer(Found("a"));
         Assert.False(read.IsCompleted);
         replicas.Time.Advance(time / 2);
@@ -319,13 +319,15 @@ public sealed class LocalQuorumTests
     private static (QuorumRead Read, Task<RequestError?> Answer) Read(FakeReplicas replicas, bool isSloppy, int n = 3)
     {
         var deadline = replicas.Time.GetUtcNow() + replicas.Options.RequestTimeout;
-        var read = QuorumRead.Start(replicas.Services, FakeReplicas.Target(FakeReplicas.Bucket(n), LocalQuorum, deadline, isSloppy));
+        var read = QuorumRead.Start(replicas.Reader, FakeReplicas.Target(FakeReplicas.Bucket(n), LocalQuorum, deadline, isSloppy));
         return (read, read.WaitAsync().AsTask());
     }
 
     private static Task<WriteOutcome> Write(FakeReplicas replicas, bool isSloppy, ConflictPolicy conflict = ConflictPolicy.Siblings, int n = 3) =>
-        new QuorumWrite(replicas.Services, FakeReplicas.Target(FakeReplicas.Bucket(n, conflict), LocalQuorum, replicas.Time.GetUtcNow() + replicas.Options.RequestTimeout, isSloppy))
-            .RunAsync(FakeReplicas.Content("v"), CausalContext.Empty, null, null);
+        replicas.Writer.WriteAsync(
+            FakeReplicas.Target(
+                FakeReplicas.Bucket(n, conflict), LocalQuorum, replicas.Time.GetUtcNow() + replicas.Options.RequestTimeout, isSloppy),
+            new(FakeReplicas.Content("v"), CausalContext.Empty));
 
     private static ReadReply Found(string value) => new(ReadStatus.Found, FakeReplicas.Minted("node-0", 1, value));
 

@@ -134,5 +134,6 @@ public sealed class MissingKeyTests
     }
 
     private Task<(RequestError? Error, VersionSet? Set)> Read() => QuorumRead.RunAsync(
-        _replicas.Services, FakeReplicas.Target(FakeReplicas.Bucket(3), new(2), _replicas.Time.GetUtcNow() + _replicas.Options.RequestTimeout, isSloppy: true));
+        _replicas.Reader,
+        FakeReplicas.Target(FakeReplicas.Bucket(3), new(2), _replicas.Time.GetUtcNow() + _replicas.Options.RequestTimeout, isSloppy: true));
 }

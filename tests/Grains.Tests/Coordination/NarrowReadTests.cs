@@ -43,7 +43,7 @@ public sealed class NarrowReadTests
         _replicas.Requests.Begin(0);
         _replicas.Requests.Begin(0);
         var replica = _replicas.Services.Replicas.Fallback(0, _replicas.Homes[waiting].Node);
-        _ = replica.Calls.Reads.SendAsync(new BatchedRead(replica.Grain, new CallHead(0, 1, 0, new("b", "k"))), _replicas.Services);
+        _ = replica.Calls.Reads.SendAsync(new BatchedRead(replica.Grain, new CallHead(0, 1, 0, new("b", "k"))), _replicas.Reader.Batches);
         for (var i = 0; i < 6; i++) _ = Read();
         Assert.Equal((6, 0), (Asked()[waiting], Asked()[3 - waiting]));
     }
@@ -91,7 +91,7 @@ public sealed class NarrowReadTests
     [Fact]
     public void A_late_replica_is_waited_for_when_hedges_have_used_up_their_share()
     {
-        while (_replicas.Services.Hedges.TrySpend()) _replicas.Services.Hedges.Earn();
+        while (_replicas.Reader.Hedges.TrySpend()) _replicas.Reader.Hedges.Earn();
         var read = Read();
         _replicas.Time.Advance(Usual * 2);
         Assert.Equal(2, Asked().Sum());
@@ -102,7 +102,8 @@ public sealed class NarrowReadTests
     [Fact]
     public void All_are_asked_from_the_outset_where_the_usual_time_is_longer_than_the_request_may_take()
     {
-        _ = QuorumRead.RunAsync(_replicas.Services, FakeReplicas.Target(FakeReplicas.Bucket(3), new NeededReplicas(2), _replicas.Time.GetUtcNow() + (Usual / 2), isSloppy: true));
+        _ = QuorumRead.RunAsync(_replicas.Reader,
+            FakeReplicas.Target(FakeReplicas.Bucket(3), new NeededReplicas(2), _replicas.Time.GetUtcNow() + (Usual / 2), isSloppy: true));
         Assert.Equal([1, 1, 1, 0, 0], Asked());
     }
 
@@ -139,7 +140,9 @@ public sealed class NarrowReadTests
         for (var i = 0; i < 3; i++) replicas.Answered(i, Usual);
         replicas.Services.Replicas.Fallback(0, replicas.Homes[0].Node).Calls.StandIn(replicas.Time);
         _ = QuorumRead.RunAsync(
-            replicas.Services, FakeReplicas.Target(FakeReplicas.Bucket(3), new NeededReplicas(2), replicas.Time.GetUtcNow() + replicas.Options.RequestTimeout, isSloppy: true));
+            replicas.Reader,
+            FakeReplicas.Target(FakeReplicas.Bucket(3), new NeededReplicas(2), replicas.Time.GetUtcNow() + replicas.Options.RequestTimeout,
+                isSloppy: true));
         Assert.Equal(2, replicas.Homes.Sum(static home => home.Reads.Count));
     }
 
@@ -176,5 +179,7 @@ public sealed class NarrowReadTests
     private int[] Asked() => [.. _replicas.Homes.Select(static home => home.Reads.Count)];
 
     private Task<(RequestError? Error, VersionSet? Set)> Read(bool isSloppy = true) => QuorumRead.RunAsync(
-        _replicas.Services, FakeReplicas.Target(FakeReplicas.Bucket(3), new NeededReplicas(2), _replicas.Time.GetUtcNow() + _replicas.Options.RequestTimeout, isSloppy));
+        _replicas.Reader,
+        FakeReplicas.Target(
+            FakeReplicas.Bucket(3), new NeededReplicas(2), _replicas.Time.GetUtcNow() + _replicas.Options.RequestTimeout, isSloppy));
 }

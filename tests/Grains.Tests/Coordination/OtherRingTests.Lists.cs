@@ -196,7 +196,9 @@ public sealed partial class OtherRingTests
         new CellPages(_listing, _target, "", withContent: false).NextAsync();
 
     private Task<RangePage> List(BucketProperties? bucket = null) =>
-        new RangeListing(_listing, null!, _target.Key.Bucket, bucket ?? _target.Bucket, "", withValues: false, _target.Deadline)
+        new RangeListing(
+            _replicas.Reader with { Peers = _listing }, null!,
+            null!, _target.Key.Bucket, bucket ?? _target.Bucket, "", withValues: false, _target.Deadline)
             .ListAsync(KeySpace.RangeOf(_target.Key.Bucket, _target.Key.Key, _services.Replicas.Ring.KeyRanges), null, 10);
 
     private HeldNames Names(string node)

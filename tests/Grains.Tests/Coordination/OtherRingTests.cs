@@ -24,8 +24,8 @@ public sealed partial class OtherRingTests
     private readonly HashSet<string> _withholdingRing = [];
     private readonly HashSet<string> _silentOnRing = [];
     private readonly HashSet<string> _failing = [];
-    private readonly CoordinatorServices _services;
-    private readonly CoordinatorServices _listing;
+    private readonly Peers _services;
+    private readonly Peers _listing;
     private DataTarget _target;
 
     public OtherRingTests()
@@ -144,7 +144,7 @@ public sealed partial class OtherRingTests
         var logger = Stub.Of<ILogger>(static _ => throw new IOException("The log cannot be written."));
         var broken = new Logger<RingSync>(Stub.Of<ILoggerFactory>(_ => logger));
         var sync = new RingSync(unreachable, new LocalNode("node"), _replicas.Options, _replicas.Time, broken);
-        var read = QuorumRead.RunAsync(_services with { Sync = sync }, _target);
+        var read = QuorumRead.RunAsync(_replicas.Reader with { Peers = _services with { Sync = sync } }, _target);
         foreach (var home in _replicas.Homes[..3]) home.Reads.Single().Answer(new ReadReply(ReadStatus.StaleRing, null));
         Assert.IsType<IOException>(read.Exception?.InnerException);
     }
@@ -210,7 +210,7 @@ public sealed partial class OtherRingTests
 
     private Task<(RequestError? Error, VersionSet? Set)> RefusedRead()
     {
-        var read = QuorumRead.RunAsync(_services, _target);
+        var read = QuorumRead.RunAsync(_replicas.Reader with { Peers = _services }, _target);
         foreach (var home in _replicas.Homes[..3]) home.Reads.Single().Answer(new ReadReply(ReadStatus.StaleRing, null));
         return read;
     }
@@ -220,7 +220,7 @@ public sealed partial class OtherRingTests
     {
         _replicas.WasRead(bytes: _replicas.Options.DigestReadFromBytes);
         _replicas.Answered(0, Moment, isLarge: true);
-        var read = QuorumRead.RunAsync(_services, _target);
+        var read = QuorumRead.RunAsync(_replicas.Reader with { Peers = _services }, _target);
         _replicas.Homes[0].Reads.Single().Answer(new ReadReply(ReadStatus.Missing, null));
         return read;
     }
@@ -237,7 +237,7 @@ public sealed partial class OtherRingTests
     }
 
     private Task<WriteOutcome> Write() =>
-        new QuorumWrite(_services, _target).RunAsync(FakeReplicas.Content("v"), CausalContext.Empty, null, null);
+        (_replicas.Writer with { Peers = _services }).WriteAsync(_target, new(FakeReplicas.Content("v"), CausalContext.Empty));
 
     private Task<WriteOutcome> RefusedWrite()
     {

@@ -89,7 +89,7 @@ public sealed class QuorumReadTests
     {
         var replicas = new FakeReplicas(3);
         var deadline = replicas.Time.GetUtcNow() + (2 * replicas.Options.ReplicaTimeout);
-        var answer = QuorumRead.RunAsync(replicas.Services, FakeReplicas.Target(FakeReplicas.Bucket(3), new(2), deadline, isSloppy: false));
+        var answer = QuorumRead.RunAsync(replicas.Reader, FakeReplicas.Target(FakeReplicas.Bucket(3), new(2), deadline, isSloppy: false));
         Found(replicas.Homes[0], FakeReplicas.Minted("node-0", 1, "a"));
         replicas.Homes[1].Reads[0].Answer(Missing with { CompleteUpTo = 0 });
         replicas.Time.Advance(2 * replicas.Options.ReplicaTimeout);
@@ -254,7 +254,8 @@ public sealed class QuorumReadTests
         FakeReplicas replicas, int needed, TimeSpan? timeout = null, ConflictPolicy conflict = ConflictPolicy.Siblings, bool isSloppy = false)
     {
         var deadline = replicas.Time.GetUtcNow() + (timeout ?? replicas.Options.RequestTimeout);
-        var read = QuorumRead.Start(replicas.Services, FakeReplicas.Target(FakeReplicas.Bucket(3, conflict), new(needed), deadline, isSloppy));
+        var read =
+            QuorumRead.Start(replicas.Reader, FakeReplicas.Target(FakeReplicas.Bucket(3, conflict), new(needed), deadline, isSloppy));
         return (read, read.WaitAsync().AsTask());
     }
 

@@ -297,8 +297,9 @@ public sealed class QuorumWriteTests
     {
         var replicas = new FakeReplicas(5, coordinator: 2);
         var deadline = replicas.Time.GetUtcNow() + replicas.Options.RequestTimeout;
-        _ = new QuorumWrite(replicas.Services, FakeReplicas.Target(FakeReplicas.Bucket(n, conflict), new(w), deadline, isSloppy: false))
-            .RunAsync(FakeReplicas.Content("v"), CausalContext.Empty, isConditional ? new Precondition(MustBeAbsent: true, []) : null, null);
+        _ = replicas.Writer.WriteAsync(
+            FakeReplicas.Target(FakeReplicas.Bucket(n, conflict), new(w), deadline, isSloppy: false),
+            new(FakeReplicas.Content("v"), CausalContext.Empty, isConditional ? new Precondition(MustBeAbsent: true, []) : null));
         Assert.Equal([minter], Enumerable.Range(0, 5).Where(i => replicas.Homes[i].Writes.Count > 0));
     }
 
@@ -307,14 +308,17 @@ public sealed class QuorumWriteTests
     {
         var replicas = new FakeReplicas(5, coordinator: 1);
         var deadline = replicas.Time.GetUtcNow() + replicas.Options.RequestTimeout;
-        _ = new QuorumWrite(replicas.Services, FakeReplicas.Target(FakeReplicas.Bucket(3), new(2), deadline, isSloppy: false)).RunAsync(FakeReplicas.Content("v"), CausalContext.Empty, null, null);
+        _ = replicas.Writer.WriteAsync(
+            FakeReplicas.Target(FakeReplicas.Bucket(3), new(2), deadline, isSloppy: false),
+            new(FakeReplicas.Content("v"), CausalContext.Empty));
         foreach (var i in new[] { 1, 0 }) replicas.Homes[i].Writes.Single().Fail(new InvalidOperationException("broken"));
     }
 
     private Task<WriteOutcome> Start(int needed, TimeSpan? timeout = null, bool isSloppy = false) =>
-        new QuorumWrite(
-            _replicas.Services, FakeReplicas.Target(FakeReplicas.Bucket(3), new(needed), _replicas.Time.GetUtcNow() + (timeout ?? _replicas.Options.RequestTimeout), isSloppy))
-            .RunAsync(FakeReplicas.Content("v"), CausalContext.Empty, null, null);
+        _replicas.Writer.WriteAsync(
+            FakeReplicas.Target(
+                FakeReplicas.Bucket(3), new(needed), _replicas.Time.GetUtcNow() + (timeout ?? _replicas.Options.RequestTimeout), isSloppy),
+            new(FakeReplicas.Content("v"), CausalContext.Empty));
 
     /// <summary>Lets a replica store the write; returns what it has then.</summary>
     private VersionSet Minted(int replica)

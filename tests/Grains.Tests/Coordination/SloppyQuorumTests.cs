@@ -121,7 +121,7 @@ public sealed class SloppyQuorumTests
     {
         Down(0);
         var deadline = _replicas.Time.GetUtcNow() + _replicas.Options.RequestTimeout;
-        var read = QuorumRead.Start(_replicas.Services, FakeReplicas.Target(FakeReplicas.Bucket(3), new(3), deadline, isSloppy: true));
+        var read = QuorumRead.Start(_replicas.Reader, FakeReplicas.Target(FakeReplicas.Bucket(3), new(3), deadline, isSloppy: true));
         var answer = read.WaitAsync().AsTask();
         Assert.Single(_replicas.Homes[3].Reads);
         _replicas.Homes[1].Reads[0].Fail(new InvalidOperationException("broken"));
@@ -139,8 +139,9 @@ public sealed class SloppyQuorumTests
     {
         replicas ??= _replicas;
         var deadline = replicas.Time.GetUtcNow() + (timeout ?? replicas.Options.RequestTimeout);
-        return new QuorumWrite(replicas.Services, FakeReplicas.Target(FakeReplicas.Bucket(3), new(needed), deadline, isSloppy: true))
-            .RunAsync(FakeReplicas.Content("v"), CausalContext.Empty, null, null);
+        return replicas.Writer.WriteAsync(
+            FakeReplicas.Target(FakeReplicas.Bucket(3), new(needed), deadline, isSloppy: true),
+            new(FakeReplicas.Content("v"), CausalContext.Empty));
     }
 
     private void Down(int replica) => _replicas.Membership.Set(_replicas.Homes[replica].Node, SiloStatus.Dead);

@@ -21,7 +21,7 @@ public sealed class UnansweredCallsTests
         void Read()
         {
             var deadline = _replicas.Time.GetUtcNow() + _replicas.Options.RequestTimeout;
-            QuorumRead.Start(_replicas.Services, FakeReplicas.Target(FakeReplicas.Bucket(3), new(2), deadline, isSloppy: false));
+            QuorumRead.Start(_replicas.Reader, FakeReplicas.Target(FakeReplicas.Bucket(3), new(2), deadline, isSloppy: false));
             for (var i = 1; i < 3; i++) _replicas.Homes[i].Reads[^1].Answer(new ReadReply(ReadStatus.Missing, null));
         }
     }
@@ -89,6 +89,8 @@ public sealed class UnansweredCallsTests
     }
 
     private Task<WriteOutcome> Begin(string value, int w = 2) =>
-        new QuorumWrite(_replicas.Services, FakeReplicas.Target(FakeReplicas.Bucket(3), new(w), _replicas.Time.GetUtcNow() + _replicas.Options.RequestTimeout, isSloppy: true))
-            .RunAsync(FakeReplicas.Content(value), CausalContext.Empty, null, null);
+        _replicas.Writer.WriteAsync(
+            FakeReplicas.Target(
+                FakeReplicas.Bucket(3), new(w), _replicas.Time.GetUtcNow() + _replicas.Options.RequestTimeout, isSloppy: true),
+            new(FakeReplicas.Content(value), CausalContext.Empty));
 }

@@ -54,7 +54,7 @@ public sealed class SilentNodeTests
             Assert.Equal(NodeStatus.Up, StatusOf(kv, 1));
             kv.LinksAround(static node => node == 0).ForEach(static link => link.Mend());
             kv.Pass(2);
-            Assert.True(kv.Nodes[0].Service<CoordinatorServices>().IsReachable("n1"));
+            Assert.True(kv.Nodes[0].Service<Peers>().IsReachable("n1"));
         });
 
     [Fact]
@@ -131,7 +131,7 @@ public sealed class SilentNodeTests
     [Fact]
     public Task A_node_that_was_cut_off_may_lag_even_if_no_request_has_missed_it() => Scenario.RunAsync(5, kv =>
     {
-        var (services, links) = (kv.Nodes[0].Service<CoordinatorServices>(), kv.LinksAround(static node => node == 4));
+        var (services, links) = (kv.Nodes[0].Service<Peers>(), kv.LinksAround(static node => node == 4));
         var replica = services.Replicas.Fallback(0, "n4");
         kv.Pass(5);
         services.MayLag(replica);

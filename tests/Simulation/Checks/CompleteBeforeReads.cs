@@ -1,4 +1,6 @@
+using OrleansKv.Ring;
 using OrleansKv.Simulation.Histories;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Checks;
 

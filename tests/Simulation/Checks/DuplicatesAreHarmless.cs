@@ -1,5 +1,7 @@
 using System.Globalization;
+using OrleansKv.Replicas;
 using OrleansKv.Simulation.Histories;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Checks;
 

@@ -1,3 +1,4 @@
+using OrleansKv.Coordination;
 using OrleansKv.Simulation.Histories;
 
 namespace OrleansKv.Simulation.Checks;

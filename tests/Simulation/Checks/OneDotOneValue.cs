@@ -1,4 +1,7 @@
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
 using OrleansKv.Simulation.Histories;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Checks;
 

@@ -1,3 +1,4 @@
+using OrleansKv.Ring;
 using OrleansKv.Simulation.World;
 
 namespace OrleansKv.Simulation.Faults;

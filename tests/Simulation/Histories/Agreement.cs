@@ -1,3 +1,5 @@
+using OrleansKv.Versioning;
+
 namespace OrleansKv.Simulation.Histories;
 
 /// <summary>Whether replicas hold the same.</summary>

@@ -1,3 +1,5 @@
+using OrleansKv.Replicas;
+
 namespace OrleansKv.Simulation.Histories;
 
 /// <summary>What a client does to a value that merges by itself.</summary>

@@ -1,6 +1,9 @@
 using OrleansKv.Membership;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Runs;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Histories;
 

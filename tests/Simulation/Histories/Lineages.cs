@@ -1,3 +1,5 @@
+using OrleansKv.Replicas;
+
 namespace OrleansKv.Simulation.Histories;
 
 /// <summary>What became of each key's versions, by the record of a run alone.</summary>

@@ -1,4 +1,6 @@
+using OrleansKv.Replicas;
 using OrleansKv.Simulation.World;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Histories;
 

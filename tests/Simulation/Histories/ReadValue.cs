@@ -1,3 +1,5 @@
+using OrleansKv.Versioning;
+
 namespace OrleansKv.Simulation.Histories;
 
 /// <summary>One sibling that a read returned.</summary>

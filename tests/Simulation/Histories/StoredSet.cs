@@ -1,3 +1,6 @@
+using OrleansKv.Replicas;
+using OrleansKv.Versioning;
+
 namespace OrleansKv.Simulation.Histories;
 
 /// <summary>A replica's write to its store.</summary>

@@ -1,4 +1,5 @@
 using OrleansKv.Membership;
+using OrleansKv.Ring;
 
 namespace OrleansKv.Simulation.Membership;
 

@@ -1,4 +1,5 @@
 using OrleansKv.Membership;
+using OrleansKv.Ring;
 using OrleansKv.Simulation.World;
 
 namespace OrleansKv.Simulation.Membership;

@@ -3,8 +3,7 @@ global using OrleansKv.PlantedBugs;
 namespace OrleansKv.PlantedBugs;
 
 /// <summary>
-/// Known mistakes, one of which a run can plant, to show that the simulator finds it. The places in the grains that ask for them are
-/// compiled with PLANTED_BUGS alone, which no build of the product defines.
+/// Known mistakes, one of which a run can plant, to show that the simulator finds it. Mutations.txt has their code.
 /// </summary>
 internal static class PlantedBug
 {

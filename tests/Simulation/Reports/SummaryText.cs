@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using OrleansKv.Simulation.CommandLine;
 using OrleansKv.Simulation.World;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Reports;
 

@@ -1,7 +1,10 @@
 using System.Text;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Listing;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.World;
 

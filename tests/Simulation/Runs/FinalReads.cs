@@ -1,6 +1,9 @@
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Runs;
 

@@ -1,13 +1,17 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
 using OrleansKv.Hosting;
 using OrleansKv.Membership;
 using OrleansKv.Reaping;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
 using OrleansKv.Storage.Log;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Runs;
 

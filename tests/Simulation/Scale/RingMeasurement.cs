@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Numerics;
+using OrleansKv.Ring;
 using OrleansKv.Simulation.World;
 
 namespace OrleansKv.Simulation.Scale;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using OrleansKv.Membership;
+using OrleansKv.Ring;
 
 namespace OrleansKv.Simulation.Scale;
 

@@ -1,5 +1,6 @@
 using OrleansKv.Membership;
 using OrleansKv.Simulation.Membership;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Scale;
 

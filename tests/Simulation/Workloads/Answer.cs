@@ -1,3 +1,6 @@
+using OrleansKv.Coordination;
+using OrleansKv.Versioning;
+
 namespace OrleansKv.Simulation.Workloads;
 
 /// <summary>What a node answers a client.</summary>

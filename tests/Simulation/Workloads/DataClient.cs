@@ -1,3 +1,4 @@
+using OrleansKv.Replicas;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.World;
 

@@ -1,5 +1,7 @@
+using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Simulation.World;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Workloads;
 

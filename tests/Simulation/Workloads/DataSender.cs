@@ -1,4 +1,5 @@
 using System.Text;
+using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.World;

@@ -1,3 +1,4 @@
+using OrleansKv.Replicas;
 using OrleansKv.Simulation.Histories;
 
 namespace OrleansKv.Simulation.Workloads;

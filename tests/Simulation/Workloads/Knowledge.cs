@@ -1,3 +1,5 @@
+using OrleansKv.Versioning;
+
 namespace OrleansKv.Simulation.Workloads;
 
 /// <summary>What an answer gave a client to go on with.</summary>

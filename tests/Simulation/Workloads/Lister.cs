@@ -1,3 +1,4 @@
+using OrleansKv.Coordination;
 using OrleansKv.Listing;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Runs;

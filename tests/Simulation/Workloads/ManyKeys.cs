@@ -1,3 +1,4 @@
+using OrleansKv.Replicas;
 using OrleansKv.Simulation.World;
 
 namespace OrleansKv.Simulation.Workloads;

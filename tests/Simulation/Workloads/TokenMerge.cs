@@ -1,5 +1,6 @@
 using System.Text;
 using OrleansKv.DataTypes;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Workloads;
 

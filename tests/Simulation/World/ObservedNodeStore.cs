@@ -1,6 +1,8 @@
+using OrleansKv.Replicas;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.World;
 

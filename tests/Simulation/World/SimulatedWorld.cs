@@ -1,5 +1,7 @@
-using OrleansKv.Simulation.Engine;
 using OrleansKv.Membership;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Simulation.Engine;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Runs;
 

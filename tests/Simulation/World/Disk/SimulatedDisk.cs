@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using OrleansKv.Storage.Files;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.World.Disk;
 

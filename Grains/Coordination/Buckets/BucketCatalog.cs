@@ -1,0 +1,103 @@
+using System.Collections.Concurrent;
+using OrleansKv.Access;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Coordination;
+
+/// <summary>The bucket properties that this node knows, bounded in number. The one written last wins.</summary>
+internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider time)
+{
+    /// <summary>How long a look-up that met no quorum stands for others of the same bucket: requests come by the thousand, and a node that comes back is to be noticed at once.</summary>
+    public static readonly TimeSpan FailurePause = TimeSpan.FromMilliseconds(200);
+
+    private readonly ConcurrentDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<(string Bucket, bool IsStrict), (RequestError Error, long At)> _failures = new();
+
+    /// <summary>
+    /// True when the catalog has all that the cluster has ever told the node. False for a new store, which may be that of a node that lost
+    /// its disk, until another node has told it of all.
+    /// </summary>
+    public bool IsAll { get; set; }
+
+    /// <summary>The access keys, which go the same ways as bucket properties.</summary>
+    public AccessCatalog Access { get; } = new();
+
+    /// <summary>What is known of a bucket.</summary>
+    /// <param name="bucket">The bucket.</param>
+    /// <param name="isStale">True when it is time to read it again. One caller is told so, and the next one after another interval, also when nothing could be read.</param>
+    public BucketProperties? Find(string bucket, out bool isStale)
+    {
+        isStale = false;
+        if (!_entries.TryGetValue(bucket, out var entry)) return null;
+        isStale = time.GetElapsedTime(entry.AskedAt) > options.BucketRefreshInterval && _entries.TryUpdate(bucket, entry with { AskedAt = time.GetTimestamp() }, entry);
+        return entry.Properties;
+    }
+
+    /// <summary>
+    /// True when the properties were read from a quorum, or announced by who wrote them, since the node started: not merely kept from an earlier life, or taken from whoever could be asked.
+    /// </summary>
+    public bool IsCertain(string bucket) => _entries.TryGetValue(bucket, out var entry) && entry.IsCertain;
+
+    /// <summary>True for a bucket whose values have a type, as far as the node knows.</summary>
+    public bool HasType(string bucket) => _entries.TryGetValue(bucket, out var entry) && entry.Properties.Type is not null;
+
+    /// <summary>Why the properties could not be looked up a moment ago; null when it is time to try.</summary>
+    /// <param name="bucket">The bucket.</param>
+    /// <param name="isStrict">True for a look-up that needs a quorum; one that does not may succeed where that fails.</param>
+    public RequestError? FindFailure(string bucket, bool isStrict) =>
+        _failures.TryGetValue((bucket, isStrict), out var failure) && time.GetElapsedTime(failure.At) < FailurePause ? failure.Error : null;
+
+    /// <summary>Takes note that no quorum was met.</summary>
+    public void Failed(string bucket, bool isStrict, RequestError error)
+    {
+        if (_failures.Count >= options.MaxCachedBuckets) _failures.Clear();
+        _failures[(bucket, isStrict)] = (error, time.GetTimestamp());
+    }
+
+    /// <summary>The properties that somebody has given a bucket; null when none are known.</summary>
+    public WrittenBucket? FindWritten(string bucket) =>
+        _entries.TryGetValue(bucket, out var entry) && entry.IsWritten ? new WrittenBucket(bucket, entry.Properties, entry.Written) : null;
+
+    /// <summary>All that <see cref="FindWritten"/> would find.</summary>
+    public IReadOnlyList<WrittenBucket> ListWritten() =>
+        [.. _entries.Where(static entry => entry.Value.IsWritten).Select(static entry => new WrittenBucket(entry.Key, entry.Value.Properties, entry.Value.Written))];
+
+    /// <summary>Takes note of a bucket's properties, unless later ones are known; true when somebody has given it these and they were not known.</summary>
+    /// <param name="bucket">The bucket.</param>
+    /// <param name="properties">Its properties.</param>
+    /// <param name="written">When they were written; the default for a bucket that has none of its own.</param>
+    /// <param name="isCertain">See <see cref="IsCertain"/>.</param>
+    public bool Learn(string bucket, BucketProperties properties, HybridTimestamp written, bool isCertain = true)
+    {
+        if (_entries.Count >= options.MaxCachedBuckets && !_entries.ContainsKey(bucket)) MakeRoom();
+        var learnt = new Entry(properties, written, time.GetTimestamp(), isCertain);
+        var isKnown = _entries.TryGetValue(bucket, out var known) && known.Written.CompareTo(written) >= 0;
+        _entries.AddOrUpdate(bucket, learnt, (_, known) => known.Written.CompareTo(written) > 0
+            ? known with { AskedAt = learnt.AskedAt }
+            : learnt with { IsCertain = isCertain || (known.IsCertain && known.Written == written) });
+        return learnt.IsWritten && !isKnown;
+    }
+
+    /// <summary>Learns what the node has kept, and returns what it is to keep.</summary>
+    public BucketCatalogState Join(BucketCatalogState kept)
+    {
+        foreach (var each in kept.Buckets)
+            if (!_entries.TryGetValue(each.Bucket, out var entry) || entry.Written.Value < each.Written) Learn(each.Bucket, each.Read(), new HybridTimestamp(each.Written), isCertain: false);
+        IsAll |= kept.IsAll;
+        Access.Join(kept.AccessKeys ?? [], time.GetUtcNow());
+        return BucketCatalogState.Of(ListWritten(), IsAll, Access.All);
+    }
+
+    /// <summary>Buckets are few as a rule. If they are not, those that have nothing of their own go first, all at once: it is cheaper than to keep track of use.</summary>
+    private void MakeRoom()
+    {
+        foreach (var (bucket, entry) in _entries)
+            if (!entry.IsWritten) _entries.TryRemove(bucket, out _);
+        if (_entries.Count >= options.MaxCachedBuckets) _entries.Clear();
+    }
+
+    private sealed record Entry(BucketProperties Properties, HybridTimestamp Written, long AskedAt, bool IsCertain)
+    {
+        public bool IsWritten => Written != default;
+    }
+}

@@ -1,0 +1,98 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Concurrency;
+using Orleans.GrainDirectory;
+using OrleansKv.Access.Clients;
+using OrleansKv.Coordination;
+using OrleansKv.Pinning;
+using OrleansKv.Replicas;
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.DataTypes;
+
+/// <summary>Runs requests for values that merge by themselves, as <see cref="CoordinatorGrain"/> does all others.</summary>
+[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
+public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IOpenToClients
+{
+    private const int MaxIdLength = 64;
+
+    private readonly Peers _peers = services.GetRequiredService<Peers>();
+    private readonly RequestRunner _runner = services.GetRequiredService<RequestRunner>();
+    private readonly DataValues _values = services.GetRequiredService<DataValues>();
+
+    /// <inheritdoc/>
+    public ValueTask<DataResult> UpdateAsync(DataUpdate request, CancellationToken cancellationToken) =>
+        RunAsync(
+            KvOperation.Update, request, OperationPlan.BytesOf(request.Operation), static (self, request) => self.UpdateCoreAsync(request),
+            cancellationToken);
+
+    /// <inheritdoc/>
+    public ValueTask<DataResult> DeleteAsync(DataDelete request, CancellationToken cancellationToken) =>
+        RunAsync(KvOperation.Delete, request, 0, static (self, request) => self.DeleteCoreAsync(request), cancellationToken);
+
+    /// <inheritdoc/>
+    public ValueTask<DataResult> ReadAsync(DataRead request, CancellationToken cancellationToken) =>
+        RunAsync(KvOperation.Get, request, 0, static (self, request) => self.ReadCoreAsync(request), cancellationToken);
+
+    /// <summary>A key of a value that has cells stands before a NUL in their names.</summary>
+    internal static RequestError? CheckKey(ObjectKey key) => RequestRules.Check(key)
+        ?? (!key.Key.Contains(CellNames.End) ? null
+            : RequestRules.Invalid("The key has the character NUL, which the keys of counters, registers, sets and maps cannot have."));
+
+    private ValueTask<DataResult> RunAsync<TRequest>(
+        KvOperation operation, TRequest request, long bytes, Func<DataGrain, TRequest, Task<DataResult>> run,
+        CancellationToken cancellationToken) =>
+        _runner.MeasureAsync(
+            operation, this, request, bytes, run, static (self, error) => self.Answer(error), static result => result.Error,
+            cancellationToken);
+
+    private async Task<DataResult> UpdateCoreAsync(DataUpdate request)
+    {
+        if (request.Operation is not { } operation) return Answer(RequestRules.Invalid("There is no operation."));
+        if (CheckId(request.Id) is { } badId) return Answer(badId);
+        var (refusal, target) = await FindAsync(request.Key, null, request.W, request.Timeout, request.Sloppy);
+        if (refusal is not null) return Answer(refusal);
+        if (target!.Bucket.Type != operation.Type)
+        {
+            var type = OperationPlan.NameOf(target.Bucket.Type!.Value);
+            return Answer(RequestRules.Invalid(
+                $"The values of the bucket are of the type '{type}', and the operation is for a {OperationPlan.NameOf(operation.Type)}."));
+        }
+
+        var (error, value) = await _values.UpdateAsync(target, operation, request.Id, request.WithValue);
+        return Answer(error, value);
+    }
+
+    private async Task<DataResult> DeleteCoreAsync(DataDelete request)
+    {
+        if (CheckId(request.Id) is { } badId) return Answer(badId);
+        var (refusal, target) = await FindAsync(request.Key, null, request.W, request.Timeout, request.Sloppy);
+        return Answer(refusal ?? await _values.DeleteAsync(target!, request.Id));
+    }
+
+    private async Task<DataResult> ReadCoreAsync(DataRead request)
+    {
+        var (refusal, target) = await FindAsync(request.Key, request.R, null, request.Timeout, request.Sloppy);
+        if (refusal is not null) return Answer(refusal);
+        var (error, value) = await _values.ReadAsync(target!);
+        return Answer(error, value);
+    }
+
+    private async Task<(RequestError? Refusal, DataTarget? Target)> FindAsync(
+        ObjectKey key, QuorumSize? r, QuorumSize? w, TimeSpan? timeout, bool? sloppy)
+    {
+        if (CheckKey(key) is { } badKey) return (badKey, null);
+        var (refusal, target) = await _runner.PrepareAsync(key, r, w, timeout, sloppy);
+        return refusal is null && target!.Bucket.Type is null
+            ? (RequestRules.Invalid(
+                "The bucket has no type: its values are bytes. One with 'conflict' \"merge\" and a 'type' has counters, registers, sets or "
+                + "maps."), null)
+            : (refusal, target);
+    }
+
+    private static RequestError? CheckId(string? id) => id is null or { Length: > 0 and <= MaxIdLength }
+        ? null
+        : RequestRules.Invalid($"The operation's id has {id.Length} characters; it must have 1 to {MaxIdLength}.");
+
+    private DataResult Answer(RequestError? error, DataValue? value = null) =>
+        new(error, error is null ? value : null) { RingVersion = _peers.Replicas.Ring.Version };
+}

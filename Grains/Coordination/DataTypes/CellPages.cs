@@ -1,0 +1,96 @@
+using System.Runtime.InteropServices;
+using OrleansKv.Coordination;
+using OrleansKv.Listing;
+using OrleansKv.Ring;
+using OrleansKv.Storage;
+
+namespace OrleansKv.DataTypes;
+
+/// <summary>A cell that replicas have told of.</summary>
+/// <param name="Cell">What one of them told; its path is the whole one.</param>
+/// <param name="IsSame">Whether all who may know of the cell hold the same.</param>
+internal readonly record struct FoundCell(ShownCell Cell, bool IsSame);
+
+/// <summary>
+/// Finds the cells of a value, some at a time in the order of their paths. A home replica tells of those that are there only: of what
+/// was removed there may be far more. So one that not all of them tell of may have been removed.
+/// </summary>
+/// <param name="peers">The nodes to call.</param>
+/// <param name="target">The value.</param>
+/// <param name="prefix">What the paths begin with; empty: all of the value.</param>
+/// <param name="withContent">Whether what readers see of the cells is wanted, and not only their digests.</param>
+/// <param name="size">The most cells that a replica lists at once.</param>
+internal sealed class CellPages(Peers peers, DataTarget target, string prefix, bool withContent, int size = int.MaxValue)
+{
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
+
+    private readonly string _cells = CellNames.PrefixOf(target.Key.Key) + prefix;
+    private string? _after;
+
+    /// <summary>True when there are no more.</summary>
+    public bool IsLast { get; private set; }
+
+    /// <summary>Those who were asked last; null before.</summary>
+    public RangeReplicas? Replicas { get; private set; }
+
+    /// <summary>Has the next page begin behind a path. False if the pages so far have reached beyond it.</summary>
+    public bool TrySkipPast(string path)
+    {
+        var name = CellNames.PrefixOf(target.Key.Key) + path;
+        if (IsLast || string.CompareOrdinal(name, _after) < 0) return false;
+        _after = name;
+        return true;
+    }
+
+    /// <summary>The next ones.</summary>
+    public async Task<(RequestError? Error, IEnumerable<FoundCell> Cells)> NextAsync()
+    {
+        for (var pause = FirstPause; ; pause = pause < QuorumRead.MostRetryWait ? pause * 2 : pause)
+        {
+            var range = KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, peers.Replicas.Ring.KeyRanges);
+            var replicas = Replicas = new RangeReplicas(peers, range, target.Bucket.N, target.R, target.IsSloppy, target.Deadline);
+            var request = new HeldNamesRequest(
+                CellNames.BucketOf(target.Key.Bucket), _cells, _after, size, replicas.RingVersion, OnlyThere: true);
+            await replicas.ListAsync(request, withCells: withContent);
+            var missed = replicas.Missed("Too few of the key's home replicas answered the read.");
+            if (missed is not { } error) return (null, Join(replicas.Answers));
+            if (!await replicas.TryPauseForRetryAsync(pause)) return (error, []);
+        }
+    }
+
+    private IEnumerable<FoundCell> Join(IReadOnlyList<ReplicaNames> answers)
+    {
+        var lists = answers.Select(answer => (answer.IsHome, answer.Names.IsLast, Cells: Read(answer.Names))).ToList();
+        // Behind its last cell, an answer may lack some.
+        var end = lists.Where(static list => !list.IsLast).Select(static list => list.Cells[^1].Path).Min(StringComparer.Ordinal);
+        var found = new Dictionary<string, Known>(StringComparer.Ordinal);
+        foreach (var (isHome, _, cells) in lists)
+        {
+            foreach (var cell in cells)
+            {
+                if (end is not null && string.CompareOrdinal(cell.Path, end) > 0) break;
+                ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(found, cell.Path, out var isKnown);
+                known = new Known(
+                    isKnown && !IsBetter(cell, known.Cell) ? known.Cell : cell,
+                    known.Homes + (isHome ? 1 : 0),
+                    isKnown ? known.IsSame && known.Cell.IsSameAs(cell) : cell.Digest != 0);
+            }
+        }
+
+        (IsLast, _after) = (end is null, _cells + end);
+        var homes = lists.Count(static list => list.IsHome);
+        // What fallbacks alone know to have ended is nowhere.
+        return found.Values.Where(static known => known.Homes > 0 || !RecordDigest.MayEnd(known.Cell.Digest))
+            .Select(known => new FoundCell(known.Cell with { Path = prefix + known.Cell.Path }, known.IsSame && known.Homes == homes));
+    }
+
+    private List<ShownCell> Read(HeldNames names) => withContent
+        ? ShownCell.Unpack(names.Keys)
+        : [.. HeldName.Unpack(names.Keys.AsSpan()).Select(held => new ShownCell(held.Name[_cells.Length..], held.Digest, default))];
+
+    /// <summary>That a replica cannot read a cell is to be known, and before one that has ended comes one that has not.</summary>
+    private static bool IsBetter(ShownCell cell, ShownCell known) =>
+        known.Digest != 0 && (cell.Digest == 0 || (RecordDigest.MayEnd(known.Digest) && !RecordDigest.MayEnd(cell.Digest)));
+
+    private readonly record struct Known(ShownCell Cell, int Homes, bool IsSame);
+}

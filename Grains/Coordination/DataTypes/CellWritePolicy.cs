@@ -1,0 +1,30 @@
+using OrleansKv.Coordination;
+using OrleansKv.Replicas;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.DataTypes;
+
+/// <summary>The write policy of buckets with a CRDT type: each write is an operation on one cell.</summary>
+internal sealed class CellWritePolicy : WritePolicy
+{
+    public static readonly CellWritePolicy Instance = new();
+
+    public override bool IsOperation => true;
+
+    /// <summary>Only a register needs its writes in order.</summary>
+    public override Minter MinterOf(DataTarget target) => CellNames.IsOrdered(target.Key) ? Minter.FirstDurably : Minter.Nearest;
+
+    public override ValueContent Repeat(ValueContent content) => CellOperation.MakeAgain(content);
+
+    public override RequestError? RefusalOf(WriteStatus status, VersioningOptions limits) => status switch
+    {
+        WriteStatus.OtherCell => new(KvErrorCode.Overloaded, "The increment is for another cell of the counter."),
+        WriteStatus.NumberTooLarge => new(
+            KvErrorCode.InvalidArgument,
+            $"The counter would leave the numbers that it can have, which go from -{CounterCell.MaxNumber} to {CounterCell.MaxNumber}."),
+        WriteStatus.TooManyElements => new(
+            KvErrorCode.ValueTooLarge,
+            $"The value has as many elements as {nameof(DataTypeOptions.MaxElements)} allows: remove some, or use another key."),
+        _ => base.RefusalOf(status, limits),
+    };
+}

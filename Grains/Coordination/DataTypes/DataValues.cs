@@ -1,0 +1,194 @@
+using System.Collections.Concurrent;
+using OrleansKv.Coordination;
+using OrleansKv.Replicas;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.DataTypes;
+
+/// <summary>
+/// Carries out operations on values of data types, and reads them: each operation on a cell is a write of a key of its own.
+/// </summary>
+internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter writer, DataTypeOptions options, OperationIds ids)
+{
+    /// <summary>So many cells are written at once for one request.</summary>
+    private const int WritesAtOnce = 32;
+
+    /// <summary>So many cells are tidied up after one read.</summary>
+    private const int MaxTidied = 8;
+
+    /// <summary>First cells that are remembered to be full; more are found out about again.</summary>
+    private const int MaxFull = 10_000;
+
+    private readonly ConcurrentDictionary<ObjectKey, bool> _full = new();
+
+    /// <summary>Reads a value; null where there is none.</summary>
+    public async Task<(RequestError? Error, DataValue? Value)> ReadAsync(
+        DataTarget target, IReadOnlyDictionary<string, VersionSet>? written = null)
+    {
+        var read = new CellRead(reader, target, options.MaxBytes);
+        var (error, cells) = await read.RunAsync(written);
+        foreach (var path in read.Leftovers.Take(MaxTidied)) _ = TidyAsync(target, path);
+        return (error, error is null ? ValueBuilder.Of(cells) : null);
+    }
+
+    /// <summary>Carries out an operation; returns the value after it where that is wanted.</summary>
+    public async Task<(RequestError? Error, DataValue? Value)> UpdateAsync(
+        DataTarget target, DataOperation operation, string? id, bool withValue)
+    {
+        var own = IdOf(id);
+        var plan = new OperationPlan(options, peers.Options.MaxValueBytes, own);
+        if (!plan.TryAdd(operation)) return (plan.Refusal, null);
+        if (await FieldTypes.CheckAsync(reader, target, plan) is { } otherType) return (otherType, null);
+        var written = withValue ? new Dictionary<string, VersionSet>(StringComparer.Ordinal) : null;
+        var (error, done) = await WriteAsync(target, plan.Writes, written);
+        foreach (var prefix in plan.Removals)
+        {
+            if (error is not null) break;
+            (error, var removed) = await RemoveAsync(target, prefix, own, written);
+            done += removed;
+        }
+
+        if (error is not null) return (After(error, done), null);
+        if (!withValue) return default;
+        (error, var value) = await ReadAsync(target.WithReadsOfWrite(), written);
+        if (error is null) return (null, value);
+        var detail = $"The change was made, but the value could not be read after it. {error.Detail}";
+        return (error with { Code = KvErrorCode.PartlyDone, Detail = detail }, null);
+    }
+
+    /// <summary>Removes all that a read quorum knows of a value.</summary>
+    public async Task<RequestError?> DeleteAsync(DataTarget target, string? id)
+    {
+        var (error, done) = await RemoveAsync(target, "", IdOf(id), written: null);
+        return error is null ? null : After(error, done);
+    }
+
+    /// <summary>The failure of a request that has changed something: clients must not take it for one that has changed nothing.</summary>
+    private static RequestError After(RequestError error, int changes) => changes == 0 ? error : error with
+    {
+        Code = error.Code is KvErrorCode.InvalidArgument or KvErrorCode.ValueTooLarge ? KvErrorCode.PartlyDone : error.Code,
+        Detail = $"{error.Detail} A part of the value was changed before; sent again under the same id, nothing counts twice.",
+    };
+
+    /// <summary>
+    /// Joins what a read quorum knows of a cell, beside the answer: so old increments are summed up, and a cell that is not there is
+    /// forgotten.
+    /// </summary>
+    private async Task TidyAsync(DataTarget target, string path)
+    {
+        if (!reader.Repair.HasRoom()) return;
+        var later = target with { Deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout };
+        var cell = later.CellAt(path);
+        var (error, known) = await ReadAsync(later, cell);
+        if (error is null) await WriteAsync(later, cell, new CellOperation(CellOperationKind.Join, ids.Next(), 0, []), known);
+    }
+
+    private ulong IdOf(string? id) => id is null ? ids.Next() : OperationIds.Of(id);
+
+    /// <summary>
+    /// Removes all cells whose paths begin with a prefix, some after the others: a request that runs out of time has less to do when it is
+    /// sent again.
+    /// </summary>
+    private async Task<(RequestError? Error, int Done)> RemoveAsync(
+        DataTarget target, string prefix, ulong id, Dictionary<string, VersionSet>? written)
+    {
+        var (pages, done) = (new CellPages(peers, target.WithReadsOfWrite(), prefix, withContent: false), 0);
+        var removal = new CellOperation(CellOperationKind.Remove, id, 0, []);
+        while (!pages.IsLast)
+        {
+            var (error, cells) = await pages.NextAsync();
+            if (error is not null) return (error, done);
+            var writes = cells.Select(found => new CellWrite(found.Cell.Path, removal, found.IsSame ? found.Cell.Digest : null));
+            (error, var removed) = await WriteAsync(target, writes, written);
+            done += removed;
+            if (error is not null) return (error, done);
+        }
+
+        return (null, done);
+    }
+
+    /// <summary>Writes cells; says how many were changed, also when it fails.</summary>
+    private async Task<(RequestError? Error, int Done)> WriteAsync(
+        DataTarget target, IEnumerable<CellWrite> writes, Dictionary<string, VersionSet>? written)
+    {
+        var done = 0;
+        foreach (var some in writes.Chunk(WritesAtOnce))
+        {
+            var outcomes = await Task.WhenAll(some.Select(write => WriteAsync(target, write)));
+            foreach (var (path, _, set) in outcomes)
+            {
+                if (set is null) continue;
+                done++;
+                if (written is not null) written[path] = set;
+            }
+
+            if (outcomes.FirstOrDefault(static outcome => outcome.Error is not null).Error is { } error) return (error, done);
+        }
+
+        return (null, done);
+    }
+
+    private async Task<(string Path, RequestError? Error, VersionSet? Set)> WriteAsync(DataTarget target, CellWrite write)
+    {
+        var (path, operation, digest) = write;
+        if (operation.Kind == CellOperationKind.Increment) return await IncrementAsync(target, path, operation);
+        var outcome = operation.Kind == CellOperationKind.Remove
+            ? await RemoveAsync(target, target.CellAt(path), operation, digest)
+            : await WriteAsync(target, target.CellAt(path), operation, known: null);
+        return (path, outcome.Error, outcome.Set);
+    }
+
+    /// <summary>Removes what a read quorum knows of a cell.</summary>
+    private async Task<WriteOutcome> RemoveAsync(DataTarget target, ObjectKey cell, CellOperation removal, uint? digest)
+    {
+        if (digest is not null)
+        {
+            // A replica that holds the same needs not be told what that is. Whatever else came in between is found out below.
+            var removed = await WriteAsync(target, cell, removal, known: null, digest);
+            if (removed.Error is null) return removed;
+        }
+
+        var (error, known) = await ReadAsync(target.WithReadsOfWrite(), cell);
+        if (error is not null) return new WriteOutcome(error);
+        // Nothing to remove, as far as its sender can have seen.
+        return known!.MayEnd() || known!.Siblings.IsEmpty ? default : await WriteAsync(target, cell, removal, known);
+    }
+
+    /// <summary>
+    /// Counts in the first cell of a counter, or in a share where that is full. The replica says which: a counter that was deleted begins
+    /// anew in the end.
+    /// </summary>
+    private async Task<(string Path, RequestError? Error, VersionSet? Set)> IncrementAsync(
+        DataTarget target, string path, CellOperation operation)
+    {
+        var first = target.CellAt(path);
+        while (true)
+        {
+            var isFull = _full.ContainsKey(first);
+            var cell = isFull ? CellNames.ShareOf(first, operation.Id) : first;
+            var outcome = await WriteAsync(target, cell, operation, known: null);
+            if (outcome.Refusal != WriteStatus.OtherCell)
+            {
+                path += cell.Key[first.Key.Length..];
+                if (outcome.Set is { } set && CounterCell.IsSumUpDue(operation.Id) && HasOld(set)) _ = TidyAsync(target, path);
+                return (path, outcome.Error, outcome.Set);
+            }
+
+            if (_full.Count >= MaxFull) _full.Clear();
+            if (isFull) _full.TryRemove(first, out _);
+            else _full[first] = true;
+        }
+    }
+
+    private bool HasOld(VersionSet counter) =>
+        Cells.ReadCounter(counter).HasOld((peers.Time.GetUtcNow() - options.Remember).ToUnixTimeSeconds());
+
+    private Task<(RequestError? Error, VersionSet? Set)> ReadAsync(DataTarget target, ObjectKey cell) =>
+        reader.ReadAsync(target with { Key = cell });
+
+    private Task<WriteOutcome> WriteAsync(
+        DataTarget target, ObjectKey cell, CellOperation operation, VersionSet? known, uint? knownDigest = null) =>
+        writer.WriteAsync(
+            target with { Key = cell }, new(operation.ToContent(), CausalContext.Empty, Known: known, KnownDigest: knownDigest),
+            CellWritePolicy.Instance);
+}

@@ -1,0 +1,26 @@
+using OrleansKv.DataTypes;
+using OrleansKv.Replicas;
+
+namespace OrleansKv.Coordination;
+
+/// <summary>A value, and how a request for it is to be run.</summary>
+/// <param name="Key">The value.</param>
+/// <param name="Bucket">The properties of its bucket, with the quorums that the request asks for.</param>
+/// <param name="IsSloppy">Whether fallbacks may take the place of home replicas.</param>
+/// <param name="Deadline">When the request must be answered.</param>
+internal sealed record DataTarget(ObjectKey Key, BucketProperties Bucket, bool IsSloppy, DateTimeOffset Deadline)
+{
+    /// <summary>How many replicas a read needs.</summary>
+    public NeededReplicas R => NeededReplicas.Of(Bucket.R, Bucket.N);
+
+    /// <summary>How many replicas a write needs.</summary>
+    public NeededReplicas W => NeededReplicas.Of(Bucket.W, Bucket.N);
+
+    /// <summary>For a write without a condition: what a local one reads stays in the zone too, unless the bucket reads all.</summary>
+    public DataTarget WithReadsOfWrite() =>
+        W.IsLocal && Bucket.R.Kind != QuorumKind.All ? this with { Bucket = Bucket with { R = Bucket.W } } : this;
+
+    /// <summary>A cell of a value of a data type.</summary>
+    /// <param name="path">Its path.</param>
+    public ObjectKey CellAt(string path) => new(CellNames.BucketOf(Key.Bucket), CellNames.PrefixOf(Key.Key) + path);
+}

@@ -1,0 +1,57 @@
+using System.Collections.Concurrent;
+using OrleansKv.Membership;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Coordination;
+
+/// <summary>The cluster as this node calls it: where the replicas are, which nodes are worth a call, and how long to wait.</summary>
+internal sealed record Peers(
+    CurrentRing Ring, ActiveNodes Nodes, IMemberStates Members, OwnZone Zone, OwnReplicas OwnReplicas, IGrainFactory Grains,
+    CoordinationOptions Options, TimeProvider Time, RingSync? Sync = null)
+{
+    /// <summary>Until now the others took the place of the node itself.</summary>
+    private readonly ConcurrentDictionary<string, NodeCalls> _calls =
+        new(StringComparer.Ordinal) { [Zone.Node] = new NodeCalls(Options, stoodInForAt: Time.GetTimestamp()) };
+    private volatile ReplicaTable? _replicas;
+
+    /// <summary>True for a node that is worth a call: it has a silo, answers what it is asked, and nothing is heard against it.</summary>
+    public bool IsReachable(string node) =>
+        Nodes.IsActive(node) && !Nodes.IsSilent(node) && Members.IsReachable(node) && !CallsTo(node).Unanswered.IsFull;
+
+    /// <summary>True for a node that was away a moment ago, as this one was before it started.</summary>
+    public bool MayLag(string node) => CallsTo(node).MayLag(Time);
+
+    /// <summary>The same, and true for a node that has restarted or refuted a suspicion, even if no request here has missed it.</summary>
+    public bool MayLag(ReplicaReference home) =>
+        home.Calls.MayLag(Time, Nodes.AddressOf(home.Node), Members.Current.Find(home.Node)?.Record.Incarnation ?? 0);
+
+    /// <summary>True for a home replica that is to be asked. A suspected or silent one is, unless fallbacks make up for it.</summary>
+    public bool IsWorthAsking(string node, FallbackList? fallbacks, int needed) =>
+        IsReachable(node) || (!Nodes.IsDown(node) && !CallsTo(node).Unanswered.IsFull && fallbacks?.AreEnough(needed) != true);
+
+    /// <summary>The nodes of the ring, and the others that are not away. A spare that was killed keeps its active silo for good.</summary>
+    public IEnumerable<string> MembersAndSpares => Replicas.Ring.Nodes.Union(Nodes.Names.Where(node => !Nodes.IsAway(node)));
+
+    /// <summary>This node's name.</summary>
+    public string Node => Zone.Node;
+
+    /// <summary>The replicas of the ring as of now.</summary>
+    public ReplicaTable Replicas
+    {
+        get
+        {
+            var table = _replicas;
+            var snapshot = Ring.Snapshot;
+            if (!ReferenceEquals(table?.Ring, snapshot)) _replicas = table = new ReplicaTable(snapshot, ReplicaOf, Zone.In(snapshot));
+            return table!;
+        }
+    }
+
+    private ReplicaReference ReplicaOf(int range, string node) =>
+        new(node, Grains.GetGrain<IKeyRangeGrain>(new KeyRangeId(range, node).ToString()), CallsTo(node), range,
+            node == Node ? OwnReplicas : null);
+
+    private NodeCalls CallsTo(string node) => _calls.GetOrAdd(node, static (_, options) => new NodeCalls(options), Options);
+}

@@ -1,0 +1,204 @@
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.Coordination;
+
+/// <summary>
+/// The quorum of a request, and what becomes of each replica that it asks. Used from the turns of one grain activation only. It
+/// is decided when enough have answered, or when all have answered or failed: a quorum that is out of reach waits for
+/// the rest, so that the failure says what each replica did. What comes after a replica was given up does not count.
+/// Fallbacks are added when they are asked. There are two sides while a key range moves: a write needs a quorum of the home replicas by
+/// which reads go, and one of those to or from which the range moves. Every other request needs nothing of the second side.
+/// </summary>
+internal sealed class Quorum
+{
+    private readonly List<(string Node, bool IsOfFirst, bool IsOfSecond, ReplicaStatus Status, string? Detail)> _outcomes;
+    // Made only when somebody waits: replicas on the own machine have mostly answered by then.
+    private TaskCompletionSource<bool>? _decided;
+    private TaskCompletionSource? _settled;
+    private readonly ReplicaTable _table;
+    private readonly NeededReplicas _first;
+    private readonly NeededReplicas _second;
+    private int _gotOfFirst;
+    private int _gotOfSecond;
+    private int _hedged;
+    private int _open;
+
+    /// <param name="table">The replicas of the ring by which the request goes.</param>
+    /// <param name="needed">How many home replicas must answer.</param>
+    /// <param name="homes">The home replicas by which reads go.</param>
+    /// <param name="others">Those to or from which the key range moves, where a quorum of them is needed as well; else none.</param>
+    public Quorum(ReplicaTable table, NeededReplicas needed, ImmutableArray<ReplicaReference> homes, ImmutableArray<ReplicaReference> others)
+    {
+        _table = table;
+        _first = needed.Among(homes, table);
+        if (!others.IsEmpty) _second = needed.Among(others, table);
+        Homes = others.IsEmpty ? homes : [.. homes, .. others.ExceptBy(homes.Select(static home => home.Node), static home => home.Node)];
+        _outcomes = new(Homes.Length + 1);
+        for (var i = 0; i < Homes.Length; i++)
+        {
+            var node = Homes[i].Node;
+            var isOfFirst = i < homes.Length && _first.Counts(node, table);
+            _outcomes.Add((node, isOfFirst, IsAmong(others, node) && _second.Counts(node, table), ReplicaStatus.NotAsked, null));
+        }
+
+        _open = Homes.Length;
+    }
+
+    /// <summary>All home replicas that are asked; their places are the first.</summary>
+    public ImmutableArray<ReplicaReference> Homes { get; }
+
+    /// <summary>How many must answer; of two sides, of the one that is short.</summary>
+    public int Needed => IsSecondShort ? _second.Count : _first.Count;
+
+    /// <summary>How many have; of two sides, of the one that is short.</summary>
+    public int Got => IsSecondShort ? _gotOfSecond : _gotOfFirst;
+
+    /// <summary>True when enough have answered.</summary>
+    public bool IsMet => _gotOfFirst >= _first.Count && _gotOfSecond >= _second.Count;
+
+    /// <summary>True when only replicas in the coordinator's zone count, on one side at least.</summary>
+    public bool IsLocal => _first.IsLocal || _second.IsLocal;
+
+    /// <summary>
+    /// True when those that may lack what others have decide nothing while too few others have answered, and one may: fallbacks, and
+    /// <see cref="Lagging"/>.
+    /// </summary>
+    public bool WaitsForHomes { get; init; }
+
+    /// <summary>The home replicas, a bit each, that fallbacks stood in for lately: they may lack what those keep.</summary>
+    public uint Lagging { get; init; }
+
+    /// <summary>A replica that must have answered or failed before the quorum is decided, even if enough others have answered.</summary>
+    public int? Awaited { get; set; }
+
+    /// <summary>Completes, with true, when the quorum <see cref="IsDecided"/>. <see cref="IsMet"/> says how.</summary>
+    public Task<bool> Decided => IsDecided ? Task.FromResult(true) : (_decided ??= new TaskCompletionSource<bool>()).Task;
+
+    /// <summary>True when the quorum is met and waits for nobody, or when every replica has answered or failed.</summary>
+    public bool IsDecided => _open == 0 || (IsMet && !IsAwaitedOpen && (!WaitsForHomes || !MayAHomeKnowMore()));
+
+    private bool IsAwaitedOpen => Awaited is { } replica && IsOpen(replica);
+
+    private bool IsSecondShort => _gotOfFirst >= _first.Count && _gotOfSecond < _second.Count;
+
+    private Task Settled => (_settled ??= new TaskCompletionSource()).Task;
+
+    /// <summary>True while the replicas that are still open could make up the quorum, with some more of those that failed.</summary>
+    public bool IsWithinReach(int more = 0)
+    {
+        var (first, second) = (_gotOfFirst + more, _gotOfSecond + more);
+        for (var i = 0; i < _outcomes.Count; i++)
+        {
+            if (!IsOpen(i)) continue;
+            if (_outcomes[i].IsOfFirst) first++;
+            if (_outcomes[i].IsOfSecond) second++;
+        }
+
+        return first >= _first.Count && second >= _second.Count;
+    }
+
+    /// <summary>The node of a replica.</summary>
+    public string NodeOf(int replica) => _outcomes[replica].Node;
+
+    /// <summary>True when an answer of the replica counts.</summary>
+    public bool Counts(int replica) => _outcomes[replica].IsOfFirst || _outcomes[replica].IsOfSecond;
+
+    /// <summary>True while the replica has neither answered nor failed.</summary>
+    public bool IsOpen(int replica) => _outcomes[replica].Status is ReplicaStatus.NotAsked or ReplicaStatus.Pending;
+
+    /// <summary>True when the replica has acknowledged or answered.</summary>
+    public bool HasSucceeded(int replica) => _outcomes[replica].Status == ReplicaStatus.Ok;
+
+    /// <summary>Takes a fallback along, and returns its place.</summary>
+    /// <param name="fallback">The fallback.</param>
+    /// <param name="replaced">The replica whose place it takes, and on whose sides it counts, if it does where it is.</param>
+    public int Add(ReplicaReference fallback, int replaced)
+    {
+        var isOfFirst = _outcomes[replaced].IsOfFirst && _first.Counts(fallback.Node, _table);
+        var isOfSecond = _outcomes[replaced].IsOfSecond && _second.Counts(fallback.Node, _table);
+        _outcomes.Add((fallback.Node, isOfFirst, isOfSecond, ReplicaStatus.NotAsked, null));
+        _open++;
+        return _outcomes.Count - 1;
+    }
+
+    public void Asked(int replica) => _outcomes[replica] = _outcomes[replica] with { Status = ReplicaStatus.Pending };
+
+    /// <summary>Counts a replica that has acknowledged or answered.</summary>
+    /// <param name="replica">The replica.</param>
+    /// <param name="isHedge">True for a fallback that was asked because a home replica is slow, and whose answer is to count like that one's.</param>
+    public void Succeeded(int replica, bool isHedge = false)
+    {
+        if (!IsOpen(replica)) return;
+        if (isHedge && Counts(replica)) _hedged++;
+        if (_outcomes[replica].IsOfFirst) _gotOfFirst++;
+        if (_outcomes[replica].IsOfSecond) _gotOfSecond++;
+        Close(replica, ReplicaStatus.Ok, null);
+    }
+
+    /// <summary>Ends the wait for a replica that has failed, or whose answer does not count.</summary>
+    public void Close(int replica, ReplicaStatus status, string? detail)
+    {
+        if (!IsOpen(replica)) return;
+        _outcomes[replica] = _outcomes[replica] with { Status = status, Detail = detail };
+        if (status != ReplicaStatus.Ok) CoordinationMetrics.ReplicaFailed(status);
+        _open--;
+        if (IsDecided) _decided?.TrySetResult(true);
+        if (_open == 0) _settled?.TrySetResult();
+    }
+
+    /// <summary>The failure of a call, put into words: the first line, because Orleans puts stack traces into messages, and clients see this.</summary>
+    public void Failed(int replica, Exception exception) =>
+        Close(
+            replica,
+            exception is TimeoutException ? ReplicaStatus.TimedOut : ReplicaStatus.Failed,
+            exception.Reason());
+
+    /// <summary>True when every replica answers or fails within a time.</summary>
+    public ValueTask<bool> IsSettledWithinAsync(TimeSpan timeout, TimeProvider time) =>
+        _open == 0 ? new(true) : Waits.EndsWithinAsync(Settled, timeout, time);
+
+    /// <summary>
+    /// Waits until every replica has answered or failed. Those that were asked before and have not within the time-out are given up, after a
+    /// fallback was found for each where that is wanted; those that are asked later have a time-out of their own.
+    /// </summary>
+    public async Task SettleAsync(TimeSpan timeout, TimeProvider time, Action<int>? replace = null)
+    {
+        var asked = _outcomes.Count;
+        if (_open > 0) await Settled.WaitAsync(timeout, time).ConfigureAwait(Turns.InTurn);
+        for (var i = 0; i < asked; i++)
+        {
+            if (!IsOpen(i)) continue;
+            replace?.Invoke(i);
+            Close(i, ReplicaStatus.TimedOut, null);
+        }
+
+        if (_open > 0) await Settled;
+    }
+
+    /// <summary>Puts into words that the quorum was not met, with every replica's part in it.</summary>
+    public RequestError Failure(string detail, KvErrorCode code = KvErrorCode.QuorumNotMet) =>
+        new(code, IsLocal ? $"{detail} Only replicas in the zone '{_table.Zone}' count." : detail, Needed, Got, Outcomes());
+
+    public ImmutableArray<ReplicaOutcome> Outcomes() =>
+        [.. _outcomes.Select(static outcome => new ReplicaOutcome(outcome.Node, outcome.Status, outcome.Detail))];
+
+    private static bool IsAmong(ImmutableArray<ReplicaReference> replicas, string node)
+    {
+        foreach (var replica in replicas)
+            if (replica.Node == node) return true;
+        return false;
+    }
+
+    private bool MayAHomeKnowMore()
+    {
+        var (answered, open, firmAnswered, firmOpen) = (0, 0, 0, 0);
+        for (var i = 0; i < Homes.Length; i++)
+        {
+            var (hasAnswered, isOpen) = (HasSucceeded(i) ? 1 : 0, IsOpen(i) ? 1 : 0);
+            (answered, open) = (answered + hasAnswered, open + isOpen);
+            if (Counts(i) && (Lagging >> i & 1) == 0) (firmAnswered, firmOpen) = (firmAnswered + hasAnswered, firmOpen + isOpen);
+        }
+
+        return firmOpen > 0 ? firmAnswered + _hedged < _first.Count : open > 0 && answered == 0;
+    }
+}

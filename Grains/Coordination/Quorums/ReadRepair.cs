@@ -1,0 +1,69 @@
+using OrleansKv.Configuration;
+using OrleansKv.Replicas;
+using OrleansKv.Telemetry;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Coordination;
+
+/// <summary>
+/// Sends stale replicas what a read has found newer. Bounded per node: what is over the bound is skipped and counted, and a later read finds it again.
+/// So is what a read finds while clients have the node run many requests.
+/// </summary>
+internal sealed class ReadRepair(CoordinationOptions options, WorkUnderWay requests, TimeProvider time, ILogger<ReadRepair> logger)
+{
+    private readonly WorkUnderWay _repairs = new(options.MaxConcurrentReadRepairs, long.MaxValue);
+    private long _done;
+    private long _failed;
+    private long _skipped;
+
+    /// <summary>What became of the repairs so far.</summary>
+    public ReadRepairCounts Counts => new(Interlocked.Read(ref _done), Interlocked.Read(ref _failed), Interlocked.Read(ref _skipped));
+
+    /// <summary>False while a repair would be skipped, which then counts as one.</summary>
+    public bool HasRoom()
+    {
+        if (!requests.IsCrowded && !_repairs.IsFull) return true;
+        Skip();
+        return false;
+    }
+
+    /// <param name="replica">Who is to get it.</param>
+    /// <param name="repair">What it is to get.</param>
+    /// <param name="yields">False for a repair that no later read would find again: requests go not before it.</param>
+    public void Start(ReplicaReference replica, MergeCommand repair, bool yields = true)
+    {
+        if ((yields && requests.IsCrowded) || !_repairs.TryBegin()) Skip();
+        else _ = RunAsync(replica, repair);
+    }
+
+    private async Task RunAsync(ReplicaReference replica, MergeCommand repair)
+    {
+        try
+        {
+            var status = await replica.Calls.Unanswered.CountAsync(replica.Grain.MergeAsync(repair), repair.Set.ValueBytes()).WaitAsync(options.ReplicaTimeout, time);
+            Count(status == WriteStatus.Stored);
+            if (status != WriteStatus.Stored) logger.ReadRepairRefused(replica.Node, status);
+        }
+        catch (Exception exception)
+        {
+            Count(false);
+            logger.ReadRepairFailed(replica.Node, exception.Reason());
+        }
+        finally
+        {
+            _repairs.End();
+        }
+    }
+
+    private void Count(bool isDone)
+    {
+        Interlocked.Increment(ref (isDone ? ref _done : ref _failed));
+        CoordinationMetrics.ReadRepairs.Add(1, isDone ? "done" : "failed");
+    }
+
+    private void Skip()
+    {
+        Interlocked.Increment(ref _skipped);
+        CoordinationMetrics.ReadRepairs.Add(1, "skipped");
+    }
+}

@@ -1,0 +1,375 @@
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Coordination;
+
+/// <summary>
+/// One read of a key's home replicas: all are asked at once, of large values one for the value and the others for digests; the answers so far are joined
+/// when the quorum is met, and stale replicas are repaired when every one has answered, failed or used up its time (DeCandia et al., "Dynamo",
+/// sections 4.5 and 5). In a sloppy quorum, fallbacks are asked in place of those that cannot be reached, and one in addition to those
+/// that are slow. Runs in the turns of one coordinator activation.
+/// </summary>
+internal sealed partial class QuorumRead
+{
+    private static readonly TimeSpan FillRetry = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Longer ones would give up much of the request's time.</summary>
+    internal static readonly TimeSpan MostRetryWait = FillRetry * 8;
+
+    private readonly QuorumReader _reader;
+    private readonly Peers _peers;
+    private readonly DataTarget _target;
+    private readonly UInt128 _position;
+    private readonly long _ringVersion;
+    private readonly ImmutableArray<ReplicaReference> _homes;
+    private readonly FallbackList? _fallbacks;
+    private readonly ReadAnswers _answers;
+    private readonly bool _isLarge;
+    private readonly long _started;
+    private readonly ValueFetch? _fetch;
+    private RingRefusals? _refusals;
+    private List<Task>? _awaited;
+    private int _damaged = -1;
+
+    /// <summary>
+    /// The one fallback that is asked because a home replica is slow (Dean and Barroso, "The Tail at Scale"); -1 for none. The home replica
+    /// may answer yet, so what the fallback says counts only when it has something: else two that never got a write would make a quorum
+    /// beside the one that has it. When a home replica is given up after all, the fallback takes its place like any other.
+    /// </summary>
+    private int _hedge = -1;
+
+    /// <summary>The same one, also once it has taken a place: with its answer, no other home replica is waited for.</summary>
+    private int _hedged = -1;
+    private bool _isHedgeEmpty;
+
+    private QuorumRead(QuorumReader reader, DataTarget target)
+    {
+        var peers = reader.Peers;
+        var (table, key, isSloppy) = (peers.Replicas, target.Key, target.IsSloppy);
+        _position = KeySpace.PositionOf(key.Bucket, key.Key);
+        var range = KeySpace.RangeOf(_position, table.Ring.KeyRanges);
+        (_reader, _peers) = (reader, peers);
+        _target = target;
+        _ringVersion = table.Ring.VersionOf(range);
+        _started = peers.Time.GetTimestamp();
+        _isLarge = reader.ValueSizes.Find(_position) >= peers.Options.DigestReadFromBytes;
+        _homes = table.HomeReplicas(range, target.Bucket.N);
+        _answers = new ReadAnswers(_homes.Length, target.Bucket.Conflict);
+        // Those that never got the write answer as soon as a home replica that has it, and would make a quorum without it.
+        Quorum = new Quorum(table, target.R, _homes, []) { WaitsForHomes = true, Lagging = isSloppy && table.MayMissWrites(target) ? Lagging() : 0 };
+        if (isSloppy) _fallbacks = new FallbackList(peers, table, range, _homes, target.Deadline, Quorum.IsLocal);
+        if (ChooseSource() is >= 0 and var source)
+            _fetch = new ValueFetch(peers, reader.Repair, Quorum, _answers, _homes, source, target, _ringVersion, RefusedBy);
+    }
+
+    public Quorum Quorum { get; }
+
+    /// <summary>
+    /// True when another try may meet the quorum: a strict read met a replica that may lack what its node once acknowledged,
+    /// or home replicas were slow or failed where nobody else knows the key.
+    /// </summary>
+    public bool MetIncomplete { get; private set; }
+
+    /// <summary>
+    /// Reads, and waits for the quorum. That there is nothing, home replicas alone can say: where too few of them answered in
+    /// time, the read is tried again until the deadline. Where the quorum is missed because replicas are being filled, it is tried again until the deadline: a node that is merely new knows within moments that it
+    /// lacks nothing. Where it is missed because replicas go by another ring, it is tried again by that.
+    /// </summary>
+    public static async Task<(RequestError? Error, VersionSet? Set)> RunAsync(
+        QuorumReader reader, DataTarget target, bool isForCondition = false)
+    {
+        var peers = reader.Peers;
+        var minters = isForCondition ? MintersOfOtherZones(peers, target) : [];
+        if (minters.IsEmpty && await new NarrowRead(reader, target).RunAsync() is { } known) return (null, known);
+        var deadline = target.Deadline;
+        RequestError? missed = null;
+        var haveKeepersSpoken = !target.IsSloppy;
+        for (var wait = FillRetry; ; wait = wait < MostRetryWait ? wait * 2 : MostRetryWait)
+        {
+            var read = Start(reader, target, minters);
+            // They are not needed for the quorum, so they must leave time for the write.
+            if (read._awaited is { } calls) await Waits.EndsWithinAsync(Task.WhenAll(calls), Waits.Half(peers, deadline), peers.Time);
+            // Another try waits for them again only if they have answered.
+            if (read._awaited?.Exists(static call => !call.IsCompleted) == true) minters = [];
+            if (await read.WaitAsync() is not { } error)
+            {
+                var joined = read.Join();
+                if (joined.IsNothing && !read.IsKnownToBeNothing && read._fetch is null)
+                {
+                    // The quorum did not wait for home replicas that lately came back. Only their answers can tell now whether
+                    // there is a value, and another try would ask all of them anew.
+                    await read.Quorum.IsSettledWithinAsync(Waits.Replica(peers, deadline), peers.Time);
+                    joined = read.Join();
+                }
+
+                if (!joined.IsNothing) return (null, joined);
+                if (read.IsKnownToBeNothing)
+                {
+                    if (haveKeepersSpoken || !read.MayLackWhatOthersKeep) return (null, joined);
+                    // What is handed over between the two answers, the next look at the home replicas finds.
+                    haveKeepersSpoken = true;
+                    if (await read.AskKeepersAsync() is { IsNothing: false } kept) return (null, kept);
+                    continue;
+                }
+
+                error = read.Quorum.Failure(
+                    "Too few of the key's home replicas answered the read. Others have nothing of the key, which says nothing of whether "
+                    + "there is a value.") with
+                { Got = read.Answered };
+                read.MetIncomplete = read.Quorum.Outcomes()[..read._homes.Length].Any(static home => home.Status is ReplicaStatus.Pending or ReplicaStatus.TimedOut or ReplicaStatus.Failed);
+            }
+
+            // What the attempt before met says more than that the deadline cut this one off.
+            if (error.Code == KvErrorCode.DeadlineExceeded) return (missed is null || read.Quorum.IsMet ? error : missed with { Code = error.Code, Detail = error.Detail }, null);
+            if (read._refusals is { } refusals && await refusals.IsRingLearnedAsync() && peers.Time.GetUtcNow() < deadline)
+            {
+                if (wait == FillRetry) continue;
+                read.MetIncomplete = true;
+            }
+
+            if (!read.MetIncomplete || peers.Time.GetUtcNow() + wait >= deadline) return (error, null);
+            missed = error;
+            await Task.Delay(wait, peers.Time);
+        }
+    }
+
+    /// <summary>Asks every home replica whose node can be reached; the answers come in while the caller waits for the quorum.</summary>
+    public static QuorumRead Start(QuorumReader reader, DataTarget target, ImmutableArray<string> awaited = default)
+    {
+        var read = new QuorumRead(reader, target);
+        for (var i = 0; i < read._homes.Length; i++)
+        {
+            if (reader.Peers.IsWorthAsking(read._homes[i].Node, read._fallbacks, read.Quorum.Needed))
+            {
+                var call = read.AskAsync(i, read._homes[i], isLate: false, forDigest: read._fetch is { } other && other.Source != i);
+                if (read._fetch is { } fetch && fetch.Source == i) fetch.SourceCall = call;
+                if (!awaited.IsDefault && awaited.Contains(read._homes[i].Node)) (read._awaited ??= []).Add(call);
+                continue;
+            }
+
+            read.StandIn(i);
+            read.Quorum.Close(i, ReplicaStatus.Down, null);
+        }
+        _ = read.RepairAsync();
+        return read;
+    }
+
+    /// <summary>Waits for the quorum, and for the values of what its replicas know; null when they are here.</summary>
+    public async ValueTask<RequestError?> WaitAsync()
+    {
+        var isDecided = await Waits.DecidedAsync(_peers, Quorum, _target.Deadline);
+        if (Quorum.IsMet) return _fetch is null ? null : await _fetch.RunAsync();
+        return isDecided && _peers.Time.GetUtcNow() < _target.Deadline
+            ? Quorum.Failure("Too few of the key's home replicas answered the read.")
+            : Quorum.Failure("The deadline passed before enough home replicas answered.", KvErrorCode.DeadlineExceeded);
+    }
+
+    /// <summary>The join of the answers so far; in a read with digests, of those that <see cref="WaitAsync"/> had values for.</summary>
+    public VersionSet Join()
+    {
+        var joined = _fetch?.Result ?? _answers.Join();
+        _reader.ValueSizes.Note(_position, joined.ValueBytes());
+        return joined;
+    }
+
+    /// <summary>
+    /// The home replica to ask for its value where the others are asked for digests: the one that lately answered soonest. -1 where all are asked for
+    /// values: while the value is small as far as is known, and while nobody knows how soon replicas answer, for then nobody knows when one is slow. For a local quorum
+    /// it is one in the zone.
+    /// </summary>
+    private int ChooseSource()
+    {
+        if (_homes.Length < 2 || !_isLarge) return -1;
+        var source = -1;
+        for (var i = 0; i < _homes.Length; i++)
+        {
+            var latency = _homes[i].Calls.Latency(isLarge: true);
+            if (latency.P99 is null || !Quorum.Counts(i) || !_peers.IsWorthAsking(_homes[i].Node, _fallbacks, Quorum.Needed)) continue;
+            if (source < 0 || latency.Median < _homes[source].Calls.Latency(isLarge: true).Median) source = i;
+        }
+        return source;
+    }
+
+    /// <summary>
+    /// The first reachable home replica of each zone, except the one that checks a condition. Each has all local writes of its zone, which
+    /// a read quorum may miss. Any write may ask for a local quorum, unless the bucket is strong.
+    /// </summary>
+    private static ImmutableArray<string> MintersOfOtherZones(Peers peers, DataTarget target)
+    {
+        if (target.Bucket.Consistency == Consistency.Strong) return [];
+        var table = peers.Replicas;
+        var homes = table.HomeReplicas(KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, table.Ring.KeyRanges), target.Bucket.N);
+        return [.. homes.Where(home => peers.IsReachable(home.Node)).DistinctBy(table.ZoneOf).Skip(1).Select(static home => home.Node)];
+    }
+
+    private uint Lagging()
+    {
+        var lagging = 0u;
+        for (var i = 0; i < _homes.Length; i++)
+            if (_homes[i].Calls.MayLag(_peers.Time)) lagging |= 1u << i;
+        return lagging;
+    }
+
+    /// <summary>Has the next fallback take the place of a replica that is given up. Writes may have gone to one, too.</summary>
+    private void StandIn(int replica)
+    {
+        if (_fallbacks is not null && replica < _homes.Length) _homes[replica].Calls.StandIn(_peers.Time);
+        AskInstead(replica);
+    }
+
+    /// <summary>Asks the next fallback in place of a replica, if there is one and time for it.</summary>
+    private void AskInstead(int replica)
+    {
+        // The hedge counts for one that does, and cannot for one of another zone. Where it fails itself, it stood for nobody.
+        if (_hedge >= 0 && (replica == _hedge || Quorum.Counts(replica)))
+        {
+            if (_isHedgeEmpty) Quorum.Succeeded(_hedge);
+            _hedge = -1;
+            return;
+        }
+
+        if (_fallbacks?.Next(Quorum.NodeOf(replica)) is not { } fallback) return;
+        _ = AskAsync(Quorum.Add(fallback, replica), fallback, isLate: true);
+    }
+
+    private async Task AskAsync(int replica, ReplicaReference target, bool isLate, bool forDigest = false)
+    {
+        Quorum.Asked(replica);
+        var asked = isLate ? _peers.Time.GetTimestamp() : _started;
+        try
+        {
+            var call = forDigest ? target.Grain.ReadDigestAsync(_target.Key, _ringVersion) : target.ReadAsync(_target.Key, _ringVersion);
+            // The time of those that are asked first is kept for all of them together.
+            var counted = target.Calls.Unanswered.CountAsync(call);
+            var reply = isLate ? await counted.WaitAsync(Waits.Replica(_peers, _target.Deadline), _peers.Time) : await counted;
+            var isLarge = reply.Set?.ValueBytes() >= _peers.Options.DigestReadFromBytes && !forDigest;
+            target.Calls.Latency(isLarge).Record(_peers.Time.GetElapsedTime(asked));
+            Take(replica, reply, forDigest);
+        }
+        catch (Exception exception)
+        {
+            if (Quorum.IsOpen(replica)) StandIn(replica);
+            Quorum.Failed(replica, exception);
+        }
+    }
+
+    private void RefusedBy(string node)
+    {
+        var range = KeySpace.RangeOf(_position, _peers.Replicas.Ring.KeyRanges);
+        (_refusals ??= new RingRefusals(_peers, range, _ringVersion, _target.Deadline)).Add(node);
+    }
+
+    private void Take(int replica, ReadReply reply, bool isDigest)
+    {
+        if (!Quorum.IsOpen(replica)) return;
+        switch (reply.Status)
+        {
+            case ReadStatus.Found or ReadStatus.Missing when reply.CompleteUpTo < _homes.Length && _fallbacks is null:
+                MetIncomplete = true;
+                Quorum.Close(replica, ReplicaStatus.Refused, "The replica's node is being filled by the others because its disk was lost, or cannot rule out yet that it was.");
+                break;
+            // Replicas in one process share their version sets: what was checked once need not be checked again. A digest was checked where it was made.
+            case ReadStatus.Found when isDigest || _answers.Has(reply.Set!) || reply.Set!.Verify():
+                _answers.Keep(replica, reply.Set!, isDigest);
+                Quorum.Succeeded(replica, isHedge: replica == _hedged);
+                break;
+            case ReadStatus.Missing:
+                _answers.Keep(replica, VersionSet.Empty);
+                if (replica == _hedge) _isHedgeEmpty = true;
+                else Quorum.Succeeded(replica);
+                break;
+            case ReadStatus.StaleRing:
+                RefusedBy(Quorum.NodeOf(replica));
+                Quorum.Close(replica, ReplicaStatus.Refused, "The replica has another ring.");
+                break;
+            default:
+                // Damaged there or on the way: it counts as missing, and gets back what the others hold.
+                _answers.Keep(replica, VersionSet.Empty);
+                if (replica < _homes.Length) _damaged = replica;
+                AskInstead(replica);
+                Quorum.Close(replica, ReplicaStatus.Refused, "The replica's value does not match its checksum.");
+                break;
+        }
+
+        // No home replica is left whose place it could take.
+        if (_hedge >= 0 && _isHedgeEmpty && !Enumerable.Range(0, _homes.Length).Any(Quorum.IsOpen))
+            Quorum.Close(_hedge, ReplicaStatus.Ok, "Its answer does not count: it has nothing of the key.");
+    }
+
+    /// <summary>
+    /// Asks one fallback more, if the quorum is not met when a home replica has taken longer than 99 % of its node's last answers did, and hedges are within
+    /// their share. In a strict quorum there is nobody to ask: all home replicas have been. Returns how much of the replicas' time has passed.
+    /// </summary>
+    private async ValueTask<TimeSpan> HedgeAsync()
+    {
+        _reader.Hedges.Earn();
+        var waited = TimeSpan.Zero;
+        // A quorum that is met, and merely waits for a home replica, needs no other fallback.
+        while (!Quorum.IsMet && FindFirstSlow(out var patience) is >= 0 and var slow)
+        {
+            if (patience > waited)
+            {
+                if (await Quorum.IsSettledWithinAsync(patience - waited, _peers.Time)) return patience;
+                waited = patience;
+                continue;
+            }
+
+            if (_reader.Hedges.TrySpend() && _fallbacks!.Next(_homes[slow].Node) is { } fallback)
+            {
+                CoordinationMetrics.Hedges.Add(1, "fallback");
+                _hedged = _hedge = Quorum.Add(fallback, slow);
+                _ = AskAsync(_hedge, fallback, isLate: true);
+            }
+
+            break;
+        }
+
+        return waited;
+    }
+
+    /// <summary>The home replica that is the first to count as slow, of those that have not answered, and when; -1 for none.</summary>
+    private int FindFirstSlow(out TimeSpan patience)
+    {
+        (var first, patience) = (-1, _peers.Options.ReplicaTimeout);
+        for (var i = 0; i < _homes.Length; i++)
+        {
+            if (!Quorum.IsOpen(i) || !Quorum.Counts(i) || Waits.Patience(_peers, _homes[i], _isLarge) is not { } usual) continue;
+            if (usual < patience) (first, patience) = (i, usual);
+        }
+
+        return first;
+    }
+
+    private async Task RepairAsync()
+    {
+        var waited = _fallbacks is null ? TimeSpan.Zero : await HedgeAsync();
+        await Quorum.SettleAsync(_peers.Options.ReplicaTimeout - waited, _peers.Time, StandIn);
+        var joined = _answers.Join();
+        if (IsUnknownElsewhere(joined))
+            _reader.Repair.Start(_homes[_damaged], new MergeCommand(_target.Key, joined, _target.Bucket.Conflict, _ringVersion));
+        if (IsBeingWritten(_peers, joined)) return;
+        VersionSet? whole = null;
+        for (var i = 0; i < _homes.Length; i++)
+        {
+            if (_answers[i] is not { } answer || ReferenceEquals(answer, joined)) continue;
+            if (ReferenceEquals(VersionSets.Sync(answer, joined, _target.Bucket.Conflict), answer)) continue;
+            if (_fetch is not null && whole is null && (whole = await _fetch.ForRepairAsync(joined)) is null) return;
+            _reader.Repair.Start(_homes[i], new MergeCommand(_target.Key, whole ?? joined, _target.Bucket.Conflict, _ringVersion));
+        }
+    }
+
+    /// <summary>
+    /// True while the coordinator of the last write still waits for the replicas that lack it, or finds others in their place: to send them
+    /// the same again would only add to what makes them late.
+    /// </summary>
+    internal static bool IsBeingWritten(Peers peers, VersionSet joined) =>
+        joined.Context.LatestWrite.Time > peers.Time.GetUtcNow() - peers.Options.ReplicaTimeout;
+
+    /// <summary>
+    /// True when one copy is damaged and every other home replica has said that it has none: whatever was lost, no other replica ever
+    /// acknowledged it. The damaged copy is merged with nothing, so that it counts towards quorums again. An only copy stays as it is.
+    /// </summary>
+    private bool IsUnknownElsewhere(VersionSet joined) =>
+        _damaged >= 0 && joined.Context.IsEmpty && _homes.Length > 1 && Enumerable.Range(0, _homes.Length).All(i => i == _damaged || Quorum.HasSucceeded(i));
+}

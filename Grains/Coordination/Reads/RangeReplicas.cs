@@ -1,0 +1,203 @@
+using OrleansKv.AntiEntropy;
+using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
+using OrleansKv.Telemetry;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Listing;
+
+/// <summary>A replica's answer.</summary>
+/// <param name="Node">Its node.</param>
+/// <param name="IsHome">False for a fallback, which has only what it keeps for others.</param>
+/// <param name="Names">What it holds.</param>
+internal readonly record struct ReplicaNames(string Node, bool IsHome, HeldNames Names);
+
+/// <summary>
+/// The replicas of one key range that are asked for names: as many home replicas as must answer, the others where one of these is slow or
+/// fails, and before them the fallbacks that may keep something for others. What these hand over in between, the home replicas have. Runs
+/// in the turns of one activation.
+/// </summary>
+/// <param name="peers">The nodes to call.</param>
+/// <param name="range">The key range.</param>
+/// <param name="n">How many home replicas the keys have.</param>
+/// <param name="needed">How many of them must answer.</param>
+/// <param name="isSloppy">Whether fallbacks count where home replicas cannot be reached.</param>
+/// <param name="deadline">When to give up.</param>
+internal sealed class RangeReplicas(
+    Peers peers, int range, int n, NeededReplicas needed, bool isSloppy, DateTimeOffset deadline)
+{
+    /// <summary>How much is read of a replica at once, and of values the most that a page has, but for one key.</summary>
+    public const int MaxBytes = 1 << 20;
+
+    /// <summary>Home replicas that have not answered after so long are not waited for any more: the others are asked as well.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(100);
+
+    private readonly ReplicaTable _table = peers.Replicas;
+    private readonly List<ReplicaOutcome> _outcomes = [];
+    private RingRefusals? _refusals;
+    private bool _mayAnswerLater;
+    private bool _isOver;
+    private int _homesAnswered;
+
+    /// <summary>The version of the ring by which they are chosen.</summary>
+    public long RingVersion => _table.Ring.VersionOf(range);
+
+    /// <summary>What they have answered.</summary>
+    public List<ReplicaNames> Answers { get; } = [];
+
+    private ImmutableArray<ReplicaReference> Homes => _table.HomeReplicas(range, n);
+
+    private NeededReplicas Needed => needed.Among(Homes, _table);
+
+    /// <summary>
+    /// A fallback has only what was written while somebody was away. So it counts beside a home replica, and only while the others cannot
+    /// be asked.
+    /// </summary>
+    private bool IsEnough => _homesAnswered >= Needed.Count
+        || (isSloppy && _homesAnswered > 0 && Answers.Count >= Needed.Count
+            && Homes.Where(Counts).Count(home => peers.IsReachable(home.Node)) <= _homesAnswered);
+
+    /// <summary>The failure, in words, when the answers are not enough; null when they are.</summary>
+    public RequestError? Missed(string detail) => IsEnough ? null : Failure(detail);
+
+    /// <summary>A failure for which replicas are the reason, in words, with what each of them did.</summary>
+    public RequestError Failure(string detail) =>
+        new(KvErrorCode.QuorumNotMet, detail, Needed.Count, _homesAnswered, [.. _outcomes]);
+
+    /// <summary>
+    /// True when no replica refused because of another ring. Also true when every attempt to learn their ring has failed, and there is
+    /// still time for a retry. These replicas then count as down.
+    /// </summary>
+    /// <param name="pause">The pause before another try.</param>
+    public async ValueTask<bool> MayPassOverRefusalsAsync(TimeSpan pause) =>
+        _refusals is null || (HasTimeFor(pause) && !await _refusals.IsRingLearnedAsync() && HasTimeFor(pause));
+
+    /// <summary>
+    /// Pauses if another try may do better: a replica was slow or is being filled, or has another ring that this node learns. Returns false
+    /// if there is no such hope, or no time for the pause.
+    /// </summary>
+    public async Task<bool> TryPauseForRetryAsync(TimeSpan pause)
+    {
+        var mayDoBetter = HasTimeFor(pause) && (_mayAnswerLater || (_refusals is not null && await _refusals.IsRingLearnedAsync()));
+        // The wait for the ring has taken time.
+        if (!mayDoBetter || !HasTimeFor(pause)) return false;
+        await Task.Delay(pause, peers.Time);
+        return true;
+    }
+
+    /// <summary>Asks them, and waits until enough home replicas have answered, or each has answered, failed or used up its time.</summary>
+    /// <param name="request">What is wanted. Fallbacks tell also of what is not there any more: others may not know that yet.</param>
+    /// <param name="asksFallbacks">Whether fallbacks are asked in any case, and not only where they count and a home replica is away, or
+    /// was a moment ago.</param>
+    /// <param name="withCells">Whether what readers see of cells is wanted as well.</param>
+    public async Task ListAsync(HeldNamesRequest request, bool asksFallbacks = false, bool withCells = false)
+    {
+        if (asksFallbacks || (isSloppy && Homes.Any(home => !peers.IsReachable(home.Node) || peers.MayLag(home))))
+        {
+            var keepers = new FallbackList(peers, _table, range, Homes, deadline, Needed.IsLocal && !asksFallbacks).Keepers();
+            await Task.WhenAll(keepers.Select(keeper => AskAsync(keeper, request with { OnlyThere = false }, withCells, isHome: false)));
+        }
+
+        // One that is merely suspected, or was away a moment ago, is asked where it takes its answer.
+        var homes = Homes.Where(home => Counts(home) && !peers.Nodes.IsDown(home.Node))
+            .OrderByDescending(home => peers.IsReachable(home.Node)).ThenBy(home => home.Calls.MayLag(peers.Time))
+            .ThenByDescending(home => home.Node == peers.Node).ThenBy(static home => home.Calls.Latency(isLarge: false).Median).ToList();
+        foreach (var home in Homes.Where(Counts).Except(homes)) Failed(home.Node, ReplicaStatus.Down, null);
+        var asked = homes.Take(Needed.Count).Select(home => AskAsync(home, request, withCells, isHome: true)).ToList();
+        await Waits.EndsWithinAsync(Task.WhenAll(asked), Patience, peers.Time);
+        // Whoever answers first counts.
+        if (_homesAnswered < Needed.Count)
+            asked.AddRange(homes.Skip(Needed.Count).Select(home => AskAsync(home, request, withCells, isHome: true)));
+        while (_homesAnswered < Needed.Count && asked.Count > 0) asked.Remove(await Task.WhenAny(asked));
+        _isOver = true;
+    }
+
+    /// <summary>Reads keys from all replicas that may hold some, or from the one that has listed most.</summary>
+    /// <param name="name">The bucket.</param>
+    /// <param name="keys">The keys, from the first one on.</param>
+    /// <param name="isOne">Whether one replica is enough: all hold the same.</param>
+    /// <param name="withValues">Whether the values are wanted, and not only whether there are any.</param>
+    /// <param name="maxBytes">How much to read of each.</param>
+    /// <param name="sets">Takes what they hold.</param>
+    /// <returns>How many of the keys were read; null when a replica did not answer.</returns>
+    public async Task<int?> ReadAsync(string name, ImmutableArray<string> keys, bool isOne, bool withValues, int maxBytes,
+        Dictionary<string, VersionSet> sets)
+    {
+        // A home replica that was asked only for what is there may hold what it did not list.
+        var isPartial = CellNames.IsBucket(name) && !isOne;
+        var holders = Answers.Where(answer => answer.Names.Keys.Length > 0 || (isPartial && answer.IsHome));
+        if (isOne) holders = holders.OrderByDescending(static answer => answer.Names.Keys.Length)
+            .ThenByDescending(answer => answer.Node == peers.Node).Take(1);
+        try
+        {
+            var replies = await Task.WhenAll(holders.Select(holder =>
+                CallAsync(holder.Node, replica => replica.ReadKeysAsync(name, keys, withValues, maxBytes))));
+            if (replies.Any(static reply => reply.Status != ExchangeStatus.Ok)) return null;
+            var read = replies.Min(static reply => reply.Handled);
+            var isRead = keys[..read].ToHashSet(StringComparer.Ordinal);
+            foreach (var (key, set) in replies.SelectMany(static reply => reply.Versions))
+                if (isRead.Contains(key.Key)) sets[key.Key] = sets.TryGetValue(key.Key, out var other) ? VersionSets.Sync(other, set) : set;
+            return read;
+        }
+        catch (Exception exception)
+        {
+            _mayAnswerLater = true;
+            _outcomes.Add(new ReplicaOutcome(peers.Node, ReplicaStatus.Failed, exception.Reason()));
+            return null;
+        }
+    }
+
+    private bool HasTimeFor(TimeSpan pause) => peers.Time.GetUtcNow() + pause < deadline;
+
+    private bool Counts(ReplicaReference home) => Needed.Counts(home.Node, _table);
+
+    private async Task AskAsync(ReplicaReference replica, HeldNamesRequest request, bool withCells, bool isHome)
+    {
+        try
+        {
+            var names = await CallAsync(replica.Node, grain => withCells ? grain.ListCellsAsync(request) : grain.ListKeysAsync(request));
+            // What is read next is read from those that were in time.
+            if (_isOver) return;
+            if (names.Status != ExchangeStatus.Ok)
+            {
+                var isStale = names.Status == ExchangeStatus.StaleRing;
+                if (isStale) (_refusals ??= new RingRefusals(peers, range, RingVersion, deadline)).Add(replica.Node);
+                var why = isStale ? "The replica has another ring." : "The replica's store cannot be read.";
+                if (isHome) Failed(replica.Node, ReplicaStatus.Refused, why);
+                return;
+            }
+
+            if (isHome && !isSloppy && names.CompleteUpTo < Homes.Length)
+            {
+                _mayAnswerLater = true;
+                Failed(replica.Node, ReplicaStatus.Refused,
+                    "The replica's node is being filled by the others because its disk was lost, or cannot rule out yet that it was.");
+                return;
+            }
+
+            Answers.Add(new ReplicaNames(replica.Node, isHome, names));
+            _outcomes.Add(new ReplicaOutcome(replica.Node, ReplicaStatus.Ok, null));
+            if (isHome) _homesAnswered++;
+        }
+        catch (Exception exception)
+        {
+            // One that keeps something for others is not waited for again: it is a help where home replicas were away.
+            if (!isHome) return;
+            _mayAnswerLater = true;
+            Failed(replica.Node, exception is TimeoutException ? ReplicaStatus.TimedOut : ReplicaStatus.Failed, exception.Reason());
+        }
+    }
+
+    private Task<TReply> CallAsync<TReply>(string node, Func<IReplicaListGrain, ValueTask<TReply>> call)
+    {
+        var replica = peers.Grains.Replica<IReplicaListGrain>(range, node);
+        return _table.Fallback(range, node).Calls.Unanswered.CountAsync(call(replica))
+            .WaitAsync(Waits.Replica(peers, deadline), peers.Time);
+    }
+
+    private void Failed(string node, ReplicaStatus status, string? detail)
+    {
+        CoordinationMetrics.ReplicaFailed(status);
+        _outcomes.Add(new ReplicaOutcome(node, status, detail));
+    }
+}

@@ -1,0 +1,62 @@
+using OrleansKv.Replicas;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Coordination;
+
+/// <summary>
+/// Watches replicas that were given up while they were minting a write's dot, or whose stores refused it. One that stored the write after all has made
+/// a second version of it, next to the one that another replica minted meanwhile: one write would show as two siblings. So the
+/// replicas are told that the version that was kept stands for both; where none was kept, that the first one stands for all. Under
+/// last-write-wins the later one wins by itself.
+/// </summary>
+/// <remarks>A replica whose answer never comes, because its node died after it had stored the write, can still leave a second sibling.</remarks>
+internal sealed class LateMints(
+    Peers peers, ReadRepair repairs, DataTarget target, WritePolicy policy, int range, ImmutableArray<ReplicaReference> replicas)
+{
+    /// <summary>The versions that nothing has replaced yet.</summary>
+    private readonly List<WriteReply> _made = [];
+
+    /// <summary>What stands for the write: the first version that was stored late, until one is kept.</summary>
+    private WriteReply? _standing;
+
+    /// <summary>Takes note of a version that a replica has made.</summary>
+    /// <param name="minted">Where the store did not take it, another write that was built on it may have taken it along.</param>
+    /// <param name="isKept">True for the one that the client is told of.</param>
+    public void Add(WriteReply minted, bool isKept = false)
+    {
+        if (!policy.ShowsDuplicates || minted.Set is null) return;
+        _made.Add(minted);
+        if (isKept || (_standing is null && minted.Status == WriteStatus.Stored)) _standing = minted;
+        if (_standing is null) return;
+        foreach (var late in _made)
+            if (late != _standing) Replace(late, _standing);
+        _made.Clear();
+        _made.Add(_standing);
+    }
+
+    /// <summary>Waits for the answer of a replica that was given up.</summary>
+    public async Task WatchAsync(Task<WriteReply> call)
+    {
+        try
+        {
+            Add(await call);
+        }
+        catch (Exception)
+        {
+            // The quorum has said already that this replica did not take the write.
+        }
+    }
+
+    private void Replace(WriteReply late, WriteReply kept)
+    {
+        // All that the write left, as when it is spread: the version that it is to stand beside alone may be one that it replaced.
+        var context = kept.Set!.Context.With(late.Dot, VersionOf(late).Written);
+        var siblings = kept.Set.Siblings.RemoveAll(sibling => sibling.Dot == late.Dot);
+        var repair = new MergeCommand(
+            target.Key, new VersionSet(context, siblings), target.Bucket.Conflict, peers.Replicas.Ring.VersionOf(range));
+        foreach (var replica in replicas)
+            if (!peers.Nodes.IsDown(replica.Node)) repairs.Start(replica, repair, yields: false);
+    }
+
+    private static VersionedValue VersionOf(WriteReply minted) => minted.Set!.Siblings.First(sibling => sibling.Dot == minted.Dot);
+}

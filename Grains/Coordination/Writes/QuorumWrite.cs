@@ -1,0 +1,333 @@
+using OrleansKv.Coordination.Batches;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Coordination;
+
+/// <summary>
+/// One write: a home replica mints the dot, then the version set that results goes to the others at
+/// once; the client has its answer after W acknowledgements, and the rest finish in the background (DeCandia et al.,
+/// "Dynamo", section 4.5). In a sloppy quorum, the place of a home replica that cannot be reached, or fails, is taken by the
+/// next fallback, which keeps the write for it (section 4.6). Runs in the turns of one coordinator activation.
+/// </summary>
+internal sealed class QuorumWrite
+{
+    private static readonly TimeSpan SyncRetry = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>For so many epochs of each home replica a key's vector has room where all of them mint.</summary>
+    private const int EpochsOfEach = 3;
+
+    private readonly QuorumWriter _writer;
+    private readonly WriteIntent _intent;
+    private readonly WritePolicy _policy;
+    private readonly Peers _peers;
+    private readonly DataTarget _target;
+    private readonly ReplicaTable _table;
+    private readonly int _range;
+    private readonly long _ringVersion;
+    private readonly Quorum _quorum;
+    private readonly FallbackList? _fallbacks;
+    private readonly int _homes;
+    private readonly List<Place> _places;
+    private RingRefusals? _refusals;
+    private WriteReply? _minted;
+    private bool _mayBeMinted;
+    private bool _lacksDelete;
+    private MergeCommand? _merge;
+    private LateMints? _late;
+    private long _bytes;
+    private int _full;
+    private int _overloaded;
+
+    public QuorumWrite(QuorumWriter writer, DataTarget target, WriteIntent intent, WritePolicy policy)
+    {
+        var (table, n) = (writer.Peers.Replicas, target.Bucket.N);
+        _range = KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, table.Ring.KeyRanges);
+        _ringVersion = table.Ring.VersionOf(_range);
+        (_writer, _intent, _policy, _peers, _target, _table) = (writer, intent, policy, writer.Peers, target, table);
+        _quorum = new Quorum(table, target.W, table.HomeReplicas(_range, n), table.OtherHomeReplicas(_range, n));
+        _homes = _quorum.Homes.Length;
+        _places = new List<Place>(_homes + 1);
+        foreach (var home in _quorum.Homes) _places.Add(new Place(home, null));
+        if (target.IsSloppy) _fallbacks = new FallbackList(_peers, table, _range, _quorum.Homes, target.Deadline, _quorum.IsLocal);
+    }
+
+    /// <summary>
+    /// Writes, and waits for the quorum. Where it is missed because replicas go by another ring, the write goes on by that: a version that was minted is spread again, so that it stays the only one.
+    /// </summary>
+    public async Task<WriteOutcome> RunAsync(TimeSpan syncWait)
+    {
+        if (_peers.Time.GetUtcNow() >= _target.Deadline) return Expired("The deadline passed before the write began; nothing was written.");
+        LeaveOutTheUnreachable();
+        if (_minted is { } minted) Spread(-1, minted);
+        else if (!_quorum.IsWithinReach()) return await MissedAsync("Too few of the key's replicas are up; nothing was written.", syncWait);
+
+        var minter = (Minter)Math.Max((int)_policy.MinterOf(_target), (int)MinterOfRequest());
+        var (first, storesFirst) = (minter == Minter.Nearest ? OwnPlace() : 0, minter >= Minter.FirstDurably);
+        // The read before a condition waits for the minter of every zone.
+        var isInZone = _quorum.IsLocal && minter < Minter.FirstOfAllZones && HasRoomFor(_quorum.Homes.DistinctBy(_table.ZoneOf).Count());
+        while (_minted is null && _quorum.IsWithinReach() && NextMinter(first, isInZone) is >= 0 and var i)
+        {
+            var wait = Waits.Replica(_peers, _target.Deadline);
+            var content = _mayBeMinted ? _policy.Repeat(_intent.Content) : _intent.Content;
+            var command = new WriteCommand(
+                _target.Key, content, _intent.Context, _target.Bucket.Conflict, _intent.Precondition, _intent.Known, _ringVersion,
+                _peers.Time.GetUtcNow() + wait, _places[i].StandIn, _intent.IsTouch, _intent.KnownDigest);
+            var (reply, storing) = await MintAsync(i, command, wait, storesFirst);
+            if (reply is { Status: WriteStatus.Stored })
+            {
+                _late?.Add(reply, isKept: true);
+                _minted = reply;
+                if (_policy.AwaitsMinter) _quorum.Awaited = i;
+                Spread(i, reply);
+                if (storing is not null) _ = AwaitStoreAsync(i, storing, content.Value.Length);
+            }
+            else if (reply is not null && Refusal(reply.Status) is { } error) return new WriteOutcome(error, Refusal: reply.Status);
+            else if (_peers.Time.GetUtcNow() >= _target.Deadline) return Expired();
+        }
+
+        if (_minted is null) return await MissedAsync("Too few replicas took the write. It may still exist on some of them.", syncWait);
+        // A quorum that has already failed comes here too: after the deadline, the client gets the deadline's error.
+        if (!_quorum.IsMet || !_quorum.IsDecided)
+        {
+            _ = _quorum.SettleAsync(_peers.Options.ReplicaTimeout, _peers.Time, AskInstead);
+            var isDecided = await Waits.DecidedAsync(_peers, _quorum, _target.Deadline);
+            if (!_quorum.IsMet && (!isDecided || _peers.Time.GetUtcNow() >= _target.Deadline)) return Expired();
+        }
+
+        return _quorum.IsMet
+            ? new WriteOutcome(null, _minted.Set, _minted.Dot, _lacksDelete)
+            : await MissedAsync("Too few replicas acknowledged the write. It exists on some of them and may become visible.", syncWait);
+    }
+
+    /// <summary>What the request needs in any kind of bucket.</summary>
+    private Minter MinterOfRequest()
+    {
+        // One replica puts conditional writes in order.
+        if (_intent.Precondition is not null) return Minter.FirstOfAllZones;
+        // Without quorums that intersect, a condition's read could miss what another replica has minted.
+        var intersects = !_target.W.IsLocal && QuorumArithmetic.Intersect(_target.R.Count, _target.W.Count, _target.Bucket.N);
+        return intersects && HasRoomFor(_homes) ? Minter.Nearest : Minter.FirstDurably;
+    }
+
+    /// <summary>Whether the key's version vector has room for so many minters.</summary>
+    private bool HasRoomFor(int minters) => minters * EpochsOfEach <= _writer.Versioning.MaxVectorEntries;
+
+    /// <summary>True for a home replica in the zone that reads ask. One to which the range still moves may lack the key.</summary>
+    private bool IsInZone(int place) =>
+        place < _table.HomeReplicas(_range, _target.Bucket.N).Length && _table.IsLocal(_places[place].Replica.Node);
+
+    /// <summary>The place that is asked to mint next; -1 if none is left. Of equal ones the earlier in the preference list wins.</summary>
+    private int NextMinter(int first, bool isInZone)
+    {
+        var next = -1;
+        for (var i = 0; i < _places.Count; i++)
+            if (_quorum.IsOpen(i) && (next < 0 || Rank(i).CompareTo(Rank(next)) < 0)) next = i;
+        return next;
+
+        // A silent node would cost each write a time-out, and each fallback that mints takes room in the key's vector.
+        (bool IsSilent, bool IsFallback, bool IsOther) Rank(int i) =>
+            (_peers.Nodes.IsSilent(_places[i].Replica.Node), i >= _homes, isInZone ? !IsInZone(i) : i != first);
+    }
+
+    /// <summary>The place of this node's replica, which mints without a message. The first place if the node has none.</summary>
+    private int OwnPlace()
+    {
+        for (var i = 0; i < _homes; i++)
+            if (_places[i].Replica.Node == _peers.Node) return i;
+        return 0;
+    }
+
+    /// <summary>Goes on by the ring of the replicas that go by another one, unless it is not known whether a version was minted.</summary>
+    private async Task<WriteOutcome> MissedAsync(string detail, TimeSpan syncWait)
+    {
+        var outcome = Missed(detail);
+        if (outcome.Error is not { Code: KvErrorCode.QuorumNotMet } || _refusals is null) return outcome;
+        if (_minted is null && _mayBeMinted) return outcome;
+        if (!await _refusals.IsRingLearnedAsync() || _peers.Time.GetUtcNow() + syncWait >= _target.Deadline) return outcome;
+        if (syncWait > TimeSpan.Zero) await Task.Delay(syncWait, _peers.Time);
+        var again = new QuorumWrite(_writer, _target, _intent, _policy) { _minted = _minted, _late = _late };
+        return await again.RunAsync(syncWait == TimeSpan.Zero ? SyncRetry : syncWait * 2);
+    }
+
+    private void LeaveOutTheUnreachable()
+    {
+        List<string>? withoutFallback = null;
+        for (var i = 0; i < _homes; i++)
+        {
+            var node = _places[i].Replica.Node;
+            if (_peers.IsWorthAsking(node, _fallbacks, _quorum.Needed)) continue;
+            if (Replace(i) < 0) (withoutFallback ??= []).Add(node);
+            _quorum.Close(i, ReplicaStatus.Down, null);
+        }
+
+        if (withoutFallback is null || _fallbacks is null) return;
+        // One of those that are left keeps the write for them, a home replica where there is nobody else.
+        var keeper = _places.FindLastIndex(target => _peers.IsReachable(target.Replica.Node));
+        if (keeper < 0) return;
+        var targets = _places[keeper].StandIn?.Targets ?? [];
+        _places[keeper] = _places[keeper] with { StandIn = new StandIn([.. targets, .. withoutFallback], _target.Bucket.N) };
+    }
+
+    /// <summary>Has the next fallback take a replica's place, and returns its own; -1 when there is none, or no time for it.</summary>
+    private int Replace(int replica)
+    {
+        if (_fallbacks is not null && replica < _homes) _places[replica].Replica.Calls.StandIn(_peers.Time);
+        if (_fallbacks?.Next(_places[replica].Replica.Node) is not { } fallback) return -1;
+        var targets = _places[replica].StandIn?.Targets ?? [];
+        if (replica < _homes) targets = targets.Add(_places[replica].Replica.Node);
+        _places.Add(new Place(fallback, new StandIn(targets, _target.Bucket.N)));
+        return _quorum.Add(fallback, replica);
+    }
+
+    /// <summary>
+    /// Asks one replica to mint the dot; null when it did not answer in time or failed, which the quorum then says. This node's own may tell of the
+    /// version while it still stores it: the others then store it at the same time.
+    /// </summary>
+    private async Task<(WriteReply? Reply, Task<WriteReply>? Storing)> MintAsync(
+        int replica, WriteCommand command, TimeSpan wait, bool storesFirst)
+    {
+        Task<WriteReply>? call = null;
+        var target = _places[replica].Replica;
+        var (bytes, isStoring) = (command.Content.Value.Length, false);
+        _quorum.Asked(replica);
+        target.Calls.Unanswered.Begin(bytes);
+        try
+        {
+            var early = storesFirst ? null : new TaskCompletionSource<WriteReply>();
+            call = target.Own?.MintAsync(command, _policy.IsOperation, early)
+                ?? (_policy.IsOperation ? target.Grain.ApplyAsync(command) : target.Grain.WriteAsync(command)).AsTask();
+            await (early is null ? (Task)call : Task.WhenAny(early.Task, call)).WaitAsync(wait, _peers.Time);
+            isStoring = !call.IsCompleted;
+            if (isStoring) return (await early!.Task, call);
+            var reply = await call;
+            if (reply.Status == WriteStatus.Stored) _quorum.Succeeded(replica);
+            else if (Refusal(reply.Status) is null) NotTaken(replica, reply.Status);
+            if (reply is { Status: not WriteStatus.Stored, Set: not null })
+            {
+                _mayBeMinted = true;
+                Late().Add(reply);
+            }
+
+            return (reply, null);
+        }
+        catch (Exception exception)
+        {
+            _mayBeMinted = true;
+            Replace(replica);
+            _quorum.Failed(replica, exception);
+            // It may have been answered between the time-out and this turn.
+            if (call is { IsFaulted: false, IsCanceled: false }) _ = Late().WatchAsync(call);
+            return default;
+        }
+        finally
+        {
+            if (!isStoring) target.Calls.Unanswered.EndAfter(call, bytes);
+        }
+    }
+
+    /// <summary>Counts the replica that has minted the dot once the version is durable there.</summary>
+    private async Task AwaitStoreAsync(int replica, Task<WriteReply> storing, int bytes)
+    {
+        await ((Task)storing).ConfigureAwait(Turns.InTurn);
+        _places[replica].Replica.Calls.Unanswered.End(bytes);
+        try
+        {
+            var status = (await storing).Status;
+            Count(replica, status);
+        }
+        catch (Exception exception)
+        {
+            if (_quorum.IsOpen(replica)) AskInstead(replica);
+            _quorum.Failed(replica, exception);
+        }
+    }
+
+    private void Count(int replica, WriteStatus status)
+    {
+        _lacksDelete |= status == WriteStatus.StoredBesideDelete;
+        if (status is WriteStatus.Stored or WriteStatus.StoredBesideDelete) _quorum.Succeeded(replica);
+        else NotTaken(replica, status);
+    }
+
+    private LateMints Late() => _late ??= new LateMints(_peers, _writer.Repair, _target, _policy, _range, _quorum.Homes);
+
+    private void Spread(int minter, WriteReply minted)
+    {
+        _merge = new MergeCommand(_target.Key, minted.Set!, _target.Bucket.Conflict, _ringVersion) { IsNewWrite = true };
+        _bytes = minted.Set!.ValueBytes();
+        for (int i = 0, asked = _places.Count; i < asked; i++)
+            if (i != minter && _quorum.IsOpen(i)) _ = MergeAsync(i);
+    }
+
+    /// <summary>Has a fallback take a replica's place. While nobody has minted the dot, it is asked for that in its turn.</summary>
+    private void AskInstead(int replica)
+    {
+        if (Replace(replica) is >= 0 and var fallback && _merge is not null) _ = MergeAsync(fallback, isLate: true);
+    }
+
+    /// <summary>Sends the version to a replica. One that is asked late has a time of its own: that of the others is kept for all.</summary>
+    private async Task MergeAsync(int replica, bool isLate = false)
+    {
+        var (target, standIn) = _places[replica];
+        Task<WriteStatus>? call = null;
+        WriteStatus status;
+        _quorum.Asked(replica);
+        target.Calls.Unanswered.Begin(_bytes);
+        try
+        {
+            call = standIn is null && target.Node != _peers.Node
+                ? target.Calls.Merges.SendAsync(new BatchedMerge(target.Grain, _range, _merge!), _writer.Batches)
+                : target.Grain.MergeAsync(_merge! with { StandIn = standIn }).AsTask();
+            status = await (isLate ? call.WaitAsync(Waits.Replica(_peers, _target.Deadline), _peers.Time) : call);
+        }
+        catch (Exception exception)
+        {
+            target.Calls.Unanswered.EndAfter(call, _bytes);
+            if (_quorum.IsOpen(replica)) AskInstead(replica);
+            _quorum.Failed(replica, exception);
+            return;
+        }
+
+        // Before the quorum hears of it: who waits for that goes on at once, and may ask the same node again.
+        target.Calls.Unanswered.EndAfter(call, _bytes);
+        Count(replica, status);
+    }
+
+    private RequestError? Refusal(WriteStatus status) => _policy.RefusalOf(status, _writer.Versioning);
+
+    /// <summary>Disks without space are the reason where the quorum could be met with space on them, and so is too much load.</summary>
+    private WriteOutcome Missed(string detail)
+    {
+        if (_full > 0 && _quorum.IsWithinReach(_full))
+            return new(_quorum.Failure($"{detail} Others have no disk space left.", KvErrorCode.StoreFull));
+        return new(_overloaded > 0 && _quorum.IsWithinReach(_overloaded)
+            ? _quorum.Failure($"{detail} Others have too much to do.", KvErrorCode.Overloaded)
+            : _quorum.Failure(detail));
+    }
+
+    private void NotTaken(int replica, WriteStatus status)
+    {
+        if (status != WriteStatus.StaleRing && _quorum.IsOpen(replica)) AskInstead(replica);
+        if (status == WriteStatus.StaleRing)
+            (_refusals ??= new RingRefusals(_peers, _range, _ringVersion, _target.Deadline)).Add(_quorum.NodeOf(replica));
+        if (_quorum.IsOpen(replica) && _quorum.Counts(replica) && status == WriteStatus.StoreFull) _full++;
+        if (_quorum.IsOpen(replica) && _quorum.Counts(replica) && status == WriteStatus.StoreOverloaded) _overloaded++;
+        _quorum.Close(replica, status == WriteStatus.StoreFailed ? ReplicaStatus.Failed : ReplicaStatus.Refused, Describe(status));
+    }
+
+    private static string Describe(WriteStatus status) => status switch
+    {
+        WriteStatus.StoreFull => "The node's disk has no space left.",
+        WriteStatus.StoreOverloaded => "Too much waits for the node's disk.",
+        WriteStatus.StoreFailed => "The node's store has failed, or cannot be reached.",
+        WriteStatus.BucketHasType => "The bucket has got a type, as far as the node knows: its values are changed by operations.",
+        _ => status.ToString(),
+    };
+
+    private WriteOutcome Expired(string detail = "The deadline passed. The write may still exist on some replicas.") =>
+        new(_quorum.Failure(detail, KvErrorCode.DeadlineExceeded));
+
+    private readonly record struct Place(ReplicaReference Replica, StandIn? StandIn);
+}

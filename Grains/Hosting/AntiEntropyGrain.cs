@@ -1,0 +1,321 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Concurrency;
+using Orleans.GrainDirectory;
+using Orleans.Placement;
+using OrleansKv.Coordination;
+using OrleansKv.Handoff;
+using OrleansKv.Pacing;
+using OrleansKv.Pinning;
+using OrleansKv.Reminders;
+using OrleansKv.Ring;
+using OrleansKv.Storage;
+using OrleansKv.Storage.States;
+using OrleansKv.Telemetry;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.AntiEntropy;
+
+/// <summary>
+/// Runs a node's hinted handoff and anti-entropy; pinned to the node. A reminder starts each round of either.
+/// Reentrant: exchanges run beside each other and beside questions about them.
+/// </summary>
+[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
+public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing ring, INodeStore store, IServiceProvider services)
+    : Grain, IAntiEntropyGrain, IRemindable
+{
+    internal const string HandoffReminder = "handoff";
+    internal const string ExchangeReminder = "anti_entropy";
+
+    /// <summary>Exchanges with a node fail for so long before that is trouble: one that has ended, or stands still, is known to be down by then.</summary>
+    private static readonly TimeSpan LongFailure = TimeSpan.FromSeconds(15);
+
+    /// <summary>So long a node is left alone after a failure: with one that has just died, exchanges of all ranges would fail.</summary>
+    private static readonly TimeSpan FailurePause = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan LongestTick = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MeetInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan VerifyTimeout = TimeSpan.FromMinutes(1);
+
+    private readonly Peers _peers = services.GetRequiredService<Peers>();
+    private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
+    private readonly ILogger _logger = services.GetRequiredService<ILogger<AntiEntropyGrain>>();
+    private readonly Dictionary<string, (TimeSpan Since, TimeSpan Until, bool IsTold)> _failing = new(StringComparer.Ordinal);
+    private BackgroundPace _pace = null!;
+    private ExchangeSchedule _schedule = null!;
+    private RangeFilling _filling = null!;
+    private HandOver _handOver = null!;
+    private HintSender _hintSender = null!;
+    private TimeSpan _started;
+    private IGrainTimer? _meeting;
+    private int _losses = store.Losses.Count;
+
+    /// <summary>How many trees were held against the store, and up to how many that is done without a pause.</summary>
+    private int _verified;
+    private int _urgent;
+    private TimeSpan _verifyAt;
+    private CancellationTokenSource _stopping = new();
+    private bool _isVerifying;
+    private int _widest;
+    private int _running;
+    private long _exchanges;
+    private long _failures;
+    private long _keys;
+    private long _messages;
+    private long _bytes;
+    private long _rebuilt;
+
+    private string Node => this.GetPrimaryKeyString();
+
+    private bool IsPaused => _stopping.IsCancellationRequested;
+
+    private TimeSpan Now => _peers.Time.GetElapsedTime(0);
+
+    private TimeSpan Oldest => _schedule.Pairs.Select(pair => Now - (pair.LastSuccess ?? _started)).DefaultIfEmpty().Max();
+
+    private IEnumerable<int> HomeRanges => _schedule.Pairs.Select(static pair => pair.Range).Distinct();
+
+    private IEnumerable<RangePeer> OutOfDate => _schedule.Pairs
+        .Where(static pair => pair.LastSuccess is null || pair.Failure is not null).Select(static pair => new RangePeer(pair.Range, pair.Peer, pair.Failure is not null));
+
+    /// <inheritdoc/>
+    public override async Task OnActivateAsync(CancellationToken cancellationToken)
+    {
+        _started = Now;
+        // Of its own: how often it exchanges then does not change what anybody else draws.
+        var random = new Random(services.GetRequiredService<Random>().Next());
+        _schedule = new ExchangeSchedule(Node, options, random);
+        // Not always the same ranges first, where a node is often started anew; and none while it is busy with its start.
+        (_verified, _verifyAt) = (random.Next(ring.Snapshot.KeyRanges), _started + (options.VerifyInterval / ring.Snapshot.KeyRanges));
+        var (handoff, hints) = (services.GetRequiredService<HandoffOptions>(), services.GetRequiredService<HintTable>());
+        var foreground = services.GetRequiredService<ForegroundLatency>();
+        _pace = new BackgroundPace(options.BytesPerSecond, options.MaxSlowdown, foreground, _peers.Time);
+        var pace = new BackgroundPace(handoff.BytesPerSecond, handoff.MaxSlowdown, foreground, _peers.Time);
+        _handOver = new HandOver(
+            store, ring, hints, handoff, options, _peers, ConflictOfAsync,
+            bytes => pace.SpendAsync(bytes, CancellationToken.None), _logger);
+        var (journal, completeness) = (services.GetRequiredService<RingJournal>(), services.GetRequiredService<RangeCompleteness>());
+        var kept = services.GetRequiredService<NodeStates>().KeeperOf<FillState>("filled", this.GetGrainId());
+        _filling = new RangeFilling(Node, store, kept, journal, completeness, _peers, options.CallTimeout, _logger);
+        await _filling.ContinueAsync();
+        // Properties of buckets are objects with up to three replicas; other buckets' numbers are learnt from the replicas that hold their keys.
+        _widest = Math.Max(_buckets.Defaults.N, _buckets.Reserved.N);
+        Follow();
+        var tick = options.Interval / 4 is var quarter && quarter < LongestTick ? quarter : LongestTick;
+        _hintSender = new HintSender(hints, handoff, _peers, ConflictOfAsync, foreground, _logger);
+        _meeting = this.RegisterGrainTimer(
+            MeetOthersAsync, new GrainTimerCreationOptions(MeetInterval, MeetInterval) { Interleave = true });
+        // Not the silo's reminder service, which may be an application's and depend on other silos.
+        var reminders = services.GetRequiredService<NodeReminders>();
+        await reminders.RegisterOrUpdateReminder(this.GetGrainId(), ExchangeReminder, tick, tick);
+        await reminders.RegisterOrUpdateReminder(this.GetGrainId(), HandoffReminder, handoff.RetryInterval, handoff.RetryInterval);
+    }
+
+    /// <inheritdoc/>
+    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
+    {
+        Stop();
+        _filling.End();
+        return Task.CompletedTask;
+    }
+
+    /// <inheritdoc/>
+    public ValueTask StartAsync() => ValueTask.CompletedTask;
+
+    /// <inheritdoc/>
+    public Task ReceiveReminder(string reminderName, TickStatus status)
+    {
+        // An earlier release may have left a reminder of another name in Orleans' table.
+        if (reminderName is not (HandoffReminder or ExchangeReminder)) return Task.CompletedTask;
+        AntiEntropyMetrics.ReminderTicks.Add(1, reminderName);
+        return reminderName == HandoffReminder ? _hintSender.ContinueAsync() : RoundAsync();
+    }
+
+    /// <inheritdoc/>
+    public ValueTask<NodeNotes> MeetAsync(string node, string identity) => new(_filling.NoteAsync(node, identity, ring.Snapshot.Version));
+
+    /// <inheritdoc/>
+    public ValueTask<ImmutableArray<RangeMoveReport>> GetMovesAsync()
+    {
+        FollowNow();
+        return ValueTask.FromResult(_handOver.Report(_schedule));
+    }
+
+    /// <inheritdoc/>
+    public ValueTask<AntiEntropyStatus> GetStatusAsync()
+    {
+        var now = Now;
+        var ranges = _schedule.Pairs.Select(pair => new RangeExchangeStatus(pair.Range, pair.Peer, now - pair.LastSuccess, pair.OutOfDate, pair.Failure));
+        return ValueTask.FromResult(new AntiEntropyStatus(
+            Node, IsPaused, _running, _exchanges, _failures, _keys, _messages, _bytes, _rebuilt, [.. ranges], _schedule.Round));
+    }
+
+    /// <inheritdoc/>
+    public ValueTask<AntiEntropySummary> GetSummaryAsync() => ValueTask.FromResult(new AntiEntropySummary(
+        IsPaused, _running, HomeRanges.Count(), [.. OutOfDate], _schedule.Pairs.Sum(static pair => pair.OutOfDate), Oldest,
+        _exchanges, _failures, _schedule.Round));
+
+    /// <inheritdoc/>
+    public ValueTask<int> RepairAsync(string id, int? range)
+    {
+        Follow();
+        var round = _schedule.BeginRound(id, range);
+        _logger.RoundBegan(id, Node, round.Total);
+        BeginDue();
+        return ValueTask.FromResult(round.Total);
+    }
+
+    /// <inheritdoc/>
+    public ValueTask SetPausedAsync(bool isPaused)
+    {
+        if (isPaused == IsPaused) return ValueTask.CompletedTask;
+        if (isPaused)
+        {
+            _logger.Paused(Node);
+            Stop();
+        }
+        else
+        {
+            _logger.Resumed(Node);
+            _stopping = new CancellationTokenSource();
+            BeginDue();
+        }
+
+        return ValueTask.CompletedTask;
+    }
+
+    /// <summary>In this turn: <c>CancelAsync</c> would leave it, for another thread.</summary>
+    private void Stop() => _stopping.Cancel();
+
+    /// <summary>Often at first: until the node is remembered, it counts in no strict read.</summary>
+    private async Task MeetOthersAsync()
+    {
+        await _filling.ContinueAsync();
+        if (_filling.IsFilling) BeginDue();
+        if (_filling.IsRemembered) _meeting?.Dispose();
+    }
+
+    /// <summary>Begins the exchanges that are due. Each that ends begins the next, until none is due.</summary>
+    private async Task RoundAsync()
+    {
+        FollowNow();
+        AntiEntropyMetrics.OldestExchange.Record(Oldest.TotalSeconds, KvMetrics.Of(Node));
+        AntiEntropyMetrics.RangesOutOfDate.Record(OutOfDate.Select(static pair => pair.Range).Distinct().Count(), KvMetrics.Of(Node));
+        if (store.Losses.Count is var losses && losses != _losses)
+        {
+            // There was damage. What it lacks is fetched at once, what it lacks unnoticed is looked for.
+            _losses = losses;
+            _logger.StoreLostSomething(Node);
+            _schedule.MakeDue(static _ => true, Now);
+            _urgent = _verified + HomeRanges.Count();
+        }
+
+        await _filling.ContinueAsync();
+        BeginDue();
+        if (!IsPaused && !_isVerifying && (_verified < _urgent || Now >= _verifyAt)) _ = VerifyNextAsync();
+    }
+
+    /// <summary>Follows the ring, and begins what it asks for.</summary>
+    private void FollowNow()
+    {
+        Follow();
+        _handOver.Continue(withMoves: !IsPaused);
+        if (ring.Snapshot.IsMoving) BeginDue();
+    }
+
+    private void Follow()
+    {
+        var snapshot = ring.Snapshot;
+        _schedule.Follow(snapshot, _filling.IsFilling ? BucketRules.MaxN : _widest, Now);
+        if (_filling.Follow(snapshot, _schedule.Pairs)) _schedule.MakeDue(_filling.Lacks, Now);
+    }
+
+    private bool IsUp(string node) => _peers.IsReachable(node) && Now >= _failing.GetValueOrDefault(node).Until;
+
+    private void BeginDue()
+    {
+        Follow();
+        while (!IsPaused && _running < options.MaxConcurrent && _schedule.TakeNext(Now, IsUp) is { } pair)
+        {
+            _running++;
+            _ = ExchangeAsync(pair);
+        }
+    }
+
+    private async Task ExchangeAsync(ExchangePair pair)
+    {
+        var result = new ExchangeResult();
+        var (round, begun, stopping) = (pair.IsInRound ? _schedule.Round?.Id : null, Now, _stopping.Token);
+        try
+        {
+            var scope = new ExchangeScope(pair.Version, pair.SharedBy);
+            var (own, peer) = (Replica(pair.Range, Node), Replica(pair.Range, pair.Peer));
+            await new RangeExchange(scope, own, peer, ConflictOfAsync, SpendAsync, options, _peers.Time, result).RunAsync();
+            _exchanges++;
+            (pair.LastBegun, pair.LastVersion) = (begun, scope.RingVersion);
+            _schedule.Ended(pair, result, null, Now);
+            _failing.Remove(pair.Peer);
+            Follow();
+            // It may have begun before what it was to bring was known.
+            if (_filling.Lacks(pair)) pair.Due = Now;
+            _filling.Exchanged(pair.Range, _schedule.Pairs.Where(other => other.Range == pair.Range));
+            if (result.Differing > 0) _logger.Exchanged(pair.Range, pair.Peer, result.Differing, result.Pulled, result.Pushed, result.Bytes);
+            AntiEntropyMetrics.Exchanged(result.Differing > 0 ? "repaired" : "equal", result);
+        }
+        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+        {
+            _schedule.Interrupted(pair);
+            AntiEntropyMetrics.Exchanged("interrupted", result);
+        }
+        catch (Exception exception)
+        {
+            // Whatever it was, the exchange is tried again, and whoever asks is told why this one failed.
+            _failures++;
+            var reason = exception is TimeoutException ? "a call was not answered in time" : exception.Reason();
+            _schedule.Ended(pair, result, reason, Now);
+            var failing = _failing.GetValueOrDefault(pair.Peer, (Now, default, false));
+            var isNews = !failing.IsTold && Now >= failing.Since + LongFailure;
+            _failing[pair.Peer] = (failing.Since, Now + FailurePause, failing.IsTold || isNews);
+            if (isNews) _logger.ExchangeFailed(pair.Range, pair.Peer, reason, result.Pulled + result.Pushed);
+            else _logger.ExchangePutOff(pair.Range, pair.Peer, reason);
+            AntiEntropyMetrics.Exchanged("failed", result);
+        }
+
+        _running--;
+        (_keys, _messages, _bytes) = (_keys + result.Pulled + result.Pushed, _messages + result.Messages, _bytes + result.Bytes);
+        _widest = Math.Max(_widest, result.WidestBucket);
+        if (_schedule.Round is { HasEnded: true } ended && ended.Id == round) _logger.RoundEnded(ended.Id, Node, ended.Done, ended.Failed);
+        BeginDue();
+
+        Task SpendAsync(long bytes) => _pace.SpendAsync(bytes, stopping);
+    }
+
+    /// <summary>Holds the tree of a range against the store: one after the other, so that each has its turn once an interval.</summary>
+    private async Task VerifyNextAsync()
+    {
+        var ranges = HomeRanges.ToList();
+        if (ranges.Count == 0) return;
+        var range = ranges[_verified++ % ranges.Count];
+        _verifyAt = Now + (options.VerifyInterval / ranges.Count);
+        _isVerifying = true;
+        try
+        {
+            var reply = await Replica(range, Node).VerifyAsync().AsTask().WaitAsync(VerifyTimeout, _peers.Time);
+            if (reply.Differing == 0) return;
+            _rebuilt++;
+            AntiEntropyMetrics.RebuiltTrees.Add(1);
+        }
+        catch (Exception exception)
+        {
+            _logger.VerificationFailed(range, exception.Reason());
+        }
+        finally
+        {
+            _isVerifying = false;
+        }
+    }
+
+    private IReplicaExchangeGrain Replica(int range, string node) => GrainFactory.Replica<IReplicaExchangeGrain>(range, node);
+
+    private async ValueTask<ConflictPolicy?> ConflictOfAsync(string bucket) =>
+        (await _buckets.FindAsync(bucket, _peers.Time.GetUtcNow() + options.CallTimeout)).Properties?.Conflict;
+}

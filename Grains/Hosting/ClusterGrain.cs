@@ -1,0 +1,142 @@
+using System.Reflection;
+using Microsoft.Extensions.Options;
+using Orleans.Concurrency;
+using Orleans.Configuration;
+using Orleans.GrainDirectory;
+using OrleansKv.Access;
+using OrleansKv.Access.Clients;
+using OrleansKv.AntiEntropy;
+using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
+using OrleansKv.Listing;
+using OrleansKv.Pinning;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Storage;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Membership;
+
+/// <summary>Answers questions about the cluster on the silo that took them.</summary>
+[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
+internal sealed class ClusterGrain(
+    CurrentRing currentRing, IOptions<ClusterOptions> cluster, IMemberStates states, Peers peers, BucketLookup buckets)
+    : Grain, IClusterGrain, IOpenToClients
+{
+    private static readonly string Release =
+        typeof(ClusterGrain).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "unknown";
+
+    public ValueTask<ClusterView> GetClusterAsync()
+    {
+        var ring = currentRing.Snapshot;
+        var options = peers.Options;
+        var beliefs = states.Current;
+        var age = peers.Time.GetUtcNow() - beliefs.At;
+        var members = ring.Ring.Members.Select(static member => (member.Node, member.Zone, member.Weight, Role: NodeRole.Member));
+        // Those of whom ranges still move away, and those that gossip knows beside them.
+        var others = ring.Nodes.Union(beliefs.Members.Select(static member => member.Record.Node)).Where(node => !ring.Ring.Contains(node)).Order(StringComparer.Ordinal).Select(node =>
+        {
+            var facts = beliefs.Find(node)?.Record.Facts;
+            return (Node: node, Zone: facts?.Zone ?? RingMember.DefaultZone, Weight: facts?.Weight ?? 1, Role: ring.Contains(node) ? NodeRole.Leaving : NodeRole.Spare);
+        });
+        // Without a majority, gossip never declares a node down. A dead node must not show as up for that.
+        var hasMajority = beliefs.Members.Count(static member => member.Status == MemberStatus.Alive)
+            > beliefs.Members.Count(static member => member.Status == MemberStatus.Suspect);
+        var nodes = members.Concat(others).Select(node =>
+        {
+            var isDown = hasMajority ? peers.Nodes.IsDown(node.Node) : peers.Nodes.IsAway(node.Node);
+            var address = isDown ? null : peers.Nodes.AddressOf(node.Node);
+            return new NodeView(
+                node.Node, node.Zone, node.Weight, address is null ? NodeStatus.Down : NodeStatus.Up, address?.ToParsableString(), BeliefOf(beliefs, node.Node, age))
+            {
+                Role = node.Role,
+            };
+        });
+        var view = new ClusterView(
+            cluster.Value.ClusterId, peers.Node, Release, ring.Ring.KeyRanges, ring.Version, buckets.Defaults, options.MaxValueBytes, []);
+        // Whoever may administer a bucket needs its defaults.
+        return ValueTask.FromResult(Caller.MayAdminister ? view with { Nodes = [.. nodes] } : view with { AnsweredBy = "", Version = "" });
+    }
+
+    public async ValueTask<ClusterView> GetNodesAsync()
+    {
+        var view = await GetClusterAsync();
+        var names = view.Nodes.Select(static node => node.Node);
+        var reports = await peers.AskAllAsync(names, static (IRingGrain node) => node.GetReportAsync(), peers.Options.ReplicaTimeout);
+        return view with { Nodes = [.. view.Nodes.Select(node => node with { Report = reports.GetValueOrDefault(node.Node) })] };
+    }
+
+    public ValueTask<RingView> GetRingAsync() => GrainFactory.GetGrain<IRingGrain>(peers.Node).GetRingAsync();
+
+    public async ValueTask<LocateResult> LocateAsync(ObjectKey key, CancellationToken cancellationToken)
+    {
+        if (RequestRules.Check(key) is { } refusal) return new LocateResult(refusal, key, "", 0, 0, []);
+        var deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
+        var bucket = await buckets.FindAsync(key.Bucket, deadline);
+        if (bucket.Error is not null) return new LocateResult(bucket.Error, key, "", 0, 0, []);
+
+        var ring = peers.Replicas.Ring;
+        var hash = KeySpace.PositionOf(key.Bucket, key.Key);
+        var range = KeySpace.RangeOf(hash, ring.KeyRanges);
+        var homes = peers.Replicas.HomeReplicas(range, bucket.Properties!.N);
+        var isTyped = bucket.Properties.Type is not null;
+        var asked = await Task.WhenAll(
+            homes.Select(home => AskAsync(home, key, new KeyRangeId(range, home.Node), ring.VersionOf(range), deadline, isTyped)));
+        var fallbacks = ring.LayoutOf(range).PreferenceList.Skip(homes.Length)
+            .Select(node => new ReplicaView(
+                node, IsHome: false, peers.Nodes.IsAway(node) ? ReplicaState.Unreachable : ReplicaState.NotAsked, null, 0));
+        return new LocateResult(null, key, RingViews.Position(hash), range, homes.Length, [.. asked, .. fallbacks]);
+    }
+
+    private static MemberView? BeliefOf(MemberSnapshot beliefs, string node, TimeSpan age)
+    {
+        if (beliefs.Find(node) is not { } state) return null;
+        var record = state.Record;
+        return new MemberView(
+            state.Status, Math.Min(MemberView.MaxPhi, Math.Round(state.Phi, 2)), record.Incarnation, record.Heartbeat,
+            Math.Round((state.HeartbeatAge + age).TotalSeconds, 3), beliefs.At - state.StatusAge, record.Facts.RingVersion, state.SuspectedBy);
+    }
+
+    private async Task<ReplicaView> AskAsync(
+        ReplicaReference home, ObjectKey key, KeyRangeId id, long ringVersion, DateTimeOffset deadline, bool isTyped)
+    {
+        if (peers.Nodes.IsAway(home.Node)) return WithoutValue(home.Node, ReplicaState.Unreachable);
+        try
+        {
+            if (isTyped) return await AskForCellsAsync(id, key, ringVersion, deadline);
+            var reply = await home.ReadAsync(key, ringVersion).AsTask().WaitAsync(Waits.Replica(peers, deadline), peers.Time);
+            return View(home.Node, reply, peers.Time.GetUtcNow());
+        }
+        catch (Exception)
+        {
+            // Whatever kept it from answering, this is what it comes to for a reader.
+            return WithoutValue(home.Node, ReplicaState.Unreachable);
+        }
+    }
+
+    /// <summary>Of a value of a data type, a replica is asked whether it has any part.</summary>
+    private async Task<ReplicaView> AskForCellsAsync(KeyRangeId id, ObjectKey key, long ringVersion, DateTimeOffset deadline)
+    {
+        var request = new HeldNamesRequest(
+            CellNames.BucketOf(key.Bucket), CellNames.PrefixOf(key.Key), null, 1, ringVersion, IsGrouped: true);
+        var names = await GrainFactory.Replica<IReplicaListGrain>(id.Range, id.Node).ListKeysAsync(request).AsTask()
+            .WaitAsync(Waits.Replica(peers, deadline), peers.Time);
+        if (names.Status != ExchangeStatus.Ok) return WithoutValue(id.Node, ReplicaState.Unreachable);
+        var state = HeldName.Unpack(names.Keys.AsSpan()) is not [var any] ? ReplicaState.Missing
+            : RecordDigest.MayEnd(any.Digest) ? ReplicaState.Deleted
+            : ReplicaState.Present;
+        return new ReplicaView(id.Node, IsHome: true, state, null, state == ReplicaState.Present ? 1 : 0);
+    }
+
+    private static ReplicaView View(string node, ReadReply reply, DateTimeOffset now) => reply switch
+    {
+        { Status: ReadStatus.Found, Set: { } set } when set.Live(now) is { IsEmpty: false } live =>
+            new(node, IsHome: true, ReplicaState.Present, VersionSetTag.Of(set, now), live.Length),
+        { Status: ReadStatus.Found } => WithoutValue(node, ReplicaState.Deleted),
+        { Status: ReadStatus.Corrupt } => WithoutValue(node, ReplicaState.Corrupt),
+        { Status: ReadStatus.StaleRing } => WithoutValue(node, ReplicaState.Unreachable),
+        _ => WithoutValue(node, ReplicaState.Missing),
+    };
+
+    private static ReplicaView WithoutValue(string node, ReplicaState state) => new(node, IsHome: true, state, null, 0);
+}

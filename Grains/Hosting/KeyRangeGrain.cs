@@ -1,0 +1,139 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Concurrency;
+using Orleans.GrainDirectory;
+using Orleans.Placement;
+using OrleansKv.AntiEntropy;
+using OrleansKv.Coordination;
+using OrleansKv.Coordination.Batches;
+using OrleansKv.DataTypes;
+using OrleansKv.Handoff;
+using OrleansKv.Listing;
+using OrleansKv.Pinning;
+using OrleansKv.Reaping;
+using OrleansKv.Ring;
+using OrleansKv.Storage;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Replicas;
+
+/// <summary>A vnode as a grain. It connects a replica with its observers, and passes each call to the mechanism that serves it.</summary>
+[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
+public sealed class KeyRangeGrain(
+    INodeStore store, CurrentRing ring, HybridLogicalClock clock, TimeProvider time, VersioningOptions options, StoreFailure failure,
+    HintTable hints, RangeCompleteness completeness, OwnReplicas replicas, ILogger<KeyRangeGrain> logger)
+    : Grain, IKeyRangeGrain, IReplicaExchangeGrain, IReplicaReapGrain, IReplicaHandOverGrain, IReplicaListGrain
+{
+    private Replica _replica = null!;
+    private BatchReceiver _batches = null!;
+    private ReplicaCheck _check = null!;
+    private ReplicaExchange _exchange = null!;
+    private ReplicaHandOver _handOver = null!;
+    private ReplicaReaping _reaping = null!;
+    private ReplicaListing _listing = null!;
+
+    internal ReplicaIndexes Indexes { get; private set; } = null!;
+
+    /// <inheritdoc/>
+    public override Task OnActivateAsync(CancellationToken cancellationToken) =>
+        OpenAsync(KeyRangeId.Parse(this.GetPrimaryKeyString()), ServiceProvider, cancellationToken);
+
+    internal async Task OpenAsync(KeyRangeId id, IServiceProvider services, CancellationToken cancellationToken)
+    {
+        if (id.Range >= ring.Snapshot.KeyRanges)
+            throw new InvalidOperationException($"The ring has {ring.Snapshot.KeyRanges} key ranges; there is no range {id.Range}.");
+        var (range, buckets) = (await store.OpenRangeAsync(id.Range, cancellationToken), Get<BucketLookup>());
+        Indexes = new ReplicaIndexes(range, time);
+        var node = new ReplicaNode(store, failure, completeness, ring, clock, time, options);
+        var merging = new ReplicaMerging(Indexes.GetOrderAsync, Get<ValueMerges>(), Get<DataTypeOptions>(), logger);
+        _replica = new Replica(id, range, node, merging, buckets.HasType, observers: [Indexes, hints], logger);
+        _batches = new BatchReceiver(replicas, Get<Peers>());
+        _check = new(_replica, Indexes, ring, buckets, Get<QuorumReader>(), Get<AntiEntropyOptions>().CallTimeout, time, logger);
+        _exchange = new ReplicaExchange(_replica, Indexes, _check);
+        _handOver = new ReplicaHandOver(_replica, Indexes, _check, hints, ring);
+        _reaping = new ReplicaReaping(_replica, Indexes, _check, logger);
+        _listing = new ReplicaListing(id, _replica.Reads, Indexes, completeness, logger);
+        replicas.Add(id.Range, _replica);
+
+        T Get<T>() where T : notnull => services.GetRequiredService<T>();
+    }
+
+    /// <inheritdoc/>
+    public ValueTask<WriteReply> WriteAsync(WriteCommand command) => new(_replica.MintAsync(command, isOperation: false, early: null));
+
+    /// <inheritdoc/>
+    public ValueTask<WriteReply> ApplyAsync(WriteCommand command) => new(_replica.MintAsync(command, isOperation: true, early: null));
+
+    /// <inheritdoc/>
+    public ValueTask<WriteStatus> MergeAsync(MergeCommand command) => new(_replica.MergeAsync(command));
+
+    /// <inheritdoc/>
+    public ValueTask<ReadReply> ReadAsync(ObjectKey key, long ringVersion) => _replica.Reads.ReadAsync(key, ringVersion);
+
+    /// <inheritdoc/>
+    public ValueTask<ReadReply> ReadDigestAsync(ObjectKey key, long ringVersion) => _replica.Reads.ReadDigestAsync(key, ringVersion);
+
+    /// <inheritdoc/>
+    public ValueTask<ReadReply> ReadUnlessAsync(ObjectKey key, long ringVersion, uint digest) =>
+        _replica.Reads.TryAnswerSame(key, ringVersion, digest) is { } same ? new(same) : ReadAsync(key, ringVersion);
+
+    /// <inheritdoc/>
+    public ValueTask<CallBatch> MergeBatchAsync(CallBatch batch) => _batches.MergeBatchAsync(batch);
+
+    /// <inheritdoc/>
+    public ValueTask<CallBatch> CompareBatchAsync(CallBatch batch) => _batches.CompareBatchAsync(batch);
+
+    /// <inheritdoc/>
+    public ValueTask<TreeReply> GetRootAsync(ExchangeScope scope) => _exchange.GetRootAsync(scope);
+
+    /// <inheritdoc/>
+    public ValueTask<TreeReply> CompareAsync(ExchangeScope scope, int level, ImmutableArray<TreeHash> hashes) =>
+        _exchange.CompareAsync(scope, level, hashes);
+
+    /// <inheritdoc/>
+    public ValueTask<LeafReply> ListLeavesAsync(ExchangeScope scope, ImmutableArray<int> leaves, int maxKeys) =>
+        _exchange.ListLeavesAsync(scope, leaves, maxKeys);
+
+    /// <inheritdoc/>
+    public ValueTask<FetchReply> FetchAsync(ImmutableArray<ulong> keys, int maxBytes) => _exchange.FetchAsync(keys, maxBytes);
+
+    /// <inheritdoc/>
+    public ValueTask<RepairReply> RepairAsync(ImmutableArray<MergeCommand> sets) => _exchange.RepairAsync(sets);
+
+    /// <inheritdoc/>
+    public ValueTask<VerifyReply> VerifyAsync() => _check.VerifyAsync();
+
+    /// <inheritdoc/>
+    public ValueTask<ForeignKeysReply> ListForeignAsync(long ringVersion, int replicas, ImmutableArray<string> away, bool getHints) =>
+        _handOver.ListForeignAsync(ringVersion, replicas, away, getHints);
+
+    /// <inheritdoc/>
+    public ValueTask<int> DropAsync(long ringVersion, ImmutableArray<KeyDigest> keys) => _handOver.DropAsync(ringVersion, keys);
+
+    /// <inheritdoc/>
+    public ValueTask<EndedKeysReply> ListEndedAsync(long ringVersion, DateTimeOffset endedBefore, int maxKeys) =>
+        _reaping.ListEndedAsync(ringVersion, endedBefore, maxKeys);
+
+    /// <inheritdoc/>
+    public ValueTask<HeldKeysReply> GetHeldAsync(long ringVersion, ImmutableArray<EndedKey> keys) =>
+        _reaping.GetHeldAsync(ringVersion, keys);
+
+    /// <inheritdoc/>
+    public ValueTask<int> ReapAsync(long ringVersion, ImmutableArray<EndedKey> keys) => _reaping.ReapAsync(ringVersion, keys);
+
+    /// <inheritdoc/>
+    public ValueTask<HeldNames> ListKeysAsync(HeldNamesRequest request) => _listing.ListAsync(request, withCells: false);
+
+    /// <inheritdoc/>
+    public ValueTask<HeldNames> ListCellsAsync(HeldNamesRequest request) => _listing.ListAsync(request, withCells: true);
+
+    /// <inheritdoc/>
+    public ValueTask<FetchReply> ReadKeysAsync(string bucket, ImmutableArray<string> keys, bool withValues, int maxBytes) =>
+        _replica.Reads.ReadAllAsync(keys.Length, i => new ObjectKey(bucket, keys[i]), withValues, maxBytes, atOnce: 8);
+
+    /// <inheritdoc/>
+    public async ValueTask<ImmutableArray<string>> ListBucketsAsync() => [.. (await Indexes.GetTreeAsync()).Buckets];
+
+    /// <inheritdoc/>
+    public async ValueTask<bool> HasKeysAsync(string bucket) =>
+        (await Indexes.GetTreeAsync()) is var tree && (tree.Holds(bucket) || tree.Holds(CellNames.BucketOf(bucket)));
+}

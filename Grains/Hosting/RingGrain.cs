@@ -1,0 +1,252 @@
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using Orleans.Concurrency;
+using Orleans.Configuration;
+using Orleans.GrainDirectory;
+using Orleans.Placement;
+using OrleansKv.Access;
+using OrleansKv.AntiEntropy;
+using OrleansKv.Configuration;
+using OrleansKv.Coordination;
+using OrleansKv.Handoff;
+using OrleansKv.Hosting;
+using OrleansKv.Membership;
+using OrleansKv.Pinning;
+using OrleansKv.Reaping;
+using OrleansKv.Storage;
+using OrleansKv.Storage.States;
+using OrleansKv.Telemetry;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Ring;
+
+/// <summary>A node's place in the ring; pinned to the node. Reentrant, so that no query waits for the store but the one that asks what is in it.</summary>
+[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
+internal sealed class RingGrain(
+    CurrentRing ring, RingAgreement agreement, RingChanges changes, PlanViews plans, Peers peers, BucketLookup lookup,
+    AccessLookup access, HintTable hints, IMemberStates members, INodeStore store, NodeStates states, KvNodeOptions options,
+    BucketCatalog buckets, ReadRepair readRepair, WorkUnderWay requests,
+    IOptions<ClusterOptions> cluster, ILogger<RingGrain> logger, IHostApplicationLifetime? lifetime = null)
+    : Grain, IRingGrain, IRingAgreementGrain
+{
+    private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(500);
+
+    private readonly RingHistory _history =
+        new(states.KeeperOf<RingHistoryState>("ring", GrainId.Create("ring", peers.Node)), peers.Time);
+    private readonly StateKeeper<BucketCatalogState> _bucketKeeper =
+        states.KeeperOf<BucketCatalogState>("buckets", GrainId.Create("ring", peers.Node));
+    private IGrainTimer? _asking;
+    private bool _isEnding;
+    private (RingSnapshot Snapshot, RingView View)? _view;
+
+    private string Node => peers.Node;
+
+    public override async Task OnActivateAsync(CancellationToken cancellationToken)
+    {
+        _ = Current();
+        await KeepBucketsAsync();
+        // At once: until the data directory can be told from others, the node cannot show itself to them. What fails is tried again by each look.
+        _ = agreement.KeepAsync();
+        this.RegisterGrainTimer(LookAsync, new GrainTimerCreationOptions(LookInterval, LookInterval) { Interleave = true });
+        if (!buckets.IsAll)
+            _asking = this.RegisterGrainTimer(
+                AskForBucketsAsync, new GrainTimerCreationOptions(TimeSpan.Zero, AskInterval) { Interleave = true });
+    }
+
+    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken) => _history.KeepAsync().WaitAsync(cancellationToken);
+
+    public ValueTask<RingView> GetRingAsync()
+    {
+        var snapshot = Current();
+        if (_view is not { } view || !ReferenceEquals(view.Snapshot, snapshot))
+            _view = view = (snapshot, RingViews.Of(snapshot, peers.Options.DefaultBucket.N));
+        return ValueTask.FromResult(view.View);
+    }
+
+    public ValueTask<TokensView> GetTokensAsync()
+    {
+        var present = Current().Ring;
+        var count = present.Contains(Node) ? present.Member(Node).Weight * present.Parameters.TokensPerWeight : 0;
+        var tokens = Enumerable.Range(0, count).Select(index => KeySpace.TokenOf(Node, index)).Order();
+        return ValueTask.FromResult(new TokensView(Node, [.. tokens.Select(RingViews.Position)]));
+    }
+
+    public ValueTask<RingHistoryView> GetHistoryAsync()
+    {
+        _ = Current();
+        return _history.ReadAsync();
+    }
+
+    public async ValueTask FollowAsync(string node)
+    {
+        var asked = GrainFactory.GetGrain<IRingAgreementGrain>(node).SyncAsync(agreement.State).AsTask();
+        await LearnAsync(await asked.WaitAsync(peers.Options.ReplicaTimeout, peers.Time));
+    }
+
+    public async ValueTask<ImmutableArray<RangeSize>> GetSizesAsync() =>
+        [.. (await store.GetSizesAsync()).Where(size => size.Range < ring.Snapshot.KeyRanges)];
+
+    public async ValueTask<RingPlanReply> PlanAsync(RingPlanRequest request)
+    {
+        try
+        {
+            var id = request.Id;
+            if (id is not null && agreement.State.FindPlan(id) is null) await CatchUpAsync();
+            if (request.Action == RingPlanAction.Stage) id = await changes.StageAsync(request.Changes);
+            else if (id is not null && agreement.State.FindPlan(id) is null) return new RingPlanReply($"There is no plan '{id}'.", true, agreement.State.Version, []);
+            if (request.Action == RingPlanAction.Commit) await changes.CommitAsync(id!);
+            if (request.Action == RingPlanAction.Cancel) await changes.CancelAsync(id!);
+            return new RingPlanReply(null, false, agreement.State.Version, await plans.OfAsync(id));
+        }
+        catch (RingChangeRefusedException exception)
+        {
+            return new RingPlanReply(exception.Message, false, agreement.State.Version, []);
+        }
+    }
+
+    public async ValueTask<RingState> SyncAsync(RingState state)
+    {
+        await LearnAsync(state);
+        return agreement.State;
+    }
+
+    public async ValueTask<RingVote> PromiseAsync(RingState state, RingBallot ballot) => await agreement.VoteAsync(state, ballot, null);
+
+    public async ValueTask<RingVote> AcceptAsync(RingState state, RingBallot ballot, RingState proposal) =>
+        await agreement.VoteAsync(state, ballot, proposal);
+
+    /// <exception cref="IOException">The node's store does not take what tells its data directory from others.</exception>
+    public async ValueTask<NodeIntroduction> IntroduceAsync()
+    {
+        await agreement.KeepAsync();
+        var identity = agreement.Identity ?? throw new IOException("Its data directory cannot be written.");
+        var own = options.Joining ?? options.Members.FirstOrDefault(member => member.Node == Node) ?? new RingMember(Node);
+        var holdsKeys = (await store.ListRangesAsync()).Any(range => range < options.Ring.KeyRanges);
+        return new NodeIntroduction(
+            cluster.Value.ClusterId, options.Ring.KeyRanges, options.Ring.TokensPerWeight, options.Ring.LoadBound, NodeFormat.Version,
+            peers.Time.GetUtcNow(), identity, own.Weight, own.Zone, holdsKeys);
+    }
+
+    public async ValueTask<MoveReport> GetMovesAsync()
+    {
+        var moves = await GrainFactory.GetGrain<IAntiEntropyGrain>(Node).GetMovesAsync();
+        return new MoveReport(Node, ring.DurableVersion, agreement.Identity, moves);
+    }
+
+    public async ValueTask<NodeReport> GetReportAsync()
+    {
+        var antiEntropy = GrainFactory.GetGrain<IAntiEntropyGrain>(Node).GetSummaryAsync().AsTask();
+        var reaping = GrainFactory.GetGrain<IReapGrain>(Node).GetStatusAsync().AsTask();
+        await Task.WhenAll(antiEntropy, reaping);
+        return new NodeReport(hints.View(), await antiEntropy, await reaping, readRepair.Counts, members.Current.Opinions())
+        {
+            Load = new NodeLoad(requests.Pieces, requests.Ended, store.DataBytes),
+        };
+    }
+
+    public ValueTask<KnownBuckets> FindBucketAsync(string bucket) =>
+        ValueTask.FromResult(new KnownBuckets(buckets.FindWritten(bucket) is { } known ? [known] : [], buckets.IsAll));
+
+    public ValueTask<KnownBuckets> ListBucketsAsync() => ValueTask.FromResult(new KnownBuckets([.. buckets.ListWritten()], buckets.IsAll)
+    {
+        AccessKeys = buckets.Access.IsOn ? buckets.Access.All : null,
+    });
+
+    public async ValueTask<bool> HasKeysAsync(string bucket)
+    {
+        foreach (var range in await store.ListRangesAsync())
+            if (range < ring.Snapshot.KeyRanges && await GrainFactory.Replica<IReplicaExchangeGrain>(range, Node).HasKeysAsync(bucket))
+                return true;
+        return false;
+    }
+
+    public ValueTask<bool> KnowsAsync(BucketProperties properties) =>
+        ValueTask.FromResult(Enum.IsDefined(properties.Conflict) && (properties.Type is not { } type || Enum.IsDefined(type)));
+
+    public async ValueTask BucketChangedAsync(string bucket, BucketProperties properties, HybridTimestamp written)
+    {
+        buckets.Learn(bucket, properties, written);
+        await KeepBucketsAsync();
+    }
+
+    public async ValueTask AccessChangedAsync(ImmutableArray<AccessKey> keys)
+    {
+        buckets.Access.Join(keys, peers.Time.GetUtcNow());
+        await KeepBucketsAsync();
+    }
+
+    /// <summary>
+    /// Keeps what the node knows of bucket properties and access keys, so that after a restart it can coordinate while their home replicas cannot be
+    /// reached, and learns what earlier lives of it have kept.
+    /// </summary>
+    private Task KeepBucketsAsync() => _bucketKeeper.SaveAsync(buckets.Join);
+
+    /// <summary>A node whose store is new, because it lost its disk perhaps, knows of no bucket until another has told it of all.</summary>
+    private async Task AskForBucketsAsync()
+    {
+        if (buckets.IsAll || !await lookup.LearnFromOthersAsync()) return;
+        buckets.IsAll = true;
+        await KeepBucketsAsync();
+        _asking?.Dispose();
+    }
+
+    /// <summary>Learns of a newer ring that somebody gossips about, and has a change of the ring go on.</summary>
+    private async Task LookAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            // One that is dead cannot tell what it knew.
+            var others = members.Current.Members.Select(static member => member.Record);
+            var newest = others.Where(other => other.Node != Node && members.IsReachable(other.Node)).MaxBy(static other => other.Facts.RingVersion);
+            if (newest?.Facts.RingVersion > agreement.State.Version) await FollowAsync(newest.Node);
+            await agreement.KeepAsync();
+            await _history.KeepAsync();
+            if (_bucketKeeper.HasFailed) await KeepBucketsAsync();
+            if (access.IsStale) _ = access.ReadAsync();
+            End();
+            await agreement.FinishAsync(peers.Time.GetUtcNow() + peers.Options.RequestTimeout);
+            await changes.ContinueAsync();
+        }
+        catch (Exception exception)
+        {
+            logger.ProgressFailed(exception.Reason());
+        }
+    }
+
+    /// <summary>Asks all nodes for the newest ring: the client may have heard of it from another one.</summary>
+    private async Task CatchUpAsync()
+    {
+        var others = Current().Nodes.Where(node => node != Node && members.IsReachable(node));
+        var known = await peers.AskAllAsync(
+            others, (IRingAgreementGrain other) => other.SyncAsync(agreement.State), peers.Options.ReplicaTimeout);
+        foreach (var state in known.Values) await LearnAsync(state);
+    }
+
+    private async Task LearnAsync(RingState state)
+    {
+        var before = agreement.State.Version;
+        await agreement.LearnAsync(state);
+        if (agreement.State.Version == before) return;
+        var snapshot = Current();
+        logger.RingChanged(snapshot.Version, snapshot.Ring.Members.Length, Enumerable.Range(0, snapshot.KeyRanges).Count(snapshot.Moves), snapshot.KeyRanges);
+        End();
+    }
+
+    /// <summary>Stops the node once it has heard that the others have given it up for dead.</summary>
+    private void End()
+    {
+        if (_isEnding || agreement.State.FindFormer(Node) is not { WasRemoved: true } removed) return;
+        _isEnding = true;
+        logger.Removed(Node, removed.Version);
+        lifetime?.StopApplication();
+    }
+
+    /// <summary>The ring as of now, noted.</summary>
+    private RingSnapshot Current()
+    {
+        var snapshot = ring.Snapshot;
+        _history.Note(snapshot);
+        return snapshot;
+    }
+}

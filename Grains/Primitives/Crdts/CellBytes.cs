@@ -1,0 +1,67 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.DataTypes;
+
+/// <summary>How cells write numbers and bytes, and read them: strictly, since what is stored must mean the same for ever.</summary>
+internal static class CellBytes
+{
+    public static void Number(this ArrayBufferWriter<byte> to, ulong value) =>
+        to.Advance(Varint.Write(value, to.GetSpan(Varint.MaxLength)));
+
+    /// <summary>Numbers around 0 are short, whatever their sign.</summary>
+    public static void Signed(this ArrayBufferWriter<byte> to, long value) => to.Number(unchecked((ulong)((value << 1) ^ (value >> 63))));
+
+    public static void Fixed(this ArrayBufferWriter<byte> to, ulong value)
+    {
+        BinaryPrimitives.WriteUInt64LittleEndian(to.GetSpan(sizeof(ulong)), value);
+        to.Advance(sizeof(ulong));
+    }
+
+    public static void Bytes(this ArrayBufferWriter<byte> to, ReadOnlySpan<byte> value)
+    {
+        to.Number((ulong)value.Length);
+        to.Write(value);
+    }
+
+    /// <exception cref="InvalidDataException">There is no number.</exception>
+    public static ulong Number(ref ReadOnlySpan<byte> from) => Varint.TryRead(ref from, out var value) ? value : throw Damaged();
+
+    /// <inheritdoc cref="Number(ref ReadOnlySpan{byte})"/>
+    public static long Signed(ref ReadOnlySpan<byte> from)
+    {
+        var value = Number(ref from);
+        return unchecked((long)(value >> 1) ^ -(long)(value & 1));
+    }
+
+    /// <inheritdoc cref="Number(ref ReadOnlySpan{byte})"/>
+    public static ulong Fixed(ref ReadOnlySpan<byte> from) => BinaryPrimitives.ReadUInt64LittleEndian(Take(ref from, sizeof(ulong)));
+
+    /// <inheritdoc cref="Number(ref ReadOnlySpan{byte})"/>
+    public static byte Byte(ref ReadOnlySpan<byte> from) => Take(ref from, 1)[0];
+
+    /// <summary>How many items follow, each of so many bytes at least: no more than there can be.</summary>
+    /// <exception cref="InvalidDataException">There cannot be so many.</exception>
+    public static int Count(ref ReadOnlySpan<byte> from, int leastBytes) =>
+        Number(ref from) is var count && count <= (ulong)(from.Length / leastBytes) ? (int)count : throw Damaged();
+
+    /// <exception cref="InvalidDataException">The bytes end early.</exception>
+    public static ReadOnlySpan<byte> Bytes(ref ReadOnlySpan<byte> from) => Take(ref from, Count(ref from, 1));
+
+    /// <exception cref="InvalidDataException">The bytes do not begin so.</exception>
+    public static void Expect(ref ReadOnlySpan<byte> from, byte format)
+    {
+        if (Byte(ref from) != format) throw Damaged();
+    }
+
+    public static InvalidDataException Damaged() => new("The content of a cell is not readable.");
+
+    private static ReadOnlySpan<byte> Take(ref ReadOnlySpan<byte> from, int length)
+    {
+        if (length > from.Length) throw Damaged();
+        var taken = from[..length];
+        from = from[length..];
+        return taken;
+    }
+}

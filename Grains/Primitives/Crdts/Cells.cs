@@ -1,0 +1,145 @@
+using System.Buffers;
+using System.Runtime.InteropServices;
+using OrleansKv.Coordination;
+using OrleansKv.Replicas;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.DataTypes;
+
+/// <summary>
+/// What cells are to those who keep them as version sets: joins their siblings, carries out operations, and tells what readers see.
+/// </summary>
+internal static class Cells
+{
+    private static readonly ReadOnlyMemory<byte> Element = new byte[] { 1 };
+
+    /// <summary>
+    /// What readers see of a cell: 1 for an element, the JSON of a register, a number for a counter; nothing for what is not there.
+    /// </summary>
+    /// <param name="name">The cell.</param>
+    /// <param name="set">Its version set.</param>
+    /// <param name="first">What the first cell of the counter knows, for a share.</param>
+    /// <exception cref="InvalidDataException">The content is not readable.</exception>
+    public static ReadOnlyMemory<byte> Shown(ReadOnlySpan<char> name, VersionSet set, CounterIds? first)
+    {
+        if (CellNames.TypeOf(name) != DataType.Counter)
+        {
+            var held = ReadHeld(set);
+            return !held.IsThere ? default : CellNames.TypeOf(name) == DataType.Set ? Element : held.Value.AsMemory();
+        }
+
+        var known = set.Siblings is [{ Content.IsTombstone: false } only]
+            ? CounterCell.ReadTotal(only.Content.Value.AsSpan(), first?.Digest ?? 0)
+            : null;
+        var total = known ?? ReadCounter(set).Total(first);
+        if (!total.IsThere) return default;
+        var number = new ArrayBufferWriter<byte>(Varint.MaxLength);
+        number.Signed(total.Number);
+        return number.WrittenMemory;
+    }
+
+    /// <summary>The join of a counter's siblings.</summary>
+    /// <param name="set">The siblings.</param>
+    /// <param name="isRemoval">Whether what cannot be read is taken for nothing: else nobody could ever remove it.</param>
+    /// <exception cref="InvalidDataException">The content is not readable.</exception>
+    public static CounterCell ReadCounter(VersionSet set, bool isRemoval = false) =>
+        Join(set, isRemoval, CounterCell.Empty, static content => CounterCell.Read(content.AsSpan()), CounterCell.Join);
+
+    /// <summary>The join of the siblings of a register or an element.</summary>
+    /// <inheritdoc cref="ReadCounter"/>
+    public static HeldCell ReadHeld(VersionSet set, bool isRemoval = false) =>
+        Join(set, isRemoval, HeldCell.Empty, static content => HeldCell.Read(content.AsSpan()), HeldCell.Join);
+
+    /// <summary>Why a cell cannot be taken from a backup; null when it can.</summary>
+    public static RequestError? Check(ObjectKey key, VersionSet set)
+    {
+        if (RequestRules.CheckBucket(CellNames.OwnerOf(key.Bucket)) is { } refusal) return refusal;
+        if (CellNames.TypeOf(key.Key) is not { } type || CellNames.ValueOf(key.Key).IsEmpty)
+            return RequestRules.Invalid("A part of a value of a data type has no name of one.");
+        try
+        {
+            _ = type == DataType.Counter ? ReadCounter(set).IsFull : ReadHeld(set).IsThere;
+            return null;
+        }
+        catch (InvalidDataException exception)
+        {
+            return RequestRules.Invalid(exception.Message);
+        }
+    }
+
+    /// <summary>Carries out an operation on all that a replica knows of a cell.</summary>
+    /// <param name="key">The cell.</param>
+    /// <param name="current">What the replica knows of it.</param>
+    /// <param name="other">What it knows of the other cell of a counter that the operation may have gone to: for the first cell a share,
+    /// and for a share the first cell. Else null.</param>
+    /// <param name="operation">The operation.</param>
+    /// <param name="dot">The dot of the new version.</param>
+    /// <param name="now">The replica's time.</param>
+    /// <param name="remember">How long the ids of operations are kept.</param>
+    /// <returns>What the cell is to hold; null with the reason when the operation cannot be carried out.</returns>
+    /// <exception cref="InvalidDataException">A content is not readable.</exception>
+    public static (WriteStatus Status, ValueContent? Content) Apply(
+        ObjectKey key, VersionSet current, VersionSet? other, CellOperation operation, Dot dot, HybridTimestamp now, TimeSpan remember)
+    {
+        var isRemoval = operation.Kind == CellOperationKind.Remove;
+        var bytes = new ArrayBufferWriter<byte>(256);
+        bool isThere;
+        if (CellNames.TypeOf(key.Key) == DataType.Counter)
+        {
+            var (counter, otherCell) = (ReadCounter(current, isRemoval), ReadCounter(other ?? VersionSet.Empty, isRemoval));
+            var first = CellNames.IsShare(key.Key) ? new CounterIds(otherCell) : null;
+            var status = Change(ref counter, otherCell, first, operation, dot, now.UnixMilliseconds / 1_000, remember);
+            if (status != WriteStatus.Stored) return (status, null);
+            isThere = counter.Write(bytes, first).IsThere;
+        }
+        else
+        {
+            var held = ReadHeld(current, isRemoval).After(operation, now, remember);
+            held.Write(bytes);
+            isThere = held.IsThere;
+        }
+
+        // What is not there is forgotten like a deleted key, but not before the ids in it.
+        var expiry = isThere ? (long?)null : now.UnixMilliseconds + (long)remember.TotalMilliseconds;
+        var written = ImmutableCollectionsMarshal.AsImmutableArray(bytes.WrittenSpan.ToArray());
+        return (WriteStatus.Stored, ValueChecksum.Create(written, contentType: null, expiry));
+    }
+
+    /// <summary>An operation that the counter knows already changes nothing.</summary>
+    private static WriteStatus Change(
+        ref CounterCell cell, CounterCell other, CounterIds? first, CellOperation operation, Dot dot, long seconds, TimeSpan remember)
+    {
+        var before = seconds - (long)Math.Ceiling(remember.TotalSeconds);
+        if (operation.Kind == CellOperationKind.Join) cell = cell.SumUp(before, first);
+        else if (cell.Knows(operation.Id)) return WriteStatus.Stored;
+        else if (operation.Kind == CellOperationKind.Remove) cell = cell.Without(operation.Id, seconds, first);
+        // Others may not have heard of it: it is acknowledged once enough replicas have the cell that it is in.
+        else if (other.Knows(operation.Id)) return WriteStatus.OtherCell;
+        // One that another replica may have made in this cell already stays in it, so that the two copies meet.
+        else if (!operation.IsAgain && (first is null ? cell.IsFull : !other.IsFull)) return WriteStatus.OtherCell;
+        else if (cell.Plus(operation, dot, seconds, first, before) is { } sum) cell = sum;
+        else return WriteStatus.NumberTooLarge;
+        return WriteStatus.Stored;
+    }
+
+    private static T Join<T>(VersionSet set, bool isRemoval, T empty, Func<ImmutableArray<byte>, T> read, Func<T, T, T> join)
+    {
+        var joined = empty;
+        foreach (var content in ContentsOf(set))
+        {
+            try
+            {
+                joined = join(joined, read(content.Value));
+            }
+            catch (InvalidDataException) when (isRemoval)
+            {
+                // It goes with the rest.
+            }
+        }
+
+        return joined;
+    }
+
+    private static IEnumerable<ValueContent> ContentsOf(VersionSet set) =>
+        set.Siblings.Select(static sibling => sibling.Content).Where(static content => !content.IsTombstone);
+}

@@ -1,0 +1,76 @@
+using OrleansKv.DataTypes;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Coordination;
+
+/// <summary>What bucket properties must satisfy.</summary>
+public static class BucketRules
+{
+    /// <summary>The most home replicas that a bucket may ask for.</summary>
+    public const int MaxN = 7;
+
+    /// <summary>The shortest time that a value may live: by less than this the clocks of nodes may differ.</summary>
+    public static readonly TimeSpan MinTtl = TimeSpan.FromSeconds(1);
+
+    /// <summary>Why the properties cannot be used in a cluster of that many nodes where values live so long at most; null when they can.</summary>
+    public static string? Check(BucketProperties properties, int nodes, TimeSpan maxTtl)
+    {
+        var n = properties.N;
+        if (n is < 1 or > MaxN) return $"n must be 1 to {MaxN}; it is {n}.";
+        if (n > nodes) return $"n must not exceed the cluster's {nodes} nodes; it is {n}.";
+        if (CheckQuorums(properties) is { } badQuorum) return badQuorum;
+        if (!Enum.IsDefined(properties.Conflict)) return "conflict must be 'siblings', 'lww' or 'merge'.";
+        if (properties.Type is { } type && CheckType(type, properties) is { } badType) return badType;
+        if (!Enum.IsDefined(properties.Consistency)) return "consistency must be 'eventual' or 'strong'.";
+        return properties.Ttl is { } ttl ? CheckTtl(ttl, maxTtl) : null;
+    }
+
+    /// <summary>Why the quorums of a bucket, or those that a request asks for, cannot be used; null when they can.</summary>
+    public static string? CheckQuorums(BucketProperties properties)
+    {
+        var n = properties.N;
+        var r = QuorumArithmetic.Resolve(properties.R, n);
+        if (r < 1 || r > n) return $"r must be 1 to n={n}, 'one', 'quorum', 'local-quorum' or 'all'; it is {properties.R}.";
+        var w = QuorumArithmetic.Resolve(properties.W, n);
+        if (w < 1 || w > n) return $"w must be 1 to n={n}, 'one', 'quorum', 'local-quorum' or 'all'; it is {properties.W}.";
+        if (properties.Consistency != Consistency.Strong) return null;
+        if (properties.R.Kind == QuorumKind.LocalQuorum || properties.W.Kind == QuorumKind.LocalQuorum)
+            return "a strong bucket cannot have r or w 'local-quorum': the quorums of two zones need not have a replica in common.";
+        return QuorumArithmetic.Intersect(r, w, n) ? null : $"a strong bucket needs r + w > n; r={r}, w={w}, n={n}.";
+    }
+
+    private static string? CheckType(DataType type, BucketProperties properties)
+    {
+        if (!Enum.IsDefined(type)) return "type must be 'counter', 'register', 'set' or 'map'.";
+        if (properties.Conflict != ConflictPolicy.Merge) return "a bucket with a type must have conflict 'merge'.";
+        return properties.Ttl is null
+            ? null
+            : "a bucket with a type cannot have a ttl: its values have many parts, which would not expire together.";
+    }
+
+    /// <summary>Why a value cannot live so long; null when it can.</summary>
+    public static string? CheckTtl(TimeSpan ttl, TimeSpan maxTtl) =>
+        ttl < MinTtl || ttl > maxTtl ? $"ttl must be {TtlText.Of(MinTtl)} to {TtlText.Of(maxTtl)}; it is {TtlText.Of(ttl)}." : null;
+}
+
+/// <summary>What quorum sizes come to (DeCandia et al., "Dynamo", section 4.5).</summary>
+public static class QuorumArithmetic
+{
+    /// <summary>
+    /// How many of n replicas a size asks for; more than n, or less than 1, when it is out of bounds. A local quorum is one replica at
+    /// least: how many, the key's zones say.
+    /// </summary>
+    public static int Resolve(QuorumSize size, int n) => size.Kind switch
+    {
+        QuorumKind.One or QuorumKind.LocalQuorum => 1,
+        QuorumKind.All => n,
+        QuorumKind.Count => size.Count,
+        _ => Majority(n),
+    };
+
+    /// <summary>The fewest of n replicas of which any two sets meet.</summary>
+    public static int Majority(int n) => (n / 2) + 1;
+
+    /// <summary>True when every read quorum of r meets every write quorum of w among n replicas.</summary>
+    public static bool Intersect(int r, int w, int n) => r + w > n;
+}

@@ -1,0 +1,70 @@
+using System.Text;
+using OrleansKv.Replicas;
+
+namespace OrleansKv.Coordination;
+
+/// <summary>What a client's request must satisfy before any replica is asked. The limits bind clients, never repairs.</summary>
+internal static class RequestRules
+{
+    public const int MaxBucketLength = 64;
+    public const int MaxKeyBytes = 1024;
+
+    /// <summary>Throws where text or bytes are not valid, instead of replacing a part of them.</summary>
+    public static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+
+    public static RequestError? Check(ObjectKey key) => CheckBucket(key.Bucket) ?? CheckKey(key.Key);
+
+    public static RequestError? CheckBucket(string? bucket)
+    {
+        if (string.IsNullOrEmpty(bucket)) return Invalid("The bucket is empty.");
+        if (bucket.Length > MaxBucketLength) return Invalid($"The bucket has {bucket.Length} characters; {MaxBucketLength} is the limit.");
+        foreach (var c in bucket)
+            if (!char.IsAsciiLetterOrDigit(c) && c is not ('.' or '_' or '-'))
+                return Invalid("The bucket may have only the characters A-Z a-z 0-9 . _ -");
+        return null;
+    }
+
+    public static RequestError? CheckContent(PutRequest request, CoordinationOptions options)
+    {
+        if (request.Value.IsDefault) return Invalid("There is no value.");
+        if (request.Value.Length > options.MaxValueBytes)
+            return new RequestError(KvErrorCode.ValueTooLarge, $"The value has {request.Value.Length} bytes; {options.MaxValueBytes} is the limit.");
+        if (request.Ttl is { } ttl && CheckTtl(ttl, options) is { } badTtl) return badTtl;
+        if (request.ContentType is not { } type) return null;
+        if (type.Length > options.MaxContentTypeLength)
+            return Invalid($"The media type has {type.Length} characters; {options.MaxContentTypeLength} is the limit.");
+        foreach (var c in type)
+            if (char.IsControl(c)) return Invalid("The media type has a control character.");
+        return null;
+    }
+
+    /// <summary>Checks how long a value is to live; zero is for ever.</summary>
+    public static RequestError? CheckTtl(TimeSpan ttl, CoordinationOptions options) =>
+        ttl != TimeSpan.Zero && BucketRules.CheckTtl(ttl, options.MaxTtl) is { } reason ? Invalid(reason) : null;
+
+    public static RequestError? CheckTimeout(TimeSpan? timeout, CoordinationOptions options) =>
+        timeout is { } asked && (asked < TimeSpan.FromMilliseconds(1) || asked > options.MaxRequestTimeout)
+            ? Invalid($"The time-out must be 1 ms to {options.MaxRequestTimeout.TotalMilliseconds:0} ms; it is {asked.TotalMilliseconds:0} ms.")
+            : null;
+
+    public static RequestError Invalid(string detail) => new(KvErrorCode.InvalidArgument, detail);
+
+    private static RequestError? CheckKey(string? key) =>
+        string.IsNullOrEmpty(key) ? Invalid("The key is empty.") : CheckLength(key, "key");
+
+    /// <summary>Checks a key, or what keys begin with.</summary>
+    public static RequestError? CheckLength(string key, string name)
+    {
+        // No UTF-16 text is longer in characters than in UTF-8 bytes, and a lone surrogate has no UTF-8 form.
+        if (key.Length > MaxKeyBytes) return Invalid($"The {name} has more than {MaxKeyBytes} bytes as UTF-8, which is the limit.");
+        try
+        {
+            var bytes = StrictUtf8.GetByteCount(key);
+            return bytes > MaxKeyBytes ? Invalid($"The {name} has {bytes} bytes as UTF-8; {MaxKeyBytes} is the limit.") : null;
+        }
+        catch (EncoderFallbackException)
+        {
+            return Invalid($"The {name} is not valid Unicode text.");
+        }
+    }
+}

@@ -1,0 +1,334 @@
+using System.Runtime.InteropServices;
+using OrleansKv.AntiEntropy;
+using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
+using OrleansKv.Membership;
+using OrleansKv.Ring;
+using OrleansKv.Storage;
+using OrleansKv.Storage.Files;
+using OrleansKv.Storage.Log;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Replicas;
+
+/// <summary>What all replicas of a node share.</summary>
+internal sealed record ReplicaNode(
+    INodeStore Store, StoreFailure Failure, RangeCompleteness Completeness, CurrentRing Ring, HybridLogicalClock Clock, TimeProvider Time,
+    VersioningOptions Options);
+
+/// <summary>
+/// One key range on one node: a vnode. It runs in the turns of the grain that creates it. A write computes its version set within one turn
+/// from the newest one, stored or in flight. So the turns order the writes of a key, and writes wait for the store together.
+/// </summary>
+internal sealed class Replica(
+    KeyRangeId id, IRangeStore store, ReplicaNode node, ReplicaMerging merging, Func<string, bool> hasType, ICommitObserver[] observers,
+    ILogger logger)
+{
+    private readonly Dictionary<ObjectKey, WriteInFlight> _inFlight = [];
+    private readonly Turns _turns = new();
+
+    /// <summary>Whether others may get a version before it is durable here. False from a refused write to the next stored one.</summary>
+    private bool _tellsEarly = node.Store.BeginsEpochAfterCrash;
+
+    public KeyRangeId Id => id;
+
+    public IDotCounter Counter => store.Counter;
+
+    public ReplicaReads Reads { get; } = new(id, store, node.Ring, node.Completeness, observers, node.Failure, logger);
+
+    /// <summary>The keys whose writes have begun and are not committed yet.</summary>
+    public ICollection<ObjectKey> InFlight => _inFlight.Keys;
+
+    /// <summary>
+    /// Writes in a turn of this replica. It may be called on any thread. Where the store allows it, <paramref name="early"/> gets the
+    /// version before it is durable.
+    /// </summary>
+    public async Task<WriteReply> MintAsync(WriteCommand command, bool isOperation, TaskCompletionSource<WriteReply>? early)
+    {
+        await _turns;
+        if (!isOperation && hasType(command.Key.Bucket)) return Refused(WriteStatus.BucketHasType);
+        if (Reads.IsStale(command.RingVersion)) return Refused(WriteStatus.StaleRing);
+        if (!ValueChecksum.Verify(command.Content) || command.Known?.Verify() == false)
+        {
+            logger.ContentDamagedOnArrival(id);
+            return Refused(WriteStatus.ChecksumMismatch);
+        }
+
+        var flight = Enter(command.Key);
+        WriteReply? minted = null;
+        try
+        {
+            var around = command.Conflict == ConflictPolicy.Merge ? await merging.LookAroundAsync(command, ReadNewestAsync) : default;
+            var current = flight.Newest ?? await LoadAsync(command.Key, flight);
+            // Looked at last: once the coordinator has given this replica up, it has another one mint the write's dot.
+            if (command.Deadline <= node.Time.GetUtcNow()) return Refused(WriteStatus.DeadlinePassed);
+            if (command.KnownDigest is { } digest && RecordCodec.DigestOf(id.Range, command.Key, current) != digest)
+                return Refused(WriteStatus.HoldsOther);
+            if (command.Known is { } known) current = VersionSets.Sync(current, known);
+            if (command.Precondition is { } precondition && !PreconditionCheck.Holds(precondition, current, node.Time.GetUtcNow()))
+                return Refused(WriteStatus.PreconditionFailed);
+            if (Mint(command, current, around, out var dot, out var next) is { } reason) return Refused(reason);
+            minted = new WriteReply(WriteStatus.Stored, next, dot);
+            var storing = CommitAsync(command.Key, flight, next, command.StandIn);
+            if (!storing.IsCompleted && MayTellOf(next, command.Conflict)) early?.SetResult(minted);
+            await storing;
+            _tellsEarly = node.Store.BeginsEpochAfterCrash;
+            return minted;
+        }
+        catch (IOException exception)
+        {
+            var status = NotStored(exception);
+            if (minted is null) return Refused(status);
+            // Others may have the version by now, and this replica forgets it: no later dot may count as having seen it.
+            if (early is { Task.IsCompleted: true }) Counter.Renew(minted.Dot.Actor);
+            // Each refusal would cost another epoch, and keys have room for few.
+            _tellsEarly = false;
+            return minted with { Status = status };
+        }
+        finally
+        {
+            Leave(command.Key, flight);
+        }
+    }
+
+    /// <summary>Merges in a turn of this replica. It may be called on any thread.</summary>
+    public async Task<WriteStatus> MergeAsync(MergeCommand command)
+    {
+        await _turns;
+        if (Reads.IsStale(command.RingVersion)) return WriteStatus.StaleRing;
+        // Who knows of the type may spread what was there before.
+        if (command.Conflict != ConflictPolicy.Merge && hasType(command.Key.Bucket)) return WriteStatus.BucketHasType;
+        if (!command.Set.Verify())
+        {
+            logger.ContentDamagedOnArrival(id);
+            return WriteStatus.ChecksumMismatch;
+        }
+
+        var flight = Enter(command.Key);
+        try
+        {
+            var current = flight.Newest ?? await LoadAsync(command.Key, flight);
+            var next = VersionSets.Sync(current, command.Set, command.Conflict);
+            // What is damaged counts as missing: the merge brings it back.
+            if (CarriesDamage(next, command.Set))
+            {
+                node.Completeness.Doubt(id.Range);
+                next = command.Set;
+            }
+
+            if (!ReferenceEquals(next, current))
+            {
+                foreach (var sibling in command.Set.Siblings) node.Clock.Observe(sibling.Written);
+                NoteKnown(command.Set.Context);
+            }
+
+            await CommitAsync(command.Key, flight, next, command.StandIn);
+            return Merged(command, next);
+        }
+        catch (IOException exception)
+        {
+            return NotStored(exception);
+        }
+        finally
+        {
+            Leave(command.Key, flight);
+        }
+    }
+
+    /// <summary>
+    /// Removes keys, all at once, so that this is durable with one or a few batches of the store; returns of how many it is.
+    /// </summary>
+    public async Task<int> RemoveAsync(IEnumerable<ObjectKey> keys) =>
+        (await Task.WhenAll(keys.Select(RemoveAsync))).Count(static isRemoved => isRemoved);
+
+    /// <summary>
+    /// Removes what is stored of a key, from this turn on: what comes after it builds on nothing. False when the store did not take it.
+    /// </summary>
+    private async Task<bool> RemoveAsync(ObjectKey key)
+    {
+        var flight = Enter(key);
+        try
+        {
+            await CommitAsync(key, flight, VersionSet.Empty, standIn: null);
+            return true;
+        }
+        catch (IOException exception)
+        {
+            NotStored(exception);
+            return false;
+        }
+        finally
+        {
+            Leave(key, flight);
+        }
+    }
+
+    /// <summary>The one step by which anything reaches the store. Later writes of the key build on the set from this turn on.</summary>
+    private async ValueTask CommitAsync(ObjectKey key, WriteInFlight flight, VersionSet set, StandIn? standIn)
+    {
+        uint? digest = null;
+        // A write in flight may have the same set and still fail. Only what was loaded is known to be durable.
+        if (!ReferenceEquals(set, flight.Loaded))
+        {
+            flight.Newest = set;
+            digest = await store.WriteAsync(key, set);
+        }
+
+        var commit = new Commit(id.Range, key, set, digest, standIn);
+        foreach (var observer in observers) observer.OnCommitted(commit);
+    }
+
+    /// <summary>
+    /// Whether others may get a new version before it is durable here. Under last-write-wins they may not if its time is ahead of the
+    /// clock. If a crash took such a version from this replica, the next write would get an earlier time, and lose.
+    /// </summary>
+    private bool MayTellOf(VersionSet set, ConflictPolicy conflict) =>
+        _tellsEarly && (conflict != ConflictPolicy.LastWriteWins || set.Context.LatestWrite.Time <= node.Time.GetUtcNow());
+
+    /// <summary>Makes the version of a write, within one turn; returns why it cannot be made, or null.</summary>
+    private WriteStatus? Mint(WriteCommand command, VersionSet current, Surroundings around, out Dot dot, out VersionSet next)
+    {
+        (dot, next) = (default, current);
+        var namesPresent = command.Precondition is not null && PreconditionCheck.NamesVersions(command.Precondition);
+        var context = namesPresent ? command.Context.Union(current.Context) : command.Context;
+        foreach (var sibling in current.Siblings) node.Clock.Observe(sibling.Written);
+        NoteKnown(current.Context);
+        NoteKnown(context);
+        dot = Counter.Next();
+        var (timestamp, content) = (node.Clock.Next(), command.Content);
+        if (command.Conflict == ConflictPolicy.Merge)
+        {
+            // What is damaged must not become a part of what is written.
+            if (current.Siblings.Any(sibling => IsDamaged(sibling.Content))) return WriteStatus.StoredContentDamaged;
+            if (merging.Join(command, current, around, dot, timestamp, ref context, out content) is { } refusal) return refusal;
+        }
+
+        if (!VersionSets.AllowsWrite(current, context, command.Conflict, node.Options))
+        {
+            // What was deleted or has expired makes room: nobody can see it, and resolve it.
+            context = context.Union(current.EndedDots(node.Time.GetUtcNow()));
+            if (!VersionSets.AllowsWrite(current, context, command.Conflict, node.Options)) return WriteStatus.TooManySiblings;
+        }
+
+        next = VersionSets.Write(current, dot, content, context, timestamp, command.Conflict, node.Options, command.IsTouch);
+        // What the write replaces may be damaged. What it leaves must not be: it would spread.
+        return CarriesDamage(next, content) ? WriteStatus.StoredContentDamaged : null;
+    }
+
+    /// <summary>The answer to a merge that is stored. Only among siblings can a delete stay beside a later write.</summary>
+    private WriteStatus Merged(MergeCommand command, VersionSet next)
+    {
+        if (!command.IsNewWrite || command.Conflict != ConflictPolicy.Siblings) return WriteStatus.Stored;
+        foreach (var sibling in next.Siblings)
+            if (!command.Set.Context.Contains(sibling.Dot) && !sibling.Content.IsLive(node.Time.GetUtcNow()))
+                return WriteStatus.StoredBesideDelete;
+        return WriteStatus.Stored;
+    }
+
+    /// <summary>
+    /// Has a new epoch begin where somebody knows of dots of this replica that it does not remember: its store is an older copy of itself.
+    /// </summary>
+    private void NoteKnown(CausalContext context)
+    {
+        var counter = Counter;
+        var actor = counter.Actor;
+        if (context.HighestCounter(actor) <= counter.HighWaterMark) return;
+        counter.Renew(actor);
+        node.Completeness.Doubt(id.Range);
+        logger.OlderThanKnown(id, counter.Actor.Epoch);
+    }
+
+    /// <summary>Puts into an answer why the store did not take a write. One that has failed for good ends the node.</summary>
+    private WriteStatus NotStored(IOException exception)
+    {
+        switch (exception)
+        {
+            // The store has logged it once for all that waited.
+            case StoreFullException: return WriteStatus.StoreFull;
+            case StoreOverloadedException:
+                logger.StoreOverloaded(id, exception.Message);
+                return WriteStatus.StoreOverloaded;
+            case StoreFailedException failed:
+                node.Failure.Report(failed);
+                return WriteStatus.StoreFailed;
+            default:
+                logger.NotStored(id, exception);
+                return WriteStatus.StoreFailed;
+        }
+    }
+
+    private WriteInFlight Enter(ObjectKey key)
+    {
+        var flight = CollectionsMarshal.GetValueRefOrAddDefault(_inFlight, key, out _) ??= new WriteInFlight();
+        flight.Users++;
+        return flight;
+    }
+
+    private void Leave(ObjectKey key, WriteInFlight flight)
+    {
+        if (--flight.Users == 0) _inFlight.Remove(key);
+    }
+
+    /// <summary>
+    /// The stored version set. Its contents are not checked here: most of them are about to be replaced. A damaged record
+    /// counts as missing: the store has begun a new epoch, so that no dot minted now claims to have seen what was in it.
+    /// </summary>
+    private async ValueTask<VersionSet> LoadAsync(ObjectKey key, WriteInFlight flight)
+    {
+        var loading = flight.Loading;
+        if (loading is null)
+        {
+            var read = ReadStoredAsync(key);
+            if (read.IsCompletedSuccessfully) return flight.SetLoaded(read.Result);
+            flight.Loading = loading = read.AsTask();
+        }
+
+        // Whoever continues first sets it; a write that follows at once is what the others must then build on.
+        var stored = await loading;
+        return flight.Newest ?? flight.SetLoaded(stored);
+    }
+
+    private ValueTask<VersionSet> ReadNewestAsync(ObjectKey key) =>
+        _inFlight.TryGetValue(key, out var flight) && flight.Newest is { } newest ? new(newest) : ReadStoredAsync(key);
+
+    private async ValueTask<VersionSet> ReadStoredAsync(ObjectKey key)
+    {
+        try
+        {
+            return await Reads.ReadRecordAsync(key) ?? VersionSet.Empty;
+        }
+        catch (RecordDamagedException)
+        {
+            logger.StoredContentDamaged(id);
+            node.Completeness.Doubt(id.Range);
+            return WriteInFlight.DamagedRecord;
+        }
+    }
+
+    /// <summary>
+    /// True when a sibling that did not come with the command fails its checksum. No dot may be minted beside it: it would
+    /// count as having replaced what was lost, wherever that still is.
+    /// </summary>
+    private bool CarriesDamage(VersionSet next, VersionSet arrived)
+    {
+        foreach (var sibling in next.Siblings)
+            if (!arrived.Siblings.Contains(sibling) && IsDamaged(sibling.Content)) return true;
+        return false;
+    }
+
+    private bool CarriesDamage(VersionSet next, ValueContent arrived)
+    {
+        foreach (var sibling in next.Siblings)
+            if (!ReferenceEquals(sibling.Content, arrived) && IsDamaged(sibling.Content)) return true;
+        return false;
+    }
+
+    private bool IsDamaged(ValueContent content)
+    {
+        if (ValueChecksum.Verify(content)) return false;
+        logger.StoredContentDamaged(id);
+        return true;
+    }
+
+    private static WriteReply Refused(WriteStatus status) => new(status, null, default);
+}

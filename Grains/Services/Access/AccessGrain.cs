@@ -1,0 +1,41 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Concurrency;
+using Orleans.GrainDirectory;
+using OrleansKv.Access.Clients;
+using OrleansKv.Coordination;
+using OrleansKv.Pinning;
+
+namespace OrleansKv.Access;
+
+/// <summary>Answers questions about access keys, and changes them, on the silo that took the call.</summary>
+[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
+public sealed class AccessGrain(IServiceProvider services) : Grain, IAccessGrain, IOpenToClients
+{
+    private readonly AccessLookup _lookup = services.GetRequiredService<AccessLookup>();
+    private readonly BucketCatalog _catalog = services.GetRequiredService<BucketCatalog>();
+
+    /// <inheritdoc/>
+    public async ValueTask<AccessAnswer> CheckAsync(PresentedKey? presented)
+    {
+        var answer = await _lookup.CheckAsync(presented?.Text);
+        return answer with { Key = Shown(answer.Key) };
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<AccessReply> ListAsync()
+    {
+        // One that this node has missed is in what a quorum has.
+        if (await _lookup.ReadAsync() is { } error) return new AccessReply(error, null, false, []);
+        return Shown(new AccessReply(null, null, false, [.. _catalog.Access.All.Where(static key => key.WithdrawnAt is null)]));
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<AccessReply> AddAsync(AccessKey key) => Shown(await _lookup.AddAsync(key));
+
+    /// <inheritdoc/>
+    public async ValueTask<AccessReply> WithdrawAsync(string id) => Shown(await _lookup.WithdrawAsync(id));
+
+    private static AccessReply Shown(AccessReply reply) => reply with { Keys = [.. reply.Keys.Select(static key => Shown(key)!)] };
+
+    private static AccessKey? Shown(AccessKey? key) => key is null ? null : key with { Hash = "" };
+}

@@ -1,0 +1,95 @@
+using System.Collections.Concurrent;
+using System.Reflection;
+using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
+using OrleansKv.Listing;
+using OrleansKv.Replicas;
+
+namespace OrleansKv.Access.Clients;
+
+/// <summary>
+/// Checks the calls that clients make of the grains that are open to them: by the key that they bring, and what the method needs. Calls of
+/// other grains go on as they are.
+/// </summary>
+internal sealed class ClientCallCheck(AccessLookup access)
+{
+    /// <summary>How the names of clients begin that are silos' own programs. <see cref="GatewayGuard"/> keeps it from others.</summary>
+    internal static ReadOnlySpan<byte> OwnPrefix => "hosted-"u8;
+
+    /// <summary>What Orleans calls when a client gives up a call.</summary>
+    private const string Cancellation = "IGrainCallCancellationExtension";
+
+    /// <summary>What a client must have for a method; null: it is not for clients.</summary>
+    private readonly ConcurrentDictionary<MethodInfo, AccessNeed?> _needs = new();
+
+    /// <summary>Goes on with a call.</summary>
+    /// <exception cref="AccessRefusedException">Its client may not make it.</exception>
+    public Task InvokeAsync(IIncomingGrainCallContext context) =>
+        context.SourceId is { } source && source.IsClient() && access.State != AccessState.Off
+            && context.InterfaceMethod.DeclaringType!.Name != Cancellation
+            ? CheckAsync(context, source)
+            : context.Invoke();
+
+    private async Task CheckAsync(IIncomingGrainCallContext context, GrainId source)
+    {
+        var text = RequestContext.Get(PresentedKey.ContextName) as string;
+        // The nodes that the call goes on to have no use for it.
+        if (text is not null) RequestContext.Remove(PresentedKey.ContextName);
+        if (text is null && source.Key.AsSpan().StartsWith(OwnPrefix))
+        {
+            await context.Invoke();
+            return;
+        }
+
+        // All that is not marked is closed, also what Orleans adds to every grain, such as to end it.
+        if (_needs.GetOrAdd(context.InterfaceMethod, NeedOf) is not { } need)
+            throw new AccessRefusedException(true, $"{context.InterfaceMethod.Name} is for the nodes of the cluster alone.");
+        var request = context.Request.GetArgumentCount() > 0 ? context.Request.GetArgument(0) : null;
+        var bucket = BucketOf(request);
+        var key = need == AccessNeed.Nothing ? null : await KeyOfAsync(text, need, bucket, request);
+        Caller.Key = key;
+        await context.Invoke();
+        // They tell what else was written.
+        if (context.Result is PutResult written && key?.Allows(AccessNeed.Read, bucket) == false)
+            context.Result = written with { Context = null, ETag = null };
+    }
+
+    /// <summary>The caller's key; null where none is in force.</summary>
+    /// <exception cref="AccessRefusedException">It has none, or not the rights.</exception>
+    /// <exception cref="SiloUnavailableException">The node cannot tell yet. Clients try it again, here or at another node.</exception>
+    private async ValueTask<AccessKey?> KeyOfAsync(string? text, AccessNeed need, string? bucket, object? request)
+    {
+        var answer = await access.CheckAsync(text);
+        if (answer.State == AccessState.Off) return null;
+        if (answer.State == AccessState.Unknown)
+            throw new SiloUnavailableException("The node has a new store, and has not yet heard whether access keys are in force.");
+        if (answer.Key is not { } key) throw new AccessRefusedException(false, "An access key is needed that is in force.");
+        if (!key.Allows(need, bucket)) throw new AccessRefusedException(true, "The access key has not the right to do this.");
+        var tells = request is PutRequest { Precondition: not null } or DeleteRequest { Precondition: not null }
+            or DataUpdate { WithValue: true };
+        if (tells && !key.Allows(AccessNeed.Read, bucket))
+        {
+            throw new AccessRefusedException(
+                true, "A condition, or an answer with the value, tells what is there: the access key has not the right to read it.");
+        }
+
+        return key;
+    }
+
+    private static string? BucketOf(object? request) => request switch
+    {
+        GetRequest get => get.Key.Bucket,
+        PutRequest put => put.Key.Bucket,
+        DeleteRequest delete => delete.Key.Bucket,
+        TouchRequest touch => touch.Key.Bucket,
+        DataUpdate update => update.Key.Bucket,
+        DataDelete delete => delete.Key.Bucket,
+        DataRead read => read.Key.Bucket,
+        KeyListRequest list => list.Bucket,
+        ObjectKey key => key.Bucket,
+        string bucket => bucket,
+        _ => null,
+    };
+
+    private static AccessNeed? NeedOf(MethodInfo method) => method.GetCustomAttribute<AllowClientsAttribute>()?.Need;
+}

@@ -1,0 +1,181 @@
+using OrleansKv.Coordination;
+using OrleansKv.Ring;
+
+namespace OrleansKv.AntiEntropy;
+
+/// <summary>
+/// Which exchange a node begins next. Those of a repair round go first, then those that are due, the longest due first; a peer that is down is left out, and is
+/// overdue when it is back. All are due when the node starts.
+/// </summary>
+/// <param name="node">The node.</param>
+/// <param name="options">The settings.</param>
+/// <param name="random">Spreads exchanges over time.</param>
+internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, Random random)
+{
+    private static readonly TimeSpan FirstRetry = TimeSpan.FromSeconds(1);
+
+    private readonly List<ExchangePair> _pairs = [];
+
+    /// <summary>By so many home replicas the danger is judged in which a range is that lost some.</summary>
+    private const int UsualReplicas = 3;
+
+    private RingSnapshot? _ring;
+    private int _widest;
+
+    /// <summary>Every pair, by range and peer.</summary>
+    public IEnumerable<ExchangePair> Pairs => _pairs;
+
+    /// <summary>The last repair round; null when there was none.</summary>
+    public RepairRoundStatus? Round { get; private set; }
+
+    /// <summary>
+    /// Follows the ring, and the largest number of home replicas that a bucket may have. Of a range that moves, all nodes that get writes exchange with each other, whatever the N of the buckets in
+    /// it; those that are to be filled begin that, at once.
+    /// </summary>
+    public void Follow(RingSnapshot ring, int widest, TimeSpan now)
+    {
+        if (ReferenceEquals(ring, _ring) && widest == _widest) return;
+        (_ring, _widest) = (ring, widest);
+        var old = _pairs.ToDictionary(static pair => (pair.Range, pair.Peer));
+        _pairs.Clear();
+        for (var range = 0; range < ring.KeyRanges; range++)
+        {
+            var layout = ring.LayoutOf(range);
+            var most = ring.Moves(range) ? BucketRules.MaxN : _widest;
+            var place = layout.PlaceOf(node);
+            if (place >= most) continue;
+            var isFilled = layout.IsFilled(node, most);
+            foreach (var peer in layout.WriteHomes(most).Order(StringComparer.Ordinal))
+            {
+                if (peer == node || ring.State.IsRemoved(peer)) continue;
+                if (!old.Remove((range, peer), out var pair))
+                    pair = new ExchangePair(range, peer) { Due = !isFilled && layout.IsFilled(peer, most) ? now + options.Interval : now };
+                (pair.SharedBy, pair.Version) = (Math.Max(place, layout.PlaceOf(peer)) + 1, layout.Version);
+                pair.Copies = isFilled && pair.LastVersion != layout.Version ? layout.From.Take(UsualReplicas).Count(holder => !ring.State.IsRemoved(holder)) : int.MaxValue;
+                if (pair.Copies < int.MaxValue) (pair.Due, pair.Failures) = (now < pair.Due ? now : pair.Due, 0);
+                _pairs.Add(pair);
+            }
+        }
+
+        // What the round waited for and is not the node's any more.
+        foreach (var pair in old.Values) Settle(pair, 0, 0, succeeded: false);
+    }
+
+    /// <summary>Makes pairs due.</summary>
+    public void MakeDue(Func<ExchangePair, bool> which, TimeSpan now)
+    {
+        foreach (var pair in _pairs.Where(which)) (pair.Due, pair.Failures) = (now < pair.Due ? now : pair.Due, 0);
+    }
+
+    /// <summary>Begins a repair round of one range or of all.</summary>
+    public RepairRoundStatus BeginRound(string id, int? range)
+    {
+        var part = _pairs.Where(pair => range is null || pair.Range == range).ToHashSet();
+        foreach (var pair in _pairs) pair.IsInRound = part.Contains(pair);
+        return Round = new RepairRoundStatus(id, part.Count, 0, 0, 0, 0);
+    }
+
+    /// <summary>Takes the next pair whose exchange is to begin now; null when there is none.</summary>
+    public ExchangePair? TakeNext(TimeSpan now, Func<string, bool> isUp)
+    {
+        ExchangePair? next = null;
+        var running = _pairs.Where(static pair => pair.IsRunning).Select(static pair => pair.Range).ToHashSet();
+        foreach (var pair in _pairs)
+        {
+            // One at a time: two would bring the same.
+            if (running.Contains(pair.Range)) continue;
+            if (!isUp(pair.Peer))
+            {
+                if (pair.IsInRound) Settle(pair, 0, 0, succeeded: false);
+                pair.Failure = "the node is down";
+                continue;
+            }
+
+            if (!pair.IsInRound && pair.Due > now) continue;
+            if (next is null || IsBefore(pair, next)) next = pair;
+        }
+
+        if (next is not null) next.IsRunning = true;
+        return next;
+    }
+
+    /// <summary>Takes note of an exchange that has ended. One that failed is tried again, each time later, within the interval.</summary>
+    public void Ended(ExchangePair pair, ExchangeResult result, string? failure, TimeSpan now)
+    {
+        var wait = options.Interval;
+        if (failure is null) (pair.LastSuccess, pair.Failures, pair.Copies) = (now, 0, int.MaxValue);
+        else wait = new[] { wait, FirstRetry * Math.Pow(2, Math.Min(pair.Failures++, 20)) }.Min();
+        (pair.IsRunning, pair.OutOfDate, pair.Failure) = (false, result.Differing, failure);
+        pair.Moved += result.Pulled;
+        pair.Due = now + (wait * (1 - (options.Jitter * random.NextDouble())));
+        Settle(pair, result.Pulled + result.Pushed, result.Bytes, succeeded: failure is null);
+    }
+
+    /// <summary>Takes note of an exchange that was ended before its time: it is due still.</summary>
+    public void Interrupted(ExchangePair pair)
+    {
+        pair.IsRunning = false;
+        pair.Failure = "it was interrupted";
+    }
+
+    /// <summary>What moves goes first, the ranges with the fewest copies left ahead of the others; then what a round waits for.</summary>
+    private static bool IsBefore(ExchangePair pair, ExchangePair other)
+    {
+        if (pair.Copies != other.Copies) return pair.Copies < other.Copies;
+        return pair.IsInRound != other.IsInRound ? pair.IsInRound : pair.Due < other.Due;
+    }
+
+    private void Settle(ExchangePair pair, long keys, long bytes, bool succeeded)
+    {
+        if (!pair.IsInRound) return;
+        pair.IsInRound = false;
+        var round = Round!;
+        round = round with { Keys = round.Keys + keys, Bytes = round.Bytes + bytes };
+        Round = succeeded ? round with { Done = round.Done + 1 } : round with { Failed = round.Failed + 1 };
+    }
+}
+
+/// <summary>A home range of a node with one other home replica, and how their exchanges stand. Times are those of the node's monotonic clock.</summary>
+/// <param name="range">The range.</param>
+/// <param name="peer">The other home replica's node.</param>
+internal sealed class ExchangePair(int range, string peer)
+{
+    public int Range => range;
+
+    public string Peer => peer;
+
+    /// <summary>The least number of home replicas that a bucket has if both nodes are among them.</summary>
+    public int SharedBy { get; set; }
+
+    /// <summary>When the next exchange is to begin.</summary>
+    public TimeSpan Due { get; set; }
+
+    public TimeSpan? LastSuccess { get; set; }
+
+    /// <summary>When that exchange had begun: it compared what was there then, or later.</summary>
+    public TimeSpan? LastBegun { get; set; }
+
+    /// <summary>The version of the range that <see cref="SharedBy"/> is of: an exchange is of both, or its replicas refuse it.</summary>
+    public long Version { get; set; }
+
+    /// <summary>The version of the range at which the last exchange was that succeeded.</summary>
+    public long LastVersion { get; set; }
+
+    /// <summary>While the exchange is to fill the range: how many copies there are of it; else <see cref="int.MaxValue"/>.</summary>
+    public int Copies { get; set; } = int.MaxValue;
+
+    /// <summary>Keys that were brought here.</summary>
+    public long Moved { get; set; }
+
+    public long OutOfDate { get; set; }
+
+    public string? Failure { get; set; }
+
+    /// <summary>Attempts that failed since the last that did not.</summary>
+    public int Failures { get; set; }
+
+    public bool IsRunning { get; set; }
+
+    /// <summary>True while a repair round waits for it.</summary>
+    public bool IsInRound { get; set; }
+}

@@ -1,0 +1,65 @@
+using System.Globalization;
+using Orleans.Concurrency;
+using Orleans.GrainDirectory;
+using OrleansKv.Access.Clients;
+using OrleansKv.Membership;
+using OrleansKv.Pinning;
+using OrleansKv.Ring;
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.AntiEntropy;
+
+/// <summary>Asks the anti-entropy of every node, each for as long as one call may take, all at once.</summary>
+[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
+public sealed class RepairGrain(
+    CurrentRing ring, ActiveNodes nodes, AntiEntropyOptions options, TimeProvider time, Random random, ILogger<RepairGrain> logger)
+    : Grain, IRepairGrain, IOpenToClients
+{
+    /// <inheritdoc/>
+    public async ValueTask<RepairStarted> StartAsync(int? range, string? node)
+    {
+        var snapshot = ring.Snapshot.Ring;
+        if (range is { } number && (number < 0 || number >= snapshot.KeyRanges)) return Refused($"The ring has the key ranges 0 to {snapshot.KeyRanges - 1}; there is no range {number}.");
+        if (node is not null && !snapshot.Contains(node)) return Refused($"'{node}' is no member of the ring.");
+
+        var id = random.NextInt64().ToString("x16", CultureInfo.InvariantCulture);
+        var asked = await AskAsync(grain => grain.RepairAsync(id, range), node);
+        var unreached = asked.Where(static each => each.Failure is not null).Select(static each => each.Node);
+        return new RepairStarted(null, id, asked.Sum(static each => each.Answer), [.. unreached]);
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<ImmutableArray<NodeRepairStatus>> GetStatusAsync() =>
+        Statuses(await AskAsync(static grain => grain.GetStatusAsync()));
+
+    /// <inheritdoc/>
+    public async ValueTask<ImmutableArray<NodeRepairStatus>> SetPausedAsync(bool isPaused) => Statuses(await AskAsync(async grain =>
+    {
+        await grain.SetPausedAsync(isPaused);
+        return await grain.GetStatusAsync();
+    }));
+
+    private static ImmutableArray<NodeRepairStatus> Statuses((string Node, AntiEntropyStatus? Answer, string? Failure)[] asked) =>
+        [.. asked.Select(static each => new NodeRepairStatus(each.Node, each.Answer, each.Failure))];
+
+    private static RepairStarted Refused(string why) => new(why, "", 0, []);
+
+    /// <summary>Asks one member of the ring, or all.</summary>
+    private Task<(string Node, T? Answer, string? Failure)[]> AskAsync<T>(Func<IAntiEntropyGrain, ValueTask<T>> ask, string? only = null) =>
+        Task.WhenAll(ring.Snapshot.Ring.Members.Where(member => only is null || member.Node == only).Select(async member =>
+        {
+            var node = member.Node;
+            if (nodes.IsAway(node)) return (node, default(T), "the node is down");
+            try
+            {
+                var call = ask(GrainFactory.GetGrain<IAntiEntropyGrain>(node)).AsTask();
+                return (node, await call.WaitAsync(options.CallTimeout, time), (string?)null);
+            }
+            catch (Exception exception)
+            {
+                // One node that does not answer must not hide the others.
+                logger.NodeNotAsked(node, exception.Reason());
+                return (node, default(T), exception is TimeoutException ? "it did not answer in time" : "the call failed");
+            }
+        }));
+}

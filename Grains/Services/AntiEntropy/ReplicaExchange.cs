@@ -1,0 +1,50 @@
+using OrleansKv.Replicas;
+
+namespace OrleansKv.AntiEntropy;
+
+/// <summary>A replica's side of anti-entropy.</summary>
+internal sealed class ReplicaExchange(Replica replica, ReplicaIndexes indexes, ReplicaCheck check)
+{
+    public ValueTask<TreeReply> GetRootAsync(ExchangeScope scope) =>
+        AnswerAsync(scope, tree => [new TreeHash(0, tree.Hash(scope.SharedBy, 0, 0))]);
+
+    public ValueTask<TreeReply> CompareAsync(ExchangeScope scope, int level, ImmutableArray<TreeHash> hashes) =>
+        AnswerAsync(scope, tree => tree.Compare(scope.SharedBy, level, hashes));
+
+    public async ValueTask<LeafReply> ListLeavesAsync(ExchangeScope scope, ImmutableArray<int> leaves, int maxKeys)
+    {
+        var (status, tree) = await check.PrepareAsync(scope.RingVersion);
+        if (status != ExchangeStatus.Ok) return new LeafReply(status, 0, []);
+        var (listed, keys) = tree!.List(scope.SharedBy, leaves, maxKeys);
+        return new LeafReply(ExchangeStatus.Ok, listed, keys);
+    }
+
+    public async ValueTask<FetchReply> FetchAsync(ImmutableArray<ulong> keys, int maxBytes)
+    {
+        try
+        {
+            var names = await indexes.GetNamesAsync();
+            return await replica.Reads.ReadAllAsync(
+                keys.Length, i => indexes.TryName(names, keys[i], out var key) ? key : null, withValues: true, maxBytes, atOnce: 1);
+        }
+        catch (IOException exception)
+        {
+            return replica.Reads.NotRead(exception);
+        }
+    }
+
+    public async ValueTask<RepairReply> RepairAsync(ImmutableArray<MergeCommand> sets)
+    {
+        // All at once, so that they are durable with one or a few batches of the store.
+        var statuses = await Task.WhenAll(sets.Select(replica.MergeAsync));
+        return new RepairReply(
+            statuses.Count(static status => status == WriteStatus.Stored),
+            statuses.FirstOrDefault(static status => status != WriteStatus.Stored));
+    }
+
+    private async ValueTask<TreeReply> AnswerAsync(ExchangeScope scope, Func<MerkleTree, ImmutableArray<TreeHash>> answer)
+    {
+        var (status, tree) = await check.PrepareAsync(scope.RingVersion);
+        return status == ExchangeStatus.Ok ? new TreeReply(status, answer(tree!), tree!.WidestBucket) : new TreeReply(status, [], 0);
+    }
+}

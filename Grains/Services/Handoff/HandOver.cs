@@ -1,0 +1,255 @@
+using OrleansKv.AntiEntropy;
+using OrleansKv.Coordination;
+using OrleansKv.Ring;
+using OrleansKv.Storage;
+using OrleansKv.Telemetry;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Handoff;
+
+/// <summary>
+/// Hands over, range by range, what the node holds and is no home replica of: what it took as a fallback (DeCandia et al., "Dynamo",
+/// section 4.6) or by an older ring, and ranges that have moved to other nodes. It sends the home replicas what they lack, then drops what
+/// has stayed as it was meanwhile and what no hint stands for. Used from the turns of the anti-entropy grain.
+/// </summary>
+internal sealed class HandOver(
+    INodeStore store,
+    CurrentRing ring,
+    HintTable hints,
+    HandoffOptions handoff,
+    AntiEntropyOptions options,
+    Peers peers,
+    Func<string, ValueTask<ConflictPolicy?>> conflictOf,
+    Func<long, Task> pace,
+    ILogger logger)
+{
+    private const int FailuresToLog = 3;
+
+    /// <summary>The time between two attempts at a range, in which more may come together that can go.</summary>
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(3);
+
+    /// <summary>So often a range is looked at whose keys wait for a node that is away, and the store while ranges move.</summary>
+    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(10);
+
+    private readonly SortedDictionary<int, HeldRange> _ranges = [];
+    private bool _isRunning;
+    private bool _withMoves;
+    private int _found;
+
+    /// <summary>When the last look through the store began, and the last one that left nothing to hand over.</summary>
+    private TimeSpan? _lookedAt;
+    private TimeSpan? _nothingSince;
+
+    private TimeSpan Now => peers.Time.GetElapsedTime(0);
+
+    /// <summary>Goes on where it is time to, one range after the other; also with ranges that have moved, if that is wanted.</summary>
+    public void Continue(bool withMoves)
+    {
+        _withMoves = withMoves;
+        if (!_isRunning && !ring.Snapshot.IsRemoved(peers.Node)) _ = RunAsync();
+    }
+
+    /// <summary>How far the node is with each range that moves and that it has a part in: exchanges fill those that come to it.</summary>
+    public ImmutableArray<RangeMoveReport> Report(ExchangeSchedule schedule)
+    {
+        var snapshot = ring.Snapshot;
+        if (!snapshot.IsMoving) return [];
+        var pairs = schedule.Pairs.ToLookup(static pair => pair.Range);
+        var reports = ImmutableArray.CreateBuilder<RangeMoveReport>();
+        for (var range = 0; range < snapshot.KeyRanges; range++)
+        {
+            if (!snapshot.Moves(range)) continue;
+            var layout = snapshot.LayoutOf(range);
+            if (layout.IsFilled(peers.Node, BucketRules.MaxN)) reports.Add(Filled(snapshot, range, layout, pairs[range]));
+            else if (layout.IsDrained(peers.Node, BucketRules.MaxN)) reports.Add(Drained(snapshot, range, layout.Version));
+        }
+
+        return reports.ToImmutable();
+    }
+
+    /// <summary>
+    /// A new home replica has all once it was compared, at this version of the range, with every home replica that writes went to before:
+    /// none of those takes writes by an earlier version then.
+    /// </summary>
+    private RangeMoveReport Filled(RingSnapshot snapshot, int range, RangeLayout layout, IEnumerable<ExchangePair> pairs)
+    {
+        var before = Math.Min(RangeLayout.PlaceIn(layout.From, peers.Node), BucketRules.MaxN);
+        var missing = pairs.FirstOrDefault(pair =>
+            pair.LastVersion != layout.Version && RangeLayout.PlaceIn(layout.From, pair.Peer) < before && !snapshot.IsRemoved(pair.Peer));
+        var waitsFor = missing is null ? null : $"exchange with {missing.Peer}{(missing.Failure is { } why ? $": {why}" : "")}";
+        return new RangeMoveReport(range, layout.Version, waitsFor is null, pairs.Sum(static pair => pair.Moved), waitsFor);
+    }
+
+    private RangeMoveReport Drained(RingSnapshot snapshot, int range, long version)
+    {
+        if (!_ranges.TryGetValue(range, out var held) || held.Version != version)
+            return new RangeMoveReport(range, version, false, 0, "it has not looked yet");
+        // What it keeps of other ranges must be gone as well before a node may leave.
+        var isDone = held.Keys == 0 && (snapshot.IsMemberAt(range, peers.Node) || (hints.IsEmpty && _nothingSince > held.Since));
+        var waitsFor = isDone ? null : held.WaitsFor ?? (hints.IsEmpty ? "it looks whether it holds anything else" : "it still keeps writes for other nodes");
+        return new RangeMoveReport(range, version, isDone, held.Keys ?? 0, waitsFor);
+    }
+
+    private async Task RunAsync()
+    {
+        _isRunning = true;
+        try
+        {
+            await FindAsync();
+            var snapshot = ring.Snapshot;
+            // Ranges that have moved first: a change of the ring waits for them.
+            foreach (var range in _ranges.Keys.OrderByDescending(IsDrained).ToList())
+            {
+                // By another ring there is other work, and none for a node that was removed: its data may be what the others have forgotten.
+                if (!ReferenceEquals(ring.Snapshot, snapshot)) break;
+                var held = Note(range, Now);
+                if (Now >= held.Due && (_withMoves || !IsDrained(range))) await TryHandOverAsync(range, held);
+            }
+
+            if (_ranges.Values.All(static held => held.Keys == 0)) _nothingSince = _lookedAt;
+            if (_found > 0) logger.FallbackCopiesFound(_found);
+            _found = 0;
+        }
+        catch (Exception exception)
+        {
+            logger.FallbackCopiesNotFound(exception);
+        }
+        finally
+        {
+            _isRunning = false;
+        }
+    }
+
+    /// <summary>Takes note of ranges of which there may be something to hand over.</summary>
+    private async Task FindAsync()
+    {
+        var snapshot = ring.Snapshot;
+        foreach (var range in hints.TakeLeft()) (Note(range, Now + Pause).LeftOut, _nothingSince) = (null, null);
+        foreach (var range in Enumerable.Range(0, snapshot.IsMoving ? snapshot.KeyRanges : 0).Where(IsDrained)) Note(range, Now);
+        var interval = snapshot.IsMoving && handoff.SweepInterval > LongestWait ? LongestWait : handoff.SweepInterval;
+        // A change of the ring waits for a node that leaves to have looked whether there is anything else.
+        var isLeaving = _ranges.Any(range => range.Value.Since >= _lookedAt && !snapshot.IsMemberAt(range.Key, peers.Node));
+        if (Now - _lookedAt < interval && !isLeaving) return;
+        var begun = Now;
+        foreach (var range in await store.ListRangesAsync())
+            if (range < snapshot.KeyRanges && snapshot.LayoutOf(range).PlaceOf(peers.Node) > 0) Note(range, begun, isFound: true);
+        _lookedAt = begun;
+    }
+
+    private HeldRange Note(int range, TimeSpan due, bool isFound = false)
+    {
+        var version = ring.Snapshot.VersionOf(range);
+        if (!_ranges.TryGetValue(range, out var held) || held.Version != version)
+            _ranges[range] = held = new HeldRange(version, Now) { Due = due, IsFound = isFound };
+        return held;
+    }
+
+    private async Task TryHandOverAsync(int range, HeldRange held)
+    {
+        held.Due = Now + Pause;
+        try
+        {
+            held.WaitsFor = await HandOverAsync(range, held);
+            held.Failures = 0;
+        }
+        catch (Exception exception)
+        {
+            held.WaitsFor = exception is TimeoutException ? "a call was not answered in time" : exception.Reason();
+            // One failure is no trouble: other nodes may not have heard of the ring yet. What lasts is logged once.
+            if (++held.Failures == FailuresToLog) logger.NotDrained(range, held.WaitsFor);
+        }
+
+        if (held.WaitsFor is null && !IsDrained(range)) _ranges.Remove(range);
+    }
+
+    /// <summary>Returns why something is left of a range; null when nothing is, or nothing but what hints see to.</summary>
+    private async Task<string?> HandOverAsync(int range, HeldRange held)
+    {
+        var (layout, isDrained) = (ring.Snapshot.LayoutOf(range), IsDrained(range));
+        var place = Math.Min(isDrained ? RangeLayout.PlaceIn(layout.To, peers.Node) : layout.PlaceOf(peers.Node), BucketRules.MaxN);
+        var homes = layout.WriteHomes(place).Where(home => !ring.Snapshot.IsRemoved(home)).ToLookup(peers.IsReachable);
+        var own = peers.Grains.Replica<IReplicaHandOverGrain>(range, peers.Node);
+        var reply = await WaitAsync(own.ListForeignAsync(held.Version, place, [.. homes[false]], held.IsFound));
+        if (reply.Status != ExchangeStatus.Ok) throw new ExchangeFailedException($"its replica cannot list its keys: {reply.Status}");
+        if (held.IsFound && !isDrained) _found += reply.Keys.Length + reply.Waiting;
+        (held.IsFound, held.Keys) = (false, reply.Keys.Length + reply.Waiting + reply.Busy);
+
+        var dropped = 0;
+        if (!reply.Keys.IsEmpty || (reply.Waiting > 0 && held.LeftOut?.SequenceEqual(homes[false]) != true))
+        {
+            {
+                if (isDrained && Now < held.Since + handoff.DropDelay)
+                {
+                    held.Due = held.Since + handoff.DropDelay;
+                    return $"what it holds is dropped {handoff.DropDelay.TotalSeconds:0.#} s after the others have it";
+                }
+
+                foreach (var home in homes[true])
+                {
+                    held.WaitsFor = $"it compares with node {home}";
+                    // The first that is left gets what those before it would.
+                    var isFirst = layout.WriteHomes(layout.PlaceOf(home)).All(ring.Snapshot.IsRemoved);
+                    await ShareAsync(range, home, new ExchangeScope(held.Version, isFirst ? 1 : layout.PlaceOf(home) + 1));
+                }
+            }
+
+            held.LeftOut = homes[false];
+            // Few of a fallback's at once: what it minted itself is looked for among them.
+            foreach (var some in reply.Keys.Chunk(isDrained ? options.MaxListedKeys : ReplicaHandOver.MaxReadToDrop))
+                dropped += await WaitAsync(own.DropAsync(held.Version, [.. some]));
+            held.Keys -= dropped;
+            if (isDrained)
+            {
+                logger.Dropped(range, dropped, reply.Keys.Length);
+                HandoffMetrics.DroppedKeys.Add(dropped);
+            }
+        }
+
+        if (reply.Waiting > 0)
+        {
+            held.Due = Now + LongestWait;
+            return $"node {homes[false].First()} cannot be reached";
+        }
+
+        var isOver = dropped == reply.Keys.Length && (isDrained ? reply.Busy : reply.WithoutHint) == 0;
+        return isOver ? null : "some keys are being written, or are kept for other nodes";
+    }
+
+    /// <summary>Sends a home replica what it lacks.</summary>
+    private Task ShareAsync(int range, string home, ExchangeScope scope)
+    {
+        var own = peers.Grains.Replica<IReplicaExchangeGrain>(range, peers.Node);
+        var peer = peers.Grains.Replica<IReplicaExchangeGrain>(range, home);
+        return new RangeExchange(scope, own, peer, conflictOf, pace, options, peers.Time, new ExchangeResult(), pushesOnly: true)
+            .RunAsync();
+    }
+
+    /// <summary>True for a range that has moved away from the node, and that its new home replicas hold.</summary>
+    private bool IsDrained(int range)
+    {
+        var snapshot = ring.Snapshot;
+        return snapshot.Moves(range) && snapshot.LayoutOf(range).IsDrained(peers.Node, BucketRules.MaxN);
+    }
+
+    private Task<T> WaitAsync<T>(ValueTask<T> call) => call.AsTask().WaitAsync(options.CallTimeout, peers.Time);
+
+    /// <summary>A range of which the node may hold what belongs to others.</summary>
+    private sealed record HeldRange(long Version, TimeSpan Since)
+    {
+        public TimeSpan Due { get; set; }
+
+        /// <summary>True for one that was found in the store, until it is looked at: its keys may have had hints once.</summary>
+        public bool IsFound { get; set; }
+
+        /// <summary>How many keys the node holds of it for others; null when it has not looked yet.</summary>
+        public long? Keys { get; set; }
+
+        /// <summary>The home replicas that were away when the others were sent what they lacked; null when these may lack some.</summary>
+        public IEnumerable<string>? LeftOut { get; set; }
+
+        /// <summary>In a row.</summary>
+        public int Failures { get; set; }
+
+        public string? WaitsFor { get; set; }
+    }
+}

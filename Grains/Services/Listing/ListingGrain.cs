@@ -1,0 +1,214 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Concurrency;
+using Orleans.GrainDirectory;
+using OrleansKv.Access;
+using OrleansKv.Access.Clients;
+using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
+using OrleansKv.Pacing;
+using OrleansKv.Pinning;
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.Listing;
+
+/// <summary>
+/// Lists on the silo that took the request. Not reentrant: a node makes as many pages at once as there may be activations, and the others
+/// wait. Each page is made at a pace that leaves other clients what they need.
+/// </summary>
+[StatelessWorker(MaxPagesAtOnce), GrainDirectory(PinnedPlacement.Directory)]
+public sealed class ListingGrain(IServiceProvider services) : Grain, IListingGrain, IOpenToClients
+{
+    private const int MaxPagesAtOnce = 4;
+
+    /// <summary>What a key counts for beside its bytes.</summary>
+    private const int BytesOfKey = 100;
+
+    /// <summary>Of each activation, while clients wait no longer than usual.</summary>
+    private const long BytesPerSecond = 32 << 20;
+
+    /// <summary>The most by which other clients slow listings down.</summary>
+    private const double MaxSlowdown = 16;
+
+    /// <summary>Where a bucket has few keys, so many key ranges are asked at once.</summary>
+    private const int MaxRangesAtOnce = 8;
+
+    /// <summary>Nodes are asked for so many names of buckets, however few the client wants: it may not see most of them.</summary>
+    private const int MostNames = ListLimits.MaxPage;
+
+    private static readonly RequestError BadToken =
+        RequestRules.Invalid("after must be the token 'next' of the page before, of the same list with the same prefix.");
+
+    private readonly Peers _peers = services.GetRequiredService<Peers>();
+    private readonly QuorumReader _reader = services.GetRequiredService<QuorumReader>();
+    private readonly ValueMerges _merges = services.GetRequiredService<ValueMerges>();
+    private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
+    private readonly DataValues _values = services.GetRequiredService<DataValues>();
+    private readonly BackgroundPace _pace = new(
+        BytesPerSecond, MaxSlowdown, services.GetRequiredService<ForegroundLatency>(), services.GetRequiredService<TimeProvider>());
+
+    /// <summary>Completes when the next page may be made: the one before has its client already.</summary>
+    private Task _next = Task.CompletedTask;
+
+    /// <inheritdoc/>
+    public async ValueTask<NamePage> ListBucketsAsync(string? after, int? limit, CancellationToken cancellationToken)
+    {
+        var page = await MakePageAsync(after, limit ?? ListLimits.DefaultPage, cancellationToken);
+        ListMetrics.Listed(ListMetrics.Buckets, page.Names.Length, page.Error is not null);
+        return page;
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<NamePage> ListKeysAsync(KeyListRequest request, CancellationToken cancellationToken)
+    {
+        var page = await ListAsync(request, withValues: false, cancellationToken);
+        return new NamePage(page.Error, [.. page.Keys.Select(static listed => listed.Key)], page.Next);
+    }
+
+    /// <inheritdoc/>
+    public ValueTask<ValuePage> ListValuesAsync(KeyListRequest request, CancellationToken cancellationToken) =>
+        ListAsync(request, withValues: true, cancellationToken);
+
+    private async ValueTask<ValuePage> ListAsync(KeyListRequest request, bool withValues, CancellationToken cancellationToken)
+    {
+        await _next.WaitAsync(cancellationToken);
+        var page = await MakePageAsync(request, withValues, cancellationToken);
+        ListMetrics.Listed(withValues ? ListMetrics.Values : ListMetrics.Keys, page.Keys.Length, page.Error is not null);
+        _next = _pace.SpendAsync(page.Keys.Sum(static listed => BytesOfKey + listed.Key.Length + listed.ValueBytes()), CancellationToken.None);
+        return page;
+    }
+
+    /// <summary>
+    /// Goes through one key range after the other, each in the order of the names. That order is the same on every node, and no change of
+    /// the ring alters it. The work ends between two key ranges when it is cancelled.
+    /// </summary>
+    private async Task<ValuePage> MakePageAsync(KeyListRequest request, bool withValues, CancellationToken cancellationToken)
+    {
+        var (prefix, limit) = (request.Prefix ?? "", request.Limit ?? ListLimits.DefaultPage);
+        var ranges = _peers.Replicas.Ring.KeyRanges;
+        var refusal = RequestRules.CheckBucket(request.Bucket) ?? RequestRules.CheckLength(prefix, "prefix") ?? CheckLimit(limit);
+        if (refusal is not null) return new(refusal, [], null);
+        if (ListToken.Read(request.After, request.Bucket, prefix, ranges) is not { } start) return new(BadToken, [], null);
+
+        var began = _peers.Time.GetUtcNow();
+        var deadline = began + _peers.Options.RequestTimeout;
+        var bucket = await _buckets.FindAsync(request.Bucket, deadline);
+        if (bucket.Error is { } error) return new(error, [], null);
+        var listing = new RangeListing(_reader, _merges, _values, request.Bucket, bucket.Properties!, prefix, withValues, deadline);
+        var keys = ImmutableArray.CreateBuilder<ListedKey>();
+        var (range, after) = start;
+        var bytes = 0L;
+        for (var asked = 1; range < ranges && keys.Count < limit; asked = AskNext(asked, range - start.Range, Filled()))
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            var (first, left) = (range, limit - keys.Count);
+            var pages = await Task.WhenAll(Enumerable.Range(first, Math.Min(asked, ranges - first))
+                .Select(next => listing.ListAsync(next, next == first ? after : null, left)));
+            foreach (var page in pages)
+            {
+                // What was listed before is good; the next page tells of the failure, if it is still there.
+                if (page.Error is { } why)
+                {
+                    if (keys.Count > 0 || range > start.Range) return Page(range, after);
+                    return page.UpTo is null ? new(why, [], null) : Page(range, page.UpTo) with { Error = why, Keys = [.. page.Keys] };
+                }
+
+                var taken = Math.Min(page.Keys.Count, limit - keys.Count);
+                keys.AddRange(page.Keys.Take(taken));
+                if (taken < page.Keys.Count) return Page(range, taken == 0 ? after : page.Keys[taken - 1].Key);
+                if (!page.IsLast) return Page(range, page.UpTo);
+                (range, after) = (range + 1, null);
+                bytes += page.Keys.Sum(static listed => listed.ValueBytes());
+                if (bytes >= RangeReplicas.MaxBytes) return Page(range, after);
+            }
+
+            // A bucket with few keys in many ranges takes several pages rather than one that comes too late.
+            if (_peers.Time.GetUtcNow() - began > _peers.Options.RequestTimeout / 4) break;
+        }
+
+        return Page(range, after);
+
+        double Filled() => Math.Max((double)keys.Count / limit, (double)bytes / RangeReplicas.MaxBytes);
+
+        ValuePage Page(int range, string? after) =>
+            new(null, keys.DrainToImmutable(), range == ranges ? null : new ListToken(range, after).Write(request.Bucket, prefix));
+    }
+
+    private static RequestError? CheckLimit(int limit) =>
+        limit is >= 1 and <= ListLimits.MaxPage ? null : RequestRules.Invalid($"limit must be 1 to {ListLimits.MaxPage}; it is {limit}.");
+
+    /// <summary>How many ranges to ask next: about as many as fill the page, going by those before.</summary>
+    private static int AskNext(int asked, int done, double filled) =>
+        filled == 0 ? Math.Min(asked * 2, MaxRangesAtOnce) : (int)Math.Clamp((1 - filled) * done / filled, 1, MaxRangesAtOnce);
+
+    /// <summary>A page of the list of buckets. All nodes are asked: a bucket may have keys on any of them.</summary>
+    private async Task<NamePage> MakePageAsync(string? after, int limit, CancellationToken cancellationToken)
+    {
+        if (CheckLimit(limit) is { } refusal) return new(refusal, [], null);
+        if (ListToken.Read(after, BucketLookup.ReservedBucket, "", 1) is not { } start) return new(BadToken, [], null);
+        var from = start.After ?? "";
+        var deadline = _peers.Time.GetUtcNow() + _peers.Options.RequestTimeout;
+        while (true)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            var answers = await Task.WhenAll(_peers.Replicas.Ring.Nodes.Select(node => AskAsync(node, from, deadline)))
+                .WaitAsync(cancellationToken);
+            if (Missed([.. answers.Select(static answer => answer.Outcome)]) is { } error) return new(error, [], null);
+            // A node that has more than it could answer may lack some after its last one.
+            var end = answers.Where(static answer => answer.Names?.Length == MostNames).Select(static answer => answer.Names!.Value[^1])
+                .Min(StringComparer.Ordinal);
+            var names = answers.SelectMany(static answer => answer.Names ?? [])
+                .Where(name => (end is null || string.CompareOrdinal(name, end) <= 0) && Caller.MayList(name))
+                .Distinct().Order(StringComparer.Ordinal).ToList();
+            if (end is null && names.Count <= limit) return new(null, [.. names], null);
+            // A token has a name in it: it is never given out for a page without one that the caller may see.
+            if (names.Count > 0)
+            {
+                names = names[..Math.Min(limit, names.Count)];
+                return new(null, [.. names], new ListToken(0, names[^1]).Write(BucketLookup.ReservedBucket, ""));
+            }
+
+            from = end!;
+        }
+    }
+
+    /// <summary>The failure when a key range may have buckets that nobody has named; null when none has.</summary>
+    private RequestError? Missed(ImmutableArray<ReplicaOutcome> outcomes)
+    {
+        var ring = _peers.Replicas.Ring;
+        var answered = outcomes.Where(static outcome => outcome.Status == ReplicaStatus.Ok).Select(static outcome => outcome.Node)
+            .ToHashSet(StringComparer.Ordinal);
+        var n = _peers.Options.DefaultBucketAmong(ring.MostMembers).N;
+        // Buckets whose n is another one were given it: every node knows their names.
+        foreach (var range in Enumerable.Range(0, ring.KeyRanges))
+        {
+            var homes = ring.LayoutOf(range).ReadList.Take(n).ToList();
+            if (homes.Count(answered.Contains) is var got && got < QuorumArithmetic.Majority(homes.Count))
+            {
+                return new RequestError(
+                    KvErrorCode.QuorumNotMet,
+                    "Too few home replicas of a key range answered. The listing can go on later with the same token.",
+                    QuorumArithmetic.Majority(homes.Count), got, outcomes);
+            }
+        }
+
+        return null;
+    }
+
+    private async Task<(ImmutableArray<string>? Names, ReplicaOutcome Outcome)> AskAsync(string node, string after, DateTimeOffset deadline)
+    {
+        var left = deadline - _peers.Time.GetUtcNow();
+        if (left <= TimeSpan.Zero) return (null, new ReplicaOutcome(node, ReplicaStatus.TimedOut, null));
+        if (!_peers.IsReachable(node)) return (null, new ReplicaOutcome(node, ReplicaStatus.Down, null));
+        try
+        {
+            var names = await _peers.Grains.GetGrain<INodeListGrain>(node).ListBucketsAsync(after, MostNames).AsTask()
+                .WaitAsync(left, _peers.Time);
+            return (names, new ReplicaOutcome(node, ReplicaStatus.Ok, null));
+        }
+        catch (Exception exception)
+        {
+            return (null, new ReplicaOutcome(node, exception is TimeoutException ? ReplicaStatus.TimedOut : ReplicaStatus.Failed,
+                exception.Reason()));
+        }
+    }
+}

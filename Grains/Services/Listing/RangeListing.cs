@@ -1,0 +1,184 @@
+using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
+using OrleansKv.Replicas;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Listing;
+
+/// <summary>Some keys of a key range that have values.</summary>
+/// <param name="Keys">The keys; without versions where only names are wanted. With an error that is about one value alone, its key.</param>
+/// <param name="UpTo">The key up to which the range has been listed: a listed one, or one without a value; null when it has none. With an
+/// error that is about one value alone, the key of that; else null.</param>
+/// <param name="IsLast">True when the range has no more keys.</param>
+/// <param name="Error">Why the range could not be listed; null when it was.</param>
+internal sealed record RangePage(IReadOnlyList<ListedKey> Keys, string? UpTo, bool IsLast, RequestError? Error = null);
+
+/// <summary>
+/// Lists the keys of one bucket, a key range at a time. Replicas answer from their indexes. Keys are read only where the indexes do not
+/// tell whether there is a value: those that may have ended, and those of which replicas hold different versions.
+/// </summary>
+/// <param name="reader">Reads from quorums.</param>
+/// <param name="merges">The application's merges.</param>
+/// <param name="values">Reads values of data types.</param>
+/// <param name="bucket">The bucket.</param>
+/// <param name="properties">Its properties.</param>
+/// <param name="prefix">What the keys begin with.</param>
+/// <param name="withValues">Whether the values are wanted as well.</param>
+/// <param name="deadline">When to give up.</param>
+internal sealed class RangeListing(
+    QuorumReader reader, ValueMerges merges, DataValues values, string bucket, BucketProperties properties,
+    string prefix, bool withValues, DateTimeOffset deadline)
+{
+    /// <summary>So many values of data types are read at once.</summary>
+    private const int ReadsAtOnce = 8;
+
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Whether the values are of a data type: replicas hold cells of them, and name one of each.</summary>
+    private readonly bool _isTyped = properties.Type is not null;
+    private readonly string _held = properties.Type is null ? bucket : CellNames.BucketOf(bucket);
+
+    /// <summary>A list is for all zones: where reads ask one zone only, it takes most of all home replicas.</summary>
+    private NeededReplicas Needed => properties.R.Kind == QuorumKind.LocalQuorum
+        ? new NeededReplicas(QuorumArithmetic.Majority(properties.N))
+        : NeededReplicas.Of(properties.R, properties.N);
+
+    /// <summary>Some keys of a range.</summary>
+    /// <param name="range">The range.</param>
+    /// <param name="after">The key after which to begin; null: at the first.</param>
+    /// <param name="max">The most keys.</param>
+    public async Task<RangePage> ListAsync(int range, string? after, int max)
+    {
+        for (var pause = FirstPause; ; pause *= 2)
+        {
+            var replicas = new RangeReplicas(reader.Peers, range, properties.N, Needed, isSloppy: false, deadline);
+            var from = _isTyped && after is not null ? CellNames.EndOf(after) : after;
+            var request = new HeldNamesRequest(_held, prefix, from, max, replicas.RingVersion, IsGrouped: _isTyped);
+            await replicas.ListAsync(request, asksFallbacks: true);
+            var error = replicas.Missed("Too few home replicas of a key range answered. The listing can go on later with the same token.");
+            // A fallback with another ring has not said what it keeps. If a home replica has one, the range may have moved.
+            // So the page is made without a replica that refused only if its ring cannot be learned.
+            if (!await replicas.MayPassOverRefusalsAsync(pause))
+                error ??= replicas.Failure("A replica has another ring. The listing can go on later with the same token.");
+            if (error is null && await (_isTyped ? ReadDataAsync(replicas, max) : ReadAsync(replicas, max)) is { } page) return page;
+            error ??= new RequestError(KvErrorCode.QuorumNotMet,
+                "A replica did not say in time what it holds of keys that it had listed. The listing can go on later.");
+            if (!await replicas.TryPauseForRetryAsync(pause)) return new RangePage([], null, false, error);
+        }
+    }
+
+    /// <summary>Finds out which of the keys have values; null when a replica does not answer.</summary>
+    private async Task<RangePage?> ReadAsync(RangeReplicas replicas, int max)
+    {
+        var names = NameMerge.Of(replicas.Answers.Select(static answer => answer.Names), max, out var isLast);
+        var sets = new Dictionary<string, VersionSet>(StringComparer.Ordinal);
+        var end = names.Count;
+        // First, where all replicas hold the same, one of them is asked. Then all are: where they differ, and for what that one had lost.
+        foreach (var isOne in (bool[])[true, false])
+        {
+            var unread = Enumerable.Range(0, end).Where(i => (!isOne || names[i].IsSame) && IsUnread(names[i])).ToList();
+            if (await ReadAsync(replicas, [.. unread.Select(i => names[i].Name)], isOne, sets) is not { } read) return null;
+            if (read < unread.Count) end = unread[read];
+        }
+
+        // A key that those who listed it no longer have is damaged there, or was forgotten since. An ordinary read tells which.
+        foreach (var name in names.Take(end).Where(IsUnread))
+        {
+            var target = new DataTarget(new ObjectKey(bucket, name.Name), properties, IsSloppy: true, deadline);
+            var (error, set) = await reader.ReadAsync(target);
+            if (error is not null) return null;
+            sets[name.Name] = set!;
+        }
+
+        var (keys, now) = (new List<ListedKey>(end), reader.Peers.Time.GetUtcNow());
+        foreach (var name in names.Take(end))
+        {
+            if (!withValues && name.HasValue)
+            {
+                keys.Add(new ListedKey(name.Name, []));
+            }
+            else if (VersionSets.Reduce(sets[name.Name], properties.Conflict).Live(now) is { IsEmpty: false } live)
+            {
+                if (properties.Conflict == ConflictPolicy.Merge) live = merges.Show(live);
+                keys.Add(new ListedKey(name.Name, withValues ? [.. live.Select(static version => version.Content)] : []));
+            }
+        }
+
+        return new RangePage(keys, end == 0 ? null : names[end - 1].Name, isLast && end == names.Count);
+
+        bool IsUnread(FoundName name) => (withValues || !name.HasValue) && !sets.ContainsKey(name.Name);
+    }
+
+    /// <summary>
+    /// Finds out which values of a data type are there; null when a replica does not answer. Where all replicas name the same cell, and
+    /// hold the same of it, the value is there. Else it is read.
+    /// </summary>
+    private async Task<RangePage?> ReadDataAsync(RangeReplicas replicas, int max)
+    {
+        // No key of such a value has a NUL: what begins with one is none.
+        if (prefix.Contains(CellNames.End)) return new RangePage([], null, IsLast: true);
+        var found = NameMerge.Of(replicas.Answers.Select(static answer => answer.Names), int.MaxValue, out var isLast)
+            .GroupBy(static cell => CellNames.ValueOf(cell.Name).ToString()).ToList();
+        if (await FindThereAsync(replicas, found) is not { } there) return null;
+        var (keys, upTo, bytes, done) = (new List<ListedKey>(), (string?)null, 0L, 0);
+        foreach (var some in found.Chunk(ReadsAtOnce))
+        {
+            var listed = await Task.WhenAll(some.Select(cells => ListDataAsync(cells.Key, there.Contains(cells.Key))));
+            foreach (var (value, (error, key)) in some.Zip(listed))
+            {
+                // The next page begins with it, and tells of the failure if it is still there.
+                if (error is not null && upTo is not null) return new RangePage(keys, upTo, IsLast: false);
+                if (error?.IsOfValue() == true) return new RangePage([new ListedKey(value.Key, [])], value.Key, IsLast: false, error);
+                if (error is not null) return new RangePage([], null, IsLast: false, error);
+
+                if (key is not null) keys.Add(key);
+                bytes += key?.ValueBytes() ?? 0;
+                (upTo, done) = (value.Key, done + 1);
+            }
+
+            if (keys.Count >= max || bytes >= RangeReplicas.MaxBytes) break;
+        }
+
+        return new RangePage(keys, upTo, isLast && done == found.Count);
+    }
+
+    /// <summary>
+    /// The values that are there for sure, where names are enough: all replicas hold the same of a cell, which is one version that does not
+    /// end. Of several, which nobody has joined yet, nothing may be left.
+    /// </summary>
+    private async Task<HashSet<string>?> FindThereAsync(RangeReplicas replicas, List<IGrouping<string, FoundName>> found)
+    {
+        if (withValues) return [];
+        var cells = found.Where(static cells => cells.All(static cell => cell.HasValue)).Select(static cells => cells.First().Name);
+        var sets = new Dictionary<string, VersionSet>(StringComparer.Ordinal);
+        if (await ReadAsync(replicas, [.. cells], isOne: true, sets) is null) return null;
+        return sets.Where(static held => held.Value.Siblings.Length == 1).Select(static held => CellNames.ValueOf(held.Key).ToString())
+            .ToHashSet(StringComparer.Ordinal);
+    }
+
+    /// <summary>A value of a data type; no key where there is none.</summary>
+    private async Task<(RequestError? Error, ListedKey? Key)> ListDataAsync(string name, bool isThere)
+    {
+        if (isThere) return (null, new ListedKey(name, []));
+        var target = new DataTarget(new ObjectKey(bucket, name), properties, IsSloppy: true, deadline);
+        var (error, value) = await values.ReadAsync(target);
+        // What cannot be read is there.
+        if (error is not null) return !withValues && error.IsOfValue() ? (null, new ListedKey(name, [])) : (error, null);
+        if (value is null) return (null, null);
+        return (null, new ListedKey(name, withValues ? [ValueChecksum.Create([.. DataText.ValueOf(value)], DataText.MediaType)] : []));
+    }
+
+    /// <summary>Reads keys: all of them, or as many as a page may have values of; null when a replica does not answer.</summary>
+    private async Task<int?> ReadAsync(RangeReplicas replicas, ImmutableArray<string> keys, bool isOne, Dictionary<string, VersionSet> sets)
+    {
+        var read = 0;
+        while (read < keys.Length)
+        {
+            if (await replicas.ReadAsync(_held, keys[read..], isOne, withValues, RangeReplicas.MaxBytes, sets) is not { } more) return null;
+            read += more;
+            if (withValues) break;
+        }
+
+        return read;
+    }
+}

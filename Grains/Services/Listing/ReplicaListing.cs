@@ -1,0 +1,78 @@
+using OrleansKv.AntiEntropy;
+using OrleansKv.DataTypes;
+using OrleansKv.Replicas;
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.Listing;
+
+/// <summary>A replica's side of listings. Used in the replica's turns only.</summary>
+internal sealed class ReplicaListing(
+    KeyRangeId id, ReplicaReads reads, ReplicaIndexes indexes, RangeCompleteness completeness, ILogger logger)
+{
+    /// <summary>The most bytes of names in an answer, but for the last one.</summary>
+    private const int MaxBytes = 1 << 20;
+
+    /// <summary>Cells are gone through in pieces, so that requests to the replica do not wait for all of them.</summary>
+    private const int CellsPerTurn = 4_096;
+
+    /// <summary>The keys of a bucket that the replica holds.</summary>
+    /// <param name="request">Which ones.</param>
+    /// <param name="withCells">Whether they are cells, of which it is wanted what readers see of them.</param>
+    public async ValueTask<HeldNames> ListAsync(HeldNamesRequest request, bool withCells)
+    {
+        if (reads.IsStale(request.RingVersion)) return Without(ExchangeStatus.StaleRing);
+        try
+        {
+            // As for reads: before and after, since what is lacking may be filled, or damage be found, in between.
+            var before = completeness.CompleteUpTo(id.Range, request.RingVersion);
+            var (keys, isLast) = (ImmutableArray<byte>.Empty, !withCells);
+            if (withCells)
+            {
+                var (cells, after) = (new ShownCells(request, reads.ReadSoundAsync), request.After);
+                while (!isLast && cells.Bytes < MaxBytes && cells.All.Count < request.MaxKeys)
+                {
+                    var order = await indexes.GetOrderAsync(request.Bucket);
+                    var some = Math.Min(CellsPerTurn, request.MaxKeys - cells.All.Count);
+                    foreach (var held in order.Page(request.Prefix, after, some, MaxBytes, out isLast, onlyThere: request.OnlyThere))
+                    {
+                        if (cells.Bytes >= MaxBytes)
+                        {
+                            isLast = false;
+                            break;
+                        }
+
+                        await cells.AddAsync(held, order);
+                        after = held.Name;
+                    }
+
+                    if (!isLast) await Task.Yield();
+                }
+
+                keys = ShownCell.Pack(cells.All);
+            }
+            else if ((await indexes.GetTreeAsync()).Holds(request.Bucket))
+            {
+                keys = HeldName.Pack((await indexes.GetOrderAsync(request.Bucket))
+                    .Page(request.Prefix, request.After, request.MaxKeys, MaxBytes, out isLast, request.IsGrouped, request.OnlyThere));
+            }
+
+            if (reads.IsStale(request.RingVersion)) return Without(ExchangeStatus.StaleRing);
+            return new HeldNames(
+                ExchangeStatus.Ok, keys, isLast, Math.Min(before, completeness.CompleteUpTo(id.Range, request.RingVersion)));
+        }
+        catch (IOException exception)
+        {
+            logger.KeysNotListed(id, exception.Reason());
+            return Without(ExchangeStatus.StoreFailed);
+        }
+    }
+
+    private static HeldNames Without(ExchangeStatus status) => new(status, [], false, 0);
+}
+
+/// <summary>Log messages of listings: event ids 1750 to 1799.</summary>
+internal static partial class ListLog
+{
+    [LoggerMessage(1750, LogLevel.Error, "Replica {Replica}: the store could not be read to list keys: {Reason}")]
+    public static partial void KeysNotListed(this ILogger logger, KeyRangeId replica, string reason);
+}

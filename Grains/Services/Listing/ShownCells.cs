@@ -1,0 +1,81 @@
+using OrleansKv.Listing;
+using OrleansKv.Replicas;
+using OrleansKv.Storage;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.DataTypes;
+
+/// <summary>What a replica tells of its cells, which are added in the order of their names.</summary>
+/// <param name="request">What is wanted.</param>
+/// <param name="read">Reads a cell; null when there is none, or it is damaged.</param>
+internal sealed class ShownCells(HeldNamesRequest request, Func<ObjectKey, ValueTask<VersionSet?>> read)
+{
+    private (ObjectKey Cell, VersionSet? Set) _last;
+    private ObjectKey _first;
+
+    /// <summary>What the first cell of the present counter knows; null when it cannot be read.</summary>
+    private CounterIds? _ids;
+
+    /// <summary>The cells so far.</summary>
+    public List<ShownCell> All { get; } = [];
+
+    /// <summary>What they take in a message, roughly.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>Adds a cell. What is in one that has ended, nobody sees: it is not read.</summary>
+    public async ValueTask AddAsync(HeldName held, OrderedNames order)
+    {
+        var cell = new ObjectKey(request.Bucket, held.Name);
+        if (RecordDigest.MayEnd(held.Digest))
+        {
+            Add(cell, held.Digest, default);
+            return;
+        }
+
+        var isShare = CellNames.IsShare(held.Name);
+        if (isShare && CellNames.FirstOf(cell) is var first && first != _first) await FollowAsync(first, order.DigestOf(first.Key));
+        var set = await read(cell);
+        _last = (cell, set);
+        try
+        {
+            if (set is not null && (!isShare || _ids is not null))
+            {
+                Add(cell, held.Digest, Cells.Shown(held.Name, set, isShare ? _ids : null));
+                return;
+            }
+        }
+        catch (InvalidDataException)
+        {
+            // As where nothing could be read.
+        }
+
+        // Without a digest, so that others are asked for it.
+        Add(cell, 0, default);
+    }
+
+    /// <summary>Learns what the first cell of a counter knows, by which the others count.</summary>
+    private async ValueTask FollowAsync(ObjectKey first, uint? digest)
+    {
+        var set = first == _last.Cell ? _last.Set : await read(first);
+        _first = first;
+        try
+        {
+            if (set is not null) _ids = new CounterIds(Cells.ReadCounter(set));
+            else _ids = digest is null ? CounterIds.None : null;
+        }
+        catch (InvalidDataException)
+        {
+            _ids = null;
+        }
+
+        // Readers compare what replicas know there, also when it has ended.
+        if (request.OnlyThere && digest is { } ended && RecordDigest.MayEnd(ended)) Add(first, ended, default);
+    }
+
+    private void Add(ObjectKey cell, uint digest, ReadOnlyMemory<byte> shown)
+    {
+        var added = new ShownCell(cell.Key[request.Prefix.Length..], digest, shown);
+        All.Add(added);
+        Bytes += added.Bytes;
+    }
+}

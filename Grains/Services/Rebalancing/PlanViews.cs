@@ -1,0 +1,103 @@
+using OrleansKv.AntiEntropy;
+using OrleansKv.Coordination;
+using OrleansKv.Handoff;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Ring;
+
+/// <summary>Shows plans: what each one does, and how far it is.</summary>
+internal sealed class PlanViews(
+    CurrentRing ring, RingChanges changes, Peers peers, AntiEntropyOptions exchanges, HandoffOptions handoff)
+{
+    private int N => peers.Options.DefaultBucket.N;
+
+    /// <summary>A plan by its name, or all of them; of all of them, without bytes.</summary>
+    public async ValueTask<ImmutableArray<RingPlanView>> OfAsync(string? id)
+    {
+        var snapshot = ring.Snapshot;
+        if (id is null) return [.. snapshot.State.Plans.Select(plan => Of(snapshot, plan, null))];
+        if (snapshot.State.FindPlan(id) is not { } found) return [];
+        return [Of(snapshot, found, await SizesAsync(snapshot))];
+    }
+
+    private RingPlanView Of(RingSnapshot snapshot, RingPlan plan, Dictionary<int, RangeSize>? sizes)
+    {
+        var moving = plan.Status is RingPlanStatus.Committed or RingPlanStatus.Cancelled ? Moving(snapshot, plan) : [];
+        var after = RingStates.RingOf(plan.Members, snapshot.Ring.Parameters);
+        var settled = plan.Status == RingPlanStatus.Staged ? 0 : snapshot.KeyRanges - moving.Length;
+        var before = RingStates.RingOf(plan.Before, snapshot.Ring.Parameters);
+        var difference = new RingDifference(before, after, N);
+        var nodes = before.Members.Union(after.Members).Select(static member => member.Node).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal).Select(node => new NodeGain(
+            node, CountOn(before, node), CountOn(after, node), difference.Gained(node).Length, difference.Lost(node).Length, BytesOf(difference.Gained(node)), BytesOf(difference.Lost(node)))).ToImmutableArray();
+        // Every node fetches what it gains by itself, so that the one that gains most is the last.
+        var copying = nodes.IsEmpty ? 0 : nodes.Max(node => SecondsOf(difference.Gained(node.Node).Sum(range => sizes?.GetValueOrDefault(range)?.Keys ?? 0), node.GainedBytes, exchanges.BytesPerSecond));
+        var time = new PlanTime(nodes.Any(HasToDrop) ? handoff.DropDelay : TimeSpan.Zero);
+        var (expected, longest) = plan.Status != RingPlanStatus.Staged ? (Left(time, plan, before, after, moving), TimeSpan.Zero)
+            : sizes is null ? default
+            : (time.Whole(TimeSpan.FromSeconds(copying)), time.Whole(TimeSpan.FromSeconds(copying * exchanges.MaxSlowdown)));
+        return new RingPlanView(
+            plan, nodes, Balance(before), Balance(after), Spread(before), Spread(after), difference.Moved, difference.Minimum, nodes.Sum(static node => node.GainedBytes),
+            Math.Round(expected.TotalSeconds, 1), settled, moving, Math.Round(longest.TotalSeconds, 1));
+
+        // A node that was given up drops nothing.
+        bool HasToDrop(NodeGain node) =>
+            difference.Lost(node.Node).Any(range => sizes is null || sizes.GetValueOrDefault(range)?.Keys > 0) && !plan.Changes.Any(change => change.GivesUp && change.Node == node.Node);
+
+        long BytesOf(ImmutableArray<int> ranges) => ranges.Sum(range => sizes?.GetValueOrDefault(range)?.Bytes ?? 0);
+    }
+
+    private TimeSpan Left(PlanTime time, RingPlan plan, HashRing before, HashRing after, ImmutableArray<RangeMoveView> moving) => time.Left(
+        peers.Time.GetUtcNow() - (plan.EndedAt ?? plan.CommittedAt!.Value),
+        Enumerable.Range(0, before.KeyRanges).Count(range => !RingProgress.AreEqual(before, after, range)),
+        [.. moving.Select(static range => (range.Phase, TimeSpan.FromSeconds(range.AgeSeconds)))]);
+
+    /// <summary>How long exchanges take to bring a node so much, at their pace while clients wait no longer than usual: of small values it is the number that counts.</summary>
+    internal static double SecondsOf(long keys, long bytes, long bytesPerSecond) =>
+        ((double)bytes + (keys * RangeExchange.BytesPerKey)) / bytesPerSecond;
+
+    private int CountOn(HashRing of, string node) => of.Contains(node) ? of.HomeReplicaCount(node, N) : 0;
+
+    private ImmutableArray<RangeMoveView> Moving(RingSnapshot snapshot, RingPlan plan)
+    {
+        var views = new List<RangeMoveView>();
+        for (var range = 0; range < snapshot.KeyRanges; range++)
+        {
+            var placement = snapshot.PlacementOf(range);
+            if (placement.Target == 0 || placement.Target > plan.Membership || plan.Membership == 0)
+            {
+                if (placement.Target == 0 && placement.Membership < plan.Membership) views.Add(new RangeMoveView(range, MovePhase.Settled, 0, N, 0, "it waits for its turn"));
+                continue;
+            }
+
+            var layout = snapshot.LayoutOf(range);
+            var copies = layout.ReadList.Take(N).Count(node => !snapshot.State.IsRemoved(node));
+            var keys = changes.Reports.Values.SelectMany(static report => report.Ranges).Where(part => part.Range == range && part.Version == placement.Version).Sum(static part => part.Keys);
+            views.Add(new RangeMoveView(
+                range, placement.Phase, Math.Round(changes.AgeOf(placement.Version).TotalSeconds, 1), copies, keys, RingProgress.WaitsFor(snapshot, range, changes.Reports)));
+        }
+
+        return [.. views.OrderBy(static view => view.Copies).ThenBy(static view => view.Range)];
+    }
+
+    /// <summary>The largest size of each range on any node that can be reached: home replicas hold the same.</summary>
+    private async Task<Dictionary<int, RangeSize>> SizesAsync(RingSnapshot snapshot)
+    {
+        var nodes = snapshot.Nodes.Where(peers.IsReachable);
+        var all = await peers.AskAllAsync(nodes, static (IRingGrain node) => node.GetSizesAsync(), peers.Options.RequestTimeout);
+        return all.Values.SelectMany(static sizes => sizes).GroupBy(static size => size.Range).ToDictionary(
+            static sizes => sizes.Key,
+            static sizes => new RangeSize(sizes.Key, sizes.Max(static size => size.Keys), sizes.Max(static size => size.Bytes)));
+    }
+
+    private double Balance(HashRing of) =>
+        Math.Round(of.Members.Max(member => of.FairShare(member.Node, N) is > 0 and var share ? of.HomeReplicaCount(member.Node, N) / share : 0), 3);
+
+    private double Spread(HashRing of)
+    {
+        var most = Math.Min(N, of.Members.Select(static member => member.Zone).Distinct().Count());
+        var spread = Enumerable.Range(0, of.KeyRanges).Count(range => ZonesOf(of.HomeReplicas(range, N).ToArray()) >= most);
+        return Math.Round(spread / (double)of.KeyRanges, 3);
+
+        int ZonesOf(string[] nodes) => nodes.Select(node => of.Member(node).Zone).Distinct().Count();
+    }
+}

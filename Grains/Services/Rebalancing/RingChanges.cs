@@ -1,0 +1,130 @@
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
+using OrleansKv.Coordination;
+using OrleansKv.Handoff;
+using OrleansKv.Membership;
+using OrleansKv.Telemetry;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Ring;
+
+/// <summary>
+/// Makes and carries out plans on a node. Any node takes them; the first member that can be reached, by name, sees to the progress, and when several think so nothing is lost but work: the
+/// members decide each step by a majority. Used from the turns of the ring grain.
+/// </summary>
+internal sealed class RingChanges(
+    RingAgreement agreement, CurrentRing ring, Peers peers, VersioningOptions versioning, IMemberStates members, HandoffOptions handoff,
+    IOptions<ClusterOptions> cluster, Random random, ILogger logger)
+{
+    private static readonly TimeSpan AskTime = TimeSpan.FromSeconds(2);
+
+    private readonly Random _random = new(random.Next());
+    private Dictionary<long, TimeSpan> _known = [];
+
+    /// <summary>What the nodes reported last, while the ring changes.</summary>
+    public Dictionary<string, MoveReport> Reports { get; private set; } = [];
+
+    private DateTimeOffset Now => peers.Time.GetUtcNow();
+
+    private DateTimeOffset Deadline => Now + peers.Options.RequestTimeout;
+
+    /// <summary>How long the node has known of a version of the ring.</summary>
+    public TimeSpan AgeOf(long version) =>
+        _known.TryGetValue(version, out var since) ? peers.Time.GetElapsedTime(0) - since : TimeSpan.Zero;
+
+    /// <summary>Makes a plan, and returns its name.</summary>
+    /// <exception cref="RingChangeRefusedException">It cannot be made.</exception>
+    public async Task<string> StageAsync(ImmutableArray<RingChange> changes)
+    {
+        var id = $"plan-{_random.NextInt64(0, 1L << 40):x10}";
+        var candidates = await AskCandidatesAsync(changes);
+        await agreement.ChangeAsync(present => RingPlanning.Stage(present.State, id, changes, candidates, Now), Deadline);
+        return id;
+    }
+
+    /// <summary>Begins to carry a plan out.</summary>
+    /// <exception cref="RingChangeRefusedException">It cannot be.</exception>
+    public async Task CommitAsync(string id)
+    {
+        var candidates = await AskCandidatesAsync(agreement.State.FindPlan(id)?.Changes ?? []);
+        await agreement.ChangeAsync(present => RingPlanning.Commit(present, id, candidates, Now), Deadline);
+    }
+
+    /// <summary>Throws a plan away, or undoes it.</summary>
+    /// <exception cref="RingChangeRefusedException">It cannot be.</exception>
+    public Task CancelAsync(string id) => agreement.ChangeAsync(present => RingPlanning.Cancel(present, id, Now), Deadline);
+
+    /// <summary>Looks how far the nodes are, and has ranges go on that can. One look at a time.</summary>
+    public async Task ContinueAsync()
+    {
+        Remember();
+        await CorrectIdentityAsync();
+        await RemoveTheDeadAsync();
+        // All look, so that each can say what ranges wait for; one decides.
+        var snapshot = ring.Snapshot;
+        var reports = Reports = snapshot.State.IsChanging() ? await AskAsync(snapshot.Nodes, static node => node.GetMovesAsync()) : [];
+        if (reports.Count == 0 || !IsFirst(snapshot)) return;
+        await agreement.ChangeAsync(
+            present => ReferenceEquals(present, snapshot) ? RingProgress.Advance(present, reports, Now) : present.State, Deadline);
+    }
+
+    private bool IsFirst(RingSnapshot snapshot) => snapshot.State.Target().Members.Select(static member => member.Node)
+        .FirstOrDefault(node => node == peers.Node || peers.IsReachable(node)) == peers.Node;
+
+    /// <summary>
+    /// A majority of the ring's members that suspects a silent node is enough to give it up. Gossip's own majority counts spares too, and
+    /// is out of reach when many of them have died at once.
+    /// </summary>
+    private bool IsUp(string node)
+    {
+        var voters = ring.Snapshot.Ring;
+        var suspecting = members.Current.Find(node)?.SuspectedBy.Count(voters.Contains) ?? 0;
+        return !peers.Nodes.IsDown(node) && !(peers.Nodes.IsAway(node) && suspecting * 2 > voters.Members.Length);
+    }
+
+    private void Remember() => _known = agreement.State.Ranges.Select(static run => run.Version).Distinct()
+        .ToDictionary(static version => version, version => _known.GetValueOrDefault(version, peers.Time.GetElapsedTime(0)));
+
+    /// <summary>A node whose data directory is new, or could not be read, has the members take note of that: until they have, it has no vote.</summary>
+    private async Task CorrectIdentityAsync()
+    {
+        if (agreement.State.FindMember(peers.Node)?.Identity is not { } known || agreement.Identity is not { } own || known == own) return;
+        var reports = new Dictionary<string, MoveReport> { [peers.Node] = new(peers.Node, 0, own, []) };
+        await agreement.ChangeAsync(present => RingProgress.Advance(present, reports, Now), Deadline);
+    }
+
+    /// <summary>Removes a member that has been down for as long as the options say; one at a time, and no more than they allow.</summary>
+    private async Task RemoveTheDeadAsync()
+    {
+        var snapshot = ring.Snapshot;
+        if (handoff.RemoveAfter is not { } after || !IsFirst(snapshot)) return;
+        if (AutomaticRemoval.Choose(snapshot.State, members.Current, handoff, Now - after) is not { } dead || IsUp(dead)) return;
+        logger.RemovingDead(dead, after);
+        await CommitAsync(await StageAsync([new RingChange(RingChangeKind.Remove, dead)]));
+    }
+
+    private async Task<RingCandidates> AskCandidatesAsync(ImmutableArray<RingChange> changes)
+    {
+        var names = (changes.IsDefault ? [] : changes).SelectMany(static change => new[] { change.Node, change.By });
+        var introductions = await AskAsync(names.OfType<string>().Distinct(), async candidate =>
+        {
+            var (name, asked) = (candidate.GetPrimaryKeyString(), Now);
+            var introduction = await candidate.IntroduceAsync();
+            return (introduction, NodeAdmission.Refusal(
+                name, introduction, cluster.Value.ClusterId, ring.Snapshot.Ring.Parameters, (asked, Now), versioning.MaxClockDrift,
+                agreement.State.FindFormer(name)?.Identity));
+        });
+        return new RingCandidates(IsUp, name => introductions.TryGetValue(name, out var found) ? found : null);
+    }
+
+    private Task<Dictionary<string, T>> AskAsync<T>(IEnumerable<string> nodes, Func<IRingAgreementGrain, ValueTask<T>> ask) =>
+        peers.AskAllAsync(nodes, ask, AskTime, (other, exception) => logger.RingNotTold(other, exception.Reason()));
+}
+
+/// <summary>What is known of nodes outside the state, when changes are planned.</summary>
+/// <param name="IsUp">True for a node that can be reached.</param>
+/// <param name="IntroductionOf">What a node that can be reached says of itself, and why it cannot be taken in; null for one that cannot be reached.</param>
+internal sealed record RingCandidates(Func<string, bool> IsUp, Func<string, (NodeIntroduction Introduction, string? Refusal)?> IntroductionOf);
+
+/// <summary>A change of the ring cannot be made; the message says why.</summary>
+internal sealed class RingChangeRefusedException(string message) : Exception(message);
