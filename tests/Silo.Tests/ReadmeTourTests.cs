@@ -7,7 +7,7 @@ using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo;
 
-/// <summary>Every command of the README's tour is run as printed, against a cluster as <c>kv up</c> starts it.</summary>
+/// <summary>Every command of the tutorial's tour is run as printed, against a cluster as <c>kv up</c> starts it.</summary>
 public sealed partial class ReadmeTourTests
 {
     [Fact]
@@ -17,10 +17,10 @@ public sealed partial class ReadmeTourTests
         await using var up = await UpApplication.StartAsync(new UpSettings(5, 0, StoreSettings.Memory), CancellationToken.None);
         var port = new Uri(up.Url).Port.ToString(CultureInfo.InvariantCulture);
 
-        var commands = TourCommands(await File.ReadAllTextAsync(Path.Combine(root, "README.md")));
-        Assert.True(commands.Length > 20, "The tour was not found in the README.");
+        var commands = TourCommands(await File.ReadAllTextAsync(Path.Combine(root, "docs/start/tutorial.md")));
+        Assert.True(commands.Length > 20, "The tour was not found in the tutorial.");
         var script = Script(commands).Replace(":8080", ":" + port, StringComparison.Ordinal);
-        // The README's cluster is on the default port; this one is not.
+        // The tutorial's cluster is on the default port; this one is not.
         script = NodeCommand().Replace(script, $"$0 --port {port}");
 
         var (exitCode, output) = await RunAsync(script, root);

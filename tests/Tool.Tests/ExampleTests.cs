@@ -4,14 +4,15 @@ using System.Net.NetworkInformation;
 namespace OrleansKv.Tool;
 
 /// <summary>
-/// The examples of docs/use-it-for.md, and some of READMEs, built from the packages and run against a real cluster word for word, but for
+/// The examples of docs/develop/use-cases.md, and some of READMEs, built from the packages and run against a real cluster word for word,
+/// but for
 /// ports.
 /// </summary>
 [Collection(BuiltPackages.Name)]
 [Trait("Part", "slow")]
 public sealed class ExampleTests(BuiltPackages packages, ExampleTests.Cluster cluster) : IClassFixture<ExampleTests.Cluster>
 {
-    private static readonly string[] Examples = new Readme("docs/use-it-for.md").Blocks("csharp");
+    private static readonly string[] Examples = new Readme("docs/develop/use-cases.md").Blocks("csharp");
 
     [Fact]
     public Task A_price_in_the_cache_is_found_by_another_process_while_a_node_is_dead() => RunAsync(

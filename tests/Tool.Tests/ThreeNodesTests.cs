@@ -5,12 +5,13 @@ namespace OrleansKv.Tool;
 public sealed class ThreeNodesTests(BuiltPackages packages)
 {
     [Fact]
-    public async Task Three_lines_of_the_readme_start_a_cluster_that_keeps_an_import_when_its_node_is_killed()
+    public async Task Three_lines_of_the_tutorial_start_a_cluster_that_keeps_an_import_when_its_node_is_killed()
     {
         var (tool, folder) = (await packages.InstallToolAsync(packages.Own), packages.EmptyFolder());
         // Other addresses of loopback, where the default ports are free.
         var network = $"127.{Random.Shared.Next(1, 255)}.0.";
-        var lines = new Readme("README.md").Blocks("sh").Single(static block => block.StartsWith("kv serve", StringComparison.Ordinal))
+        var lines = new Readme("docs/start/tutorial.md").Blocks("sh")
+            .Single(static block => block.StartsWith("kv serve", StringComparison.Ordinal))
             .Replace("127.0.0.", network, StringComparison.Ordinal).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(3, lines.Length);
         string[] rows = [.. Enumerable.Range(1_000, 1_000).Select(static i => $"key-{i},value {i}")];

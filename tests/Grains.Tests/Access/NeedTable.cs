@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace OrleansKv.Access;
 
-/// <summary>The tables of docs/security.md that say what callers need.</summary>
+/// <summary>The tables of docs/reference/permissions.md that say what callers need.</summary>
 internal static class NeedTable
 {
     /// <summary>How the tables say it.</summary>
@@ -39,7 +39,7 @@ internal static class NeedTable
     /// <summary>The table under a heading: what is needed, by what it is for. Details follow a semicolon, and are left out.</summary>
     public static SortedDictionary<string, string> Read(string heading)
     {
-        var rows = File.ReadLines(Path.Combine(Path.GetDirectoryName(Here())!, "../../../docs/security.md"))
+        var rows = File.ReadLines(Path.Combine(Path.GetDirectoryName(Here())!, "../../../docs/reference/permissions.md"))
             .SkipWhile(line => line != heading).Skip(1)
             .TakeWhile(static line => !line.StartsWith('#'))
             .Where(static line => line.StartsWith("| `", StringComparison.Ordinal))

@@ -4,10 +4,10 @@ using OrleansKv.Simulation.Workloads;
 
 namespace OrleansKv.Simulation.Tests.Docs;
 
-/// <summary>docs/simulation.md names all that the simulator has.</summary>
+/// <summary>docs/internals/simulation.md names all that the simulator has.</summary>
 public sealed class SimulationPageTests
 {
-    private static readonly string Page = File.ReadAllText(Path.Combine(RepositoryRoot(), "docs", "simulation.md"));
+    private static readonly string Page = File.ReadAllText(Path.Combine(RepositoryRoot(), "docs/internals/simulation.md"));
 
     [Fact]
     public void Every_fault_is_in_the_page() => AssertNamed(FaultCatalog.All.Select(static fault => fault.Name));
@@ -25,7 +25,7 @@ public sealed class SimulationPageTests
     private static void AssertNamed(IEnumerable<string> names)
     {
         var missing = names.Where(static name => !Page.Contains($"\n| `{name}` |", StringComparison.Ordinal)).ToList();
-        Assert.True(missing.Count == 0, $"docs/simulation.md has no row for: {string.Join(", ", missing)}");
+        Assert.True(missing.Count == 0, $"docs/internals/simulation.md has no row for: {string.Join(", ", missing)}");
     }
 
     private static string RepositoryRoot()
