@@ -10,21 +10,18 @@ public sealed record ApiOptions
 
     private readonly long? _maxValueBytesInFlight;
 
-    /// <summary>The largest value that a client may write, in bytes: 1 to 64 MiB, 1 MiB by default. A value of exactly this size is accepted.</summary>
+    /// <summary>The largest value. Raise <c>Kv:Coordination:MaxValueBytes</c> with it. 1 byte to 64 MiB; default 1 MiB.</summary>
     public int MaxValueBytes { get; init; } = 1_048_576;
 
-    /// <summary>The largest JSON document that a client may send, in bytes: 1,024 to 1 MiB, 16 KiB by default.</summary>
+    /// <summary>The largest JSON document that a client may send. 1 KiB to 1 MiB; default 16 KiB.</summary>
     public int MaxDocumentBytes { get; init; } = 16_384;
 
-    /// <summary>
-    /// How many requests to the API may be under way: 1 to 1,000,000, 4,096 by default. More are answered 503 at once. Health and metrics do not count.
-    /// </summary>
+    /// <summary>API requests at once; more get 503. Health checks and metrics always answer. 1 to 1,000,000; default 4,096.</summary>
     public int MaxConcurrentRequests { get; init; } = 4_096;
 
     /// <summary>
-    /// How many bytes of values may be held for requests under way, as they are read from clients and written to them: <see cref="MaxValueBytes"/> to
-    /// 64 GiB; 256 MiB by default, or a 64th of the memory that the process may use where that is less. A request that needs more is answered 503. A body of
-    /// undeclared length counts as one of the largest value.
+    /// Bytes of values held for running requests, in and out; a request that needs more gets 503. A body of unknown length counts as the
+    /// largest value. <see cref="MaxValueBytes"/> to 64 GiB; default 256 MiB, at most 1/64 of memory.
     /// </summary>
     public long MaxValueBytesInFlight
     {
@@ -36,45 +33,41 @@ public sealed record ApiOptions
     private long DefaultBytesInFlight => Math.Max(MaxValueBytes, ProcessMemory.Limit(268_435_456));
 
     /// <summary>
-    /// How many requests to the API a client may send in a second: 1 to 1,000,000; 0, by default, for no limit. A client is an access key or, without
-    /// one, an address. More are answered 429. Each front door counts for itself.
+    /// Rate limit per access key, or per address without a key; more get 429. Each front door counts separately. 0 is no limit. 0 to
+    /// 1,000,000; default 0.
     /// </summary>
     public int ClientRequestsPerSecond { get; init; }
 
     /// <summary>
-    /// How many bytes of values a client may send and get in a second: 1,024 to 64 GiB; 0, by default, for no limit. What a request has too much,
-    /// the client's next one waits for.
+    /// Rate limit per client for values sent and received. An excess counts against its next request. 0 is no limit. 1 KiB to 64 GiB;
+    /// default 0.
     /// </summary>
     public long ClientBytesPerSecond { get; init; }
 
     /// <summary>
-    /// Other origins whose pages may send changes, separated by semicolons, such as <c>https://shop.example</c>. None by default.
-    /// It adds no CORS headers.
+    /// Other origins whose pages may send changes, separated by semicolons, such as <c>https://shop.example</c>. Adds no CORS headers.
     /// </summary>
     public string AllowedOrigins { get; init; } = "";
 
     /// <summary>
-    /// How many connections may be open: 1 to 1,000,000, 20,000 by default. The web server closes those over it. In your own application
-    /// it applies only through <see cref="Hosting.KvKestrelLimits.Apply"/>.
+    /// Open connections; the web server closes further ones. In your own application, call <see cref="Hosting.KvKestrelLimits.Apply"/> for
+    /// it. 1 to 1,000,000; default 20,000.
     /// </summary>
     public int MaxConnections { get; init; } = 20_000;
 
-    /// <summary>How long a readiness check waits for the cluster's answer: over 0 to 60 seconds, 1 second by default.</summary>
+    /// <summary>How long a readiness check waits for the cluster. Above 0 to 60 s; default 1 s.</summary>
     public TimeSpan HealthTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>What a 503 answer names in <c>Retry-After</c>: 1 to 3,600 whole seconds, 1 by default.</summary>
+    /// <summary>The <c>Retry-After</c> of a 503 answer. 1 to 3,600; default 1.</summary>
     public int RetryAfterSeconds { get; init; } = 1;
 
     /// <summary>
-    /// The meters that <c>/metrics</c> shows, by their exact names: at most 64, each of 1 to 255 characters and named once. By default
-    /// <c>OrleansKv</c>, <c>System.Runtime</c> and <c>Microsoft.AspNetCore.Server.Kestrel</c>.
+    /// The meters that <c>/metrics</c> shows. A list replaces the default. At most 64 distinct names of 1 to 255 characters; default
+    /// <c>OrleansKv</c>, <c>System.Runtime</c>, <c>Microsoft.AspNetCore.Server.Kestrel</c>.
     /// </summary>
     public IReadOnlyList<string> Meters { get; init; } = DefaultMeters;
 
-    /// <summary>
-    /// How many series <c>/metrics</c> keeps of one instrument: 1 to 100,000, 1,000 by default. Measurements with further tags go to one
-    /// more series, <c>otel_metric_overflow="true"</c>.
-    /// </summary>
+    /// <summary>Series per metric. Further ones merge into <c>otel_metric_overflow="true"</c>. 1 to 100,000; default 1,000.</summary>
     public int MaxSeriesPerInstrument { get; init; } = 1_000;
 
     /// <summary>Checks every setting against its bounds.</summary>

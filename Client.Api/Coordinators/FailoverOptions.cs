@@ -1,17 +1,15 @@
 namespace OrleansKv.Client.Api.Coordinators;
 
-/// <summary>What a front door of its own does about gateways that do not answer: the section <c>Kv:Failover</c>.</summary>
+/// <summary>How a standalone front door fails over when a gateway does not answer.</summary>
 internal sealed record FailoverOptions
 {
-    /// <summary>
-    /// How long a coordinator may take before another one is asked as well. More than a coordinator takes when a replica does not answer it. 100 ms to 60 s; default 2 s.
-    /// </summary>
+    /// <summary>Time before another coordinator is asked too. Keep it above <c>ReplicaTimeout</c>. 100 ms to 60 s; default 2 s.</summary>
     public TimeSpan AttemptTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long a request that names no time-out may take altogether; not below what the nodes let it take. 100 ms to 10 minutes; default 10 s.</summary>
+    /// <summary>Time for a request without a timeout; at least <c>RequestTimeout</c>. 100 ms to 10 min; default 10 s.</summary>
     public TimeSpan CallTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long the way that did not answer is left out. 100 ms to 10 minutes; default 10 s, after which Orleans has declared dead a silo that does not answer.</summary>
+    /// <summary>How long a route that did not answer is avoided. 100 ms to 10 min; default 10 s.</summary>
     public TimeSpan SuspicionTime { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <exception cref="ArgumentException">A value is out of its bounds; the message names it.</exception>

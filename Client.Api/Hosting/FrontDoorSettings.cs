@@ -3,7 +3,7 @@ using OrleansKv.Security;
 
 namespace OrleansKv.Client.Api.Hosting;
 
-/// <summary>What a front door of its own is configured with: the section <c>Kv</c>. Names of settings are these members' names.</summary>
+/// <summary>The cluster that a standalone front door serves.</summary>
 internal sealed record FrontDoorSettings
 {
     /// <summary>The cluster's name, the same as its nodes have. Default <c>orleanskv</c>.</summary>
@@ -12,7 +12,7 @@ internal sealed record FrontDoorSettings
     /// <summary>The service's name, the same as its nodes have. Default <c>orleanskv</c>.</summary>
     public string ServiceId { get; init; } = "orleanskv";
 
-    /// <summary>The gateways, as <c>host:port</c>, for <see cref="GatewayList.Static"/>; none: 127.0.0.1:30000.</summary>
+    /// <summary>Gateways as <c>host:port</c>, for <c>Static</c>. Names are resolved once, at start. Default 127.0.0.1:30000.</summary>
     public string[] Gateways { get; init; } = [];
 
     /// <summary>Where the list of gateways comes from.</summary>

@@ -1,15 +1,15 @@
 namespace OrleansKv.Client.Api.Hosting;
 
-/// <summary>Where a front door finds the gateways of the cluster.</summary>
+/// <summary>Where a front door finds gateways. <c>Static</c> never learns of new nodes. <c>AdoNet</c> polls every 5 s.</summary>
 internal sealed record GatewaySettings
 {
-    /// <summary>The way. Default <see cref="GatewayList.Static"/>, unless <see cref="Seeds"/> is set.</summary>
+    /// <summary>The discovery method. Default <c>Seeds</c> if seeds are set, else <c>Static</c>.</summary>
     public GatewayList Kind { get; init; } = GatewayList.Static;
 
-    /// <summary>The nodes to ask for gateways: <c>host[:port],...</c>.</summary>
+    /// <summary>The nodes to ask for gateways: <c>host[:port],...</c>. The port is 30000 if left out.</summary>
     public string? Seeds { get; init; }
 
-    /// <summary>How to reach the database, in Npgsql's form, for <see cref="GatewayList.AdoNet"/>. A secret.</summary>
+    /// <summary>The Npgsql connection string that <c>AdoNet</c> requires. A secret.</summary>
     public string? ConnectionString { get; init; }
 
     /// <summary>The settings without the connection string.</summary>

@@ -10,33 +10,26 @@ public sealed record KvCacheOptions
     private static readonly TimeSpan MostTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// The bucket that holds the entries: 1 to 64 of <c>A-Z a-z 0-9 . _ -</c>. The cache makes it one that keeps the last write. Default
-    /// <c>cache</c>; of output caching <c>output-cache</c>.
+    /// The bucket of the entries, which the cache sets to last-write-wins. Output caching uses <c>output-cache</c> instead. 1 to 64 of
+    /// <c>A-Z a-z 0-9 . _ -</c>; default <c>cache</c>.
     /// </summary>
     public string Bucket { get; init; } = "cache";
 
     /// <summary>
-    /// What all keys begin with, so that several applications can share a bucket: at most 256 characters from space to <c>~</c>. Default:
-    /// nothing.
+    /// A prefix of all keys, so that applications can share a bucket. At most 256 printable ASCII characters; default none.
     /// </summary>
     public string KeyPrefix { get; init; } = "";
 
-    /// <summary>
-    /// How long a call waits for the cluster, 10 ms to 1 minute. Default 3 s: a front door asks another node when one has not answered for
-    /// 2 s.
-    /// </summary>
+    /// <summary>How long a call waits. Leave room for a front door's failover after 2 s. 10 ms to 1 min; default 3 s.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// Whether a call fails when the cluster does, or does not answer in time. Default false: then a read finds nothing, a write is left
-    /// out, and the log has a warning once a minute. Set it for sessions: ASP.NET leaves a session alone that it cannot read, but takes one
-    /// that is not found for a new one, and replaces it.
+    /// Whether a failure of the cluster throws. If false, reads miss, writes are skipped, and a warning is logged once a minute. Set it for
+    /// sessions: ASP.NET replaces a session that it does not find. Default false.
     /// </summary>
     public bool ThrowOnFailure { get; init; }
 
-    /// <summary>
-    /// The name of the <see cref="IKvClient"/> to use, as <c>[FromKeyedServices]</c> has it; null, by default: the one without a name.
-    /// </summary>
+    /// <summary>The service key of the <see cref="IKvClient"/> to use. Default the unnamed client.</summary>
     public string? Client { get; init; }
 
     /// <exception cref="ArgumentException">A setting is out of its bounds; the message names it.</exception>

@@ -6,77 +6,77 @@ namespace OrleansKv.Client;
 public sealed record KvClientOptions
 {
     /// <summary>
-    /// Base addresses of front doors, http or https, at most 1,024, tried in turn. Empty by default: then those of <see cref="NodeUrls"/>, and where there are none either,
-    /// <c>http://127.0.0.1:8080</c>. Not used over Orleans.
+    /// Base URLs of front doors, without query or credentials, tried in turn. HTTP only. At most 1,024; default those of
+    /// <see cref="NodeUrls"/>, else <c>http://127.0.0.1:8080</c>.
     /// </summary>
     public IReadOnlyList<Uri> Endpoints { get; init; } = [];
 
     /// <summary>
-    /// The base address of each node's front door, by the node's name; empty by default. When there are any, requests go to a node of their key. Not used over Orleans.
+    /// Each node's base URL by its name. With these, requests go to a replica of their key. HTTP only. At most 1,024; default none.
     /// </summary>
     public IReadOnlyDictionary<string, Uri> NodeUrls { get; init; } = new Dictionary<string, Uri>();
 
     /// <summary>
-    /// The base address of the nodes that <see cref="NodeUrls"/> does not name, with <c>{node}</c> for the node's name, such as <c>http://{node}.kv:8080</c>; null, by default, for none. It
-    /// needs <see cref="Endpoints"/> or <see cref="NodeUrls"/> to read the ring from. Not used over Orleans.
+    /// The URL of nodes missing from <see cref="NodeUrls"/>, such as <c>http://{node}.kv:8080</c>. Needs <see cref="Endpoints"/> or
+    /// <see cref="NodeUrls"/> to read the ring. HTTP only.
     /// </summary>
     public string? NodeUrlTemplate { get; init; }
 
     /// <summary>
-    /// The access key that goes with each request, over HTTP and over Orleans: 32 to 256 printable ASCII characters without spaces. Null, by default:
-    /// none. Take it from a secret store or the environment, not from the source.
+    /// The access key sent with each request. Keep it out of source code. 32 to 256 printable ASCII characters, no spaces; default none.
     /// </summary>
     public string? AccessKey { get; init; }
 
-    /// <summary>How requests go through Orleans; null, by default: they go over HTTP.</summary>
+    /// <summary>Set it to send requests through Orleans instead of HTTP.</summary>
     public KvOrleansOptions? Orleans { get; init; }
 
     /// <summary>
-    /// How long a call may take in all, with its retries and their pauses: 10 ms to 1 hour, 15 s by default. A request's own time-out, with a second for the way, is granted once even when it is longer.
+    /// Total time of a call with its retries. A request's own timeout plus 1 s is granted once, even if longer. 10 ms to 1 hour; default 15
+    /// s.
     /// </summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>
-    /// How long one node or endpoint is waited for: 10 ms to 1 hour, 6 s by default, a second more than the cluster takes by default. For a request with a time-out of its own it is that and a second.
-    /// </summary>
+    /// <summary>Time for one attempt. A request with its own timeout gets that plus 1 s. 10 ms to 1 hour; default 6 s.</summary>
     public TimeSpan AttemptTimeout { get; init; } = TimeSpan.FromSeconds(6);
 
-    /// <summary>How long a connection may take to be made: 10 ms to 5 minutes, 2 s by default. Not used over Orleans, nor with <see cref="CreateHttpHandler"/>.</summary>
+    /// <summary>Time to connect over HTTP, without <see cref="CreateHttpHandler"/>. 10 ms to 5 min; default 2 s.</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How often a request that failed, and may be repeated safely, is repeated: 0 or more. By default there is no limit but <see cref="Timeout"/>. To go on to the next endpoint after one that cannot
-    /// be reached does not count.
+    /// Retries of a request that is safe to repeat. Skipping an unreachable endpoint does not count. At least 0; default no limit but
+    /// <see cref="Timeout"/>.
     /// </summary>
     public int MaxRetries { get; init; } = int.MaxValue;
 
-    /// <summary>The pause before the first retry: 1 ms to 1 minute, 50 ms by default. It doubles with each, and is shortened at random by up to half, so that clients do not come back together.</summary>
+    /// <summary>The first backoff. It doubles with each retry; jitter takes off up to half. 1 ms to 1 min; default 50 ms.</summary>
     public TimeSpan RetryDelay { get; init; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The longest pause before a retry: <see cref="RetryDelay"/> to 1 minute, 2 s by default. What a server asks for is waited for also when it is longer.</summary>
+    /// <summary>The longest backoff, unless the server asks for more. <see cref="RetryDelay"/> to 1 min; default 2 s.</summary>
     public TimeSpan MaxRetryDelay { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>How many requests of a batch run at once: 1 to 1,024, 16 by default.</summary>
+    /// <summary>Requests of a batch that run at once. 1 to 1,024; default 16.</summary>
     public int BatchConcurrency { get; init; } = 16;
 
-    /// <summary>How old the ring may be that requests are routed by: 100 ms to 1 hour, 10 s by default. An answer that tells of a newer one has it read at once, though not twice within a second.</summary>
+    /// <summary>
+    /// How long the ring is cached. An answer that names a newer ring refreshes it, at most once a second. 100 ms to 1 hour; default 10 s.
+    /// </summary>
     public TimeSpan RingRefresh { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>For how long a node or endpoint that could not be reached is asked only when no other is left: 0 to 10 minutes, 5 s by default.</summary>
+    /// <summary>How long an unreachable node or endpoint is tried last. 0 to 10 min; default 5 s.</summary>
     public TimeSpan UnreachableFor { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>The largest value that is sent, in bytes: 1 to 64 MiB, 1 MiB by default, as the cluster's is. A value of exactly this size is sent.</summary>
+    /// <summary>The largest value that is sent. The cluster has its own limits. 1 byte to 64 MiB; default 1 MiB.</summary>
     public int MaxValueBytes { get; init; } = 1_048_576;
 
     /// <summary>
-    /// A file with the certificate of the authority that signs those of the front doors, in PEM: then only its certificates are taken.
-    /// Null, by default: those that the machine trusts. It is read when the client is made. Not used over Orleans, and refused beside
-    /// <see cref="CreateHttpHandler"/>, whose handler decides itself.
+    /// A PEM file with the only root certificate to trust for HTTPS, read once. Not allowed with <see cref="CreateHttpHandler"/>. Default
+    /// the machine's trust store.
     /// </summary>
     public string? AuthorityFile { get; init; }
 
     /// <summary>
-    /// Makes the handler that sends HTTP requests, for a proxy, certificates or credentials; null, by default, for a plain one. It must not follow redirections: 300 is an answer. The client disposes of it.
+    /// Makes the HTTP handler, for a proxy, certificates or credentials. It must not follow redirects: 300 is an answer. The client
+    /// disposes of it. Default a plain handler.
     /// </summary>
     public Func<HttpMessageHandler>? CreateHttpHandler { get; init; }
 

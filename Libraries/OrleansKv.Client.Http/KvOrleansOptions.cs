@@ -6,20 +6,19 @@ namespace OrleansKv.Client;
 public sealed record KvOrleansOptions
 {
     /// <summary>
-    /// The gateway of each node, by the node's name, as <c>host:port</c>: when there are any, a client is kept for each of these nodes, and requests go to a node of their key. Empty by default: then
-    /// all go through the application's own Orleans client.
+    /// Each node's gateway as <c>host:port</c>, by its name. With these, requests go to a replica of their key. Without, they use the
+    /// application's Orleans client. At most 1,024; default none.
     /// </summary>
     public IReadOnlyDictionary<string, string> Gateways { get; init; } = new Dictionary<string, string>();
 
-    /// <summary>The cluster id that the nodes have, for the clients of <see cref="Gateways"/>: 1 to 255 characters, <c>orleanskv</c> by default, as nodes have.</summary>
+    /// <summary>The nodes' cluster id, for <see cref="Gateways"/>. 1 to 255 characters; default <c>orleanskv</c>.</summary>
     public string ClusterId { get; init; } = "orleanskv";
 
-    /// <summary>The service id that the nodes have, for the clients of <see cref="Gateways"/>: 1 to 255 characters, <c>orleanskv</c> by default, as nodes have.</summary>
+    /// <summary>The nodes' service id, for <see cref="Gateways"/>. 1 to 255 characters; default <c>orleanskv</c>.</summary>
     public string ServiceId { get; init; } = "orleanskv";
 
     /// <summary>
-    /// TLS for the clients of <see cref="Gateways"/>, as the nodes have it; null, by default: they use none. It is refused where the
-    /// application's own Orleans client is used instead: that has its own, <c>UseKvTls</c>.
+    /// Mutual TLS for <see cref="Gateways"/>, as in <c>Kv:Tls</c>. The application's own Orleans client takes <c>UseKvTls</c> instead.
     /// </summary>
     public KvTlsOptions? Tls { get; init; }
 }

@@ -4,30 +4,22 @@ using OrleansKv.Client.Requests;
 
 namespace OrleansKv.GrainStorage;
 
-/// <summary>Settings of the grain storage. Those of a storage with a name are the named options of that name.</summary>
+/// <summary>Settings of the grain storage. A named storage uses the named options of the same name.</summary>
 public sealed class KvGrainStorageOptions : IStorageProviderSerializerOptions
 {
     /// <summary>
-    /// The bucket, which the storage makes: 1 to 64 of <c>A-Z a-z 0-9 . _ -</c>, <c>grain-state</c> by default. Applications with different
-    /// service ids can share one.
+    /// The bucket, which the storage creates. Applications with different service ids can share it. 1 to 64 of <c>A-Z a-z 0-9 . _ -</c>;
+    /// default <c>grain-state</c>.
     /// </summary>
     public string Bucket { get; set; } = "grain-state";
 
-    /// <summary>
-    /// For how long a cleared state is remembered as such, so that no older one can take its place: 1 minute to 3,650 days, 30 days by
-    /// default.
-    /// </summary>
+    /// <summary>How long a cleared state is remembered, so that no older one returns. 1 min to 3,650 days; default 30 days.</summary>
     public TimeSpan ClearedStateLifetime { get; set; } = TimeSpan.FromDays(30);
 
-    /// <summary>
-    /// The name of the <see cref="IKvClient"/> to use, as <c>[FromKeyedServices]</c> has it; null, by default: the one without a name.
-    /// </summary>
+    /// <summary>The service key of the <see cref="IKvClient"/> to use. Default the unnamed client.</summary>
     public string? Client { get; set; }
 
-    /// <summary>
-    /// Turns states into bytes. By default it is the service that is registered for the storage's name, or else for all: Orleans registers
-    /// one for JSON.
-    /// </summary>
+    /// <summary>Serializes states. Default the service with the storage's name, else the unnamed one (Orleans' JSON).</summary>
     public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
 
     /// <summary>Checks every setting against its bounds.</summary>

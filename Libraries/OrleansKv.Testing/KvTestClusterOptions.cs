@@ -2,32 +2,25 @@ using OrleansKv.Hosting;
 
 namespace OrleansKv.Testing;
 
-/// <summary>What a test cluster is like.</summary>
+/// <summary>Settings of a test cluster.</summary>
 public sealed record KvTestClusterOptions
 {
-    /// <summary>How many nodes there are, named <c>node-1</c>, <c>node-2</c> and so on: 1 to 16, 3 by default.</summary>
+    /// <summary>The number of nodes, named <c>node-1</c>, <c>node-2</c> and so on. 1 to 16; default 3.</summary>
     public int Nodes { get; init; } = 3;
 
-    /// <summary>
-    /// Whether each node keeps its data on disk, as in production, in a folder that goes with the cluster. False by default: in memory,
-    /// which outlives a node that is killed as a disk does.
-    /// </summary>
+    /// <summary>Whether nodes keep data in a temporary folder. Data in memory also survives a killed node. Default false.</summary>
     public bool OnDisk { get; init; }
 
-    /// <summary>
-    /// Whether each node has the HTTP API at a free port of this machine: see <see cref="KvTestCluster.Urls"/>. False by default.
-    /// </summary>
+    /// <summary>Whether each node serves the HTTP API on a free port: see <see cref="KvTestCluster.Urls"/>. Default false.</summary>
     public bool Http { get; init; }
 
-    /// <summary>Changes the nodes' settings: <c>node => node with { ... }</c>. Null by default: they have the defaults.</summary>
+    /// <summary>Changes the nodes' settings: <c>node => node with { ... }</c>.</summary>
     public Func<KvNodeOptions, KvNodeOptions>? ConfigureNodes { get; init; }
 
-    /// <summary>
-    /// Configures the silo of each node further, by the node's name: for grains and storage of your own. Null by default.
-    /// </summary>
+    /// <summary>Configures each node's silo, by the node's name, for your own grains and storage.</summary>
     public Action<string, ISiloBuilder>? ConfigureSilo { get; init; }
 
-    /// <summary>Says where the nodes log, from warnings on unless it says otherwise. Null by default: nowhere.</summary>
+    /// <summary>Configures where nodes log. The level is warning unless you change it.</summary>
     public Action<ILoggingBuilder>? ConfigureLogging { get; init; }
 
     /// <summary>Checks every setting against its bounds.</summary>

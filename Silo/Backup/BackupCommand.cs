@@ -38,7 +38,7 @@ internal static class BackupCommand
         var target = new Argument<DirectoryInfo>("DIR") { Description = "The directory for the backup: an empty one, or none yet." };
         var data = new Option<DirectoryInfo?>("--data")
         {
-            Description = "The directory with the nodes' data, or that of one node. When left out: data, or data/cluster.",
+            Description = "The data directory of all nodes, or of one. When left out: data or data/cluster, if only one has data.",
         };
         var command = new Command("backup", "Copies the data of all nodes, while they run or not.") { target, data };
         var door = DoorOptions.OfMachine(command);

@@ -5,10 +5,10 @@ namespace OrleansKv.Silo.Serve;
 /// <summary>The access key that the cluster begins with; the same on all nodes.</summary>
 internal sealed record AccessSettings
 {
-    /// <summary>The key. A secret.</summary>
+    /// <summary>A secret key with all rights. 32 to 256 printable ASCII characters, no spaces; default none.</summary>
     public string? AdminKey { get; init; }
 
-    /// <summary>A file that has it, and nothing else.</summary>
+    /// <summary>A file that holds that key. Set only one of the two.</summary>
     public string? AdminKeyFile { get; init; }
 
     /// <summary>Reads it.</summary>

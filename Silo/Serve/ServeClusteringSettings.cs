@@ -3,25 +3,24 @@ using OrleansKv.Seeds;
 
 namespace OrleansKv.Silo.Serve;
 
-/// <summary>How the silos of a cluster find each other.</summary>
+/// <summary>
+/// How nodes discover each other: on one machine (<c>Localhost</c>), through seed nodes, or in PostgreSQL (<c>AdoNet</c>).
+/// </summary>
 internal sealed record ServeClusteringSettings
 {
-    /// <summary>The way. Default <see cref="SiloClustering.Localhost"/>, unless <see cref="Seeds"/> is set.</summary>
+    /// <summary>The discovery method. Default <c>Seeds</c> if seeds are set, else <c>Localhost</c>.</summary>
     public SiloClustering Kind { get; init; } = SiloClustering.Localhost;
 
-    /// <summary>The nodes to ask for the addresses of the others, with their silo ports: <c>host[:port],...</c>.</summary>
+    /// <summary>Seed nodes with their silo ports, as one text: <c>host[:port],...</c>. 1 to 64 seeds; default none.</summary>
     public string? Seeds { get; init; }
 
-    /// <summary>Tells clusters of one machine apart, for <see cref="SiloClustering.Localhost"/>: the same on all nodes of a cluster, by custom the silo port of the first; 1 to 65,535, default 11,111.</summary>
+    /// <summary>Tells <c>Localhost</c> clusters apart. The same on all nodes of one. 1 to 65535; default 11111.</summary>
     public int PrimaryPort { get; init; } = 11_111;
 
-    /// <summary>
-    /// The directory in which the nodes list themselves, for <see cref="SiloClustering.Localhost"/>; null: one of this user's, by the
-    /// cluster's name and <see cref="PrimaryPort"/>.
-    /// </summary>
+    /// <summary>Where <c>Localhost</c> nodes list their addresses. Default chosen by user, cluster id and primary port.</summary>
     public string? Directory { get; init; }
 
-    /// <summary>How to reach the database, in Npgsql's form, for <see cref="SiloClustering.AdoNet"/>. A secret.</summary>
+    /// <summary>The Npgsql connection string that <c>AdoNet</c> requires. A secret.</summary>
     public string? ConnectionString { get; init; }
 
     /// <exception cref="ArgumentException"><see cref="Seeds"/> is not of its form.</exception>

@@ -24,11 +24,11 @@ internal static class ServeCommand
         };
         var withParent = new Option<bool>(WithParent) { Hidden = true };
         var run = new Option<string>(Run) { Hidden = true };
-        var name = Flag("--name", "The node's name, the same after every restart.");
-        var members = Flag("--members", "The nodes that the cluster begins with: name[/zone[/weight]],... The same on all nodes.");
-        var seeds = Flag("--seeds", "Nodes to ask for the addresses of the others: host[:port],... The port is 11111 when left out.");
-        var address = Flag("--address", "Where the node listens, and others reach it: host[:port]. HTTP is at port 8080 there.");
-        var data = Flag("--data", "The directory for the node's data; data when left out.");
+        var name = Flag("--name", "Kv:Node:Name: the node's name, the same after every restart.");
+        var members = Flag("--members", "Kv:Members: the initial nodes, as name[/zone[/weight]],... The same on all nodes.");
+        var seeds = Flag("--seeds", "Kv:Clustering:Seeds: seed nodes, as host[:port],... The port is 11111 when left out.");
+        var address = Flag("--address", "The advertised host[:silo-port]. By default the node also binds there, with HTTP at port 8080.");
+        var data = Flag("--data", "Kv:Store:Directory: where the node keeps its data; data when left out.");
         var command = new Command(Name, "Runs one node of a cluster of several processes, until it is told to stop.")
         {
             settings, name, members, seeds, address, data, withParent, run,

@@ -12,16 +12,16 @@ using OrleansKv.Versioning;
 
 namespace OrleansKv.Silo.Serve;
 
-/// <summary>What <c>serve</c> is configured with: the section <c>Kv</c>. Names of settings are these members' names.</summary>
+/// <summary>The cluster's identity, the same on all nodes.</summary>
 internal sealed record ServeSettings
 {
-    /// <summary>The cluster's name, the same on all its nodes and front doors: 1 to 150 characters. Default <c>orleanskv</c>.</summary>
+    /// <summary>Orleans' cluster id. Front doors need the same. 1 to 150 characters; default <c>orleanskv</c>.</summary>
     public string ClusterId { get; init; } = "orleanskv";
 
-    /// <summary>The name under which Orleans keeps reminders and grain states, the same for the life of the cluster: 1 to 150 characters. Default <c>orleanskv</c>.</summary>
+    /// <summary>Orleans' service id. Never change it. 1 to 150 characters; default <c>orleanskv</c>.</summary>
     public string ServiceId { get; init; } = "orleanskv";
 
-    /// <summary>The nodes that the cluster begins with, the same on all of them for good; see <see cref="MembersText"/>.</summary>
+    /// <summary>The nodes that the cluster begins with: <c>name[/zone[/weight]],...</c>. Never change it. Required.</summary>
     public string Members { get; init; } = "";
 
     /// <summary>This node.</summary>

@@ -4,14 +4,13 @@ using OrleansKv.Versioning;
 
 namespace OrleansKv.DataTypes;
 
-/// <summary>Limits and settings of values that merge by themselves. Limits bind clients, never repairs.</summary>
+/// <summary>Limits of CRDTs: counters, registers, sets and maps. They bind clients, never repairs.</summary>
 public sealed record DataTypeOptions
 {
     /// <summary>
-    /// So long at least an operation that is sent again counts once, unless nodes were cut off from each other for longer. 1 s to 1 day;
-    /// default 10 minutes. A node takes more where requests may last, or clocks differ, for so long: <see
-    /// cref="CoordinationOptions.MaxRequestTimeout"/>, <see cref="CoordinationOptions.RequestTimeout"/> and <see
-    /// cref="VersioningOptions.MaxClockDrift"/> together are the least.
+    /// How long a retried operation counts once, unless a partition lasts longer. A node uses at least the sum of
+    /// <see cref="CoordinationOptions.MaxRequestTimeout"/>, <see cref="CoordinationOptions.RequestTimeout"/> and
+    /// <see cref="VersioningOptions.MaxClockDrift"/>. 1 s to 1 day; default 10 min.
     /// </summary>
     public TimeSpan Remember { get; init; } = TimeSpan.FromMinutes(10);
 
@@ -21,7 +20,7 @@ public sealed record DataTypeOptions
     /// <summary>The longest element of a set, and the longest name of a field, in bytes as UTF-8. 1 to 900; default 512.</summary>
     public int MaxElementBytes { get; init; } = 512;
 
-    /// <summary>How many maps may stand in each other. 1 to 32; default 8.</summary>
+    /// <summary>How deeply maps may nest. 1 to 32; default 8.</summary>
     public int MaxDepth { get; init; } = 8;
 
     /// <summary>Elements and fields that one request may change. 1 to 100,000; default 1,000.</summary>

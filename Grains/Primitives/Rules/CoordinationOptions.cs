@@ -7,30 +7,30 @@ public sealed record CoordinationOptions
 {
     private readonly long? _maxRequestBytesInFlight;
 
-    /// <summary>No call to a replica is waited for longer than this. 1 ms to 10 s; default 1 s.</summary>
+    /// <summary>Timeout of a call to a replica. 1 ms to 10 s; default 1 s.</summary>
     public TimeSpan ReplicaTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a request may take when it does not say. 1 ms to <see cref="MaxRequestTimeout"/>; default 5 s.</summary>
+    /// <summary>Timeout of a request that names none. 1 ms to <see cref="MaxRequestTimeout"/>; default 5 s.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>The longest time that a request may ask for. Up to 10 minutes; default 60 s.</summary>
+    /// <summary>The longest timeout that a request may name. 1 ms to 10 min; default 60 s.</summary>
     public TimeSpan MaxRequestTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>The largest value that a client may write, in bytes. 1 to 64 MiB; default 1 MiB.</summary>
+    /// <summary>The largest value. Front doors and clients have their own limit. 1 byte to 64 MiB; default 1 MiB.</summary>
     public int MaxValueBytes { get; init; } = 1024 * 1024;
 
     /// <summary>The longest media type that a client may give a value, in characters. 1 to 4,096; default 1,024.</summary>
     public int MaxContentTypeLength { get; init; } = 1024;
 
-    /// <summary>The longest time that a value may be given to live. 1 s to 36,500 days; default 3,650 days.</summary>
+    /// <summary>The longest time to live (TTL). 1 s to 36,500 days; default 3,650 days.</summary>
     public TimeSpan MaxTtl { get; init; } = TimeSpan.FromDays(3_650);
 
     /// <summary>Client requests that a node runs at once; more are refused. 1 to 1,000,000; default 4,096.</summary>
     public int MaxConcurrentRequests { get; init; } = 4_096;
 
     /// <summary>
-    /// Bytes of the values that those requests write; requests that would write more are refused. <see cref="MaxValueBytes"/> to 64 GiB; default 256 MiB, or a 64th of the memory that the
-    /// process may use where that is less.
+    /// Bytes that running requests may write; more are refused. <see cref="MaxValueBytes"/> to 64 GiB; default 256 MiB, at most 1/64 of
+    /// memory.
     /// </summary>
     public long MaxRequestBytesInFlight
     {
@@ -40,45 +40,45 @@ public sealed record CoordinationOptions
     }
 
     /// <summary>
-    /// Calls of a node's coordinators that one node may leave unanswered, beyond which it is not asked; nor is it beyond <see cref="MaxRequestBytesInFlight"/> bytes of values
-    /// in them. 1 to 1,000,000; default 32,768.
+    /// Unanswered calls above which a node is not asked. <see cref="MaxRequestBytesInFlight"/> limits their bytes. A call is forgotten
+    /// after 10 s. 1 to 1,000,000; default 32,768.
     /// </summary>
     public int MaxUnansweredCalls { get; init; } = 32_768;
 
     /// <summary>
-    /// Read repairs that a node runs at once; more are skipped and counted, and so are all while the node runs more than half of the requests
-    /// that it may. 1 to 100,000; default 256.
+    /// Read repairs at once; more are skipped. All are skipped above half of <see cref="MaxConcurrentRequests"/>. 1 to 100,000; default
+    /// 256.
     /// </summary>
     public int MaxConcurrentReadRepairs { get; init; } = 256;
 
-    /// <summary>A replica is never called slow, and so never hedged, before this time has passed. 100 µs to 10 s; default 10 ms.</summary>
+    /// <summary>The shortest wait for a slow replica before a hedged read asks another. 100 µs to 10 s; default 10 ms.</summary>
     public TimeSpan HedgeAfterAtLeast { get; init; } = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>The share of reads for which others may be asked, a fallback or all home replicas, because a home replica is slow. 0, for none, to 1; default 0.05.</summary>
+    /// <summary>The share of reads that may be hedged. 0 to 1; default 0.05.</summary>
     public double MaxHedgedShare { get; init; } = 0.05;
 
     /// <summary>
-    /// How long a home replica whose place a fallback took may lack what that one got: so long its answers decide no sloppy read while too few of the others have answered, and one may. 0, for not at all, to 10 minutes;
-    /// default 10 s.
+    /// How long a home replica may lack the writes that a fallback took for it. Meanwhile sloppy reads also wait for other replicas that
+    /// may still answer. 0 to 10 min; default 10 s.
     /// </summary>
     public TimeSpan CatchUpTime { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>After how many answers of a node what is known of its latency is made anew; nothing is before the first so many. 8 to 65,536; default 256.</summary>
+    /// <summary>Answers after which a node's latency is estimated again. 8 to 65,536; default 256.</summary>
     public int LatencyWindow { get; init; } = 256;
 
-    /// <summary>
-    /// Of keys whose values have at least so many bytes together, as far as is known, one home replica is asked for the value and the others for digests.
-    /// 0, for all keys, to 2,147,483,647, for none; default 4 KiB.
-    /// </summary>
+    /// <summary>From this size, one replica sends the value and the others send digests. 0 to 2,147,483,647; default 4 KiB.</summary>
     public int DigestReadFromBytes { get; init; } = 4 * 1024;
 
-    /// <summary>How old a node's copy of a bucket's properties, or of the access keys, may grow before it reads them again. 100 ms to 1 hour; default 5 s.</summary>
+    /// <summary>How long a node caches bucket properties and access keys. 100 ms to 1 hour; default 5 s.</summary>
     public TimeSpan BucketRefreshInterval { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>Buckets whose properties a node keeps in memory. 1 to 1,000,000; default 10,000.</summary>
     public int MaxCachedBuckets { get; init; } = 10_000;
 
-    /// <summary>The properties of a bucket that has none of its own. Default: N 3, R and W a quorum, siblings, eventual.</summary>
+    /// <summary>
+    /// Properties of a bucket that has none. Set its parts, such as the replication factor <c>DefaultBucket:N=2</c> or
+    /// <c>DefaultBucket:R:Kind=one</c>. N is lower in a smaller cluster. Default N 3, R and W quorum, siblings, eventual.
+    /// </summary>
     public BucketProperties DefaultBucket { get; init; } = new(3, QuorumSize.Quorum, QuorumSize.Quorum, Versioning.ConflictPolicy.Siblings, Consistency.Eventual);
 
     /// <summary>The properties of a bucket that has none of its own in a cluster of that many nodes: one of fewer than N keeps a replica on each.</summary>

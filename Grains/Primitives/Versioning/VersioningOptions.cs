@@ -3,7 +3,7 @@ using OrleansKv.Configuration;
 
 namespace OrleansKv.Versioning;
 
-/// <summary>Limits and settings of versions.</summary>
+/// <summary>Limits of version vectors (vector clocks) and siblings. Sibling limits bind clients, never repairs.</summary>
 public sealed record VersioningOptions
 {
     /// <summary>The highest <see cref="MaxVectorEntries"/>.</summary>
@@ -24,30 +24,24 @@ public sealed record VersioningOptions
     /// <summary>The longest <see cref="MaxClockDrift"/>.</summary>
     public static readonly TimeSpan MaxClockDriftLimit = TimeSpan.FromDays(1);
 
-    /// <summary>Entries of a key's version vector that a write leaves; the oldest beyond are dropped. 1 to 100; default 10.</summary>
+    /// <summary>Entries in a key's version vector. A write prunes the oldest. 1 to 100; default 10.</summary>
     public int MaxVectorEntries { get; init; } = 10;
 
-    /// <summary>
-    /// Single dots beyond the vector that a write leaves in a key's context, those of siblings not counted, and that the
-    /// context returned to a writer has. 1 to 100; default 8.
-    /// </summary>
+    /// <summary>Dots outside the vector that a context keeps, not counting those of siblings. 1 to 100; default 8.</summary>
     public int MaxSingleDots { get; init; } = 8;
 
-    /// <summary>Siblings above which a client's write is refused unless it replaces some; repair is not limited. 1 to 10,000; default 100.</summary>
+    /// <summary>Siblings at which a write that would add another is refused. 1 to 10,000; default 100.</summary>
     public int MaxSiblings { get; init; } = 100;
 
-    /// <summary>
-    /// Bytes of a key's sibling values from which a client's write is refused unless it replaces some; repair is not
-    /// limited. 1 to 64 MiB; default 16 MiB.
-    /// </summary>
+    /// <summary>The same limit for the total size of a key's siblings. 1 byte to 64 MiB; default 16 MiB.</summary>
     public int MaxSiblingBytes { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>How far ahead of the own clock another node's timestamp is followed. Above 0 to 1 day; default 1 minute.</summary>
+    /// <summary>How far ahead of its own clock a node follows another's timestamp. Above 0 to 1 day; default 1 min.</summary>
     public TimeSpan MaxClockDrift { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// The secret that context tokens are signed with, the same on every node: empty (the default), or 16 characters or
-    /// more. When empty it is derived from the cluster's name, which finds accidents but not forgery. Never logged.
+    /// The secret that signs context tokens, the same on every node. If empty, it is derived from the cluster's name, which detects
+    /// accidents but not forgery. At least 16 characters; default empty.
     /// </summary>
     public string ContextSecret { get; init; } = "";
 

@@ -3,7 +3,7 @@ using OrleansKv.Pacing;
 
 namespace OrleansKv.Handoff;
 
-/// <summary>How fallbacks keep writes for nodes that cannot be reached, and hand them over.</summary>
+/// <summary>Hinted handoff keeps writes for an unreachable node, the target. The last three settings govern ring changes.</summary>
 public sealed record HandoffOptions
 {
     private static readonly TimeSpan DefaultMaxRetryInterval = TimeSpan.FromSeconds(16);
@@ -11,23 +11,22 @@ public sealed record HandoffOptions
     private readonly TimeSpan? _maxRetryInterval;
 
     /// <summary>
-    /// Bytes of values for which hints are kept for one target. What is over it is kept as well, since it was acknowledged, but found again only by a
-    /// look through what the node holds when the others are delivered (<see cref="SweepInterval"/>). 1 KiB to 1 TiB; default 1 GiB.
+    /// Data with hints for one target. Further writes are kept too, and a sweep finds them. 1 KiB to 1 TiB; default 1 GiB.
     /// </summary>
     public long MaxBytesPerTarget { get; init; } = 1L << 30;
 
     /// <summary>
-    /// The age from which a hint is not listed any more while its target is away; its copy is kept, and found by a look through the store when the target is back. It is less than the time after which deleted keys are forgotten, so that no
-    /// hint brings one back. 1 s to 30 days; default 3 hours.
+    /// Age at which a hint is dropped while its target is away. A sweep still finds the data. Must be below <c>Reaping:Grace</c>, so that
+    /// no deleted key returns. 1 s to 30 days; default 3 hours.
     /// </summary>
     public TimeSpan MaxAge { get; init; } = TimeSpan.FromHours(3);
 
-    /// <summary>How often a node looks whether the target of its hints is back. 100 ms to 1 hour; default 1 s.</summary>
+    /// <summary>How often a node checks whether a target is back. 100 ms to 1 hour; default 1 s.</summary>
     public TimeSpan RetryInterval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The longest time until a hint is sent again that its target did not take: it begins with <see cref="RetryInterval"/> and doubles each time. <see cref="RetryInterval"/> to 1 hour;
-    /// default 16 s, or <see cref="RetryInterval"/> where that is more.
+    /// The longest backoff for a hint that its target did not take. <see cref="RetryInterval"/> to 1 hour; default 16 s, at least
+    /// <see cref="RetryInterval"/>.
     /// </summary>
     public TimeSpan MaxRetryInterval
     {
@@ -38,34 +37,33 @@ public sealed record HandoffOptions
 
     private TimeSpan LongestRetry => RetryInterval > DefaultMaxRetryInterval ? RetryInterval : DefaultMaxRetryInterval;
 
-    /// <summary>How often a node looks through what it holds for copies that are kept for others and have no hint. 1 s to 1 hour; default 10 s.</summary>
+    /// <summary>Time between sweeps, which find other nodes' data that has no hint. 1 s to 1 hour; default 10 s.</summary>
     public TimeSpan SweepInterval { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Hints on their way to one target at once. 1 to 1,024; default 16.</summary>
     public int MaxConcurrent { get; init; } = 16;
 
-    /// <summary>Bytes of values on their way to one target at once, unless a single key has more. 64 KiB to 1 GiB; default 4 MiB.</summary>
+    /// <summary>Data in flight to one target. A larger key travels alone. 64 KiB to 1 GiB; default 4 MiB.</summary>
     public long MaxBytesInFlight { get; init; } = 4 << 20;
 
     /// <summary>
-    /// Bytes of values that are handed over to one target in a second, while clients wait no longer than usual; a write counts as 8 KiB at least. 64 KiB to
-    /// 64 GiB; default 4 MiB for each core, and 8 MiB at least.
+    /// Rate limit for one target. A write counts as at least 8 KiB. 64 KiB to 64 GiB; default 4 MiB per core, at least 8 MiB.
     /// </summary>
     public long BytesPerSecond { get; init; } = BackgroundPace.UsualBytesPerSecond;
 
-    /// <summary>The most by which handing over is slowed down while clients wait longer than usual. 1 (never) to 1,000; default 16.</summary>
+    /// <summary>The largest factor by which handoff slows down while client latency is high. 1 to 1,000; default 16.</summary>
     public double MaxSlowdown { get; init; } = 16;
 
     /// <summary>
-    /// How long a node keeps what it is no home replica of any more, after all that are have it: so long a mistake can be undone without moving it back. 0 to 30 days; default 10 s.
+    /// How long a node keeps data after a rebalance has moved it, so that an undo need not move it back. 0 to 30 days; default 10 s.
     /// </summary>
     public TimeSpan DropDelay { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The time after which a node that is down is removed from the ring without anybody's command; null, the default, for never. 10 minutes to 365 days.</summary>
+    /// <summary>Downtime after which a node is removed from the ring automatically. 10 min to 365 days; default never.</summary>
     public TimeSpan? RemoveAfter { get; init; }
 
     /// <summary>
-    /// The share of the members that may be removed without anybody's command within <see cref="RemoveAfter"/>; one may be in any case. Where more are down, something else is wrong than machines. Above 0, to 0.5; default 0.1.
+    /// The share of members that may be removed automatically within <see cref="RemoveAfter"/>. One always may. 0.001 to 0.5; default 0.1.
     /// </summary>
     public double MaxRemovedShare { get; init; } = 0.1;
 

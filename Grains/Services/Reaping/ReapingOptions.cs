@@ -2,17 +2,18 @@ using OrleansKv.Configuration;
 
 namespace OrleansKv.Reaping;
 
-/// <summary>When keys that were deleted or have expired are forgotten.</summary>
+/// <summary>When tombstones and expired keys are removed for good.</summary>
 public sealed record ReapingOptions
 {
     /// <summary>
-    /// So long after its deletion or expiry a key is kept at least. It is longer than <see cref="Handoff.HandoffOptions.MaxAge"/>, and must be longer than the clocks of nodes differ.
-    /// 1 s to 365 days; default 1 day.
+    /// The least time that a deleted or expired key is kept. Must exceed <c>Handoff:MaxAge</c> and the clock skew between nodes. 1 s to 365
+    /// days; default 1 day.
     /// </summary>
     public TimeSpan Grace { get; init; } = TimeSpan.FromDays(1);
 
     /// <summary>
-    /// All nodes must say twice, at least so long apart, that they hold nothing else of a key. It must be longer than a message between two nodes can be on its way. 1 s to 1 day; default 1 minute.
+    /// Time between the two confirmations that no node holds another version. Must exceed the longest message delay. 1 s to 1 day; default
+    /// 1 min.
     /// </summary>
     public TimeSpan ConfirmedFor { get; init; } = TimeSpan.FromMinutes(1);
 
@@ -20,15 +21,14 @@ public sealed record ReapingOptions
     public TimeSpan Interval { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Keys of one range that are looked at in a round; twice as many after each round that finds so many, up to
-    /// <see cref="MaxConfirmed"/>. 1 to 100,000; default 1,000.
+    /// Keys of a range that one round checks. Doubles after each full round, up to <see cref="MaxConfirmed"/>. 1 to 100,000; default 1,000.
     /// </summary>
     public int MaxKeysPerRange { get; init; } = 1_000;
 
-    /// <summary>Keys that wait for their second confirmation on a node; more have to wait for the first. 1 to 1,000,000; default 20,000.</summary>
+    /// <summary>Keys per node that may wait for their second confirmation. 1 to 1,000,000; default 20,000.</summary>
     public int MaxConfirmed { get; init; } = 20_000;
 
-    /// <summary>No call of a round is waited for longer. 1 ms to 10 s; default 5 s.</summary>
+    /// <summary>Timeout of each call. 1 ms to 10 s; default 5 s.</summary>
     public TimeSpan CallTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>Checks every value.</summary>

@@ -5,27 +5,26 @@ namespace OrleansKv.Storage.Log;
 /// <summary>Settings of a log store.</summary>
 public sealed record LogStoreOptions : NodeStoreOptions
 {
-    /// <summary>When the log is synced; default <see cref="FsyncPolicy.Always"/>.</summary>
+    /// <summary>When the log is synced: <c>Always</c>, <c>Never</c>, or an <c>Interval</c> up to 1 hour. Default <c>Always</c>.</summary>
     public FsyncPolicy Fsync { get; init; } = FsyncPolicy.Always;
 
-    /// <summary>Bytes of a segment, preallocated; a larger record gets a segment of its own size. 4 KiB to 1 GiB; default 64 MiB.</summary>
+    /// <summary>The preallocated size of a segment. A larger record gets its own. 4 KiB to 1 GiB; default 64 MiB.</summary>
     public int SegmentBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>
-    /// Share of the bytes in full segments that must be live, that is of the newest record of a key: while it is less, the segment
-    /// with the least share is rewritten. 0 to 0.9; default 0.5. At 0, only segments with nothing live in them are removed.
+    /// Compaction runs while less than this share of full segments is live. At 0, only dead segments go. 0 to 0.9; default 0.5.
     /// </summary>
     public double CompactionLiveShare { get; init; } = 0.5;
 
-    /// <summary>Bytes that compaction reads and writes in a second at most. 64 KiB to 64 GiB; default 64 MiB.</summary>
+    /// <summary>Rate limit for compaction and index snapshots. 64 KiB to 64 GiB; default 64 MiB.</summary>
     public long CompactionBytesPerSecond { get; init; } = 64 * 1024 * 1024;
 
-    /// <summary>How often the store looks for something to compact. 10 ms to one hour; default 1 s.</summary>
+    /// <summary>How often the store looks for something to compact. 10 ms to 1 hour; default 1 s.</summary>
     public TimeSpan MaintenanceInterval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The least bytes of full segments between two index snapshots; large snapshots come further apart. An opening reads the
-    /// snapshot and later segments; a store with less is read and verified whole. 4 KiB to 1 TiB; default 16 MiB.
+    /// The least log between index snapshots; large ones come further apart. A start reads the snapshot and the log after it. 4 KiB to 1
+    /// TiB; default 16 MiB.
     /// </summary>
     public long SnapshotAfterBytes { get; init; } = 16 * 1024 * 1024;
 

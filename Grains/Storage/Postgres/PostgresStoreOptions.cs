@@ -7,36 +7,30 @@ namespace OrleansKv.Storage.Postgres;
 /// <summary>Settings of a store in PostgreSQL.</summary>
 public sealed partial record PostgresStoreOptions : NodeStoreOptions
 {
-    /// <summary>
-    /// How to reach the database, in Npgsql's form (<c>Host=...;Username=...;Password=...;Database=...</c>). A secret: it is in no message and no log.
-    /// It must lead to the database itself or to a pooler that keeps a session to one server connection.
-    /// </summary>
+    /// <summary>The Npgsql connection string, a secret. A pooler in between must use session mode. Required.</summary>
     public required string ConnectionString { get; init; }
 
     /// <summary>
-    /// What the name of each node's schema begins with: 1 to 20 of <c>a-z 0-9 _</c>, not beginning with a digit or <c>pg_</c>;
-    /// default <c>kv_</c>. Clusters that share a database need different ones.
+    /// The prefix of each node's schema. Clusters that share a database need different ones. It must not begin with a digit or <c>pg_</c>.
+    /// 1 to 20 of <c>a-z 0-9 _</c>; default <c>kv_</c>.
     /// </summary>
     public string SchemaPrefix { get; init; } = "kv_";
 
     /// <summary>Connections that read, beside the one that writes. 1 to 1,000; default 8.</summary>
     public int PoolSize { get; init; } = 8;
 
-    /// <summary>How long a connection may take, waiting for one of the pool included. Whole seconds, 1 s to 5 min; default 5 s.</summary>
+    /// <summary>Time to get a connection, also from the pool, in whole seconds. 1 s to 5 min; default 5 s.</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a statement may take, waiting for locks included. 100 ms to 10 min; default 10 s.</summary>
     public TimeSpan CommandTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>
-    /// For how long what failed for a passing reason is tried again. One that has begun is not cut short, so that an operation takes
-    /// this and the two time-outs at most. 0 to 10 min; default 10 s.
-    /// </summary>
+    /// <summary>How long transient failures are retried. The last attempt may add both timeouts. 0 to 10 min; default 10 s.</summary>
     public TimeSpan RetryTime { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// True to acknowledge writes when they are on the server's disk, and on its synchronous standbys where it has any. False: a crash of
-    /// the server may take back what was acknowledged last, and the store begins a new epoch after every loss of its connection. Default true.
+    /// Whether writes wait for the server's disk and its synchronous standbys. If false, a server crash can lose acknowledged writes, and
+    /// each lost connection begins a new epoch. Default true.
     /// </summary>
     public bool SynchronousCommit { get; init; } = true;
 

@@ -1,6 +1,6 @@
 namespace OrleansKv.Ring;
 
-/// <summary>What the ring depends on besides its members. Every node of a cluster uses the same values, fixed when the cluster is made.</summary>
+/// <summary>The consistent hashing ring. The same on every node. Never change these after the cluster's first start.</summary>
 public sealed record RingParameters
 {
     /// <summary>The largest number of vnode tokens per unit of weight.</summary>
@@ -12,7 +12,7 @@ public sealed record RingParameters
     /// <summary>The largest number of members for which <see cref="LoadBound"/> is the bound.</summary>
     public const int TightMembers = 200;
 
-    /// <summary>The number of key ranges, a power of two from <see cref="KeySpace.MinKeyRanges"/> to <see cref="KeySpace.MaxKeyRanges"/>. Default 128.</summary>
+    /// <summary>The number of key ranges (partitions), a power of two. 8 to 65,536; default 128.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The value is out of bounds.</exception>
     public int KeyRanges
     {
@@ -22,7 +22,7 @@ public sealed record RingParameters
             : throw new ArgumentOutOfRangeException(nameof(KeyRanges), value, $"A power of two from {KeySpace.MinKeyRanges} to {KeySpace.MaxKeyRanges}.");
     } = 128;
 
-    /// <summary>The number of vnode tokens per unit of weight, 1 to <see cref="MaxTokensPerWeight"/>. Default 64.</summary>
+    /// <summary>Vnode tokens per unit of a node's weight. 1 to 1,024; default 64.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The value is out of bounds.</exception>
     public int TokensPerWeight
     {
@@ -33,8 +33,8 @@ public sealed record RingParameters
     } = 64;
 
     /// <summary>
-    /// The most home replicas a node takes, as a multiple of its fair share (rounded up), 1 to <see cref="MaxLoadBound"/>, in a ring of at most <see cref="TightMembers"/> members; see
-    /// <see cref="LoadBoundOf"/> for larger ones. Default 1.1. A tighter bound moves more data on a membership change.
+    /// The most that a node holds, as a multiple of its fair share. Lower values balance better and move more data. Above 200 members it
+    /// grows by 0.1 per factor of ten. 1 to 2; default 1.1.
     /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">The value is out of bounds.</exception>
     public double LoadBound

@@ -1,31 +1,23 @@
 namespace OrleansKv.Security;
 
 /// <summary>
-/// TLS between the processes of a cluster: nodes, front doors and clients that come through Orleans. Each shows a certificate, and takes
-/// only those of the same authority. Files are read again when they change.
+/// Mutual TLS (mTLS) between nodes, front doors and Orleans clients. Set it on all of them or on none. Changed files are reloaded.
 /// </summary>
 public sealed record KvTlsOptions
 {
-    /// <summary>
-    /// The file with this process's certificate, in PEM, DER or PFX, and with those between it and the authority, if there are any.
-    /// </summary>
+    /// <summary>This process's certificate file with all intermediates, in PEM, DER or PFX. Required.</summary>
     public string Certificate { get; init; } = "";
 
-    /// <summary>The file with the certificate's private key, in PEM; null or empty when the key is in the same file.</summary>
+    /// <summary>The private key's PEM file, if the key is not in the certificate file.</summary>
     public string? Key { get; init => field = string.IsNullOrEmpty(value) ? null : value; }
 
-    /// <summary>The password of the key or the PFX file; null: none. A secret.</summary>
+    /// <summary>The password of the key or the PFX file. A secret.</summary>
     public string? Password { get; init; }
 
-    /// <summary>
-    /// The file with the certificate of the authority that signs those of the cluster, in PEM. It may have several: all are taken.
-    /// </summary>
+    /// <summary>A PEM file with the trusted certificate authorities, roots or intermediates. Required.</summary>
     public string Authority { get; init; } = "";
 
-    /// <summary>
-    /// A DNS name that each certificate of the cluster must have, for an authority that also signs those of others; null, by default, or
-    /// empty: any of its certificates is taken.
-    /// </summary>
+    /// <summary>A DNS name that every certificate must have, if the authority also signs for others. Wildcards do not count.</summary>
     public string? Name { get; init => field = string.IsNullOrEmpty(value) ? null : value; }
 
     /// <summary>The settings without the password.</summary>
