@@ -9,7 +9,8 @@ using OrleansKv.Infra.Yaml;
 namespace OrleansKv.Infra.Observability;
 
 /// <summary>What watches a cluster, held against what a cluster has.</summary>
-public sealed partial class ObservabilityTests(RunningCluster cluster) : IClassFixture<RunningCluster>
+[Collection(nameof(RunningCluster))]
+public sealed partial class ObservabilityTests(RunningCluster cluster)
 {
     private const string Folder = "infra/observability";
 
@@ -26,7 +27,7 @@ public sealed partial class ObservabilityTests(RunningCluster cluster) : IClassF
         Assert.True(queries.Count > 30);
         Assert.All(queries, query => Assert.Empty(MetricNames.Problems(query, cluster.Metrics)));
         Assert.Equal("label_values(kv_members, cluster)", Assert.Single(Dashboard.List("templating.list"), static variable => variable.Text("type") == "query").Text("query.query"));
-        Assert.Contains("kv_members", cluster.Metrics.Keys);
+        Assert.Contains(cluster.Metrics, static metric => metric.Name == "kv_members");
         Assert.All(queries, static query => Assert.Contains("cluster=\"$cluster\"", query, StringComparison.Ordinal));
     }
 
@@ -44,15 +45,6 @@ public sealed partial class ObservabilityTests(RunningCluster cluster) : IClassF
     [InlineData("sum by (node) (kv_members)", "there is no label node")]
     [InlineData("kv_members{kv_status=\"down\"}", "there is no label kv_status")]
     public void A_misspelt_name_is_found(string query, string problem) => Assert.Equal(problem, Assert.Single(MetricNames.Problems(query, cluster.Metrics)));
-
-    [Fact]
-    public void The_documented_metrics_are_those_that_exist()
-    {
-        var documented = MetricNames.Documented.SelectMany(static row => row.Names).ToList();
-
-        Assert.Empty(documented.Except(cluster.Metrics.Keys));
-        Assert.Empty(cluster.Metrics.Keys.Where(static name => name.StartsWith("kv_", StringComparison.Ordinal)).Except(documented));
-    }
 
     [Fact]
     public void Every_alert_has_a_name_of_its_own_a_severity_and_a_summary()

@@ -1,33 +1,22 @@
 using System.Diagnostics.Metrics;
-using System.Reflection;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Clustering;
-using OrleansKv.Client.Api.Metrics;
-using OrleansKv.Security;
+using OrleansKv.Infra.Reference;
 using OrleansKv.Silo.Up;
-using OrleansKv.Telemetry;
 
 namespace OrleansKv.Infra.Observability;
 
 /// <summary>A cluster of one node that is asked what it really has: its instruments and its endpoints.</summary>
 public sealed class RunningCluster : IAsyncLifetime
 {
-    private readonly Lock _lock = new();
-    private readonly Dictionary<string, string> _metrics = new(StringComparer.Ordinal);
     private ServiceProvider? _watch;
     private UpApplication? _up;
 
-    /// <summary>The metrics of the meters that are shown unless configured otherwise, by their names in Prometheus, with their types.</summary>
-    public IReadOnlyDictionary<string, string> Metrics
-    {
-        get
-        {
-            lock (_lock) return _metrics.ToDictionary();
-        }
-    }
+    /// <summary>The metrics that <c>/metrics</c> can show by default.</summary>
+    public IReadOnlyList<Metric> Metrics { get; private set; } = [];
 
     /// <summary>A client of the node.</summary>
     public HttpClient Http { get; } = new();
@@ -37,22 +26,12 @@ public sealed class RunningCluster : IAsyncLifetime
         _up = await UpApplication.StartAsync(new UpSettings(1, 0, StoreSettings.Memory), CancellationToken.None);
         Http.BaseAddress = new Uri(_up.Url);
         // Also the instruments of what this node does not do.
-        foreach (var type in new[] { typeof(KvMetrics).Assembly, typeof(ApiOptions).Assembly, typeof(RenewedCertificate).Assembly }.SelectMany(static assembly => assembly.GetTypes()).Where(static type => type is { ContainsGenericParameters: false } && HasInstruments(type)))
-            RuntimeHelpers.RunClassConstructor(type.TypeHandle);
+        foreach (var type in Product.Types.Where(MayHaveInstruments)) RuntimeHelpers.RunClassConstructor(type.TypeHandle);
         // And of a process with a clustering database, which is not asked here.
         _watch = new ServiceCollection().AddLogging().AddSingleton(TimeProvider.System).AddClusteringWatch("Host=127.0.0.1;Database=kv").BuildServiceProvider();
         Assert.Single(_watch.GetServices<IHostedService>());
 
-        var shown = new ApiOptions().Meters;
-        using var listener = new MeterListener
-        {
-            InstrumentPublished = (instrument, _) =>
-            {
-                if (!shown.Contains(instrument.Meter.Name) || InstrumentKind.Of(instrument) is not { } kind) return;
-                lock (_lock) _metrics[PrometheusNames.OfMetric(instrument.Name, instrument.Unit, kind)] = kind.Type;
-            },
-        };
-        listener.Start();
+        Metrics = Metric.AllOf(new ApiOptions().Meters);
     }
 
     public async Task DisposeAsync()
@@ -62,8 +41,14 @@ public sealed class RunningCluster : IAsyncLifetime
         await _up!.DisposeAsync();
     }
 
-    /// <summary>Those that hold instruments, and those named after them, which may only make some that are asked for their values.</summary>
-    private static bool HasInstruments(Type type) =>
-        type.Name.EndsWith("Metrics", StringComparison.Ordinal)
-        || type.GetFields(BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic).Any(static field => typeof(Instrument).IsAssignableFrom(field.FieldType));
+    /// <summary>Static classes, and types that hold an instrument directly or in a wrapper.</summary>
+    private static bool MayHaveInstruments(Type type) => !type.ContainsGenericParameters
+        && (type is { IsAbstract: true, IsSealed: true }
+            || type.GetFields(Product.Declared).Any(static field => IsInstrument(field.FieldType)));
+
+    private static bool IsInstrument(Type type) => type.IsAssignableTo(typeof(Instrument))
+        || type.GetConstructors().Any(static made => made.GetParameters().Any(static each => each.ParameterType == typeof(Meter)));
 }
+
+[CollectionDefinition(nameof(RunningCluster))]
+public sealed class RunningClusterUsers : ICollectionFixture<RunningCluster>;

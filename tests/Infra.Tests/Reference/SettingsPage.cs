@@ -1,0 +1,121 @@
+using System.Text.RegularExpressions;
+
+namespace OrleansKv.Infra.Reference;
+
+/// <summary>Generates settings.md from the options classes.</summary>
+internal static class SettingsPage
+{
+    private const string Introduction = """
+        A node (`kv serve`) and a standalone front door read .NET configuration once, at start. An unknown `Kv:` setting, or a value
+        out of bounds, stops the start with an error. There are three ways to give a setting:
+
+        | source | example |
+        |---|---|
+        | command line | `--Kv:Gossip:FanOut=3` |
+        | environment | `Kv__Gossip__FanOut=3` |
+        | `appsettings.json` | `{ "Kv": { "Gossip": { "FanOut": 3 } } }` |
+
+        Earlier rows override later ones. Write sizes in bytes, and durations as `[days.]hh:mm:ss[.fff]`: 250 ms is `00:00:00.250`.
+        Number the entries of a list: `:0`, `:1` and so on. Bounds are inclusive. "Memory" is what the process may use.
+
+        `kv up` takes environment variables for `Kv:Api` and the tuning sections. It refuses those for the cluster's identity,
+        `Node`, `Clustering`, `Tls`, `Store` and `Access`.
+        """;
+
+    private static readonly string[] Libraries =
+    [
+        "KvClientOptions", "KvOrleansOptions", "KvCacheOptions", "KvGrainStorageOptions", "KvTestClusterOptions",
+        "NodeStoreOptions", "LogStoreOptions", "PostgresStoreOptions",
+    ];
+
+    // Most are read by .NET or OpenTelemetry, so the product has no member to describe them on.
+    private static readonly (string Name, string Default, string Meaning)[] Variables =
+    [
+        ("KV_URL", "`http://127.0.0.1:8080`", "The cluster for data commands without `--url`."),
+        ("KV_KEY", "none", "The access key itself, for commands without `--key-file`."),
+        ("KV_CA", "the machine's trust store", "The certificate authority's file, for commands without `--ca`."),
+        ("KV_POSTGRES", "none", "The connection string for `kv up --store postgres`."),
+        ("KV_SILO", "the tool's own", "The node program that `kv cluster up` starts."),
+        ("KV_CLIENT_API", "the tool's own", "The front door program that `kv cluster up` starts."),
+        ("KV_COMMAND", "`kv`", "The tool's name in its messages, for wrapper scripts."),
+        ("NO_COLOR", "none", "Any value turns colours off."),
+        ("ASPNETCORE_URLS", "`http://127.0.0.1:8080`", "Where API, health checks and metrics listen. `https://` needs a certificate."),
+        ("Kestrel__Certificates__Default__Path", "none", "The HTTPS certificate with all intermediates, in PEM, DER or PFX."),
+        ("Kestrel__Certificates__Default__KeyPath", "none", "Its private key in PEM, if not in the same file."),
+        ("Kestrel__Certificates__Default__Password", "none", "The password of the key or the PFX file."),
+        ("Kestrel__Certificates__Default__Subject", "none",
+            "Instead of `Path`, a certificate in the machine's store. Goes with `Store`, `Location` and `AllowInvalid`."),
+        ("OTEL_EXPORTER_OTLP_ENDPOINT", "none", "The OpenTelemetry collector. A signal without an address is not sent."),
+        ("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "none", "The address for traces, over HTTP with its path. Likewise `METRICS` and `LOGS`."),
+        ("OTEL_TRACES_EXPORTER", "`otlp`", "`none` sends no traces. Likewise `METRICS` and `LOGS`."),
+        ("OTEL_EXPORTER_OTLP_PROTOCOL", "`grpc`", "Or `http/protobuf`, usually on port 4318."),
+        ("OTEL_SERVICE_NAME", "`orleanskv`", "The service's name."),
+        ("OTEL_RESOURCE_ATTRIBUTES", "none", "More attributes. `service.instance.id` is the node's name unless set."),
+        ("OTEL_TRACES_SAMPLER", "all requests", "`traceidratio` with `OTEL_TRACES_SAMPLER_ARG=0.01` traces one in a hundred."),
+        ("OTEL_SDK_DISABLED", "false", "`true` sends nothing."),
+    ];
+
+    /// <summary>Every setting on the page.</summary>
+    public static IEnumerable<Setting> All => Node.Union(FrontDoor).Concat(InCode).SelectMany(SettingsOf);
+
+    private static IEnumerable<Section> Node => SectionsOf("Kv", Product.TypeNamed("ServeSettings"));
+
+    private static IEnumerable<Section> FrontDoor => SectionsOf("Kv", Product.TypeNamed("FrontDoorSettings"));
+
+    private static IEnumerable<Section> InCode => Libraries.Select(static name => new Section(name, Product.TypeNamed(name)));
+
+    public static Page Generate()
+    {
+        var page = new Page("Settings");
+        page.Add(Introduction, "## Node");
+        AddSections(page, Node);
+        var shared = Page.Code(FrontDoor.Intersect(Node).Select(static section => section.Name));
+        page.Add("## Standalone front door", $"It also takes these sections of a node: {shared}.");
+        AddSections(page, FrontDoor.Except(Node));
+        AddVariables(page);
+        page.Add("## Libraries", """
+            Set these options in C#. The store options are for a node that you host yourself. Its `KvNodeOptions` has the tuning sections
+            above as properties, and also `Members`, `Joining` for a node that joins later, and `Merges` for your own merge functions.
+            """);
+        AddSections(page, InCode);
+        return page;
+    }
+
+    private static void AddSections(Page page, IEnumerable<Section> sections)
+    {
+        foreach (var section in sections)
+        {
+            page.Add($"### {section.Name}", Product.SummaryOf(section.Type));
+            page.AddTable(
+                ["setting", "default", "bounds", "meaning"],
+                SettingsOf(section).Select(row => new[] { NameOf(section, row), row.Default, row.Bounds, row.Meaning }));
+        }
+    }
+
+    private static void AddVariables(Page page)
+    {
+        var constants = Product.Types.SelectMany(static type => type.GetFields(Product.Declared)).Where(static field => field.IsLiteral)
+            .Select(static field => field.GetRawConstantValue()).OfType<string>();
+        var missing = constants.Where(static text => Regex.IsMatch(text, "^(KV|OTEL)_[A-Z_]+$"))
+            .Except(Variables.Select(static variable => variable.Name)).ToList();
+        Assert.True(missing.Count == 0, $"Add {Page.Code(missing)} to {nameof(SettingsPage)}.{nameof(Variables)}.");
+        page.Add("## Environment variables");
+        page.AddTable(
+            ["variable", "default", "meaning"], Variables.Select(static row => new[] { $"`{row.Name}`", row.Default, row.Meaning }));
+    }
+
+    private static string NameOf(Section section, Setting setting) =>
+        $"`{(Libraries.Contains(section.Name) ? "" : $"{section.Name}:")}{setting.Property.Name}`"
+        + (setting.Property.PropertyType.IsAssignableTo(typeof(IEnumerable<string>)) ? " (list)" : "");
+
+    private static IEnumerable<Section> SectionsOf(string name, Type type) => Setting.AllOf(type).Where(IsSection)
+        .SelectMany(setting => SectionsOf($"{name}:{setting.Property.Name}", setting.Property.PropertyType)).Prepend(new(name, type));
+
+    private static IEnumerable<Setting> SettingsOf(Section section) =>
+        Setting.AllOf(section.Type).Where(setting => Libraries.Contains(section.Name) || !IsSection(setting));
+
+    private static bool IsSection(Setting setting) =>
+        Product.Types.Contains(setting.Property.PropertyType) && setting.Property.PropertyType.GetConstructor([]) is not null;
+
+    private sealed record Section(string Name, Type Type);
+}
