@@ -7,7 +7,11 @@ using OrleansKv.Client.Api.Health;
 using OrleansKv.Client.Api.Listing;
 using OrleansKv.Client.Api.Plans;
 using OrleansKv.Client.Api.Repair;
+using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
+using OrleansKv.Membership;
 using OrleansKv.Ring;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Client.Api;
 
@@ -16,10 +20,10 @@ namespace OrleansKv.Client.Api;
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     Converters =
     [
-        typeof(QuorumSizeConverter), typeof(ConflictPolicyConverter), typeof(DataTypeConverter), typeof(ConsistencyConverter),
-        typeof(NodeStatusConverter),
-        typeof(ReplicaStateConverter), typeof(MemberStatusConverter), typeof(TtlConverter),
-        typeof(NodeRoleConverter), typeof(RingChangeKindConverter), typeof(RingPlanStatusConverter), typeof(MovePhaseConverter),
+        typeof(QuorumSizeConverter), typeof(TtlConverter), typeof(EnumConverter<ConflictPolicy>), typeof(EnumConverter<DataType>),
+        typeof(EnumConverter<Consistency>), typeof(EnumConverter<NodeStatus>), typeof(EnumConverter<ReplicaState>),
+        typeof(EnumConverter<MemberStatus>), typeof(EnumConverter<NodeRole>), typeof(EnumConverter<RingChangeKind>),
+        typeof(EnumConverter<RingPlanStatus>), typeof(EnumConverter<MovePhase>),
     ])]
 [JsonSerializable(typeof(BucketDocument))]
 [JsonSerializable(typeof(BucketsDocument))]

@@ -1,4 +1,4 @@
-using OrleansKv.Client.Api.Access;
+using OrleansKv.Client.Api.Routing;
 using OrleansKv.Configuration;
 
 namespace OrleansKv.Client.Api;

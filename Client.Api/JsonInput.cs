@@ -17,43 +17,48 @@ internal static class JsonInput
         new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true, MaxDepth = MaxDepth };
 
     /// <summary>Reads an object in which no field is given twice, in whatever case it is written.</summary>
-    public static bool TryRead(ReadOnlyMemory<byte> bytes, [NotNullWhen(true)] out JsonDocument? document, [NotNullWhen(false)] out string? problem)
+    public static JsonElement ReadObject(ReadOnlyMemory<byte> bytes)
     {
-        if (!TryParse(bytes, out document, out problem)) return false;
-        problem = document.RootElement.ValueKind != JsonValueKind.Object ? "The body must be a JSON object."
-            : FindTwice(document.RootElement, StringComparer.OrdinalIgnoreCase) is { } twice ? $"The field '{twice}' is given twice."
-            : null;
-        if (problem is null) return true;
-        document.Dispose();
-        document = null;
-        return false;
+        var root = Parse(bytes);
+        if (root.ValueKind != JsonValueKind.Object) throw new BadInputException("The body must be a JSON object.");
+        var twice = FindTwice(root, StringComparer.OrdinalIgnoreCase);
+        return twice is null ? root : throw new BadInputException($"The field '{twice}' is given twice.");
     }
 
     /// <summary>Reads a document of any kind, all of whose text is valid.</summary>
-    public static bool TryParse(
-        ReadOnlyMemory<byte> bytes, [NotNullWhen(true)] out JsonDocument? document, [NotNullWhen(false)] out string? problem)
+    public static JsonElement Parse(ReadOnlyMemory<byte> bytes)
     {
-        (document, problem) = (null, null);
-        var utf8 = Utf8Of(bytes);
+        var utf8 = Utf8Of(bytes).Span;
         try
         {
-            document = JsonDocument.Parse(utf8, Options);
+            var root = JsonElement.Parse(utf8, Options);
+            return IsText(root) ? root : throw new BadInputException("The body has text that is not valid Unicode: save it as UTF-8.");
         }
         catch (JsonException exception)
         {
-            problem = bytes.IsEmpty ? "The body is empty; it must be a JSON object."
-                : IsTooDeep(utf8.Span) ? $"The body has lists and objects in more than {MaxDepth} levels."
-                : string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"The body is not well-formed JSON: see line {exception.LineNumber + 1}, at byte {exception.BytePositionInLine + 1}.");
+            throw new BadInputException(bytes.IsEmpty ? "The body is empty; it must be a JSON object."
+                : IsTooDeep(utf8) ? $"The body has lists and objects in more than {MaxDepth} levels."
+                : $"The body is not well-formed JSON: see line {exception.LineNumber + 1}, at byte {exception.BytePositionInLine + 1}.");
+        }
+    }
+
+    /// <summary>Runs a reader for a caller that reports bad input in its own way, such as a command.</summary>
+    public static bool Try<T>(Func<T> read, [NotNullWhen(true)] out T? value, [NotNullWhen(false)] out string? problem) where T : class
+    {
+        try
+        {
+            (value, problem) = (read(), null);
+            return true;
+        }
+        catch (BadInputException bad)
+        {
+            (value, problem) = (null, bad.Message);
             return false;
         }
-
-        if (IsText(document.RootElement)) return true;
-        document.Dispose();
-        (document, problem) = (null, "The body has text that is not valid Unicode: save it as UTF-8.");
-        return false;
     }
+
+    /// <summary>The text of a string; null for any other value.</summary>
+    public static string? TextOf(JsonElement value) => value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 
     /// <summary>
     /// A whole number, also one in quotation marks, with zeros behind the point or with an exponent, as spreadsheets and scripts write it.

@@ -12,16 +12,22 @@ internal static class JsonText
     public static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Answers 200 with a document.</summary>
-    public static async Task WriteAsync<T>(HttpContext context, T document, JsonTypeInfo<T> type)
+    public static Task WriteAsync<T>(HttpContext context, T document, JsonTypeInfo<T> type)
     {
         var body = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(body, Options))
             JsonSerializer.Serialize(json, document, type);
-        context.Response.Headers.ContentType = "application/json";
+        return SendAsync(context, body.WrittenMemory, "application/json");
+    }
+
+    /// <summary>Sends JSON that no cache may keep.</summary>
+    public static async Task SendAsync(HttpContext context, ReadOnlyMemory<byte> body, string mediaType)
+    {
+        context.Response.Headers.ContentType = mediaType;
         context.Response.Headers.CacheControl = "no-store";
-        context.Response.ContentLength = body.WrittenCount;
+        context.Response.ContentLength = body.Length;
         context.Response.Headers.XContentTypeOptions = "nosniff";
         if (!HttpMethods.IsHead(context.Request.Method))
-            await context.Response.BodyWriter.WriteAsync(body.WrittenMemory, CancellationToken.None);
+            await context.Response.BodyWriter.WriteAsync(body, CancellationToken.None);
     }
 }

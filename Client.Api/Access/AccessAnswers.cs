@@ -29,9 +29,6 @@ internal sealed class AccessAnswers(ICoordinators coordinators, ClusterGrains gr
     /// <summary>What a caller without a key is told; null: nothing yet.</summary>
     private volatile Known? _anyone;
 
-    /// <summary>True while there are certainly no keys: then that is all that a request costs.</summary>
-    public bool AreOff => _anyone is { Answer.State: AccessState.Off } known && time.GetElapsedTime(known.At) < Fresh;
-
     /// <summary>The key with a text, if it is known here to be in force.</summary>
     public AccessKey? KeyOf(string? text) =>
         text is not null && _anyone is { Answer.State: AccessState.On } && _keys.TryGetValue(AccessKeyText.HashOf(text), out var known)

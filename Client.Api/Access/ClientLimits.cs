@@ -48,9 +48,9 @@ internal sealed class ClientLimits(ApiOptions options, TimeProvider time)
     }
 
     /// <summary>Takes bytes off the budget of a request's client, if it has one. They have gone their way already.</summary>
-    public void Spend(HttpContext context, long bytes)
+    public void Spend(ClientBudget? budget, long bytes)
     {
-        if (bytes <= 0 || options.ClientBytesPerSecond == 0 || context.Features.Get<ClientBudget>() is not { } budget)
+        if (bytes <= 0 || options.ClientBytesPerSecond == 0 || budget is null)
             return;
         var cost = (long)((double)bytes / options.ClientBytesPerSecond * time.TimestampFrequency);
         Take(ref budget.BytesUntil, cost, time.GetTimestamp(), long.MaxValue);

@@ -1,10 +1,9 @@
-using System.Globalization;
 using System.Runtime.InteropServices;
 using OrleansKv.Backup;
+using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Objects;
 using OrleansKv.Client.Api.Problems;
-using OrleansKv.Client.Api.Routing;
 
 namespace OrleansKv.Client.Api.Backup;
 
@@ -20,15 +19,9 @@ internal sealed class RestoreEndpoint(ClusterGrains grains, FrontDoorAdmission a
     /// <summary>POST.</summary>
     public async Task PostAsync(HttpContext context)
     {
-        if (await problems.RefuseQueryAsync(context))
-            return;
         if (context.Request.GetTypedHeaders().ContentType?.MediaType.Equals(MediaType, StringComparison.OrdinalIgnoreCase) != true)
-        {
-            await problems.WriteAsync(
-                context, ProblemKind.UnsupportedMediaType, $"The body must be records of a backup, with Content-Type: {MediaType}.");
-            return;
-        }
-
+            throw new BadInputException(
+                $"The body must be records of a backup, with Content-Type: {MediaType}.", ProblemKind.UnsupportedMediaType);
         BodyReader.SetServerLimit(context, 2L * MaxBytes);
         using var room = admission.Reserve(BodyReader.MostBytes(context.Request, MaxBytes));
         if (room is null)
@@ -37,18 +30,8 @@ internal sealed class RestoreEndpoint(ClusterGrains grains, FrontDoorAdmission a
                 context, ProblemKind.Overloaded, "The front door holds as many bytes as it may. Nothing was stored: try again later.");
             return;
         }
-        await StoreAsync(context);
-    }
-
-    private async Task StoreAsync(HttpContext context)
-    {
-        if (await BodyReader.ReadAsync(context.Request, MaxBytes, context.RequestAborted) is not { } records)
-        {
-            await problems.WriteAsync(context, ProblemKind.ValueTooLarge, string.Create(CultureInfo.InvariantCulture,
-                $"The body is larger than the {MaxBytes} bytes that are allowed."));
-            return;
-        }
-
+        var records = await BodyReader.ReadAsync(context.Request, MaxBytes, context.RequestAborted)
+            ?? throw BodyReader.TooLarge("body", MaxBytes);
         if (await grains.Restore.RestoreAsync(new BackupRecords(ImmutableCollectionsMarshal.AsImmutableArray(records))).AsTask().WaitAsync(context.RequestAborted) is { } error)
             await problems.WriteAsync(context, error);
         else

@@ -11,34 +11,17 @@ namespace OrleansKv.Client.Api.Buckets;
 internal sealed class BucketEndpoints(ICoordinators coordinators, JsonBody json, ProblemWriter problems)
 {
     /// <summary>GET.</summary>
-    public async Task GetAsync(HttpContext context)
-    {
-        if (!TryReadTarget(context, out var bucket, out var problem))
-        {
-            await problems.WriteAsync(context, ProblemKind.InvalidArgument, problem);
-            return;
-        }
-        await AnswerAsync(context, await coordinators.GetBucketAsync(bucket, context.RequestAborted));
-    }
+    public async Task GetAsync(HttpContext context) =>
+        await AnswerAsync(context, await coordinators.GetBucketAsync(BucketOf(context), context.RequestAborted));
 
     /// <summary>PUT: replaces all properties; a field that is left out takes the cluster's default.</summary>
     public async Task PutAsync(HttpContext context)
     {
-        if (!TryReadTarget(context, out var bucket, out var problem)
-            || !RequestHeaders.TryCheckDocument(context.Request.Headers, "the properties of a bucket", out problem))
-        {
-            await problems.WriteAsync(context, ProblemKind.InvalidArgument, problem);
-            return;
-        }
-        if (await json.ReadAsync(context) is not { } body)
-            return;
-
+        var bucket = BucketOf(context);
+        RequestHeaders.CheckDocument(context.Request.Headers, "the properties of a bucket");
+        var body = await json.ReadAsync(context);
         var cluster = await coordinators.AskAsync((IClusterGrain cluster, CancellationToken _) => cluster.GetClusterAsync(), context.RequestAborted);
-        if (!BucketReader.TryRead(body, cluster.Defaults, out var properties, out problem))
-        {
-            await problems.WriteAsync(context, ProblemKind.InvalidArgument, problem);
-            return;
-        }
+        var properties = BucketReader.Read(body, cluster.Defaults);
         properties = properties with { KeepsConflictUnderKeys = context.Request.Headers.ContainsKey("X-Kv-Keep-Conflict") };
         await AnswerAsync(context, await coordinators.PutBucketAsync(bucket, properties, context.RequestAborted));
     }
@@ -50,16 +33,10 @@ internal sealed class BucketEndpoints(ICoordinators coordinators, JsonBody json,
         _ => throw new InvalidOperationException("The coordinator answered with neither properties nor an error."),
     };
 
-    private static bool TryReadTarget(HttpContext context, out string bucket, out string problem)
+    private static string BucketOf(HttpContext context)
     {
-        var known = RawPath.Of(context).TryGetBucket(out var name, out var reason);
-        if (known && !QueryReader.IsEmpty(context.Request.QueryString.Value))
-        {
-            known = false;
-            reason = "A bucket takes no query parameters.";
-        }
-        bucket = name ?? "";
-        problem = reason ?? "";
-        return known;
+        var bucket = RawPath.Of(context).GetBucket();
+        if (!QueryReader.IsEmpty(context.Request.QueryString.Value)) throw new BadInputException("A bucket takes no query parameters.");
+        return bucket;
     }
 }

@@ -5,14 +5,12 @@ using OrleansKv.Membership;
 
 namespace OrleansKv.Client.Api.Cluster;
 
-/// <summary>Answers questions about the cluster. Query parameters are refused: there are none.</summary>
+/// <summary>Answers questions about the cluster.</summary>
 internal sealed class ClusterEndpoints(ICoordinators coordinators, ProblemWriter problems)
 {
     /// <summary>The cluster as the answering node sees it, and what all nodes say in a few numbers.</summary>
     public async Task GetClusterAsync(HttpContext context)
     {
-        if (await problems.RefuseQueryAsync(context))
-            return;
         var view = await coordinators.AskAsync((IClusterGrain cluster, CancellationToken _) => cluster.GetNodesAsync(), context.RequestAborted);
         await JsonText.WriteAsync(context, ClusterDocument.Of(view), ApiJson.Default.ClusterDocument);
     }
@@ -20,8 +18,6 @@ internal sealed class ClusterEndpoints(ICoordinators coordinators, ProblemWriter
     /// <summary>The nodes alone, with what each of them says.</summary>
     public async Task GetNodesAsync(HttpContext context)
     {
-        if (await problems.RefuseQueryAsync(context))
-            return;
         var view = await coordinators.AskAsync((IClusterGrain cluster, CancellationToken _) => cluster.GetNodesAsync(), context.RequestAborted);
         await JsonText.WriteAsync(context, NodesDocument.Of(view), ApiJson.Default.NodesDocument);
     }
@@ -29,8 +25,6 @@ internal sealed class ClusterEndpoints(ICoordinators coordinators, ProblemWriter
     /// <summary>The ring as the answering node computes it.</summary>
     public async Task GetRingAsync(HttpContext context)
     {
-        if (await problems.RefuseQueryAsync(context))
-            return;
         var view = await coordinators.AskAsync((IClusterGrain cluster, CancellationToken _) => cluster.GetRingAsync(), context.RequestAborted);
         await JsonText.WriteAsync(context, view, ApiJson.Default.RingView);
     }
@@ -38,13 +32,7 @@ internal sealed class ClusterEndpoints(ICoordinators coordinators, ProblemWriter
     /// <summary>A key's preference list and what each home replica holds.</summary>
     public async Task LocateAsync(HttpContext context)
     {
-        if (await problems.RefuseQueryAsync(context))
-            return;
-        if (!RawPath.Of(context).TryGetKey(out var key, out var problem))
-        {
-            await problems.WriteAsync(context, ProblemKind.InvalidArgument, problem);
-            return;
-        }
+        var key = RawPath.Of(context).GetKey();
         var result = await coordinators.AskAsync((IClusterGrain cluster, CancellationToken cancellation) => cluster.LocateAsync(key, cancellation), context.RequestAborted);
         if (result.Error is not null)
             await problems.WriteAsync(context, result.Error);

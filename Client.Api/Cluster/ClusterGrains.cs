@@ -47,3 +47,6 @@ internal sealed class ClusterGrains(IGrainFactory grains, Lanes lanes)
         }
     }
 }
+
+/// <summary>The cluster has no silo that could take the call.</summary>
+internal sealed class ClusterUnavailableException(string message, Exception? innerException) : Exception(message, innerException);

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using OrleansKv.Access;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Clustering;
@@ -71,3 +72,8 @@ internal sealed class HealthEndpoints(
 
     private static Task AnswerAsync(HttpContext context, HealthDocument document) => JsonText.WriteAsync(context, document, ApiJson.Default.HealthDocument);
 }
+
+/// <summary>What a health check that passes answers.</summary>
+/// <param name="Status"><c>ok</c>, or <c>degraded</c>: requests are served, but something that an operator should see to is amiss.</param>
+/// <param name="Reason">What is amiss; null when nothing is.</param>
+internal sealed record HealthDocument(string Status, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Reason = null);

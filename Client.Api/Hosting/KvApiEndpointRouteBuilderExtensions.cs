@@ -1,5 +1,4 @@
 using OrleansKv.Access;
-using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Access.Hot;
 using OrleansKv.Client.Api.Access.Keys;
 using OrleansKv.Client.Api.Backup;
@@ -36,25 +35,25 @@ public static class KvApiEndpointRouteBuilderExtensions
         MapRawRoutes(group, routes.ServiceProvider);
 
         var cluster = routes.ServiceProvider.GetRequiredService<ClusterEndpoints>();
-        Map(AccessNeed.AdministerCluster, "/v1/cluster", Get, cluster.GetClusterAsync);
-        Map(AccessNeed.AdministerCluster, "/v1/cluster/nodes", Get, cluster.GetNodesAsync);
-        Map(AccessNeed.Key, "/v1/cluster/ring", Get, cluster.GetRingAsync);
+        MapAdmin("/v1/cluster", Get, cluster.GetClusterAsync);
+        MapAdmin("/v1/cluster/nodes", Get, cluster.GetNodesAsync);
+        Map(AccessNeed.Key, "/v1/cluster/ring", Get, WithoutQuery(cluster.GetRingAsync));
 
         var repair = routes.ServiceProvider.GetRequiredService<RepairEndpoints>();
-        Map(AccessNeed.AdministerCluster, "/v1/cluster/repair", Get, repair.GetAsync);
+        MapAdmin("/v1/cluster/repair", Get, repair.GetAsync);
         Map(AccessNeed.AdministerCluster, "/v1/cluster/repair", Post, repair.StartAsync);
-        Map(AccessNeed.AdministerCluster, "/v1/cluster/anti-entropy/pause", Post, repair.PauseAsync);
-        Map(AccessNeed.AdministerCluster, "/v1/cluster/anti-entropy/resume", Post, repair.ResumeAsync);
+        MapAdmin("/v1/cluster/anti-entropy/pause", Post, repair.PauseAsync);
+        MapAdmin("/v1/cluster/anti-entropy/resume", Post, repair.ResumeAsync);
 
         var restore = routes.ServiceProvider.GetRequiredService<RestoreEndpoint>();
-        Map(AccessNeed.AdministerCluster, "/v1/cluster/restore", Post, restore.PostAsync);
+        MapAdmin("/v1/cluster/restore", Post, restore.PostAsync);
 
         var plans = routes.ServiceProvider.GetRequiredService<PlanEndpoints>();
-        Map(AccessNeed.AdministerCluster, "/v1/cluster/plans", Get, plans.ListAsync);
-        Map(AccessNeed.AdministerCluster, "/v1/cluster/plans", Post, plans.StageAsync);
-        Map(AccessNeed.AdministerCluster, "/v1/cluster/plans/{id}", Get, plans.GetAsync);
-        Map(AccessNeed.AdministerCluster, "/v1/cluster/plans/{id}", Delete, plans.CancelAsync);
-        Map(AccessNeed.AdministerCluster, "/v1/cluster/plans/{id}/commit", Post, plans.CommitAsync);
+        MapAdmin("/v1/cluster/plans", Get, plans.ListAsync);
+        MapAdmin("/v1/cluster/plans", Post, plans.StageAsync);
+        MapAdmin("/v1/cluster/plans/{id}", Get, plans.GetAsync);
+        MapAdmin("/v1/cluster/plans/{id}", Delete, plans.CancelAsync);
+        MapAdmin("/v1/cluster/plans/{id}/commit", Post, plans.CommitAsync);
 
         var health = routes.ServiceProvider.GetRequiredService<HealthEndpoints>();
         Map(AccessNeed.Nothing, "/health/startup", Get, health.StartupAsync);
@@ -64,9 +63,9 @@ public static class KvApiEndpointRouteBuilderExtensions
         Map(AccessNeed.AdministerCluster, "/metrics", Get, routes.ServiceProvider.GetRequiredService<MetricsEndpoint>().GetAsync);
 
         var keys = routes.ServiceProvider.GetRequiredService<KeyEndpoints>();
-        Map(AccessNeed.AdministerCluster, "/v1/keys", Get, keys.ListAsync);
-        Map(AccessNeed.AdministerCluster, "/v1/keys", Post, keys.AddAsync);
-        Map(AccessNeed.AdministerCluster, "/v1/keys/{id}", Delete, keys.WithdrawAsync);
+        MapAdmin("/v1/keys", Get, keys.ListAsync);
+        MapAdmin("/v1/keys", Post, keys.AddAsync);
+        MapAdmin("/v1/keys/{id}", Delete, keys.WithdrawAsync);
         Map(AccessNeed.AdministerCluster, "/v1/cluster/hot", Get, routes.ServiceProvider.GetRequiredService<HotKeys>().GetAsync);
 
         Map(AccessNeed.Nothing, KvDocument.Path, Get, routes.ServiceProvider.GetRequiredService<KvDocument>().GetAsync);
@@ -81,6 +80,9 @@ public static class KvApiEndpointRouteBuilderExtensions
         }
         return group;
 
+        void MapAdmin(string pattern, string[] methods, RequestDelegate handler) =>
+            Map(AccessNeed.AdministerCluster, pattern, methods, WithoutQuery(handler));
+
         void Map(AccessNeed need, string pattern, string[] methods, RequestDelegate handler)
         {
             group.MapFor(need, pattern, methods, handler);
@@ -94,6 +96,11 @@ public static class KvApiEndpointRouteBuilderExtensions
     /// <param name="routes">The application, with <see cref="MapKvApi"/>, which the page asks.</param>
     public static void MapKvPage(this IEndpointRouteBuilder routes) =>
         PageEndpoints.Map(routes.MapGroup("").WithMetadata(new ApiRoute(), new RouteNeed(AccessNeed.Nothing)).ExcludeFromDescription());
+
+    private static RequestDelegate WithoutQuery(RequestDelegate handler) => context =>
+        QueryReader.IsEmpty(context.Request.QueryString.Value)
+            ? handler(context)
+            : throw new BadInputException("This resource takes no query parameters.");
 
     /// <summary>
     /// Routes with a bucket or a key. They are chosen by the raw target, so routing does not match
@@ -114,7 +121,7 @@ public static class KvApiEndpointRouteBuilderExtensions
         Map(AccessNeed.List, "/v1/buckets/{bucket}/keys", Get, lists.GetKeysAsync, RawRoute.Keys);
         Map(AccessNeed.Bucket, "/v1/buckets/{bucket}", Get, buckets.GetAsync, RawRoute.Bucket);
         Map(AccessNeed.AdministerBucket, "/v1/buckets/{bucket}", Put, buckets.PutAsync, RawRoute.Bucket);
-        Map(AccessNeed.Read, "/v1/cluster/locate/{bucket}/{key}", Get, cluster.LocateAsync, RawRoute.Locate);
+        Map(AccessNeed.Read, "/v1/cluster/locate/{bucket}/{key}", Get, WithoutQuery(cluster.LocateAsync), RawRoute.Locate);
 
         void Map(AccessNeed need, string pattern, string[] methods, RequestDelegate handler, RawRoute route) =>
             group.MapFor(need, pattern, methods, handler).WithMetadata(new RawRouteMetadata(route), new SuppressMatchingMetadata());

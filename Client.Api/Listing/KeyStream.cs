@@ -151,7 +151,7 @@ internal sealed class KeyStream(ICoordinators coordinators, FrontDoorAdmission a
         }
         finally
         {
-            limits.Spend(context, bytes);
+            limits.Spend(context.Features.Get<ClientBudget>(), bytes);
         }
     }
 

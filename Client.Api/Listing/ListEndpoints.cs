@@ -12,11 +12,7 @@ internal sealed class ListEndpoints(ICoordinators coordinators, KeyStream stream
     /// <summary>GET of the buckets.</summary>
     public async Task GetBucketsAsync(HttpContext context)
     {
-        if (!ListQuery.TryParse(context.Request.QueryString.Value, ListQuery.OfBuckets, out var query, out var problem))
-        {
-            await RefuseAsync(context, problem);
-            return;
-        }
+        var query = ListQuery.Parse(context.Request.QueryString.Value, ListQuery.OfBuckets);
         var page = await coordinators.AskAsync((IListingGrain lists, CancellationToken token) =>
             lists.ListBucketsAsync(query.After, query.Limit, token), context.RequestAborted);
         if (page.Error is not null)
@@ -29,23 +25,15 @@ internal sealed class ListEndpoints(ICoordinators coordinators, KeyStream stream
     public async Task GetKeysAsync(HttpContext context)
     {
         var isStream = Negotiation.Prefers(context.Request.Headers.Accept, KeyStream.MediaType);
-        if (!RawPath.Of(context).TryGetBucket(out var bucket, out var problem)
-            || !ListQuery.TryParse(context.Request.QueryString.Value, isStream ? ListQuery.OfStream : ListQuery.OfKeys, out var query,
-                out problem))
-        {
-            await RefuseAsync(context, problem);
-            return;
-        }
+        var bucket = RawPath.Of(context).GetBucket();
+        var query = ListQuery.Parse(context.Request.QueryString.Value, isStream ? ListQuery.OfStream : ListQuery.OfKeys);
         if (isStream)
         {
             await stream.WriteAsync(context, bucket, query);
             return;
         }
         if (query.WithValues == true)
-        {
-            await RefuseAsync(context, $"values=true needs 'Accept: {KeyStream.MediaType}': values come as a stream only.");
-            return;
-        }
+            throw new BadInputException($"values=true needs 'Accept: {KeyStream.MediaType}': values come as a stream only.");
 
         var request = new KeyListRequest(bucket, query.Prefix, query.After, query.Limit);
         var page = await coordinators.AskAsync((IListingGrain lists, CancellationToken token) => lists.ListKeysAsync(request, token),
@@ -56,6 +44,4 @@ internal sealed class ListEndpoints(ICoordinators coordinators, KeyStream stream
         else
             await JsonText.WriteAsync(context, new KeysDocument(page.Names, page.Next), ApiJson.Default.KeysDocument);
     }
-
-    private Task RefuseAsync(HttpContext context, string problem) => problems.WriteAsync(context, ProblemKind.InvalidArgument, problem);
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using OrleansKv.Client.Api.Routing;
 
@@ -13,56 +12,32 @@ namespace OrleansKv.Client.Api.Listing;
 internal readonly record struct ListQuery(string? Prefix, string? After, int? Limit, bool? WithValues, bool AsOperations)
 {
     /// <summary>What a page of the list of buckets may be asked with.</summary>
-    public const string OfBuckets = "after, limit";
+    public static readonly string[] OfBuckets = ["after", "limit"];
 
     /// <summary>What a page of a bucket's keys may be asked with.</summary>
-    public const string OfKeys = "prefix, after, limit, values";
+    public static readonly string[] OfKeys = ["prefix", "after", "limit", "values"];
 
     /// <summary>What a stream of all keys may be asked with.</summary>
-    public const string OfStream = "prefix, values";
+    public static readonly string[] OfStream = ["prefix", "values"];
 
-    /// <summary>Reads a query; on failure <paramref name="problem"/> is a sentence for the client.</summary>
-    public static bool TryParse(string? text, string known, out ListQuery query, [NotNullWhen(false)] out string? problem)
+    /// <summary>Reads a query.</summary>
+    public static ListQuery Parse(string? text, string[] known)
     {
-        (query, problem) = (default, null);
-        var names = known.Split(", ");
+        var query = default(ListQuery);
         var reader = new QueryReader(text);
-        while (problem is null && reader.Read())
-        {
-            var name = reader.Name.ToString();
-            if (!names.Contains(name))
-                problem = $"The query parameter '{name}' is not known here; known are: {known}.";
-            else if (!reader.TryDecodeValue(out var value, out var reason))
-                problem = $"The value of the query parameter '{name}' {reason}.";
-            else
-                query = query.With(name, value, out problem);
-        }
-        return problem is null;
+        while (reader.Read(known)) query = query.With(reader.Name, reader.DecodeValue());
+        return query;
     }
 
-    private ListQuery With(string name, string value, out string? problem)
+    private ListQuery With(ReadOnlySpan<char> name, string value) => name switch
     {
-        problem = null;
-        switch (name)
-        {
-            case "prefix" when Prefix is null:
-                return this with { Prefix = value };
-            case "after" when After is null:
-                return this with { After = value };
-            // How many are too many, the coordinator decides.
-            case "limit" when Limit is null && int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var limit):
-                return this with { Limit = limit };
-            case "values" when WithValues is null && value is ("true" or "false" or "operations"):
-                return this with { WithValues = value != "false", AsOperations = value == "operations" };
-            case "limit" when Limit is null:
-                problem = $"limit is '{value}'; it must be a whole number.";
-                return this;
-            case "values" when WithValues is null:
-                problem = $"values is '{value}'; it must be true, false or operations.";
-                return this;
-            default:
-                problem = $"The query parameter '{name}' is given more than once.";
-                return this;
-        }
-    }
+        "prefix" => this with { Prefix = value },
+        "after" => this with { After = value },
+        // How many are too many, the coordinator decides.
+        "limit" when int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var limit) => this with { Limit = limit },
+        "limit" => throw new BadInputException($"limit is '{value}'; it must be a whole number."),
+        _ when value is "true" or "false" => this with { WithValues = value == "true" },
+        _ when value is "operations" => this with { WithValues = true, AsOperations = true },
+        _ => throw new BadInputException($"values is '{value}'; it must be true, false or operations."),
+    };
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 
 namespace OrleansKv.Client.Api.Objects;
@@ -9,7 +8,7 @@ internal static class BodyDigests
     private static readonly string[] Names = ["Content-Digest", "Repr-Digest"];
 
     /// <summary>Refuses a body that is not the one that was sent. Digests of other kinds say nothing, as the RFC has it.</summary>
-    public static bool TryCheck(IHeaderDictionary headers, byte[] body, [NotNullWhen(false)] out string? problem)
+    public static void Check(IHeaderDictionary headers, byte[] body)
     {
         string? sha256 = null, sha512 = null;
         foreach (var name in Names)
@@ -23,14 +22,10 @@ internal static class BodyDigests
                     "sha-512" => sha512 ??= Text(SHA512.HashData(body)),
                     _ => null,
                 };
-                if (actual is null || ValueOf(digest) == actual) continue;
-                problem = $"The value does not have the {kind} digest that {name} gives.";
-                return false;
+                if (actual is not null && ValueOf(digest) != actual)
+                    throw new BadInputException($"The value does not have the {kind} digest that {name} gives.");
             }
         }
-
-        problem = null;
-        return true;
     }
 
     /// <summary>What stands between the colons; the padding at its end may be left out.</summary>

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Http.Metadata;
+using OrleansKv.Client.Api.Problems;
 
 namespace OrleansKv.Client.Api.Objects;
 
@@ -36,6 +37,10 @@ internal static class BodyReader
         var length when length > maxBytes => new((byte[]?)null),
         var length => ReadKnownAsync(request.BodyReader, (int)length, cancellationToken),
     };
+
+    /// <summary>The refusal of a body that is over its limit.</summary>
+    public static BadInputException TooLarge(string what, int maxBytes) =>
+        new($"The {what} is larger than the {maxBytes} bytes that are allowed.", ProblemKind.ValueTooLarge);
 
     private static async ValueTask<byte[]?> ReadKnownAsync(PipeReader reader, int length, CancellationToken cancellationToken)
     {

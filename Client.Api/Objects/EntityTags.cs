@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Primitives;
+using OrleansKv.Client.Api.Problems;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.Client.Api.Objects;
@@ -19,7 +19,7 @@ internal static class EntityTags
 
     /// <summary>Whether <c>If-Match</c> of a read allows an answer with this tag; without the header any.</summary>
     public static bool Matches(StringValues ifMatch, string etag) =>
-        ifMatch.Count == 0 || (TryReadTags(ifMatch, out var tags, out _) && (tags is ["*"] || tags.Contains(WithoutForm(etag).ToString())));
+        ifMatch.Count == 0 || (StrongTags(ifMatch) is { } tags && (tags is ["*"] || tags.Contains(WithoutForm(etag).ToString())));
 
     /// <summary>
     /// Whether <c>If-None-Match</c> of a read names the present tag. The comparison is weak, as section 13.1.2 asks; text
@@ -43,42 +43,30 @@ internal static class EntityTags
         return false;
     }
 
-    /// <summary>
-    /// Reads the condition of a write. <paramref name="neverHolds"/> is true when it lists only tags that cannot match,
-    /// such as weak ones, which the strong comparison of section 13.1.1 never matches. On failure <paramref name="problem"/> is a sentence for the client.
-    /// </summary>
-    public static bool TryReadCondition(IHeaderDictionary headers, out Precondition? condition, out bool neverHolds, [NotNullWhen(false)] out string? problem)
+    /// <summary>Reads the condition of a write; null if it has none.</summary>
+    public static Precondition? ReadCondition(IHeaderDictionary headers, bool isDelete)
     {
-        condition = null;
-        neverHolds = false;
-        problem = null;
-        var ifNoneMatch = headers.IfNoneMatch;
-        var ifMatch = headers.IfMatch;
+        var (ifNoneMatch, ifMatch) = (headers.IfNoneMatch, headers.IfMatch);
         if (ifNoneMatch.Count == 0 && ifMatch.Count == 0)
-            return true;
-
-        if (ifNoneMatch.Count > 0 && (ifNoneMatch.Count > 1 || ifNoneMatch[0].AsSpan().Trim() is not "*"))
-        {
-            problem = "If-None-Match of a write can only be *.";
-            return false;
-        }
-        var tags = ImmutableArray<string>.Empty;
-        if (ifMatch.Count > 0 && !TryReadTags(ifMatch, out tags, out problem))
-            return false;
-        neverHolds = ifMatch.Count > 0 && tags.IsEmpty;
-        condition = new Precondition(ifNoneMatch.Count > 0, tags);
-        return true;
+            return null;
+        if (ifNoneMatch.Count > 0 && !IsStar(ifNoneMatch))
+            throw new BadInputException("If-None-Match of a write can only be *.");
+        var tags = StrongTags(ifMatch)
+            ?? throw new BadInputException("If-Match must be * or a list of quoted entity tags, such as \"abc\", \"def\".");
+        if (isDelete && ifNoneMatch.Count > 0)
+            throw new BadInputException("If-None-Match has no meaning for a delete; use If-Match.");
+        // The strong comparison of section 13.1.1 never matches a weak tag.
+        return ifMatch.Count == 0 || !tags.IsEmpty ? new Precondition(ifNoneMatch.Count > 0, tags) : throw new BadInputException(
+            "If-Match lists only entity tags that no version can have, such as weak ones.", ProblemKind.PreconditionFailed);
     }
 
-    private static bool TryReadTags(StringValues ifMatch, out ImmutableArray<string> tags, [NotNullWhen(false)] out string? problem)
-    {
-        problem = null;
-        if (ifMatch.Count == 1 && ifMatch[0].AsSpan().Trim() is "*")
-        {
-            tags = ["*"];
-            return true;
-        }
+    private static bool IsStar(StringValues header) => header is [var only] && only.AsSpan().Trim() is "*";
 
+    /// <summary>The tags of <c>If-Match</c> that can match; null if it is malformed.</summary>
+    private static ImmutableArray<string>? StrongTags(StringValues ifMatch)
+    {
+        if (IsStar(ifMatch))
+            return ["*"];
         var strong = ImmutableArray.CreateBuilder<string>();
         var any = false;
         foreach (var line in ifMatch)
@@ -91,15 +79,10 @@ internal static class EntityTags
                 if (!list.IsWeak && list.Tag is not "*")
                     strong.Add(WithoutForm(list.Tag).ToString());
             }
-            if (list.IsMalformed)
-                any = false;
-            if (!any)
-                break;
+            if (list.IsMalformed || !any)
+                return null;
         }
-        tags = strong.ToImmutable();
-        if (!any)
-            problem = "If-Match must be * or a list of quoted entity tags, such as \"abc\", \"def\".";
-        return any;
+        return strong.ToImmutable();
     }
 
     /// <summary>What a write depends on is the versions, in whichever form they were read.</summary>

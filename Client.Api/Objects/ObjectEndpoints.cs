@@ -1,39 +1,30 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Microsoft.Net.Http.Headers;
 using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Coordinators;
+using OrleansKv.Client.Api.DataTypes;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Client.Api.Objects;
 
 /// <summary>Put, get, head, delete and touch of one object, and operations on it: the hot path.</summary>
-internal sealed partial class ObjectEndpoints(
+internal sealed class ObjectEndpoints(
     ICoordinators coordinators, ApiOptions options, FrontDoorAdmission admission, ClientLimits limits, JsonBody json,
     ProblemWriter problems)
 {
     /// <summary>What a value without a media type is answered with.</summary>
     internal const string DefaultContentType = "application/octet-stream";
 
-    /// <summary>The longest <c>Content-Type</c> that is kept, in characters.</summary>
-    private const int MaxContentTypeLength = 1_024;
-
     /// <summary>GET and HEAD.</summary>
     public async Task GetAsync(HttpContext context)
     {
-        var request = context.Request;
-        if (!RawPath.Of(context).TryGetKey(out var key, out var problem)
-            || !ObjectQuery.TryParse(request.QueryString.Value, ObjectQuery.OfRead, out var query, out problem))
-        {
-            await RefuseAsync(context, problem);
-            return;
-        }
-
+        var (key, query) = TargetOf(context, ObjectQuery.OfRead);
         var result = await coordinators.GetAsync(new GetRequest(key, query.Quorum, query.Timeout, query.Sloppy, query.Sibling is { } sibling ? SiblingId.Read(sibling) : null), context.RequestAborted);
         NoteRing(context, result.RingVersion);
         if (result.Error is not null)
@@ -94,7 +85,7 @@ internal sealed partial class ObjectEndpoints(
             return Task.CompletedTask;
         }
         if (!HttpMethods.IsHead(context.Request.Method))
-            limits.Spend(context, picked?.Content.Value.Length ?? bytes);
+            Spend(context, picked?.Content.Value.Length ?? bytes);
         return picked is not null ? WriteValueAsync(context, picked.Content) : SiblingsWriter.WriteAsync(context, result.Siblings, isMultipart);
     }
 
@@ -155,38 +146,14 @@ internal sealed partial class ObjectEndpoints(
             await RefuseOverloadAsync(context);
             return;
         }
-        Precondition? condition = null;
-        var neverHolds = false;
-        if (!RawPath.Of(context).TryGetKey(out var key, out var problem)
-            || !ObjectQuery.TryParse(request.QueryString.Value, ObjectQuery.OfPut, out var query, out problem)
-            || !TryReadContext(request, out var causal, out problem)
-            || !TryReadContentType(request, out var contentType, out problem)
-            || !RequestHeaders.TryCheckBody(request.Headers, out problem)
-            || !RequestHeaders.TryCheckConditions(request.Headers, out problem)
-            || !EntityTags.TryReadCondition(request.Headers, out condition, out neverHolds, out problem))
-        {
-            await RefuseAsync(context, problem);
-            return;
-        }
-        if (neverHolds)
-        {
-            await RefuseConditionAsync(context, "If-Match lists only entity tags that no version can have, such as weak ones.");
-            return;
-        }
+        var (key, query) = TargetOf(context, ObjectQuery.OfPut);
+        var (causal, contentType) = (RequestHeaders.ContextOf(request.Headers), RequestHeaders.ContentTypeOf(request.Headers));
+        RequestHeaders.CheckWrite(request.Headers);
+        var condition = EntityTags.ReadCondition(request.Headers, isDelete: false);
 
         var body = await BodyReader.ReadAsync(request, options.MaxValueBytes, context.RequestAborted);
-        limits.Spend(context, body?.Length ?? BodyReader.MostBytes(request, options.MaxValueBytes));
-        if (body is null)
-        {
-            await problems.WriteAsync(context, ProblemKind.ValueTooLarge, string.Create(CultureInfo.InvariantCulture,
-                $"The value is larger than the {options.MaxValueBytes} bytes that are allowed."));
-            return;
-        }
-        if (!BodyDigests.TryCheck(request.Headers, body, out problem))
-        {
-            await RefuseAsync(context, problem);
-            return;
-        }
+        Spend(context, body?.Length ?? BodyReader.MostBytes(request, options.MaxValueBytes));
+        BodyDigests.Check(request.Headers, body ?? throw BodyReader.TooLarge("value", options.MaxValueBytes));
 
         var value = ImmutableCollectionsMarshal.AsImmutableArray(body);
         var put = new PutRequest(key, value, contentType, causal, condition, query.Quorum, query.Timeout, query.Sloppy, query.Ttl);
@@ -196,30 +163,10 @@ internal sealed partial class ObjectEndpoints(
     /// <summary>DELETE.</summary>
     public async Task DeleteAsync(HttpContext context)
     {
-        var request = context.Request;
-        Precondition? condition = null;
-        var neverHolds = false;
-        if (!RawPath.Of(context).TryGetKey(out var key, out var problem)
-            || !ObjectQuery.TryParse(request.QueryString.Value, ObjectQuery.OfDelete, out var query, out problem)
-            || !RequestHeaders.TryCheckBody(request.Headers, out problem)
-            || !RequestHeaders.TryCheckConditions(request.Headers, out problem)
-            || !TryReadContext(request, out var causal, out problem)
-            || !EntityTags.TryReadCondition(request.Headers, out condition, out neverHolds, out problem))
-        {
-            await RefuseAsync(context, problem);
-            return;
-        }
-        if (condition is { MustBeAbsent: true })
-        {
-            await RefuseAsync(context, "If-None-Match has no meaning for a delete; use If-Match.");
-            return;
-        }
-        if (neverHolds)
-        {
-            await RefuseConditionAsync(context, "If-Match lists only entity tags that no version can have, such as weak ones.");
-            return;
-        }
-
+        var (key, query) = TargetOf(context, ObjectQuery.OfDelete);
+        var headers = context.Request.Headers;
+        RequestHeaders.CheckWrite(headers);
+        var (causal, condition) = (RequestHeaders.ContextOf(headers), EntityTags.ReadCondition(headers, isDelete: true));
         var delete = new DeleteRequest(key, causal, condition, query.Quorum, query.Timeout, query.Sloppy);
         await AnswerAsync(context, await coordinators.DeleteAsync(delete, context.RequestAborted));
     }
@@ -227,20 +174,10 @@ internal sealed partial class ObjectEndpoints(
     /// <summary>POST of a key's touch.</summary>
     public async Task TouchAsync(HttpContext context)
     {
-        var request = context.Request;
-        if (!RawPath.Of(context).TryGetKey(out var key, out var problem)
-            || !ObjectQuery.TryParse(request.QueryString.Value, ObjectQuery.OfPut, out var query, out problem)
-            || !RequestHeaders.TryCheckTouch(request.Headers, out problem))
-        {
-            await RefuseAsync(context, problem);
-            return;
-        }
+        var (key, query) = TargetOf(context, ObjectQuery.OfPut);
+        RequestHeaders.CheckTouch(context.Request.Headers);
         if (query.Ttl is not { } ttl)
-        {
-            await RefuseAsync(context, "ttl is missing: it says how long the value is to live from now on, such as 30m.");
-            return;
-        }
-
+            throw new BadInputException("ttl is missing: it says how long the value is to live from now on, such as 30m.");
         var result = await coordinators.TouchAsync(new TouchRequest(key, ttl, query.Quorum, query.Timeout, query.Sloppy), context.RequestAborted);
         if (result.Error is null && result.ETag is null)
         {
@@ -249,6 +186,51 @@ internal sealed partial class ObjectEndpoints(
             return;
         }
         await AnswerAsync(context, result);
+    }
+
+    /// <summary>POST of an operation on a CRDT.</summary>
+    public async Task UpdateAsync(HttpContext context)
+    {
+        var request = context.Request;
+        using var room = admission.Reserve(BodyReader.MostBytes(request, options.MaxValueBytes));
+        if (room is null)
+        {
+            await RefuseOverloadAsync(context);
+            return;
+        }
+        var (key, query) = TargetOf(context, ObjectQuery.OfUpdate);
+        RequestHeaders.CheckDocument(request.Headers, "an operation");
+        var id = RequestHeaders.OperationIdOf(request.Headers);
+
+        byte[] body;
+        try
+        {
+            body = await json.ReadAsync(context, options.MaxValueBytes);
+        }
+        catch (BadInputException)
+        {
+            Spend(context, BodyReader.MostBytes(request, options.MaxValueBytes));
+            throw;
+        }
+        Spend(context, body.Length);
+        BodyDigests.Check(request.Headers, body);
+
+        var update = new DataUpdate(key, OperationReader.Read(body), id, query.Quorum, query.Timeout, query.Sloppy, query.WithValue);
+        var result = await coordinators.UpdateAsync(update, context.RequestAborted);
+        NoteRing(context, result.RingVersion);
+        if (result.Error is not null)
+            await problems.WriteAsync(context, result.Error);
+        else if (result.Value is null)
+            context.Response.StatusCode = StatusCodes.Status204NoContent;
+        else
+            await AnswerAsync(context, DataText.ValueOf(result.Value));
+    }
+
+    private Task AnswerAsync(HttpContext context, byte[] value)
+    {
+        Spend(context, value.Length);
+        BrowserGuard.Sandbox(context.Response);
+        return JsonText.SendAsync(context, value, DataText.MediaType);
     }
 
     private Task AnswerAsync(HttpContext context, PutResult result)
@@ -272,32 +254,13 @@ internal sealed partial class ObjectEndpoints(
             context.Response.Headers[HeaderNames.RingVersion] = version.ToString(CultureInfo.InvariantCulture);
     }
 
-    private static bool TryReadContext(HttpRequest request, out string? causal, [NotNullWhen(false)] out string? problem)
-    {
-        var header = request.Headers[HeaderNames.Context];
-        causal = header.Count == 1 ? header[0] : null;
-        problem = header.Count > 1 || causal is { Length: 0 }
-            ? "X-Kv-Context must be one context as a read returned it; leave the header out to write without one."
-            : null;
-        return problem is null;
-    }
+    private static (ObjectKey Key, ObjectQuery Query) TargetOf(HttpContext context, string[] parameters) =>
+        (RawPath.Of(context).GetKey(), ObjectQuery.Parse(context.Request.QueryString.Value, parameters));
 
-    private static bool TryReadContentType(HttpRequest request, out string? contentType, [NotNullWhen(false)] out string? problem)
-    {
-        var header = request.Headers.ContentType;
-        contentType = header.Count == 1 && header[0] is { Length: > 0 } text ? text : null;
-        problem = header.Count > 1
-            ? "Content-Type is given more than once."
-            : contentType is null || (contentType.Length <= MaxContentTypeLength && !contentType.AsSpan().ContainsAnyExceptInRange(' ', '~'))
-                ? null
-                : "Content-Type must be at most 1,024 printable ASCII characters.";
-        return problem is null;
-    }
+    private void Spend(HttpContext context, long bytes) => limits.Spend(context.Features.Get<ClientBudget>(), bytes);
 
     private Task RefuseOverloadAsync(HttpContext context) =>
         problems.WriteAsync(context, ProblemKind.Overloaded, "The values of the requests under way have as many bytes as they may. Nothing was written: try again later.");
-
-    private Task RefuseAsync(HttpContext context, string problem) => problems.WriteAsync(context, ProblemKind.InvalidArgument, problem);
 
     private Task RefuseConditionAsync(HttpContext context, string reason) => problems.WriteAsync(context, ProblemKind.PreconditionFailed, reason);
 }

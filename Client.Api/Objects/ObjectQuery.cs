@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Coordination;
@@ -19,82 +18,42 @@ internal readonly record struct ObjectQuery(
     private const string NoTtl = "none";
 
     /// <summary>What a read may carry.</summary>
-    public const QueryParameters OfRead = QueryParameters.R | QueryParameters.Timeout | QueryParameters.Sloppy | QueryParameters.Sibling;
+    public static readonly string[] OfRead = ["r", "timeout", "sloppy", "sibling"];
 
     /// <summary>What a put may carry.</summary>
-    public const QueryParameters OfPut = QueryParameters.W | QueryParameters.Timeout | QueryParameters.Sloppy | QueryParameters.Ttl;
+    public static readonly string[] OfPut = ["w", "timeout", "sloppy", "ttl"];
 
     /// <summary>What an operation may carry.</summary>
-    public const QueryParameters OfUpdate = QueryParameters.W | QueryParameters.Timeout | QueryParameters.Sloppy | QueryParameters.Value;
+    public static readonly string[] OfUpdate = ["w", "timeout", "sloppy", "value"];
 
     /// <summary>What a delete may carry.</summary>
-    public const QueryParameters OfDelete = QueryParameters.W | QueryParameters.Timeout | QueryParameters.Sloppy;
+    public static readonly string[] OfDelete = ["w", "timeout", "sloppy"];
 
-    /// <summary>Reads a query; on failure <paramref name="problem"/> is a sentence for the client.</summary>
-    public static bool TryParse(string? text, QueryParameters allowed, out ObjectQuery query, [NotNullWhen(false)] out string? problem)
+    /// <summary>Reads a query.</summary>
+    public static ObjectQuery Parse(string? text, string[] known)
     {
-        query = default;
-        problem = null;
-        if (string.IsNullOrEmpty(text))
-            return true;
-
-        var seen = QueryParameters.None;
+        var query = default(ObjectQuery);
         var reader = new QueryReader(text);
-        while (problem is null && reader.Read())
-        {
-            var parameter = ParameterOf(reader.Name) & allowed;
-            if (parameter == QueryParameters.None)
-                problem = $"The query parameter '{reader.Name}' is not known here; known are: {Names(allowed)}.";
-            else if ((seen & parameter) != 0)
-                problem = $"The query parameter '{reader.Name}' is given more than once.";
-            else if (!reader.TryDecodeValue(out var value, out var reason))
-                problem = $"The value of the query parameter '{reader.Name}' {reason}.";
-            else
-                query = query.With(parameter, value, out problem);
-            seen |= parameter;
-        }
-        return problem is null;
+        while (reader.Read(known)) query = query.With(reader.Name, reader.DecodeValue());
+        return query;
     }
 
-    private ObjectQuery With(QueryParameters parameter, string value, out string? problem)
+    private ObjectQuery With(ReadOnlySpan<char> name, string value) => name switch
     {
-        problem = null;
-        switch (parameter)
-        {
-            case QueryParameters.R or QueryParameters.W:
-                if (QuorumSize.TryParse(value, out var quorum))
-                    return this with { Quorum = quorum };
-                problem = $"{(parameter == QueryParameters.R ? 'r' : 'w')} is '{value}'; it must be one, quorum, local-quorum, all or a whole number.";
-                return this;
-            case QueryParameters.Timeout:
-                if (TryParseTimeout(value, out var timeout))
-                    return this with { Timeout = timeout };
-                problem = $"timeout is '{value}'; it must be a whole number over 0 of milliseconds, or one with the unit ms or s, such as 250ms or 2s.";
-                return this;
-            case QueryParameters.Sibling:
-                if (value.Length > 0)
-                    return this with { Sibling = value };
-                problem = "sibling is empty; it must be the id of a sibling.";
-                return this;
-            case QueryParameters.Sloppy:
-                if (value is "true" or "false")
-                    return this with { Sloppy = value == "true" };
-                problem = $"sloppy is '{value}'; it must be true or false.";
-                return this;
-            case QueryParameters.Value:
-                if (value is "true" or "false")
-                    return this with { WithValue = value == "true" };
-                problem = $"value is '{value}'; it must be true or false.";
-                return this;
-            default:
-                if (value == NoTtl)
-                    return this with { Ttl = TimeSpan.Zero };
-                if (TtlText.TryParse(value, out var ttl))
-                    return this with { Ttl = ttl };
-                problem = $"ttl is '{value}'; it must be {NoTtl}, or {TtlText.Rule}.";
-                return this;
-        }
-    }
+        "r" or "w" when QuorumSize.TryParse(value, out var quorum) => this with { Quorum = quorum },
+        "r" or "w" => throw new BadInputException($"{name} is '{value}'; it must be one, quorum, local-quorum, all or a whole number."),
+        "timeout" when TryParseTimeout(value, out var timeout) => this with { Timeout = timeout },
+        "timeout" => throw new BadInputException(
+            $"timeout is '{value}'; it must be a whole number over 0 of milliseconds, or one with the unit ms or s, such as 250ms or 2s."),
+        "sibling" when value.Length > 0 => this with { Sibling = value },
+        "sibling" => throw new BadInputException("sibling is empty; it must be the id of a sibling."),
+        "ttl" when value == NoTtl => this with { Ttl = TimeSpan.Zero },
+        "ttl" when TtlText.TryParse(value, out var ttl) => this with { Ttl = ttl },
+        "ttl" => throw new BadInputException($"ttl is '{value}'; it must be {NoTtl}, or {TtlText.Rule}."),
+        "sloppy" when value is "true" or "false" => this with { Sloppy = value == "true" },
+        "value" when value is "true" or "false" => this with { WithValue = value == "true" },
+        _ => throw new BadInputException($"{name} is '{value}'; it must be true or false."),
+    };
 
     /// <summary>Reads a time-out of up to nine digits, with or without a unit. How long is too long, the coordinator decides.</summary>
     private static bool TryParseTimeout(ReadOnlySpan<char> text, out TimeSpan timeout)
@@ -115,19 +74,4 @@ internal readonly record struct ObjectQuery(
         timeout = TimeSpan.FromTicks(number * unit);
         return true;
     }
-
-    private static QueryParameters ParameterOf(ReadOnlySpan<char> name) => name switch
-    {
-        "r" => QueryParameters.R,
-        "w" => QueryParameters.W,
-        "timeout" => QueryParameters.Timeout,
-        "sloppy" => QueryParameters.Sloppy,
-        "sibling" => QueryParameters.Sibling,
-        "ttl" => QueryParameters.Ttl,
-        "value" => QueryParameters.Value,
-        _ => QueryParameters.None,
-    };
-
-    private static string Names(QueryParameters parameters) =>
-        parameters.ToString().ToLowerInvariant();
 }

@@ -1,23 +1,42 @@
-using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Primitives;
 using Microsoft.Net.Http.Headers;
 
 namespace OrleansKv.Client.Api.Objects;
 
-/// <summary>Refuses headers that change what a request means, and that this API does not act upon. Each problem is a sentence for the client.</summary>
+/// <summary>Reads the headers of writes. Refuses those that change what a request means and that this API does not act upon.</summary>
 internal static class RequestHeaders
 {
+    private const int MaxContentTypeLength = 1_024;
+    private const int MaxIdLength = 64;
+
     private static readonly string[] NotOfTouch = ["If-Match", "If-None-Match", HeaderNames.Context];
     private static readonly string[] NotOfDocuments = ["If-Match", "If-None-Match", "Content-Range", HeaderNames.Context];
 
-    /// <summary>Checks what a request says of its body, which is kept as it is and whole.</summary>
-    public static bool TryCheckBody(IHeaderDictionary headers, [NotNullWhen(false)] out string? problem)
+    /// <summary>The causal context of a write, if it has one.</summary>
+    public static string? ContextOf(IHeaderDictionary headers) => headers[HeaderNames.Context] switch
     {
-        problem = headers.ContentRange.Count > 0 ? "A value is written whole: Content-Range is not supported."
-            : !IsIdentity(headers.ContentEncoding) ? "Content-Encoding is not kept with a value: send it decoded, or with the Content-Type of the encoded bytes, such as application/gzip."
-            : null;
-        return problem is null;
-    }
+        [] => null,
+        [{ Length: > 0 } context] => context,
+        _ => throw new BadInputException(
+            "X-Kv-Context must be one context as a read returned it; leave the header out to write without one."),
+    };
+
+    /// <summary>The media type of a value, if it has one.</summary>
+    public static string? ContentTypeOf(IHeaderDictionary headers) => headers.ContentType switch
+    {
+        [] or [null or ""] => null,
+        [{ Length: <= MaxContentTypeLength } type] when !type.AsSpan().ContainsAnyExceptInRange(' ', '~') => type,
+        [_] => throw new BadInputException("Content-Type must be at most 1,024 printable ASCII characters."),
+        _ => throw new BadInputException("Content-Type is given more than once."),
+    };
+
+    /// <summary>An operation's id; a new one if the client gives none, as it may be sent to several coordinators.</summary>
+    public static string OperationIdOf(IHeaderDictionary headers) => headers[HeaderNames.IdempotencyKey] switch
+    {
+        [] => Guid.NewGuid().ToString("N"),
+        [{ Length: > 0 and <= MaxIdLength } id] => id,
+        _ => throw new BadInputException($"Idempotency-Key must be given once, with 1 to {MaxIdLength} characters."),
+    };
 
     /// <summary>The date of <c>If-Unmodified-Since</c>; null if invalid or beside <c>If-Match</c> (RFC 9110, section 13.1.4).</summary>
     public static DateTimeOffset? UnmodifiedSince(IHeaderDictionary headers) =>
@@ -25,32 +44,30 @@ internal static class RequestHeaders
             ? date
             : null;
 
-    /// <summary>Refuses a write that depends on a date. <c>If-Modified-Since</c> is ignored on writes (section 13.1.3).</summary>
-    public static bool TryCheckConditions(IHeaderDictionary headers, [NotNullWhen(false)] out string? problem)
+    /// <summary>Checks a put or a delete. <c>If-Modified-Since</c> is ignored on writes (section 13.1.3).</summary>
+    public static void CheckWrite(IHeaderDictionary headers)
     {
-        problem = UnmodifiedSince(headers) is null
-            ? null
-            : "If-Unmodified-Since is not supported with a write, as its seconds are too coarse to tell two writes apart: "
-                + "use If-Match with the entity tag of a read.";
-        return problem is null;
+        if (headers.ContentRange.Count > 0)
+            throw new BadInputException("A value is written whole: Content-Range is not supported.");
+        if (!IsIdentity(headers.ContentEncoding))
+            throw new BadInputException("Content-Encoding is not kept with a value: send it decoded, "
+                + "or with the Content-Type of the encoded bytes, such as application/gzip.");
+        if (UnmodifiedSince(headers) is not null)
+            throw new BadInputException("If-Unmodified-Since is not supported with a write, as its seconds are too coarse "
+                + "to tell two writes apart: use If-Match with the entity tag of a read.");
     }
 
     /// <summary>Checks a request whose body says what to do, which has no conditions and no contexts.</summary>
-    /// <param name="headers">The request's.</param>
-    /// <param name="what">What it is for.</param>
-    /// <param name="problem">What is wrong.</param>
-    public static bool TryCheckDocument(IHeaderDictionary headers, string what, [NotNullWhen(false)] out string? problem)
+    public static void CheckDocument(IHeaderDictionary headers, string what)
     {
         var name = FindUnsupported(headers, NotOfDocuments) ?? (IsIdentity(headers.ContentEncoding) ? null : "Content-Encoding");
-        problem = name is null ? null : $"{name} is not supported for {what}.";
-        return problem is null;
+        if (name is not null) throw new BadInputException($"{name} is not supported for {what}.");
     }
 
     /// <summary>Checks a touch, which renews whatever value there is.</summary>
-    public static bool TryCheckTouch(IHeaderDictionary headers, [NotNullWhen(false)] out string? problem)
+    public static void CheckTouch(IHeaderDictionary headers)
     {
-        problem = FindUnsupported(headers, NotOfTouch) is { } name ? $"{name} is not supported for a touch." : null;
-        return problem is null;
+        if (FindUnsupported(headers, NotOfTouch) is { } name) throw new BadInputException($"{name} is not supported for a touch.");
     }
 
     private static string? FindUnsupported(IHeaderDictionary headers, string[] names) =>

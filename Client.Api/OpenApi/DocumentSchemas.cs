@@ -189,7 +189,7 @@ internal static class DocumentSchemas
         schema.Properties["got"] = Whole("How many did.");
         schema.Properties["replicas"] = Array(Object(
             ("node", Text("The node.")),
-            ("status", Choice("What came of asking it.", Enum.GetValues<Coordination.ReplicaStatus>().Select(ProblemWriter.TextOf))),
+            ("status", Choice("What came of asking it.", Enum.GetValues<Coordination.ReplicaStatus>().Select(EnumText.Of))),
             ("detail", Nullable(Text("Why.")))));
         return schema;
     }

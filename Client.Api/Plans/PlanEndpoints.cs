@@ -11,14 +11,7 @@ internal sealed class PlanEndpoints(ClusterGrains grains, JsonBody json, Problem
     /// <summary>Makes a plan; nothing moves yet.</summary>
     public async Task StageAsync(HttpContext context)
     {
-        if (await problems.RefuseQueryAsync(context) || await json.ReadAsync(context) is not { } body)
-            return;
-        if (!PlanReader.TryRead(body, out var changes, out var problem))
-        {
-            await problems.WriteAsync(context, ProblemKind.InvalidArgument, problem);
-            return;
-        }
-
+        var changes = PlanReader.Read(await json.ReadAsync(context));
         var reply = await grains.Plans.StageAsync(changes).AsTask().WaitAsync(context.RequestAborted);
         if (reply is { Refusal: null, Plans: [var plan] })
             context.Response.Headers.Location = Links.Below(context.Request, plan.Plan.Id);
@@ -28,8 +21,6 @@ internal sealed class PlanEndpoints(ClusterGrains grains, JsonBody json, Problem
     /// <summary>All plans that are not over, and the last ones that are.</summary>
     public async Task ListAsync(HttpContext context)
     {
-        if (await problems.RefuseQueryAsync(context))
-            return;
         var reply = await grains.Plans.ListAsync().AsTask().WaitAsync(context.RequestAborted);
         if (reply.Refusal is { } refusal)
             await problems.WriteAsync(context, ProblemKind.PlanRefused, refusal);
@@ -48,8 +39,6 @@ internal sealed class PlanEndpoints(ClusterGrains grains, JsonBody json, Problem
 
     private async Task AskAsync(HttpContext context, Func<IPlanGrain, string, ValueTask<RingPlanReply>> ask, int status)
     {
-        if (await problems.RefuseQueryAsync(context))
-            return;
         var id = (string)context.Request.RouteValues["id"]!;
         await AnswerAsync(context, await ask(grains.Plans, id).AsTask().WaitAsync(context.RequestAborted), status);
     }

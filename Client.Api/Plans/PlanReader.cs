@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using OrleansKv.Ring;
 
@@ -20,84 +19,43 @@ internal static class PlanReader
     /// <summary>The largest weight.</summary>
     public const int MaxWeight = 128;
 
-    /// <summary>Reads a document; on failure <paramref name="problem"/> is a sentence for the client.</summary>
-    public static bool TryRead(ReadOnlyMemory<byte> json, out ImmutableArray<RingChange> changes, [NotNullWhen(false)] out string? problem)
+    /// <summary>Reads a document.</summary>
+    public static ImmutableArray<RingChange> Read(ReadOnlyMemory<byte> json)
     {
-        changes = [];
-        if (!JsonInput.TryRead(json, out var document, out problem))
-            return false;
-        using (document)
-        {
-            problem = Read(document.RootElement, out changes);
-            return problem is null;
-        }
-    }
-
-    private static string? Read(JsonElement root, out ImmutableArray<RingChange> changes)
-    {
-        changes = [];
+        var root = JsonInput.ReadObject(json);
         foreach (var field in root.EnumerateObject())
-            if (field.Name != "changes")
-                return $"The field '{field.Name}' is not known; known are: changes.";
-        if (!root.TryGetProperty("changes", out var list) || list.ValueKind != JsonValueKind.Array || list.GetArrayLength() is 0 or > MaxChanges)
-            return $"changes must be a list of 1 to {MaxChanges} changes.";
-
-        var read = ImmutableArray.CreateBuilder<RingChange>(list.GetArrayLength());
-        foreach (var element in list.EnumerateArray())
-        {
-            if (ReadChange(element, out var change) is { } problem)
-                return $"Change {read.Count + 1}: {problem}";
-            read.Add(change!);
-        }
-        changes = read.MoveToImmutable();
-        return null;
+            if (field.Name != "changes") throw new BadInputException($"The field '{field.Name}' is not known; known are: changes.");
+        if (!root.TryGetProperty("changes", out var list) || list.ValueKind != JsonValueKind.Array
+            || list.GetArrayLength() is 0 or > MaxChanges)
+            throw new BadInputException($"changes must be a list of 1 to {MaxChanges} changes.");
+        return [.. list.EnumerateArray().Select(ReadChange)];
     }
 
-    private static string? ReadChange(JsonElement element, out RingChange? change)
+    private static RingChange ReadChange(JsonElement element, int index)
     {
-        change = null;
-        if (element.ValueKind != JsonValueKind.Object)
-            return "it must be a JSON object.";
-        if (!element.TryGetProperty("change", out var named) || named.ValueKind != JsonValueKind.String || PlanNames.KindOf(named.GetString()) is not { } kind)
-            return "change must be \"join\", \"leave\", \"remove\", \"replace\" or \"weight\".";
-
-        var read = new RingChange(kind, "");
-        string? problem = null;
-        foreach (var field in element.EnumerateObject())
+        if (element.ValueKind != JsonValueKind.Object) throw Bad("it must be a JSON object.");
+        if (!element.TryGetProperty("change", out var named) || EnumText.Find<RingChangeKind>(JsonInput.TextOf(named)) is not { } kind)
+            throw Bad("change must be \"join\", \"leave\", \"remove\", \"replace\" or \"weight\".");
+        var read = element.EnumerateObject().Aggregate(new RingChange(kind, ""), (change, field) => field.Name switch
         {
-            if (field.Name != "change")
-                read = With(read, field, out problem);
-            if (problem is not null)
-                return problem;
-        }
-        change = read;
-        return Missing(read);
-    }
+            var name when !Known(kind).Split(", ").Contains(name) =>
+                throw Bad($"The field '{name}' is not known for \"{EnumText.Of(kind)}\"; known are: {Known(kind)}."),
+            "node" => change with { Node = NameOf(field) },
+            "by" => change with { By = NameOf(field) },
+            "zone" => change with { Zone = NameOf(field) },
+            "weight" => JsonInput.TryReadWhole(field.Value, out int weight) && weight is >= 1 and <= MaxWeight
+                ? change with { Weight = weight }
+                : throw Bad($"weight must be a whole number of 1 to {MaxWeight}."),
+            _ => change,
+        });
+        return Missing(read) is { } missing ? throw Bad(missing) : read;
 
-    private static RingChange With(RingChange change, JsonProperty field, out string? problem)
-    {
-        problem = null;
-        var takesWeightAndZone = change.Kind is RingChangeKind.Join or RingChangeKind.Replace;
-        switch (field.Name)
-        {
-            case "node" when TryReadName(field.Value, out var node):
-                return change with { Node = node };
-            case "by" when change.Kind == RingChangeKind.Replace && TryReadName(field.Value, out var by):
-                return change with { By = by };
-            case "zone" when takesWeightAndZone && TryReadName(field.Value, out var zone):
-                return change with { Zone = zone };
-            case "node" or "by" or "zone" when field.Name == "node" || (field.Name == "by" ? change.Kind == RingChangeKind.Replace : takesWeightAndZone):
-                problem = $"{field.Name} must be a text of 1 to {MaxNameLength} characters, none of them a control character.";
-                return change;
-            case "weight" when (takesWeightAndZone || change.Kind == RingChangeKind.Weight) && TryReadWeight(field.Value, out var weight):
-                return change with { Weight = weight };
-            case "weight" when takesWeightAndZone || change.Kind == RingChangeKind.Weight:
-                problem = $"weight must be a whole number of 1 to {MaxWeight}.";
-                return change;
-            default:
-                problem = $"The field '{field.Name}' is not known for \"{PlanNames.TextOf(change.Kind)}\"; known are: {Known(change.Kind)}.";
-                return change;
-        }
+        BadInputException Bad(string problem) => new($"Change {index + 1}: {problem}");
+
+        string NameOf(JsonProperty field) =>
+            JsonInput.TextOf(field.Value) is { Length: <= MaxNameLength } name && name.Trim().Length > 0 && !name.Any(char.IsControl)
+                ? name
+                : throw Bad($"{field.Name} must be a text of 1 to {MaxNameLength} characters, none of them a control character.");
     }
 
     private static string? Missing(RingChange change) => change switch
@@ -115,15 +73,4 @@ internal static class PlanReader
         RingChangeKind.Weight => "change, node, weight",
         _ => "change, node",
     };
-
-    private static bool TryReadName(JsonElement value, out string name)
-    {
-        name = value.ValueKind == JsonValueKind.String ? value.GetString()! : "";
-        return name.Length is > 0 and <= MaxNameLength && !string.IsNullOrWhiteSpace(name) && !name.Any(char.IsControl);
-    }
-
-    private static bool TryReadWeight(JsonElement value, out int weight)
-    {
-        return JsonInput.TryReadWhole(value, out weight) && weight is >= 1 and <= MaxWeight;
-    }
 }

@@ -45,19 +45,9 @@ internal sealed record ProblemKind(string Code, int Status, string Title)
     public string Type { get; } = "urn:orleanskv:problem:" + Code;
 
     /// <summary>The kind of a coordinator's error.</summary>
-    public static ProblemKind Of(Coordination.KvErrorCode code) => code switch
+    public static ProblemKind Of(Coordination.KvErrorCode code)
     {
-        Coordination.KvErrorCode.InvalidArgument => InvalidArgument,
-        Coordination.KvErrorCode.PreconditionFailed => PreconditionFailed,
-        Coordination.KvErrorCode.ValueTooLarge => ValueTooLarge,
-        Coordination.KvErrorCode.TooManySiblings => TooManySiblings,
-        Coordination.KvErrorCode.BucketInUse => BucketInUse,
-        Coordination.KvErrorCode.QuorumNotMet => QuorumNotMet,
-        Coordination.KvErrorCode.DeadlineExceeded => DeadlineExceeded,
-        Coordination.KvErrorCode.StoreFull => StoreFull,
-        Coordination.KvErrorCode.Overloaded => Overloaded,
-        Coordination.KvErrorCode.PartlyDone => PartlyDone,
-        Coordination.KvErrorCode.ValueDamaged => ValueDamaged,
-        _ => Internal,
-    };
+        var text = EnumText.Of(code);
+        return All.FirstOrDefault(kind => kind.Code == text, Internal);
+    }
 }

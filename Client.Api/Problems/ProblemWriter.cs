@@ -3,7 +3,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http.Features;
-using OrleansKv.Client.Api.Routing;
 using OrleansKv.Coordination;
 
 namespace OrleansKv.Client.Api.Problems;
@@ -34,16 +33,7 @@ internal sealed class ProblemWriter(ApiOptions options)
             context, ProblemKind.MethodNotAllowed, $"The method {context.Request.Method} is not supported here; use one of: {allowed}.");
     }
 
-    /// <summary>Refuses query parameters, for resources that take none; false when there are none.</summary>
-    public async ValueTask<bool> RefuseQueryAsync(HttpContext context)
-    {
-        if (QueryReader.IsEmpty(context.Request.QueryString.Value))
-            return false;
-        await WriteAsync(context, ProblemKind.InvalidArgument, "This resource takes no query parameters.");
-        return true;
-    }
-
-    private async Task WriteAsync(HttpContext context, ProblemKind kind, string detail, RequestError? error)
+    private Task WriteAsync(HttpContext context, ProblemKind kind, string detail, RequestError? error)
     {
         var body = new ArrayBufferWriter<byte>(512);
         using (var json = new Utf8JsonWriter(body, JsonText.Options))
@@ -51,14 +41,9 @@ internal sealed class ProblemWriter(ApiOptions options)
 
         var response = context.Response;
         response.StatusCode = kind.Status;
-        response.Headers.ContentType = MediaType;
-        response.Headers.XContentTypeOptions = "nosniff";
-        response.Headers.CacheControl = "no-store";
-        response.ContentLength = body.WrittenCount;
         if (kind.Status == StatusCodes.Status503ServiceUnavailable)
             response.Headers.RetryAfter = _retryAfter;
-        if (!HttpMethods.IsHead(context.Request.Method))
-            await response.BodyWriter.WriteAsync(body.WrittenMemory, CancellationToken.None);
+        return JsonText.SendAsync(context, body.WrittenMemory, MediaType);
     }
 
     private static void WriteJson(Utf8JsonWriter json, HttpContext context, ProblemKind kind, string detail, RequestError? error)
@@ -86,25 +71,12 @@ internal sealed class ProblemWriter(ApiOptions options)
         {
             json.WriteStartObject();
             json.WriteString("node", replica.Node);
-            json.WriteString("status", TextOf(replica.Status));
+            json.WriteString("status", EnumText.Of(replica.Status));
             json.WriteString("detail", replica.Detail);
             json.WriteEndObject();
         }
         json.WriteEndArray();
     }
-
-    /// <summary>A replica's status as the API spells it.</summary>
-    public static string TextOf(ReplicaStatus status) => status switch
-    {
-        ReplicaStatus.Ok => "ok",
-        ReplicaStatus.Pending => "pending",
-        ReplicaStatus.TimedOut => "timed-out",
-        ReplicaStatus.Down => "down",
-        ReplicaStatus.Failed => "failed",
-        ReplicaStatus.Refused => "refused",
-        ReplicaStatus.NotAsked => "not-asked",
-        _ => "unknown",
-    };
 
     /// <summary>The path as the client wrote it, without the query.</summary>
     private static string? InstanceOf(HttpContext context)

@@ -11,18 +11,11 @@ internal sealed class RepairEndpoints(ClusterGrains grains, ICoordinators coordi
     /// <summary>Begins a repair round.</summary>
     public async Task StartAsync(HttpContext context)
     {
-        if (!RepairQuery.TryParse(context.Request.QueryString.Value, out var query, out var problem))
-        {
-            await problems.WriteAsync(context, ProblemKind.InvalidArgument, problem);
-            return;
-        }
-
+        var query = RepairQuery.Parse(context.Request.QueryString.Value);
         var started = await grains.Repair.StartAsync(query.Range, query.Node).AsTask().WaitAsync(context.RequestAborted);
         if (started.Refusal is { } refusal)
-        {
-            await problems.WriteAsync(context, ProblemKind.InvalidArgument, refusal);
-        }
-        else if (started.Exchanges == 0 && !started.Unreached.IsEmpty)
+            throw new BadInputException(refusal);
+        if (started.Exchanges == 0 && !started.Unreached.IsEmpty)
         {
             await problems.WriteAsync(context, ProblemKind.ClusterUnavailable, $"No repair has begun: {string.Join(", ", started.Unreached)} did not answer.");
         }
@@ -37,8 +30,6 @@ internal sealed class RepairEndpoints(ClusterGrains grains, ICoordinators coordi
     /// <summary>How repair stands.</summary>
     public async Task GetAsync(HttpContext context)
     {
-        if (await problems.RefuseQueryAsync(context))
-            return;
         var nodes = await coordinators.AskAsync((IRepairGrain repair, CancellationToken _) => repair.GetStatusAsync(), context.RequestAborted);
         await JsonText.WriteAsync(context, RepairDocument.Of(nodes), ApiJson.Default.RepairDocument);
     }
@@ -51,8 +42,6 @@ internal sealed class RepairEndpoints(ClusterGrains grains, ICoordinators coordi
 
     private async Task SetPausedAsync(HttpContext context, bool isPaused)
     {
-        if (await problems.RefuseQueryAsync(context))
-            return;
         var nodes = await grains.Repair.SetPausedAsync(isPaused).AsTask().WaitAsync(context.RequestAborted);
         var unreached = nodes.Where(node => node.Status is null).Select(node => node.Node);
         await JsonText.WriteAsync(context, new PauseDocument(isPaused, [.. unreached]), ApiJson.Default.PauseDocument);

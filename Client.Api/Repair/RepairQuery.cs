@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using OrleansKv.Client.Api.Routing;
 
@@ -9,39 +8,22 @@ namespace OrleansKv.Client.Api.Repair;
 /// <param name="Node">A node's ranges; null for those of all.</param>
 internal readonly record struct RepairQuery(int? Range, string? Node)
 {
-    /// <summary>Reads a query; on failure <paramref name="problem"/> is a sentence for the client.</summary>
-    public static bool TryParse(string? text, out RepairQuery query, [NotNullWhen(false)] out string? problem)
+    /// <summary>Reads a query.</summary>
+    public static RepairQuery Parse(string? text)
     {
-        (query, problem) = (default, null);
+        var query = default(RepairQuery);
         var reader = new QueryReader(text);
-        while (problem is null && reader.Read())
-        {
-            if (!reader.TryDecodeValue(out var value, out var reason))
-                problem = $"The value of the query parameter '{reader.Name}' {reason}.";
-            else
-                query = query.With(reader.Name, value, out problem);
-        }
-        return problem is null;
+        while (reader.Read()) query = query.With(reader.Name, reader.DecodeValue());
+        return query;
     }
 
-    private RepairQuery With(ReadOnlySpan<char> name, string value, out string? problem)
+    private RepairQuery With(ReadOnlySpan<char> name, string value) => name switch
     {
-        problem = null;
-        switch (name)
-        {
-            case "range" when Range is null && int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var range):
-                return this with { Range = range };
-            case "node" when Node is null && value.Length > 0:
-                return this with { Node = value };
-            case "range":
-                problem = $"range is '{value}'; it must be the number of one key range.";
-                return this;
-            case "node":
-                problem = $"node is '{value}'; it must be the name of one node.";
-                return this;
-            default:
-                problem = $"The query parameter '{name}' is not known here; known are: range, node.";
-                return this;
-        }
-    }
+        "range" when Range is null && int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var range) =>
+            this with { Range = range },
+        "range" => throw new BadInputException($"range is '{value}'; it must be the number of one key range."),
+        "node" when Node is null && value.Length > 0 => this with { Node = value },
+        "node" => throw new BadInputException($"node is '{value}'; it must be the name of one node."),
+        _ => throw new BadInputException($"The query parameter '{name}' is not known here; known are: range, node."),
+    };
 }

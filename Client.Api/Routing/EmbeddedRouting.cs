@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing.Matching;
 using Microsoft.AspNetCore.Routing.Patterns;
-using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Problems;
 
 namespace OrleansKv.Client.Api.Routing;

@@ -1,7 +1,9 @@
 using System.Diagnostics;
+using System.Globalization;
 using Microsoft.AspNetCore.Connections;
 using OrleansKv.Access;
 using OrleansKv.Client.Api.Access;
+using OrleansKv.Client.Api.Access.Hot;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Telemetry;
@@ -11,7 +13,8 @@ namespace OrleansKv.Client.Api.Routing;
 /// <summary>
 /// Runs each request of the API: refuses overload and forged requests of browsers, and turns failures into problem details.
 /// </summary>
-internal sealed class FrontDoor(FrontDoorAdmission admission, BrowserGuard browsers, ProblemWriter problems, ILogger<FrontDoor> logger)
+internal sealed class FrontDoor(
+    FrontDoorAdmission admission, AccessGate gate, HotKeys hot, BrowserGuard browsers, ProblemWriter problems, ILogger<FrontDoor> logger)
 {
     /// <summary>The client went away: nobody reads this status, it only shows in access logs.</summary>
     private const int ClientClosedRequest = 499;
@@ -48,6 +51,53 @@ internal sealed class FrontDoor(FrontDoorAdmission admission, BrowserGuard brows
             if (isLimited)
                 admission.Leave();
             NameSpan(context);
+        }
+    }
+
+    /// <summary>Runs a route's handler through the <see cref="AccessGate"/>, and answers denials and bad input.</summary>
+    public async Task AdmitAsync(HttpContext context, AccessNeed need, RequestDelegate handler)
+    {
+        const string scheme = "Bearer ";
+        var key = context.Request.Headers.Authorization is [{ } header] && header.StartsWith(scheme, StringComparison.OrdinalIgnoreCase)
+            ? header[scheme.Length..].Trim()
+            : null;
+        // With a malformed name only a key for all buckets passes. The handler then says what is wrong.
+        var bucket = RawPath.Of(context).TryGetBucket(out var name, out _) ? name : "";
+        var request = new ClientRequest(key, context.Connection.RemoteIpAddress, need, bucket);
+        try
+        {
+            if (await gate.RunAsync(request, HandleAsync, context.RequestAborted) is { } denial) await DenyAsync(context, denial);
+        }
+        catch (BadInputException bad)
+        {
+            await problems.WriteAsync(context, bad.Kind, bad.Message);
+        }
+
+        Task HandleAsync(ClientBudget? budget)
+        {
+            if (budget is not null) context.Features.Set(budget);
+            if (hot.IsCounting) hot.Note(context);
+            return handler(context);
+        }
+    }
+
+    private Task DenyAsync(HttpContext context, Denial denial)
+    {
+        switch (denial.Kind)
+        {
+            case DenialKind.NoKey:
+                ApiMeter.Denials.Add(1, "unauthorized");
+                context.Response.Headers.WWWAuthenticate = "Bearer";
+                return problems.WriteAsync(context, ProblemKind.Unauthorized, $"{denial.Detail} Send it as 'Authorization: Bearer KEY'.");
+            case DenialKind.NoRight:
+                ApiMeter.Denials.Add(1, "forbidden");
+                return problems.WriteAsync(context, ProblemKind.Forbidden, denial.Detail);
+            case DenialKind.RateLimited:
+                ApiMeter.Denials.Add(1, "too_many_requests");
+                context.Response.Headers.RetryAfter = Math.Ceiling(denial.RetryAfter.TotalSeconds).ToString(CultureInfo.InvariantCulture);
+                return problems.WriteAsync(context, ProblemKind.TooManyRequests, denial.Detail);
+            default:
+                return problems.WriteAsync(context, ProblemKind.ClusterUnavailable, denial.Detail);
         }
     }
 
@@ -104,10 +154,8 @@ internal sealed class FrontDoor(FrontDoorAdmission admission, BrowserGuard brows
         {
             case BadHttpRequestException bad:
                 return problems.WriteAsync(context, KindOf(bad), bad.Message);
-            case AccessRefusedException { IsKnown: true } refused:
-                return AccessGate.RefuseRightAsync(context, problems, refused.Message);
-            case AccessRefusedException:
-                return AccessGate.RefuseUnknownAsync(context, problems);
+            case AccessRefusedException refused:
+                return DenyAsync(context, Denial.Of(refused));
             case ClusterUnavailableException or OrleansException or TimeoutException or OperationCanceledException:
                 logger.ClusterUnavailable(exception, ProblemWriter.TraceIdOf(context));
                 return problems.WriteAsync(context, ProblemKind.ClusterUnavailable,

@@ -7,6 +7,7 @@ namespace OrleansKv.Client.Api.Routing;
 internal ref struct QueryReader
 {
     private ReadOnlySpan<char> _rest;
+    private int _seen;
 
     /// <param name="query">The query with its leading <c>?</c>, or empty.</param>
     public QueryReader(ReadOnlySpan<char> query) => _rest = query.StartsWith('?') ? query[1..] : query;
@@ -27,6 +28,23 @@ internal ref struct QueryReader
             ? new StringBuilder().Append(Value).Replace("+", "%20").Replace("/", "%2F").Replace("?", "%3F").ToString()
             : Value;
         return PercentEncoding.TryDecode(segment, out value, out problem);
+    }
+
+    /// <summary>Decodes the present value, which must be well-formed.</summary>
+    public readonly string DecodeValue() => TryDecodeValue(out var value, out var reason)
+        ? value
+        : throw new BadInputException($"The value of the query parameter '{Name}' {reason}.");
+
+    /// <summary>Goes to the next parameter, which must be a known one and not a repeat; false at the end.</summary>
+    public bool Read(string[] known)
+    {
+        if (!Read()) return false;
+        var index = Array.IndexOf(known, Name.ToString());
+        if (index < 0)
+            throw new BadInputException($"The query parameter '{Name}' is not known here; known are: {string.Join(", ", known)}.");
+        if ((_seen & (1 << index)) != 0) throw new BadInputException($"The query parameter '{Name}' is given more than once.");
+        _seen |= 1 << index;
+        return true;
     }
 
     /// <summary>Goes to the next parameter; false at the end.</summary>

@@ -8,27 +8,15 @@ namespace OrleansKv.Client.Api.Routing;
 /// Where the bucket and the key stand in the request target as it was sent. The server's normalised path cannot be used:
 /// it has lost keys such as <c>..</c> and the difference between <c>%2F</c> and <c>/</c>.
 /// </summary>
-internal readonly struct RawPath
+internal readonly struct RawPath(RawRoute route, string rawTarget, Range bucketAt, Range keyAt)
 {
     private const string Buckets = "/v1/buckets/";
     private const string Keys = "/keys/";
     private const string Touch = "/touch";
     private const string Locate = "/v1/cluster/locate/";
 
-    private readonly string _target;
-    private readonly Range _bucket;
-    private readonly Range _key;
-
-    private RawPath(RawRoute route, string target, Range bucket, Range key)
-    {
-        Route = route;
-        _target = target;
-        _bucket = bucket;
-        _key = key;
-    }
-
     /// <summary>Which route the target names.</summary>
-    public RawRoute Route { get; }
+    public RawRoute Route => route;
 
     /// <summary>Reads a request's target.</summary>
     public static RawPath Of(HttpContext context)
@@ -88,10 +76,16 @@ internal readonly struct RawPath
         return path < 0 ? target.Length : path;
     }
 
+    /// <summary>Decodes the bucket, which must be well-formed.</summary>
+    public string GetBucket() => TryGetBucket(out var bucket, out var problem) ? bucket : throw new BadInputException(problem);
+
+    /// <summary>Decodes the bucket and the key, which must be well-formed.</summary>
+    public ObjectKey GetKey() => TryGetKey(out var key, out var problem) ? key : throw new BadInputException(problem);
+
     /// <summary>Decodes the bucket; on failure <paramref name="problem"/> is a sentence for the client.</summary>
     public bool TryGetBucket([NotNullWhen(true)] out string? bucket, [NotNullWhen(false)] out string? problem)
     {
-        if (PercentEncoding.TryDecode(_target.AsSpan()[_bucket], out bucket, out problem))
+        if (PercentEncoding.TryDecode(rawTarget.AsSpan()[bucketAt], out bucket, out problem))
             return true;
         problem = $"The bucket {problem}.";
         return false;
@@ -103,7 +97,7 @@ internal readonly struct RawPath
         key = default;
         if (!TryGetBucket(out var bucket, out problem))
             return false;
-        if (!PercentEncoding.TryDecode(_target.AsSpan()[_key], out var text, out problem))
+        if (!PercentEncoding.TryDecode(rawTarget.AsSpan()[keyAt], out var text, out problem))
         {
             problem = $"The key {problem}.";
             return false;

@@ -1,7 +1,7 @@
 using OrleansKv.Access;
-using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Coordinators;
+using OrleansKv.Client.Api.Routing;
 using OrleansKv.Membership;
 
 namespace OrleansKv.Silo.Up;
@@ -24,11 +24,11 @@ internal static class NodeControl
                 ? await next(call)
                 : Refused($"The header {Header} is missing."));
         // Who may change the ring may do this too.
-        var gate = app.Services.GetRequiredService<AccessGate>();
+        var door = app.Services.GetRequiredService<FrontDoor>();
         nodes.AddEndpointFilter(async (call, next) =>
         {
             object? result = Results.Empty;
-            await gate.RunAsync(call.HttpContext, AccessNeed.AdministerCluster, async _ => result = await next(call));
+            await door.AdmitAsync(call.HttpContext, AccessNeed.AdministerCluster, async _ => result = await next(call));
             return result;
         });
         nodes.MapPost("/kill", (string node, ICoordinators coordinators) => ChangeAsync(cluster, node, name => KillAsync(cluster, name, coordinators), "is not running"));

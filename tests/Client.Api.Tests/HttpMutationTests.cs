@@ -28,7 +28,7 @@ public sealed class HttpMutationTests(ITestOutputHelper output)
     [Fact]
     public Task A_damaged_bucket_plan_or_access_key_is_read_or_refused() => RunAsync(
         bytes => BucketReader.TryRead(bytes, Defaults, out _, out _)
-            || PlanReader.TryRead(bytes, out _, out _) || NewKeyReader.TryRead(bytes, out _, out _),
+            || Accepts(() => PlanReader.Read(bytes)) || Accepts(() => NewKeyReader.Read(bytes)),
         """{"n":3,"r":"quorum","w":2,"conflict":"merge","type":"set","consistency":"eventual","ttl":"30d"}""",
         """{"changes":[{"change":"join","node":"a","weight":2,"zone":"z"},{"change":"replace","node":"b","by":"c"}]}""",
         """{"name":"shop","expires":"90d","grants":[{"buckets":"a-*","rights":["read","write"]}]}""");
@@ -40,8 +40,8 @@ public sealed class HttpMutationTests(ITestOutputHelper output)
             var text = Encoding.UTF8.GetString(bytes);
             Assert.StartsWith("/v1/", EmbeddedTarget.Find(text, "/v1/buckets/b/").Path, StringComparison.Ordinal);
             return RawPath.Parse(text).TryGetKey(out _, out _)
-                || ObjectQuery.TryParse(text, ObjectQuery.OfRead | ObjectQuery.OfPut | ObjectQuery.OfUpdate, out _, out _)
-                || ListQuery.TryParse(text, ListQuery.OfKeys, out _, out _) || RepairQuery.TryParse(text, out _, out _);
+                || Accepts(() => ObjectQuery.Parse(text, [.. ObjectQuery.OfRead, .. ObjectQuery.OfPut, .. ObjectQuery.OfUpdate]))
+                || Accepts(() => ListQuery.Parse(text, ListQuery.OfKeys)) || Accepts(() => RepairQuery.Parse(text));
         },
         "/v1/buckets/b/keys/caf%C3%A9%2F/touch?ttl=1s", "/v1/buckets/b/keys/..", "http://localhost/v1/cluster/locate/b/k",
         "?r=all&w=2&timeout=250ms&sloppy=true&ttl=30d&sibling=n1.5f.2a&value=true", "?%70refix=a+b%2F&limit=10&after=x", "?range=1&node=a");
@@ -52,10 +52,23 @@ public sealed class HttpMutationTests(ITestOutputHelper output)
         {
             var text = Encoding.UTF8.GetString(bytes);
             var headers = new HeaderDictionary { ["If-Match"] = text, ["Content-Digest"] = text };
-            return EntityTags.Names(text, "none") || EntityTags.TryReadCondition(headers, out _, out _, out _)
-                || (text.Contains(':') ? BodyDigests.TryCheck(headers, [.. "hello"u8], out _) : SiblingId.Read(text).Counter > 0);
+            return EntityTags.Names(text, "none") || Accepts(() => EntityTags.ReadCondition(headers, isDelete: false))
+                || (text.Contains(':') ? Accepts(() => BodyDigests.Check(headers, [.. "hello"u8])) : SiblingId.Read(text).Counter > 0);
         },
         "*", "\"a\", W/\"b\",\t\"c.m\"", "md5=:x:, sha-256=:LPJNul+wow4m6DsqxbninhsWHlwfp0JecwQzYpOLmCQ=:", "n1.5f3a.2a");
+
+    private static bool Accepts(Action read)
+    {
+        try
+        {
+            read();
+            return true;
+        }
+        catch (BadInputException)
+        {
+            return false;
+        }
+    }
 
     private async Task RunAsync(Func<byte[], bool> accepts, params string[] samples) =>
         output.WriteLine(await Mutations.RunAsync([.. samples.Select(Encoding.UTF8.GetBytes)], accepts));

@@ -38,13 +38,8 @@ internal sealed class HotKeys(ProblemWriter problems, TimeProvider time)
     public async Task GetAsync(HttpContext context)
     {
         if (!TryParse(context.Request.QueryString.Value, out var seconds, out var limit))
-        {
-            await problems.WriteAsync(
-                context,
-                ProblemKind.InvalidArgument,
+            throw new BadInputException(
                 $"seconds must be 1 to {MaxSeconds}, limit 1 to {MaxKeys}, and there are no other query parameters.");
-            return;
-        }
         var look = new FrequentItems<ObjectKey>(Capacity);
         if (!ImmutableInterlocked.Update(ref _looks, static (looks, look) => looks.Length < MaxLooks ? looks.Add(look) : looks, look))
         {

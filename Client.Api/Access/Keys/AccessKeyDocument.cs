@@ -38,25 +38,13 @@ internal sealed record AccessGrantDocument(string? Buckets, ImmutableArray<strin
 /// <summary>How the API spells rights.</summary>
 internal static class RightNames
 {
-    private static readonly ImmutableArray<(string Name, AccessRights Right)> All =
-    [
-        ("read", AccessRights.Read), ("write", AccessRights.Write), ("delete", AccessRights.Delete), ("list", AccessRights.List),
-        ("administer", AccessRights.Administer),
-    ];
+    private static readonly AccessRights[] All = [.. Enum.GetValues<AccessRights>().Except([AccessRights.None])];
 
-    public static IEnumerable<string> Names => All.Select(static entry => entry.Name);
+    public static IEnumerable<string> Names => All.Select(EnumText.Of);
 
-    public static ImmutableArray<string> Of(AccessRights rights) =>
-        [.. All.Where(entry => rights.HasFlag(entry.Right)).Select(static entry => entry.Name)];
+    public static ImmutableArray<string> Of(AccessRights rights) => [.. All.Where(right => rights.HasFlag(right)).Select(EnumText.Of)];
 
     /// <summary>The right of a name, in any case; null for any other text.</summary>
-    public static AccessRights? Find(string? name)
-    {
-        foreach (var (known, right) in All)
-        {
-            if (known.Equals(name, StringComparison.OrdinalIgnoreCase))
-                return right;
-        }
-        return null;
-    }
+    public static AccessRights? Find(string? name) =>
+        EnumText.Find<AccessRights>(name?.ToLowerInvariant()) is { } right and not AccessRights.None ? right : null;
 }

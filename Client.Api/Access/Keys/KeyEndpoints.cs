@@ -11,8 +11,6 @@ internal sealed class KeyEndpoints(ClusterGrains grains, AccessAnswers answers, 
     /// <summary>GET: all keys, without what they are known by.</summary>
     public async Task ListAsync(HttpContext context)
     {
-        if (await problems.RefuseQueryAsync(context))
-            return;
         var reply = await grains.Access.ListAsync().AsTask().WaitAsync(context.RequestAborted);
         if (reply.Error is { } error)
         {
@@ -26,14 +24,7 @@ internal sealed class KeyEndpoints(ClusterGrains grains, AccessAnswers answers, 
     /// <summary>POST: makes a key. Its text is made here, and the nodes get a hash of it.</summary>
     public async Task AddAsync(HttpContext context)
     {
-        if (await problems.RefuseQueryAsync(context) || await json.ReadAsync(context) is not { } body)
-            return;
-        if (!NewKeyReader.TryRead(body, out var wanted, out var problem))
-        {
-            await problems.WriteAsync(context, ProblemKind.InvalidArgument, problem);
-            return;
-        }
-
+        var wanted = NewKeyReader.Read(await json.ReadAsync(context));
         var (text, now) = (AccessKeyText.Create(), time.GetUtcNow());
         var key = new AccessKey(AccessKeyText.IdOf(text), wanted.Name, AccessKeyText.HashOf(text), now, now + wanted.Life, wanted.Grants);
         var reply = await grains.Access.AddAsync(key).AsTask().WaitAsync(context.RequestAborted);
@@ -48,8 +39,6 @@ internal sealed class KeyEndpoints(ClusterGrains grains, AccessAnswers answers, 
     /// <summary>DELETE: withdraws a key.</summary>
     public async Task WithdrawAsync(HttpContext context)
     {
-        if (await problems.RefuseQueryAsync(context))
-            return;
         var id = (string)context.Request.RouteValues["id"]!;
         var reply = await grains.Access.WithdrawAsync(id).AsTask().WaitAsync(context.RequestAborted);
         answers.Forget();

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using OrleansKv.Access;
 using OrleansKv.Coordination;
@@ -20,95 +19,35 @@ internal static class NewKeyReader
     /// <summary>Who wants more wants a key that does not expire.</summary>
     private static readonly TimeSpan MaxLife = TimeSpan.FromDays(36_500);
 
-    /// <summary>Reads a document; on failure <paramref name="problem"/> is a sentence for the client.</summary>
-    public static bool TryRead(ReadOnlyMemory<byte> json, [NotNullWhen(true)] out NewKey? key, [NotNullWhen(false)] out string? problem)
-    {
-        key = null;
-        if (!JsonInput.TryRead(json, out var document, out problem))
-            return false;
-        using (document)
-        {
-            var read = new NewKey("", null, []);
-            problem = null;
-            foreach (var field in document.RootElement.EnumerateObject())
-            {
-                read = With(read, field, out problem);
-                if (problem is not null)
-                    return false;
-            }
-            key = read;
-            return true;
-        }
-    }
+    /// <summary>Reads a document.</summary>
+    public static NewKey Read(ReadOnlyMemory<byte> json) =>
+        JsonInput.ReadObject(json).EnumerateObject().Aggregate(new NewKey("", null, []), With);
 
-    private static NewKey With(NewKey key, JsonProperty field, out string? problem)
+    private static NewKey With(NewKey key, JsonProperty field) => (field.Name, field.Value.ValueKind) switch
     {
-        problem = null;
-        var text = TextOf(field.Value);
-        switch (field.Name)
-        {
-            case "name" when text is not null:
-                return key with { Name = text };
-            case "name":
-                problem = "name must be a text.";
-                return key;
-            case "expires" when field.Value.ValueKind == JsonValueKind.Null:
-                return key with { Life = null };
-            case "expires" when TtlText.TryParse(text, out var life) && life <= MaxLife:
-                return key with { Life = life };
-            case "expires":
-                problem = $"expires must be null, or {TtlText.Rule}; and no more than {TtlText.Of(MaxLife)}.";
-                return key;
-            case "grants" when field.Value.ValueKind == JsonValueKind.Array:
-                var grants = ImmutableArray.CreateBuilder<AccessGrant>();
-                foreach (var element in field.Value.EnumerateArray())
-                {
-                    if (ReadGrant(element, out problem) is not { } grant)
-                        return key;
-                    grants.Add(grant);
-                }
-                return key with { Grants = grants.ToImmutable() };
-            case "grants":
-                problem = "grants must be a list.";
-                return key;
-            default:
-                problem = $"The field '{field.Name}' is not known; known are: name, expires, grants.";
-                return key;
-        }
-    }
+        ("name", _) => key with { Name = JsonInput.TextOf(field.Value) ?? throw new BadInputException("name must be a text.") },
+        ("expires", JsonValueKind.Null) => key with { Life = null },
+        ("expires", _) when TtlText.TryParse(JsonInput.TextOf(field.Value), out var life) && life <= MaxLife => key with { Life = life },
+        ("expires", _) => throw new BadInputException($"expires must be null, or {TtlText.Rule}; and no more than {TtlText.Of(MaxLife)}."),
+        ("grants", JsonValueKind.Array) => key with { Grants = [.. field.Value.EnumerateArray().Select(ReadGrant)] },
+        ("grants", _) => throw new BadInputException("grants must be a list."),
+        _ => throw new BadInputException($"The field '{field.Name}' is not known; known are: name, expires, grants."),
+    };
 
-    private static AccessGrant? ReadGrant(JsonElement element, out string? problem)
+    private static AccessGrant ReadGrant(JsonElement element) => element.ValueKind == JsonValueKind.Object
+        ? element.EnumerateObject().Aggregate(new AccessGrant(null, AccessRights.None), With)
+        : throw BadGrant();
+
+    private static AccessGrant With(AccessGrant grant, JsonProperty field) => (field.Name, field.Value.ValueKind) switch
     {
-        problem = "Each grant must be an object with buckets and rights.";
-        if (element.ValueKind != JsonValueKind.Object)
-            return null;
-        var (buckets, rights) = (default(string), AccessRights.None);
-        foreach (var field in element.EnumerateObject())
-        {
-            if (field.Name == "buckets" && (field.Value.ValueKind == JsonValueKind.Null || TextOf(field.Value) is not null))
-            {
-                buckets = TextOf(field.Value);
-            }
-            else if (field.Name == "rights" && field.Value.ValueKind == JsonValueKind.Array)
-            {
-                foreach (var right in field.Value.EnumerateArray())
-                {
-                    if (RightNames.Find(TextOf(right)) is not { } known)
-                    {
-                        problem = $"rights must be a list of {string.Join(", ", RightNames.Names)}.";
-                        return null;
-                    }
-                    rights |= known;
-                }
-            }
-            else
-            {
-                return null;
-            }
-        }
-        problem = null;
-        return new AccessGrant(buckets, rights);
-    }
+        ("buckets", JsonValueKind.Null or JsonValueKind.String) => grant with { Buckets = field.Value.GetString() },
+        ("rights", JsonValueKind.Array) => grant with { Rights = field.Value.EnumerateArray().Aggregate(AccessRights.None, With) },
+        _ => throw BadGrant(),
+    };
 
-    private static string? TextOf(JsonElement value) => value.ValueKind == JsonValueKind.String ? value.GetString()! : null;
+    private static AccessRights With(AccessRights rights, JsonElement name) => RightNames.Find(JsonInput.TextOf(name)) is { } right
+        ? rights | right
+        : throw new BadInputException($"rights must be a list of {string.Join(", ", RightNames.Names)}.");
+
+    private static BadInputException BadGrant() => new("Each grant must be an object with buckets and rights.");
 }

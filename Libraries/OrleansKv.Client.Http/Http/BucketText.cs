@@ -15,22 +15,13 @@ internal static class BucketText
         ("d", TimeSpan.TicksPerDay), ("h", TimeSpan.TicksPerHour), ("ms", TimeSpan.TicksPerMillisecond), ("m", TimeSpan.TicksPerMinute), ("s", TimeSpan.TicksPerSecond),
     ];
 
-    private static readonly (string Name, DataType Type)[] Types =
-        [("counter", DataType.Counter), ("register", DataType.Register), ("set", DataType.Set), ("map", DataType.Map)];
-
     /// <summary>The document of a put: every property is named, so that none takes the cluster's default.</summary>
     public static byte[] Write(BucketProperties properties) => JsonSerializer.SerializeToUtf8Bytes(
         new BucketDocument(
             properties.N, Quorum(properties.R), Quorum(properties.W),
-            properties.Conflict switch
-            {
-                ConflictPolicy.LastWriteWins => "lww",
-                ConflictPolicy.Merge => "merge",
-                _ => "siblings",
-            },
-            properties.Consistency == Consistency.Strong ? "strong" : "eventual",
+            EnumText.Of(properties.Conflict), EnumText.Of(properties.Consistency),
             properties.Ttl is { } ttl ? TargetWriter.TtlOf(ttl) : null,
-            properties.Type is { } type ? Types.Single(known => known.Type == type).Name : null),
+            properties.Type is { } type ? EnumText.Of(type) : null),
         ClientJson.Default.BucketDocument);
 
     /// <exception cref="JsonException">The document is not one of a bucket.</exception>
@@ -38,22 +29,11 @@ internal static class BucketText
         document.N,
         Quorum(document.R),
         Quorum(document.W),
-        document.Conflict switch
-        {
-            "siblings" => ConflictPolicy.Siblings,
-            "lww" => ConflictPolicy.LastWriteWins,
-            "merge" => ConflictPolicy.Merge,
-            _ => throw Unknown("conflict", document.Conflict),
-        },
-        document.Consistency switch
-        {
-            "eventual" => Consistency.Eventual,
-            "strong" => Consistency.Strong,
-            _ => throw Unknown("consistency", document.Consistency),
-        },
+        EnumText.Find<ConflictPolicy>(document.Conflict) ?? throw Unknown("conflict", document.Conflict),
+        EnumText.Find<Consistency>(document.Consistency) ?? throw Unknown("consistency", document.Consistency),
         document.Ttl is { } ttl ? Ttl(ttl) : null)
     {
-        Type = document.Type is { } type ? Type(type) : null,
+        Type = document.Type is { } type ? EnumText.Find<DataType>(type) ?? throw Unknown("type", type) : null,
     };
 
     private static JsonElement Quorum(QuorumSize size) => size.Kind == QuorumKind.Count
@@ -64,13 +44,6 @@ internal static class BucketText
     {
         var text = element.ValueKind == JsonValueKind.String ? element.GetString()! : element.GetRawText();
         return QuorumSize.TryParse(text, out var size) ? size : throw Unknown("quorum", text);
-    }
-
-    private static DataType Type(string text)
-    {
-        foreach (var (name, type) in Types)
-            if (name == text) return type;
-        throw Unknown("type", text);
     }
 
     private static TimeSpan Ttl(string text)

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Net.Http.Headers;
 using System.Text.Json;
 using OrleansKv.Client.Http.Documents;
 using OrleansKv.Client.Transport;
@@ -26,7 +25,7 @@ internal static class HttpErrors
             Needed = problem?.Needed ?? 0,
             Got = problem?.Got ?? 0,
             Replicas = replicas,
-            RetryAfter = RetryAfterOf(response.Headers.RetryAfter),
+            RetryAfter = response.Headers.RetryAfter?.Delta,
             RingVersion = ringVersion,
             IsCertainlyUndone = problem is not null && KvErrors.IsUndone(code, replicas.Length),
             MayPass = KvErrors.MayPassLater(status, code, replicas.Length),
@@ -62,16 +61,5 @@ internal static class HttpErrors
         _ => KvCodes.Internal,
     };
 
-    private static TimeSpan? RetryAfterOf(RetryConditionHeaderValue? header) => header?.Delta;
-
-    private static ReplicaStatus StatusOf(string text) => text switch
-    {
-        "ok" => ReplicaStatus.Ok,
-        "pending" => ReplicaStatus.Pending,
-        "timed-out" => ReplicaStatus.TimedOut,
-        "down" => ReplicaStatus.Down,
-        "refused" => ReplicaStatus.Refused,
-        "not-asked" => ReplicaStatus.NotAsked,
-        _ => ReplicaStatus.Failed,
-    };
+    private static ReplicaStatus StatusOf(string text) => EnumText.Find<ReplicaStatus>(text) ?? ReplicaStatus.Failed;
 }

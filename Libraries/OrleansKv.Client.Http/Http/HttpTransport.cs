@@ -137,23 +137,19 @@ internal sealed class HttpTransport : IKvTransport
 
     public async Task<ListPage> ListBucketsAsync(string address, string? after, CancellationToken cancellationToken)
     {
-        var document = await ListAsync(TargetWriter.Buckets(address, after), ClientJson.Default.BucketsDocument, cancellationToken);
+        var document = await FetchAsync(TargetWriter.Buckets(address, after), ClientJson.Default.BucketsDocument, cancellationToken);
         return new ListPage([.. document.Buckets], document.Next);
     }
 
     public async Task<ListPage> ListKeysAsync(string address, string bucket, KvListOptions options, string? after, CancellationToken cancellationToken)
     {
-        var document = await ListAsync(TargetWriter.Keys(address, bucket, options, after), ClientJson.Default.KeysDocument, cancellationToken);
+        var document = await FetchAsync(TargetWriter.Keys(address, bucket, options, after), ClientJson.Default.KeysDocument, cancellationToken);
         return new ListPage([.. document.Keys], document.Next);
     }
 
     public async Task<RingTable> GetRingAsync(string address, CancellationToken cancellationToken)
     {
-        using var message = new HttpRequestMessage(HttpMethod.Get, TargetWriter.Ring(address));
-        using var response = await SendAsync(message, cancellationToken);
-        if (response.StatusCode != HttpStatusCode.OK)
-            throw await HttpErrors.ReadAsync(response, 0, cancellationToken);
-        var ring = await ReadAsync(response, ClientJson.Default.RingDocument, cancellationToken);
+        var ring = await FetchAsync(TargetWriter.Ring(address), ClientJson.Default.RingDocument, cancellationToken);
         return RingTable.Of(ring.Version, ring.N, [.. ring.Ranges.Select(static range => range.PreferenceList.ToImmutableArray())]);
     }
 
@@ -163,7 +159,7 @@ internal sealed class HttpTransport : IKvTransport
         return default;
     }
 
-    private async Task<T> ListAsync<T>(Uri target, JsonTypeInfo<T> type, CancellationToken cancellationToken) where T : class
+    private async Task<T> FetchAsync<T>(Uri target, JsonTypeInfo<T> type, CancellationToken cancellationToken) where T : class
     {
         using var message = new HttpRequestMessage(HttpMethod.Get, target);
         using var response = await SendAsync(message, cancellationToken);

@@ -9,7 +9,7 @@ internal static class CoordinatorErrors
     /// <summary>A coordinator's error.</summary>
     public static KvException Of(RequestError error, long ringVersion)
     {
-        var code = CodeOf(error.Code);
+        var code = Enum.IsDefined(error.Code) ? EnumText.Of(error.Code) : KvCodes.Internal;
         var status = KvErrors.StatusOf(code);
         var replicas = error.Replicas.IsDefault ? [] : error.Replicas;
         return new(status, code, error.Detail)
@@ -22,20 +22,4 @@ internal static class CoordinatorErrors
             MayPass = KvErrors.MayPassLater(status, code, replicas.Length),
         };
     }
-
-    private static string CodeOf(KvErrorCode code) => code switch
-    {
-        KvErrorCode.InvalidArgument => KvCodes.InvalidArgument,
-        KvErrorCode.PreconditionFailed => KvCodes.PreconditionFailed,
-        KvErrorCode.ValueTooLarge => KvCodes.ValueTooLarge,
-        KvErrorCode.TooManySiblings => KvCodes.TooManySiblings,
-        KvErrorCode.BucketInUse => KvCodes.BucketInUse,
-        KvErrorCode.QuorumNotMet => KvCodes.QuorumNotMet,
-        KvErrorCode.DeadlineExceeded => KvCodes.DeadlineExceeded,
-        KvErrorCode.StoreFull => KvCodes.StoreFull,
-        KvErrorCode.Overloaded => KvCodes.Overloaded,
-        KvErrorCode.PartlyDone => KvCodes.PartlyDone,
-        KvErrorCode.ValueDamaged => KvCodes.ValueDamaged,
-        _ => KvCodes.Internal,
-    };
 }

@@ -65,10 +65,10 @@ internal static class BucketCommand
         table.AddRow("n", $"{properties.N}", "replicas of each key");
         table.AddRow("r", $"{properties.R}", "replicas that a read waits for");
         table.AddRow("w", $"{properties.W}", "replicas that a write waits for");
-        table.AddRow("conflict", BucketNames.TextOf(properties.Conflict), "concurrent writes: siblings (all), lww (the last) or merge");
+        table.AddRow("conflict", EnumText.Of(properties.Conflict), "concurrent writes: siblings (all), lww (the last) or merge");
         if (properties.Type is { } type)
-            table.AddRow("type", BucketNames.TextOf(type), "what the values are, which merge by themselves");
-        table.AddRow("consistency", BucketNames.TextOf(properties.Consistency), "strong: reads see the last write, or fail");
+            table.AddRow("type", EnumText.Of(type), "what the values are, which merge by themselves");
+        table.AddRow("consistency", EnumText.Of(properties.Consistency), "strong: reads see the last write, or fail");
         table.AddRow("ttl", properties.Ttl is { } ttl ? TtlText.Of(ttl) : None, "how long values live whose put does not say");
         return table;
     }

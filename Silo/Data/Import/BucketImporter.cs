@@ -22,7 +22,7 @@ internal static class BucketImporter
         {
             return keepsExisting ? ImportOutcome.Kept : throw new KvException(
                 KvCodes.InvalidArgument,
-                $"The bucket {entry.Bucket} has keys, and the file's conflict={BucketNames.TextOf(wanted.Conflict)} could hide values. "
+                $"The bucket {entry.Bucket} has keys, and the file's conflict={EnumText.Of(wanted.Conflict)} could hide values. "
                 + $"Import into a new bucket, or change this one with '{TypedCommand.Name} bucket' first.");
         }
 

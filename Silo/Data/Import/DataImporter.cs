@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using OrleansKv.Client;
-using OrleansKv.Client.Api.Buckets;
 using OrleansKv.Client.Api.DataTypes;
 using OrleansKv.Client.Http;
 using OrleansKv.DataTypes;
@@ -106,7 +105,7 @@ internal sealed class DataImporter(IKvClient client, bool keepsExisting)
         ? value.Fields.Any(static field => HasHugeCounter(field.Value))
         : Int128.Abs(value.Number) > CounterCell.MaxNumber;
 
-    private static string NameOf(DataType? type) => type is { } known ? $"values of the type '{BucketNames.TextOf(known)}'" : "no type";
+    private static string NameOf(DataType? type) => type is { } known ? $"values of the type '{EnumText.Of(known)}'" : "no type";
 
     /// <summary>The front door limits the whole body, and the node its parts.</summary>
     private static bool IsWithinDefaultLimits(DataOperation piece) => new OperationPlan(DefaultLimits, DefaultValueBytes, 0).TryAdd(piece)

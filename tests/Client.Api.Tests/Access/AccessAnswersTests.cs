@@ -73,7 +73,6 @@ public sealed class AccessAnswersTests
     {
         Assert.Equal(AccessState.Off, (await _answers.FindAsync("for-something-else", CancellationToken.None)).State);
         Assert.Null(Assert.Single(_cluster.ShownKeys));
-        Assert.True(_answers.AreOff);
     }
 
     internal static AccessAnswers AnswersOf(FakeCluster cluster, TimeProvider time)

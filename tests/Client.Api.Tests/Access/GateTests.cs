@@ -9,6 +9,7 @@ using Microsoft.OpenApi;
 using OrleansKv.Access;
 using OrleansKv.Client.Api.Fakes;
 using OrleansKv.Client.Api.Hosting;
+using OrleansKv.Client.Api.Routing;
 
 namespace OrleansKv.Client.Api.Access;
 

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Hosting.Internal;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Client.Api.Fakes;
+using OrleansKv.Client.Api.Hosting;
 
 namespace OrleansKv.Client.Api.Access;
 

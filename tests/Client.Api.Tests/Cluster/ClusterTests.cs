@@ -26,10 +26,10 @@ public sealed class ClusterTests : ApiTest
     [InlineData(MemberStatus.Suspect, "suspect")]
     [InlineData(MemberStatus.Down, "down")]
     [InlineData(MemberStatus.Left, "left")]
-    public void Every_belief_has_its_word(MemberStatus status, string word) => Assert.Equal(word, ClusterNames.TextOf(status));
+    public void Every_belief_has_its_word(MemberStatus status, string word) => Assert.Equal(word, EnumText.Of(status));
 
     [Fact]
-    public void Every_role_has_its_word() => Assert.Equal(["member", "leaving", "spare"], Enum.GetValues<NodeRole>().Select(ClusterNames.TextOf));
+    public void Every_role_has_its_word() => Assert.Equal(["member", "leaving", "spare"], Enum.GetValues<NodeRole>().Select(EnumText.Of));
 
     [Theory]
     [InlineData("..", "..")]

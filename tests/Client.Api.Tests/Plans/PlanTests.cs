@@ -173,15 +173,15 @@ public sealed class PlanTests : ApiTest
     [InlineData(RingChangeKind.Weight, "weight")]
     public void Every_kind_of_change_has_its_word(RingChangeKind kind, string word)
     {
-        Assert.Equal(word, PlanNames.TextOf(kind));
-        Assert.Equal(kind, PlanNames.KindOf(word));
+        Assert.Equal(word, EnumText.Of(kind));
+        Assert.Equal(kind, EnumText.Find<RingChangeKind>(word));
     }
 
     [Fact]
     public void Every_status_and_phase_has_its_word()
     {
-        Assert.Equal(["staged", "committed", "done", "cancelled"], Enum.GetValues<RingPlanStatus>().Select(PlanNames.TextOf));
-        Assert.Equal(["settled", "filling", "switching", "draining"], Enum.GetValues<MovePhase>().Select(PlanNames.TextOf));
+        Assert.Equal(["staged", "committed", "done", "cancelled"], Enum.GetValues<RingPlanStatus>().Select(EnumText.Of));
+        Assert.Equal(["settled", "filling", "switching", "draining"], Enum.GetValues<MovePhase>().Select(EnumText.Of));
     }
 
     private async Task AssertTakenAsync(string body, bool isTaken)

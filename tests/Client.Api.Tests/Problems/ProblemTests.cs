@@ -135,7 +135,7 @@ public sealed class ProblemTests : ApiTest
             + "deadline-exceeded 504,store-full 507",
             string.Join(',', ProblemKind.All.Select(kind => $"{kind.Code} {kind.Status}")));
         Assert.All(Enum.GetValues<KvErrorCode>(), code => Assert.NotEqual(ProblemKind.Internal, ProblemKind.Of(code)));
-        Assert.DoesNotContain("unknown", Enum.GetValues<ReplicaStatus>().Select(ProblemWriter.TextOf));
-        Assert.All(Enum.GetValues<OrleansKv.Membership.ReplicaState>(), state => Assert.NotEqual("unknown", OrleansKv.Client.Api.Cluster.ClusterNames.TextOf(state)));
+        Assert.DoesNotContain("unknown", Enum.GetValues<ReplicaStatus>().Select(EnumText.Of));
+        Assert.All(Enum.GetValues<OrleansKv.Membership.ReplicaState>(), state => Assert.NotEqual("unknown", EnumText.Of(state)));
     }
 }

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace OrleansKv.Client.Http.Documents;
@@ -12,3 +13,36 @@ namespace OrleansKv.Client.Http.Documents;
 [JsonSerializable(typeof(KeysDocument))]
 [JsonSerializable(typeof(long))]
 internal sealed partial class ClientJson : JsonSerializerContext;
+
+/// <summary>The answer 300.</summary>
+internal sealed record SiblingsDocument([property: JsonRequired] SiblingDocument[] Siblings);
+
+/// <summary>One of several siblings.</summary>
+internal sealed record SiblingDocument(
+    [property: JsonRequired] string ContentType, [property: JsonRequired] DateTimeOffset LastModified, DateTimeOffset? Expires, [property: JsonRequired] byte[] Value);
+
+/// <summary>Any error.</summary>
+internal sealed record ProblemDocument(string? Code, string? Detail, int Needed, int Got, ReplicaDocument[]? Replicas);
+
+/// <summary>A replica's part in an error.</summary>
+internal sealed record ReplicaDocument(string Node, string Status, string? Detail);
+
+/// <summary>
+/// A bucket's properties. The type is left out where there is none: nodes of an earlier release refuse what they do not know.
+/// </summary>
+internal sealed record BucketDocument(
+    [property: JsonRequired] int N, [property: JsonRequired] JsonElement R, [property: JsonRequired] JsonElement W,
+    [property: JsonRequired] string Conflict, [property: JsonRequired] string Consistency, string? Ttl,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Type);
+
+/// <summary>A page of the list of buckets.</summary>
+internal sealed record BucketsDocument([property: JsonRequired] string[] Buckets, string? Next);
+
+/// <summary>A page of a bucket's keys.</summary>
+internal sealed record KeysDocument([property: JsonRequired] string[] Keys, string? Next);
+
+/// <summary>The ring.</summary>
+internal sealed record RingDocument([property: JsonRequired] long Version, [property: JsonRequired] int N, [property: JsonRequired] KeyRangeDocument[] Ranges);
+
+/// <summary>A key range of the ring.</summary>
+internal sealed record KeyRangeDocument([property: JsonRequired] string[] PreferenceList);

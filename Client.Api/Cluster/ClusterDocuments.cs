@@ -1,0 +1,125 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using OrleansKv.AntiEntropy;
+using OrleansKv.Client.Api.Buckets;
+using OrleansKv.Client.Api.Repair;
+using OrleansKv.Coordination;
+using OrleansKv.Handoff;
+using OrleansKv.Membership;
+using OrleansKv.Reaping;
+
+namespace OrleansKv.Client.Api.Cluster;
+
+/// <summary>The cluster as the API shows it; see <see cref="ClusterView"/>.</summary>
+internal sealed record ClusterDocument(
+    string Name,
+    string AnsweredBy,
+    string Version,
+    int KeyRanges,
+    long RingVersion,
+    BucketDocument Defaults,
+    int MaxValueBytes,
+    ClusterSummary Summary,
+    ImmutableArray<NodeDocument> Nodes)
+{
+    /// <summary>Makes the document of a view.</summary>
+    public static ClusterDocument Of(ClusterView view) => new(
+        view.Name, view.AnsweredBy, view.Version, view.KeyRanges, view.RingVersion, BucketDocument.Of(view.Defaults), view.MaxValueBytes,
+        new NodeReports(view.Nodes).Summarize(), [.. view.Nodes.Select(NodeDocument.Of)]);
+}
+
+/// <summary>The cluster's state in a few numbers, over all nodes that answered.</summary>
+/// <param name="Up">Nodes that are active and that the answering node has alive.</param>
+/// <param name="Suspected">Active nodes that it suspects.</param>
+/// <param name="Down">All others.</param>
+/// <param name="Unanswered">The nodes that did not answer: what they would add to the other numbers is missing.</param>
+/// <param name="RangesOutOfDate">Key ranges of which some node does not know that all home replicas hold the same.</param>
+/// <param name="Hints">Hints outstanding.</param>
+/// <param name="HintBytes">Bytes of their values, roughly.</param>
+/// <param name="Tombstones">Keys that wait to be forgotten.</param>
+/// <param name="OldestExchangeSeconds">Age of the exchange that is the oldest; null when no node answered.</param>
+internal sealed record ClusterSummary(
+    int Up, int Suspected, int Down, ImmutableArray<string> Unanswered, int RangesOutOfDate, long Hints, long HintBytes, long Tombstones, double? OldestExchangeSeconds);
+
+/// <summary>The nodes as the API shows them.</summary>
+/// <param name="AnsweredBy">The node that answers.</param>
+/// <param name="Nodes">Every configured node.</param>
+internal sealed record NodesDocument(string AnsweredBy, ImmutableArray<NodeDocument> Nodes)
+{
+    /// <summary>Makes the document of a view.</summary>
+    public static NodesDocument Of(ClusterView view)
+    {
+        var reports = new NodeReports(view.Nodes);
+        return new NodesDocument(view.AnsweredBy, [.. view.Nodes.Select(node => NodeDocument.Of(node, reports))]);
+    }
+}
+
+/// <summary>A configured node as the API shows it. What the answering node knows of it is left out where it knows nothing, and what the node says itself where it did not answer.</summary>
+internal sealed record NodeDocument(string Node, string Zone, int Weight, NodeRole Role, NodeStatus Status, string? Address)
+{
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public MemberView? Belief { get; init; }
+
+    /// <summary>What other nodes and itself believe of it, by their names.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableSortedDictionary<string, MemberStatus>? SeenBy { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public int? ReplicasOutOfDate { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<HintsView>? Hints { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public AntiEntropyDocument? AntiEntropy { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ReapingDocument? Reaping { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ReadRepairCounts? ReadRepairs { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public NodeLoad? Load { get; init; }
+
+    /// <summary>Makes the document of a view, without what nodes say.</summary>
+    public static NodeDocument Of(NodeView node) => new(node.Node, node.Zone, node.Weight, node.Role, node.Status, node.Address) { Belief = node.Belief };
+
+    /// <summary>Makes the document of a view, with what nodes say.</summary>
+    public static NodeDocument Of(NodeView node, NodeReports reports) => Of(node) with
+    {
+        SeenBy = reports.SeenBy(node.Node),
+        ReplicasOutOfDate = reports.ReplicasOutOfDate(node.Node),
+        Hints = node.Report?.Hints,
+        AntiEntropy = node.Report is { } report ? AntiEntropyDocument.Of(report.AntiEntropy) : null,
+        Reaping = node.Report is { } same ? ReapingDocument.Of(same.Reaping) : null,
+        ReadRepairs = node.Report?.ReadRepairs,
+        Load = node.Report?.Load,
+    };
+}
+
+/// <summary>How a node's exchanges stand, in short; see <see cref="AntiEntropySummary"/>.</summary>
+internal sealed record AntiEntropyDocument(
+    bool Paused, int Running, int Ranges, int RangesOutOfDate, long KeysOutOfDate, double OldestExchangeSeconds, long Exchanges, long Failures, RepairRoundDocument? Round)
+{
+    /// <summary>Makes the document of a summary.</summary>
+    public static AntiEntropyDocument Of(AntiEntropySummary summary) => new(
+        summary.IsPaused, summary.Running, summary.Ranges, summary.OutOfDate.Select(static pair => pair.Range).Distinct().Count(), summary.KeysOutOfDate,
+        Math.Round(summary.Oldest.TotalSeconds, 3), summary.Exchanges, summary.Failures, summary.Round is { } round ? RepairRoundDocument.Of([round]) : null);
+}
+
+/// <summary>How a node gets on with forgetting what was deleted; see <see cref="ReapStatus"/>.</summary>
+internal sealed record ReapingDocument(long Tombstones, int Confirmed, long Reaped, double? LastRoundSeconds, string? WaitsFor)
+{
+    /// <summary>Makes the document of a status.</summary>
+    public static ReapingDocument Of(ReapStatus status) => new(
+        status.Pending, status.Confirmed, status.Reaped, status.LastRound is { } age ? Math.Round(age.TotalSeconds, 3) : null, status.WaitsFor);
+}
+
+/// <summary>Where a key lives, as the API shows it; see <see cref="LocateResult"/>.</summary>
+internal sealed record LocateDocument(string Bucket, string Key, string Hash, int Range, int N, ImmutableArray<ReplicaView> Replicas)
+{
+    /// <summary>Makes the document of a result without an error.</summary>
+    public static LocateDocument Of(LocateResult result) =>
+        new(result.Key.Bucket, result.Key.Key, result.Hash, result.Range, result.N, result.Replicas);
+}
