@@ -5,9 +5,9 @@ namespace OrleansKv.Coordination;
 
 /// <summary>
 /// The node's coordinators for callers in its process, such as its front door: reads, writes and deletes go to them without a message.
-/// Calls take them in turn. Calls with an access key, and all others, are messages, which are checked.
+/// Calls take them in turn. All other calls are messages. Access keys are checked alike on both ways.
 /// </summary>
-internal sealed class OwnCoordinators(IGrainFactory grains) : ICoordinatorGrain
+internal sealed class OwnCoordinators(IGrainFactory grains, IAccessCheck access) : ICoordinatorGrain
 {
     /// <summary>
     /// One for every two processors: coordinators do less than half of a node's work. With fewer of them, more of the answers to a
@@ -29,13 +29,13 @@ internal sealed class OwnCoordinators(IGrainFactory grains) : ICoordinatorGrain
     }
 
     public ValueTask<GetResult> GetAsync(GetRequest request, CancellationToken cancellationToken) =>
-        CallNextAsync(request, static (coordinator, request, cancellation) => coordinator.GetAsync(request, cancellation), cancellationToken);
+        CallNextAsync(AccessNeed.Read, request, static (grain, request, token) => grain.GetAsync(request, token), cancellationToken);
 
     public ValueTask<PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken) =>
-        CallNextAsync(request, static (coordinator, request, cancellation) => coordinator.PutAsync(request, cancellation), cancellationToken);
+        CallNextAsync(AccessNeed.Write, request, static (grain, request, token) => grain.PutAsync(request, token), cancellationToken);
 
     public ValueTask<PutResult> DeleteAsync(DeleteRequest request, CancellationToken cancellationToken) =>
-        CallNextAsync(request, static (coordinator, request, cancellation) => coordinator.DeleteAsync(request, cancellation), cancellationToken);
+        CallNextAsync(AccessNeed.Delete, request, static (grain, request, token) => grain.DeleteAsync(request, token), cancellationToken);
 
     public ValueTask<PutResult> TouchAsync(TouchRequest request, CancellationToken cancellationToken) =>
         At(0).TouchAsync(request, cancellationToken);
@@ -46,12 +46,13 @@ internal sealed class OwnCoordinators(IGrainFactory grains) : ICoordinatorGrain
     public ValueTask<BucketResult> PutBucketAsync(string bucket, BucketProperties properties, CancellationToken cancellationToken) =>
         At(0).PutBucketAsync(bucket, properties, cancellationToken);
 
-    /// <summary>Calls the next one in a turn of its own; by a message where it is not active yet, which that changes, and where a key is to be checked.</summary>
+    /// <summary>Calls the next one in a turn of its own; by a message where it is not active yet, which that changes.</summary>
     private ValueTask<TResult> CallNextAsync<TRequest, TResult>(
-        TRequest request, Func<ICoordinatorGrain, TRequest, CancellationToken, ValueTask<TResult>> call, CancellationToken cancellationToken)
+        AccessNeed need, TRequest request, Func<ICoordinatorGrain, TRequest, CancellationToken, ValueTask<TResult>> call,
+        CancellationToken cancellationToken)
     {
         var key = (int)(Interlocked.Increment(ref _turn) % (uint)_active.Length);
-        if (RequestContext.Get(PresentedKey.ContextName) is not null || Volatile.Read(ref _active[key]) is not { } own)
+        if (Volatile.Read(ref _active[key]) is not { } own)
             return call(At(key), request, cancellationToken);
         // Each await costs more with the caller's async locals. The coordinator needs only the request context, which mostly is empty.
         using var flow = RequestContext.Keys.Any() ? default : ExecutionContext.SuppressFlow();
@@ -59,7 +60,7 @@ internal sealed class OwnCoordinators(IGrainFactory grains) : ICoordinatorGrain
         {
             // What a caller's trace has to say comes in the request context, as with a message.
             if (Activity.Current is not null) Activity.Current = null;
-            return call(own, request, cancellationToken).AsTask();
+            return access.RunAsync(need, request, () => call(own, request, cancellationToken).AsTask());
         }));
     }
 

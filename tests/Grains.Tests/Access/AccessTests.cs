@@ -42,6 +42,37 @@ public sealed class AccessTests
     }
 
     [Fact]
+    public async Task A_call_of_the_own_node_with_a_key_is_checked_and_takes_no_message_like_one_without()
+    {
+        var messages = 0;
+        await using var kv = await KvTestCluster.StartAsync(1, configureSilo: (_, silo) => silo.AddIncomingGrainCallFilter(call =>
+        {
+            if (call.Grain is ICoordinatorGrain) Interlocked.Increment(ref messages);
+            return call.Invoke();
+        }));
+        kv.EntersByNode = "Silo_0";
+        var writes = New("writes", new AccessGrant("b", AccessRights.Write));
+        foreach (var key in new[] { New("root", Admin).Key, writes.Key }) Assert.Null((await AccessOf(kv).AddAsync(key)).Refusal);
+        var (own, put) = (kv.Service<ICoordinatorGrain>(), new PutRequest(new("b", "k"), [], null, null, null, null, null));
+        // The first call of each coordinator is a message, which activates it.
+        for (var i = 0; i < Environment.ProcessorCount; i++) await own.PutAsync(put with { Key = new("b", $"{i}") }, default);
+        Assert.NotEqual(0, Interlocked.Exchange(ref messages, 0));
+
+        RequestContext.Set(PresentedKey.ContextName, writes.Text);
+        Assert.True(await own.PutAsync(put, default) is { Error: null, Context: null, ETag: null });
+        await RefusedAsync(own.PutAsync(put with { Key = new("other", "k") }, default));
+        await RefusedAsync(own.PutAsync(put with { Precondition = new(true, []) }, default));
+        await RefusedAsync(own.GetAsync(new GetRequest(put.Key, null, null), default));
+        await RefusedAsync(own.DeleteAsync(new DeleteRequest(put.Key, null, null, null, null), default));
+        RequestContext.Set(PresentedKey.ContextName, AccessKeyText.Create());
+        await RefusedAsync(own.PutAsync(put, default), isKnown: false);
+        Assert.Equal(0, messages);
+
+        static async Task RefusedAsync<T>(ValueTask<T> call, bool isKnown = true) =>
+            Assert.Equal(isKnown, (await Assert.ThrowsAsync<AccessRefusedException>(call.AsTask)).IsKnown);
+    }
+
+    [Fact]
     public async Task A_key_that_one_node_is_started_with_is_in_force_on_all()
     {
         var (text, isConfigured) = (new string('s', 32), false);

@@ -11,7 +11,7 @@ namespace OrleansKv.Access.Clients;
 /// Checks the calls that clients make of the grains that are open to them: by the key that they bring, and what the method needs. Calls of
 /// other grains go on as they are.
 /// </summary>
-internal sealed class ClientCallCheck(AccessLookup access)
+internal sealed class ClientCallCheck(AccessLookup access) : IAccessCheck
 {
     /// <summary>How the names of clients begin that are silos' own programs. <see cref="GatewayGuard"/> keeps it from others.</summary>
     internal static ReadOnlySpan<byte> OwnPrefix => "hosted-"u8;
@@ -30,12 +30,15 @@ internal sealed class ClientCallCheck(AccessLookup access)
             ? CheckAsync(context, source)
             : context.Invoke();
 
+    /// <summary>A call without a key is the node's own, as in <see cref="InvokeAsync"/>.</summary>
+    public Task<TResult> RunAsync<TResult>(AccessNeed need, object? request, Func<Task<TResult>> call) =>
+        Presented is null ? call() : CheckAsync(need, request, call);
+
+    private static string? Presented => RequestContext.Get(PresentedKey.ContextName) as string;
+
     private async Task CheckAsync(IIncomingGrainCallContext context, GrainId source)
     {
-        var text = RequestContext.Get(PresentedKey.ContextName) as string;
-        // The nodes that the call goes on to have no use for it.
-        if (text is not null) RequestContext.Remove(PresentedKey.ContextName);
-        if (text is null && source.Key.AsSpan().StartsWith(OwnPrefix))
+        if (Presented is null && source.Key.AsSpan().StartsWith(OwnPrefix))
         {
             await context.Invoke();
             return;
@@ -45,13 +48,26 @@ internal sealed class ClientCallCheck(AccessLookup access)
         if (_needs.GetOrAdd(context.InterfaceMethod, NeedOf) is not { } need)
             throw new AccessRefusedException(true, $"{context.InterfaceMethod.Name} is for the nodes of the cluster alone.");
         var request = context.Request.GetArgumentCount() > 0 ? context.Request.GetArgument(0) : null;
-        var bucket = BucketOf(request);
+        var result = await CheckAsync(need, request, async () =>
+        {
+            await context.Invoke();
+            return context.Result;
+        });
+        if (result is PutResult) context.Result = result;
+    }
+
+    private async Task<TResult> CheckAsync<TResult>(AccessNeed need, object? request, Func<Task<TResult>> call)
+    {
+        var (text, bucket) = (Presented, BucketOf(request));
+        // The nodes that the call goes on to have no use for it.
+        if (text is not null) RequestContext.Remove(PresentedKey.ContextName);
         var key = need == AccessNeed.Nothing ? null : await KeyOfAsync(text, need, bucket, request);
         Caller.Key = key;
-        await context.Invoke();
+        var result = await call();
         // They tell what else was written.
-        if (context.Result is PutResult written && key?.Allows(AccessNeed.Read, bucket) == false)
-            context.Result = written with { Context = null, ETag = null };
+        return result is PutResult written && key?.Allows(AccessNeed.Read, bucket) == false
+            ? (TResult)(object)(written with { Context = null, ETag = null })
+            : result;
     }
 
     /// <summary>The caller's key; null where none is in force.</summary>

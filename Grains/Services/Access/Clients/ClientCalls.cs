@@ -12,6 +12,7 @@ internal static class ClientCalls
         silo.Services.AddSingleton<ClientCallCheck>();
         silo.Services.AddSingleton<ClientCallFilter>(static services => services.GetRequiredService<ClientCallCheck>().InvokeAsync);
         silo.Services.AddSingleton<ClosedGrains>().LogSparingly<ClosedGrains>();
+        silo.Services.AddSingleton<Coordination.IAccessCheck>(static services => services.GetRequiredService<ClientCallCheck>());
         // Behind whatever else is there for connections: what encrypts them has its turn first.
         silo.Services.PostConfigure<SiloConnectionOptions>(static options => options.ConfigureGatewayInboundConnection(GatewayGuard.AddTo));
     }
