@@ -63,7 +63,8 @@ public static class StoreSiloBuilderExtensions
     public static ISiloBuilder AddNodeGrainStorage(this ISiloBuilder silo, string name)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
-        silo.Services.AddGrainStorage(name, static (provider, _) => provider.GetRequiredService<NodeStates>());
+        silo.Services.AddSingleton(static provider => new NodeGrainStorage(provider.GetRequiredService<NodeStates>()));
+        silo.Services.AddGrainStorage(name, static (provider, _) => provider.GetRequiredService<NodeGrainStorage>());
         return silo;
     }
 

@@ -115,6 +115,20 @@ public sealed class HashRing
         return Enumerable.Range(0, KeyRanges).Count(range => HomeReplicas(range, n).Contains(name));
     }
 
+    /// <summary>The key range of a key.</summary>
+    public int RangeOf(ReadOnlySpan<char> bucket, ReadOnlySpan<char> key) => KeySpace.RangeOf(bucket, key, KeyRanges);
+
+    /// <summary>The vnode tokens of a member.</summary>
+    public ImmutableArray<VnodeToken> Tokens(string node) =>
+        [.. Enumerable.Range(0, Member(node).Weight * Parameters.TokensPerWeight).Select(index => VnodeToken.Of(node, index))];
+
+    /// <summary>A member's share of the home replicas by its weight alone.</summary>
+    public double WeightShare(string node, int n)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(n, 1);
+        return (double)Math.Min(n, Members.Length) * KeyRanges * Member(node).Weight / _weights.Sum();
+    }
+
     private static int[] ZoneNumbers(ImmutableArray<RingMember> members)
     {
         var zones = members.Select(member => member.Zone).Distinct().Order(StringComparer.Ordinal).ToList();
@@ -148,5 +162,17 @@ public sealed class HashRing
         ArgumentOutOfRangeException.ThrowIfNegative(range);
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(range, KeyRanges);
         return Volatile.Read(ref _lists[range]);
+    }
+}
+
+/// <summary>A vnode token: a position of a node on the ring.</summary>
+public readonly record struct VnodeToken(UInt128 Position, string Node)
+{
+    /// <summary>A node's token with this number, from 0.</summary>
+    public static VnodeToken Of(string node, int index)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(node);
+        ArgumentOutOfRangeException.ThrowIfNegative(index);
+        return new VnodeToken(KeySpace.TokenOf(node, index), node);
     }
 }

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Storage;
 using OrleansKv.Versioning;
 
@@ -8,8 +7,8 @@ namespace OrleansKv.Storage.States;
 public sealed class NodeGrainStorageTests
 {
     private static readonly GrainId Grain = GrainId.Create("cart", "1");
-    private readonly NodeStates _storage = new(
-        new MemoryNodeStore(new Actor("n1", 7)), new HybridLogicalClock(TimeProvider.System, TimeSpan.FromMinutes(1)), TimeProvider.System, NullLogger<NodeStates>.Instance);
+    private readonly NodeGrainStorage _storage = new(
+        new MemoryNodeStore(new Actor("n1", 7)), new HybridLogicalClock(TimeProvider.System, TimeSpan.FromMinutes(1)));
 
     [Fact]
     public async Task A_state_is_read_as_it_was_written_until_it_is_cleared()
