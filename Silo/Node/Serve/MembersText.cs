@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using OrleansKv.Ring;
-using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo.Serve;
 
@@ -11,7 +10,7 @@ internal static class MembersText
     /// <summary>What may be written, for messages.</summary>
     public const string Form = "name[/zone[/weight]],... such as node-1/rack-1,node-2/rack-2,node-3/rack-3/2";
 
-    /// <summary>Reads it. A zone that is left out is <see cref="UpCluster.ZoneOf"/>.</summary>
+    /// <summary>Reads it. A zone that is left out is <see cref="ZoneOf"/>.</summary>
     /// <exception cref="ArgumentException">It is not of that form; the message says why.</exception>
     public static ImmutableArray<RingMember> Parse(string text)
     {
@@ -24,6 +23,10 @@ internal static class MembersText
     public static string Write(IEnumerable<RingMember> members) =>
         string.Join(',', members.Select(static member => string.Create(CultureInfo.InvariantCulture, $"{member.Node}/{member.Zone}/{member.Weight}")));
 
+    /// <summary>The default zone of a node: by the number at the end of its name, or else the name itself.</summary>
+    public static string ZoneOf(string node) =>
+        node[(node.AsSpan().LastIndexOfAnyExceptInRange('0', '9') + 1)..] is { Length: > 0 } number ? $"zone-{number}" : node;
+
     private static RingMember ParseMember(string text)
     {
         var parts = text.Split('/');
@@ -31,6 +34,6 @@ internal static class MembersText
         var weight = 1;
         if (parts.Length == 3 && (!int.TryParse(parts[2], NumberStyles.None, CultureInfo.InvariantCulture, out weight) || weight is < 1 or > RingMember.MaxWeight))
             throw new ArgumentException($"Kv:Members has the weight '{parts[2]}'; a weight must be 1 to {RingMember.MaxWeight}.");
-        return new RingMember(parts[0], weight, parts.Length > 1 ? parts[1] : UpCluster.ZoneOf(parts[0]));
+        return new RingMember(parts[0], weight, parts.Length > 1 ? parts[1] : ZoneOf(parts[0]));
     }
 }

@@ -54,7 +54,7 @@ internal static class ServeConfiguration
         return settings.ApplyTo(new KvNodeOptions
         {
             Members = members,
-            Joining = founding is null ? new RingMember(node.Name, node.Weight ?? 1, node.Zone ?? UpCluster.ZoneOf(node.Name)) : null,
+            Joining = founding is null ? new RingMember(node.Name, node.Weight ?? 1, node.Zone ?? MembersText.ZoneOf(node.Name)) : null,
             Access = settings.Access.Read(),
         });
     }

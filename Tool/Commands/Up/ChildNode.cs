@@ -134,7 +134,7 @@ internal sealed class ChildNode : IRunningNode, INodeFaults
 
     private static ProcessStartInfo StartInfo(UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds)
     {
-        var program = typeof(KvCommandLine).Assembly.Location;
+        var program = Path.Combine(AppContext.BaseDirectory, "OrleansKv.Silo.dll");
         var start = new ProcessStartInfo("dotnet", [program, "serve", ServeCommand.WithParent, ServeCommand.Run, seeds.Scope])
         {
             RedirectStandardInput = true,

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.RegularExpressions;
 using OrleansKv.Ring;
+using OrleansKv.Silo.Serve;
 
 namespace OrleansKv.Silo.Up;
 
@@ -17,13 +18,13 @@ internal sealed partial class UpCluster
     /// <summary>Starts a node that comes later. It holds nothing until a plan has made it a member.</summary>
     /// <param name="name">Its name: 1 to 64 of A-Z a-z 0-9 . _ -, and no . in front.</param>
     /// <param name="weight">Its weight, 1 to <see cref="RingMember.MaxWeight"/>; null: 1.</param>
-    /// <param name="zone">Its zone; null: <see cref="ZoneOf"/>.</param>
+    /// <param name="zone">Its zone; null: <see cref="MembersText.ZoneOf"/>.</param>
     /// <returns>False when there is a node of that name.</returns>
     /// <exception cref="ArgumentException">It cannot be called so.</exception>
     public async Task<bool> StartNewAsync(string name, int? weight, string? zone)
     {
         if (!NodeName().IsMatch(name)) throw new ArgumentException($"A node's name is 1 to 64 of A-Z a-z 0-9 . _ - with no . in front; '{name}' is not.");
-        var member = new RingMember(name, weight ?? 1, zone ?? ZoneOf(name));
+        var member = new RingMember(name, weight ?? 1, zone ?? MembersText.ZoneOf(name));
         await _changes.WaitAsync();
         try
         {
@@ -42,14 +43,8 @@ internal sealed partial class UpCluster
         }
     }
 
-    /// <summary>The zone of a node that names none: as the nodes have that a cluster begins with, by the number at the end of the name; without one, the name.</summary>
-    public static string ZoneOf(string node) => Number().Match(node) is { Success: true } number ? $"zone-{number.Value}" : node;
-
     [GeneratedRegex("^(?!\\.)[A-Za-z0-9._-]{1,64}$")]
     private static partial Regex NodeName();
-
-    [GeneratedRegex("[0-9]+$")]
-    private static partial Regex Number();
 
     /// <summary>Starts a node unless it turns out that it was removed, which is returned then.</summary>
     private async Task<RemovedNode?> TryStartAsync(UpNode node, CancellationToken cancellationToken)

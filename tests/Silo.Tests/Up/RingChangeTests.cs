@@ -132,7 +132,7 @@ public sealed class RingChangeTests : IDisposable
     [InlineData("node-6", "zone-6")]
     [InlineData("10", "zone-10")]
     [InlineData("east", "east")]
-    public void The_zone_of_a_node_follows_from_its_name(string node, string zone) => Assert.Equal(zone, UpCluster.ZoneOf(node));
+    public void The_zone_of_a_node_follows_from_its_name(string node, string zone) => Assert.Equal(zone, Serve.MembersText.ZoneOf(node));
 
     private async Task<UpApplication> StartAsync(int nodes, bool hasFaults = false)
     {
