@@ -5,7 +5,6 @@ using OrleansKv.Hosting;
 using OrleansKv.Security;
 using OrleansKv.Silo.Nodes;
 using OrleansKv.Silo.Seeds;
-using OrleansKv.Silo.Serve.Sockets;
 using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Silo.Serve;
@@ -33,7 +32,6 @@ internal static class ServeSilo
                 silo, (settings.ClusterId, settings.ServiceId), settings.Node.Name,
                 endpoints => Configure(endpoints, settings.Node, advertised),
                 reason => end(NodeProcess.DeclaredDead, $"{reason} Its process ends, to be started again."));
-            DirectSockets.AddTo(silo);
             network?.AddTo(silo);
             if (settings.Tls is { } tls) silo.UseKvTls(tls);
             if (settings.Clustering.Kind == SiloClustering.AdoNet) AddDatabase(silo, settings.Clustering);
