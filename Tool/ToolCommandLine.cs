@@ -27,7 +27,7 @@ internal static class ToolCommandLine
         // `node` has all of it.
         root.Subcommands.Single(static command => command.Name == "plan").Hidden = true;
         root.Subcommands.Add(NodeCommand.Create(output, error));
-        root.Subcommands.Add(ClusterCommand.Create(error));
+        root.Subcommands.Add(ClusterCommand.Create(output, error));
         root.Subcommands.Add(DrillCommand.Create(output, error));
         root.Subcommands.Add(CompletionCommand.Create(output));
         var help = new Command("help", "Shows all commands.") { TreatUnmatchedTokensAsErrors = false };

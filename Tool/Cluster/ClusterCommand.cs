@@ -1,21 +1,24 @@
 using System.CommandLine;
-using System.Diagnostics;
-using System.Globalization;
+using System.CommandLine.Parsing;
+using System.ComponentModel;
 using System.Runtime.InteropServices;
+using System.Text.RegularExpressions;
 using OrleansKv.Client.Api;
 using OrleansKv.Silo;
+using OrleansKv.Silo.Data;
+using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Tool;
 
-/// <summary><c>kv cluster</c>: nodes as processes of their own. A script does it, which travels with the tool; here it is described, so that help and completion know it.</summary>
+/// <summary><c>kv cluster</c>: nodes and a front door as processes of their own.</summary>
 internal static class ClusterCommand
 {
-    /// <summary>The variables in which the script is told the programs of nodes and of the front door.</summary>
-    private const string NodeProgram = "KV_SILO";
-    private const string FrontDoorProgram = "KV_CLIENT_API";
+    private const int LastPort = 65_000;
+    private const string NodeName = @"^(?!(postgres|front-door|supervisor|initdb)\z)[A-Za-z0-9][A-Za-z0-9-]{0,63}\z";
+    private const string OwnSettings = "(?i)^Kv__(Members|Node__(Name|.*Port)|Store__(Directory|Fsync)|Clustering__.*|Api__Meters__[012])$";
 
-    /// <summary>Makes the command; why it cannot run goes to <paramref name="error"/>.</summary>
-    public static Command Create(TextWriter error)
+    /// <summary>Makes the command.</summary>
+    public static Command Create(TextWriter output, TextWriter error)
     {
         var name = new Argument<string?>("NAME") { Description = "node-1 and so on, front-door, or postgres.", Arity = ArgumentArity.ZeroOrOne };
         var data = Text("--data", "The cluster's directory: data/cluster unless named.");
@@ -43,52 +46,106 @@ internal static class ClusterCommand
             Step("restart", "Ends a process if it runs, and starts it.", [name, data]),
             Step("freeze", "Lets a process stand still.", [name, data]),
             Step("thaw", "Lets it go on.", [name, data]),
+            Step("supervise", "Restarts processes that end. `up --detach` runs it.", [data]),
         };
 
         Command Step(string action, string description, Symbol[] symbols)
         {
-            // The script checks its words itself.
-            var step = new Command(action, description) { TreatUnmatchedTokensAsErrors = false };
-            foreach (var symbol in symbols)
-            {
-                if (symbol is Argument argument) step.Add(argument);
-                if (symbol is Option option) step.Add(option);
-            }
-
+            var step = Symbols.Command(action, description, symbols);
+            // Wrong values end with 1 here, where the parser would end with 2.
+            (step.TreatUnmatchedTokensAsErrors, step.Hidden) = (false, action == "supervise");
             // Scripts may pass the options of `up` to every action.
             foreach (var other in start.Except(step.Options).ToList())
                 step.Add(new Option<string?>(other.Name) { Hidden = true, Arity = ArgumentArity.ZeroOrOne });
-            step.SetAction((parsed, cancellationToken) => RunAsync([.. parsed.Tokens.Select(static token => token.Value).SkipWhile(static word => word != "cluster").Skip(1)], error, cancellationToken));
+            step.SetAction(async parsed =>
+            {
+                try
+                {
+                    await RunAsync(action, parsed, symbols.Contains(name) ? parsed.GetValue(name) : null, output, error);
+                }
+                catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or Win32Exception)
+                {
+                    throw new CommandException(exception.Message);
+                }
+                catch (OperationCanceledException)
+                {
+                    throw Wrong($"{action} was interrupted.");
+                }
+            });
             return step;
         }
     }
 
     private static Option<string?> Text(string name, string description) => new(name) { Description = description, Arity = ArgumentArity.ZeroOrOne };
 
-    private static async Task<int> RunAsync(string[] words, TextWriter error, CancellationToken cancellationToken)
+    private static async Task RunAsync(string action, ParseResult parsed, string? name, TextWriter output, TextWriter error)
     {
-        if (!OperatingSystem.IsLinux())
-        {
-            await error.WriteLineAsync("kv: `cluster` runs on Linux only. `up` starts a cluster in one process.");
-            return 1;
-        }
+        if (!OperatingSystem.IsLinux()) throw new CommandException("`cluster` runs on Linux only. `up` starts a cluster in one process.");
+        if (action is "add" or "remove" && !Regex.IsMatch(name ?? "", NodeName))
+            throw Wrong("the name of a node is expected: up to 64 letters, digits and hyphens.");
+        if (name is null ? action is "kill" or "restart" or "freeze" or "thaw" : !Regex.IsMatch(name, @"^[A-Za-z0-9-]+\z"))
+            throw Wrong("the name of a process is expected: node-1 and so on, front-door, or postgres.");
+        if (parsed.UnmatchedTokens is [var stray, ..]) throw Wrong($"unknown option '{stray}'.");
+        var starts = action is "up" or "add" or "restart";
+        var (silo, frontDoor) = starts ? (ProgramIn("KV_SILO"), ProgramIn("KV_CLIENT_API")) : (null, null);
+        var settings = new ClusterSettings(
+            Number("--nodes", UpSettings.MaxNodes) ?? 5, Number("--port") ?? Door.UsualPort, Number("--silo-port") ?? 11_111,
+            Number("--gateway-port") ?? 30_000, Value("--postgres") ?? "", Value("--fsync") ?? "always", silo ?? Programs.Node);
+        var (postgresPort, noPostgres, detach) = (Number("--postgres-port"), Flag("--no-postgres"), Flag("--detach"));
+        if (noPostgres && action != "up") throw Wrong("unknown option '--no-postgres'.");
+        if (noPostgres && (settings.Postgres != "" || postgresPort is not null))
+            throw Wrong("--no-postgres excludes --postgres and --postgres-port.");
+        if (!Regex.IsMatch(Value("--zone") ?? "none", @"^[^\s']{1,128}\z"))
+            throw Wrong("a zone has no spaces or quotes, and at most 128 characters.");
+        string[] joining = Number("--weight", 128) is { } weight ? [$"Kv__Node__Weight={weight}"] : [];
+        if (Value("--zone") is { } zone) joining = [.. joining, $"Kv__Node__Zone={zone}"];
+        if (starts && ClusterDirectory.Variables.FirstOrDefault(static variable => Regex.IsMatch(variable, OwnSettings)) is { } own)
+            throw new CommandException(
+                $"cluster cannot use {own}: it makes that setting itself. Unset it; '{TypedCommand.Name} cluster up --help' lists the options.",
+                ExitCode.WrongCommandLine);
+        if (Value("--data") == "") throw Wrong("--data needs a value.");
 
-        var start = new ProcessStartInfo("bash", [Path.Combine(AppContext.BaseDirectory, "infra", "cluster", "cluster.sh"), .. words]);
-        if (words[0] == "up")
+        var data = Path.TrimEndingDirectorySeparator(Directory.CreateDirectory(Value("--data") ?? "data/cluster").FullName);
+        var cluster = new LocalCluster(data, output, error) { PostgresPort = postgresPort };
+        await (action switch
         {
-            start.Environment.TryAdd(NodeProgram, typeof(KvCommandLine).Assembly.Location);
-            start.Environment.TryAdd(FrontDoorProgram, typeof(ApiOptions).Assembly.Location);
-        }
-
-        using var script = Process.Start(start)!;
-        // A terminal sends Ctrl-C to both. Either way the script ends its processes first, and this one waits for it.
-        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, static signal => signal.Cancel = true);
-        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
-        {
-            signal.Cancel = true;
-            using var kill = Process.Start("kill", ["-TERM", script.Id.ToString(CultureInfo.InvariantCulture)]);
+            "up" => UntilSignalAsync(stopping =>
+                cluster.UpAsync(settings, frontDoor ?? typeof(ApiOptions).Assembly.Location, noPostgres, detach, stopping)),
+            "supervise" => UntilSignalAsync(cluster.SuperviseAsync),
+            "status" => cluster.StatusAsync(),
+            "stop" when name is null => cluster.StopAsync(),
+            "add" => UntilSignalAsync(stopping => new ClusterMembers(cluster, name!, output).AddAsync(silo, joining, stopping)),
+            "remove" => new ClusterMembers(cluster, name!, output).RemoveAsync(Flag("--yes")),
+            _ when name == "postgres" => cluster.ControlPostgresAsync(action),
+            _ => cluster.ControlAsync(action, name!, name == ClusterProcess.FrontDoor ? frontDoor : silo),
         });
-        await script.WaitForExitAsync(cancellationToken);
-        return script.ExitCode;
+
+        OptionResult? Given(string option) =>
+            parsed.CommandResult.Children.OfType<OptionResult>().FirstOrDefault(given => given.Option.Name == option && !given.Implicit);
+
+        bool Flag(string option) => Given(option) is { } given && (given.Tokens is [] ? true : throw Wrong($"{option} takes no value."));
+
+        string? Value(string option) =>
+            Given(option) is { } given ? given.Tokens.LastOrDefault()?.Value ?? throw Wrong($"{option} needs a value.") : null;
+
+        int? Number(string option, int most = LastPort) => Value(option) is not { } text ? null
+            : int.TryParse(text, out var number) && number >= 1 && number <= most ? number
+            : throw Wrong($"{option} must be 1 to {most}; it is '{text}'.");
+    }
+
+    private static CommandException Wrong(string problem) => new($"cluster: {problem}");
+
+    /// <summary>The full path of the program that a variable names: processes start in another directory.</summary>
+    private static string? ProgramIn(string variable) => Environment.GetEnvironmentVariable(variable) is not { Length: > 0 } path ? null
+        : File.Exists(path) ? Path.GetFullPath(path) : throw new CommandException($"{variable} names {path}, which is not there.");
+
+    /// <summary>Runs an action that has to clean up when it is interrupted.</summary>
+    private static async Task UntilSignalAsync(Func<CancellationToken, Task> run)
+    {
+        using var stop = new CancellationTokenSource();
+        using var interrupt = Programs.CancelOn(PosixSignal.SIGINT, stop);
+        using var terminate = Programs.CancelOn(PosixSignal.SIGTERM, stop);
+        using var hangUp = Programs.CancelOn(PosixSignal.SIGHUP, stop);
+        await run(stop.Token);
     }
 }

@@ -1,6 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
-using OrleansKv.Silo;
 using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Drill;
@@ -41,15 +39,9 @@ internal sealed class ChildCluster : IAsyncDisposable
     /// <exception cref="DrillFailedException">It did not start.</exception>
     public static async Task<ChildCluster> StartAsync(int nodes, bool hasFaults, DirectoryInfo directory, CancellationToken cancellationToken)
     {
-        var count = nodes.ToString(CultureInfo.InvariantCulture);
         var data = Path.Combine(directory.FullName, "data");
-        var start = new ProcessStartInfo(
-            "dotnet", [typeof(KvCommandLine).Assembly.Location, "up", "--nodes", count, "--port", "0", "--data", data, "--stop-with-input", .. hasFaults ? ["--faults"] : Array.Empty<string>()])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
+        var start = Programs.Piped("dotnet", Programs.Node, "up", "--nodes", $"{nodes}", "--port", "0", "--data", data, "--stop-with-input");
+        if (hasFaults) start.ArgumentList.Add("--faults");
         start.Environment.Remove(StoreSettings.ConnectionVariable);
         var child = new ChildCluster(Process.Start(start)!, Path.Combine(directory.FullName, "cluster.log"));
         try
@@ -68,16 +60,8 @@ internal sealed class ChildCluster : IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        if (!_process.HasExited) _process.StandardInput.Close();
-        try
-        {
-            await _process.WaitForExitAsync().WaitAsync(StopTime);
-        }
-        catch (TimeoutException)
-        {
-            _process.Kill();
-            await _process.WaitForExitAsync();
-        }
+        using var deadline = new CancellationTokenSource(StopTime);
+        await Programs.StopAsync(_process, deadline.Token);
         await _log;
         _process.Dispose();
     }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
 using OrleansKv.Silo.Up;
+using static OrleansKv.Silo.Symbols;
 
 namespace OrleansKv.Drill;
 
@@ -67,8 +68,8 @@ internal static class DrillCommand
     internal static async Task<int> RunAsync(DrillSettings settings, IDrillView view, TextWriter error, CancellationToken cancellationToken)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        using var interrupt = OnSignal(PosixSignal.SIGINT, stop);
-        using var terminate = OnSignal(PosixSignal.SIGTERM, stop);
+        using var interrupt = Programs.CancelOn(PosixSignal.SIGINT, stop);
+        using var terminate = Programs.CancelOn(PosixSignal.SIGTERM, stop);
         var directory = Directory.CreateTempSubdirectory("kv-drill-");
         var isWell = false;
         try
@@ -115,22 +116,4 @@ internal static class DrillCommand
 
     private static HttpClient Http(Uri url, int connections, TimeSpan timeout) =>
         new(new SocketsHttpHandler { MaxConnectionsPerServer = connections, UseCookies = false, AllowAutoRedirect = false, UseProxy = false }) { BaseAddress = url, Timeout = timeout };
-
-    private static PosixSignalRegistration OnSignal(PosixSignal signal, CancellationTokenSource stop) => PosixSignalRegistration.Create(signal, context =>
-    {
-        context.Cancel = true;
-        stop.Cancel();
-    });
-
-    private static Option<int> Number(string name, string description, int value, int least, int most)
-    {
-        var option = new Option<int>(name) { Description = description, DefaultValueFactory = _ => value };
-        option.Validators.Add(result =>
-        {
-            // What is not a number is refused by the parser already.
-            if (result.Tokens is [var token] && int.TryParse(token.Value, out var number) && (number < least || number > most))
-                result.AddError($"{name} must be {least} to {most}; it is {number}.");
-        });
-        return option;
-    }
 }

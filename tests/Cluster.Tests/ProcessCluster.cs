@@ -7,7 +7,7 @@ using System.Text.RegularExpressions;
 namespace OrleansKv.Cluster;
 
 /// <summary>
-/// Five silos and a front door, each a process, started and ended by the script of <c>kv cluster</c>. Tests that share it leave all
+/// Five silos and a front door, each a process, started and ended by <c>kv cluster</c>. Tests that share it leave all
 /// processes running.
 /// </summary>
 public partial class ProcessCluster : IAsyncLifetime
@@ -140,7 +140,9 @@ public partial class ProcessCluster : IAsyncLifetime
 
     private Process Start(string[] arguments)
     {
-        var start = new ProcessStartInfo(Script) { RedirectStandardOutput = true, RedirectStandardError = true };
+        var start = new ProcessStartInfo("dotnet", [Program("Tool", "kv"), "cluster"]);
+        (start.RedirectStandardOutput, start.RedirectStandardError) = (true, true);
+        start.Environment["KV_COMMAND"] = "./kv";
         foreach (var argument in arguments.Append("--data").Append(_data.FullName)) start.ArgumentList.Add(argument);
         start.Environment["KV_SILO"] = Program("Silo", "OrleansKv.Silo", Released);
         start.Environment["KV_CLIENT_API"] = Program("Client.Api", "OrleansKv.Client.Api", Released);
@@ -150,14 +152,12 @@ public partial class ProcessCluster : IAsyncLifetime
     private async Task RunAsync(params string[] arguments)
     {
         using var process = Start(arguments);
-        // A process that stays keeps the pipes open: what was said before the script ended is all that counts.
+        // A process that stays keeps the pipes open: what was said before the command ended is all that counts.
         var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-        // The script gives up by itself when a process is not ready in time, and then leaves none behind.
+        // The command gives up by itself when a process is not ready in time, and then leaves none behind.
         await process.WaitForExitAsync();
-        if (process.ExitCode != 0) throw new InvalidOperationException($"cluster.sh {string.Join(' ', arguments)} ended with {process.ExitCode}: {await output} {await error}");
+        if (process.ExitCode != 0) throw new InvalidOperationException($"kv cluster {string.Join(' ', arguments)} ended with {process.ExitCode}: {await output} {await error}");
     }
-
-    private static string Script => Path.Combine(Root, "infra", "cluster", "cluster.sh");
 
     /// <summary>The directory of the solution.</summary>
     public static string Root

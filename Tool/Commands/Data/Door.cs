@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net.Http.Headers;
+using System.Text.Json;
 using OrleansKv.Security;
 
 namespace OrleansKv.Silo.Data;
@@ -35,6 +36,24 @@ internal sealed record Door(Uri Url, string? Authority = null, string? Key = nul
         };
         if (Key is not null) http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", Key);
         return http;
+    }
+
+    /// <summary>Runs requests with a client of their own.</summary>
+    /// <exception cref="CommandException">There was no answer.</exception>
+    public async Task UseAsync(Func<HttpClient, Task> run, CancellationToken cancellationToken)
+    {
+        using var http = Connect();
+        try
+        {
+            await run(http);
+        }
+        catch (Exception exception) when (exception is HttpRequestException or JsonException or OperationCanceledException)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            throw new CommandException(exception is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError }
+                ? $"nothing listens on {Place}."
+                : $"no answer from {Place}: {Failures.ReasonOf(exception)}");
+        }
     }
 
     /// <summary>Makes a handler that trusts the authority, and waits out a rate limit.</summary>

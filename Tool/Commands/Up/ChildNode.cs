@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using System.Runtime.InteropServices;
 using OrleansKv.Hosting;
 using OrleansKv.Ring;
@@ -76,15 +75,7 @@ internal sealed class ChildNode : IRunningNode, INodeFaults
 
     public async Task StopAsync(CancellationToken cancellationToken)
     {
-        _process.StandardInput.Close();
-        try
-        {
-            await _process.WaitForExitAsync(cancellationToken);
-        }
-        catch (OperationCanceledException)
-        {
-            // It has had its time.
-        }
+        await Programs.StopAsync(_process, cancellationToken);
         await KillAsync();
     }
 
@@ -134,15 +125,10 @@ internal sealed class ChildNode : IRunningNode, INodeFaults
 
     private static ProcessStartInfo StartInfo(UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds)
     {
-        var program = Path.Combine(AppContext.BaseDirectory, "OrleansKv.Silo.dll");
-        var start = new ProcessStartInfo("dotnet", [program, "serve", ServeCommand.WithParent, ServeCommand.Run, seeds.Scope])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            // A directory without an appsettings.json, which would not be meant for this node.
-            WorkingDirectory = RuntimeEnvironment.GetRuntimeDirectory(),
-        };
+        var start = Programs.Piped("dotnet", Programs.Node, "serve", ServeCommand.WithParent, ServeCommand.Run, seeds.Scope);
+        // A directory without an appsettings.json, which would not be meant for this node.
+        start.WorkingDirectory = RuntimeEnvironment.GetRuntimeDirectory();
+        Programs.ShareMachine(start);
         // Most of what this process was told is meant for its own front door, and paths in it for its own directory.
         foreach (var inherited in start.Environment.Keys.Where(IsOwn).ToArray()) start.Environment.Remove(inherited);
         // In the environment, not on the command line, which is everybody's to read.
@@ -164,10 +150,10 @@ internal sealed class ChildNode : IRunningNode, INodeFaults
         if (node.Joining is { } joining)
         {
             yield return ("Kv__Node__Zone", joining.Zone);
-            yield return ("Kv__Node__Weight", Text(joining.Weight));
+            yield return ("Kv__Node__Weight", $"{joining.Weight}");
         }
-        yield return ("Kv__Node__SiloPort", Text(node.Ports.Silo));
-        yield return ("Kv__Node__GatewayPort", Text(node.Ports.Gateway));
+        yield return ("Kv__Node__SiloPort", $"{node.Ports.Silo}");
+        yield return ("Kv__Node__GatewayPort", $"{node.Ports.Gateway}");
         yield return ("Kv__Clustering__Seeds", string.Join(',', seeds.Seeds));
         yield return ("Kv__Store__Kind", store.Kind.ToString());
         yield return ("Kv__Store__Directory", store.DirectoryOf(node.Name));
@@ -175,11 +161,5 @@ internal sealed class ChildNode : IRunningNode, INodeFaults
         yield return ("Kv__Store__ConnectionString", store.ConnectionString);
         yield return ("Kv__Access__AdminKey", options.Access.AdminKey);
         yield return ("ASPNETCORE_URLS", "http://127.0.0.1:0");
-        // Many processes on few cores: each heap has one part, not one for each core.
-        // 32 MB for new objects: .NET would go by the size of the processor's cache, which it often cannot read in a virtual machine.
-        yield return ("DOTNET_gcServer", "0");
-        yield return ("DOTNET_GCgen0size", "0x2000000");
     }
-
-    private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 }

@@ -1,6 +1,3 @@
-using System.ComponentModel;
-using System.Diagnostics;
-
 namespace OrleansKv.Silo.Up;
 
 /// <summary>The certificate for localhost that the .NET SDK makes for each developer. Kestrel finds it by itself.</summary>
@@ -21,24 +18,6 @@ internal static class DevelopmentCertificate
                 + "docs/encryption.md tells how to use one of your own.");
     }
 
-    private static async Task<(int Code, string Said)> RunAsync(string[] arguments, CancellationToken cancellationToken)
-    {
-        var start = new ProcessStartInfo("dotnet", ["dev-certs", "https", .. arguments])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        try
-        {
-            using var tool = Process.Start(start)!;
-            var errors = tool.StandardError.ReadToEndAsync(cancellationToken);
-            var said = await tool.StandardOutput.ReadToEndAsync(cancellationToken) + await errors;
-            await tool.WaitForExitAsync(cancellationToken);
-            return (tool.ExitCode, said.Trim());
-        }
-        catch (Win32Exception exception)
-        {
-            return (-1, exception.Message);
-        }
-    }
+    private static Task<(int Code, string Said)> RunAsync(string[] arguments, CancellationToken cancellationToken) =>
+        Programs.RunAsync(Programs.Piped("dotnet", ["dev-certs", "https", .. arguments]), cancellationToken);
 }

@@ -22,7 +22,7 @@ internal sealed partial class UpCluster : IAsyncDisposable
     private readonly KvNodeOptions _options;
     private readonly StoreSettings _store;
     private readonly ILoggerFactory _logs = LoggerFactory.Create(UpLogging.Configure);
-    private readonly ILogger _logger;
+    private readonly Supervisor _supervisor;
     private readonly MemoryLinks _links = new();
     private readonly SemaphoreSlim _changes = new(1);
     private readonly CancellationTokenSource _stopping = new();
@@ -39,7 +39,12 @@ internal sealed partial class UpCluster : IAsyncDisposable
         _options = options;
         _store = store;
         HasFaults = hasFaults;
-        _logger = _logs.CreateLogger<UpCluster>();
+        var logger = _logs.CreateLogger<UpCluster>();
+        _supervisor = new Supervisor(TimeSpan.FromMinutes(1), (name, reason, delay) =>
+        {
+            if (delay is null) logger.NodeEnded(name, reason);
+            else logger.NodeStartsAgain(name, reason, delay.Value.TotalSeconds);
+        });
         var joining = later.IsDefault ? [] : later;
         var ports = NodePorts.Find(options.Members.Length + joining.Length);
         _nodes =
@@ -171,6 +176,14 @@ internal sealed partial class UpCluster : IAsyncDisposable
             : await LocalNode.StartAsync(node, _options, _store, seeds, _links, Load, cancellationToken);
         running.Ring?.Became += ring => NoteRemoved(RemovedNode.AllOf(ring));
         _ = FollowAsync(node, running);
+    }
+
+    private async Task FollowAsync(UpNode node, IRunningNode running)
+    {
+        var ending = await running.Ending;
+        // A stop or a kill takes the node first, so its end is no news.
+        if (node.Running == running && await ChangeAsync(node.Name, _ => node.Running == running, static node => node.Take().KillAsync()))
+            await _supervisor.HandleAsync(node.Name, ending, () => RestartAsync(node.Name), _stopping.Token);
     }
 
     private async Task RestartAsync(UpNode node)

@@ -28,9 +28,6 @@ internal sealed class UpNode(string name, NodePorts ports, RingMember? joining)
     /// <summary>Whether client requests may enter through it.</summary>
     public bool IsEntry { get; set; }
 
-    /// <summary>How often in a row it has ended by itself soon after it was started.</summary>
-    public int Failures { get; set; }
-
     /// <summary>Where the front door reaches it.</summary>
     public IPEndPoint Gateway => new(IPAddress.Loopback, ports.Gateway);
 

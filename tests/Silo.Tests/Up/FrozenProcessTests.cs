@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;
-using OrleansKv.Infra;
+using OrleansKv.Tool;
 
 namespace OrleansKv.Silo.Up;
 
@@ -37,15 +37,15 @@ public sealed class FrozenProcessTests : IDisposable
     }
 
     [Fact]
-    public async Task A_process_that_waits_for_a_core_has_stopped_when_the_cluster_script_reports_its_freeze()
+    public async Task A_process_that_waits_for_a_core_has_stopped_when_the_cluster_command_reports_its_freeze()
     {
         StartFourOnOneCore();
         for (var i = 0; i < 20; i++)
         {
             var process = _processes[i % _processes.Count];
-            Assert.Equal((0, "node-1: freeze done"), await RunScriptAsync("freeze", process));
+            Assert.Equal((0, "node-1: freeze done"), await RunCommandAsync("freeze", process));
             Assert.Equal("T", StateOf(process));
-            Assert.Equal((0, "node-1: thaw done"), await RunScriptAsync("thaw", process));
+            Assert.Equal((0, "node-1: thaw done"), await RunCommandAsync("thaw", process));
         }
     }
 
@@ -60,10 +60,10 @@ public sealed class FrozenProcessTests : IDisposable
 
     [Fact]
     [Trait("Part", "slow")]
-    public async Task The_cluster_script_fails_if_the_process_does_not_stop_in_time_and_the_process_goes_on()
+    public async Task The_cluster_command_fails_if_the_process_does_not_stop_in_time_and_the_process_goes_on()
     {
         var process = await StartUnstoppableAsync();
-        Assert.Equal((1, "kv: node-1 did not stand still within 30 s. It goes on."), await RunScriptAsync("freeze", process));
+        Assert.Equal((1, "kv: node-1 did not stand still within 30 s. It goes on."), await RunCommandAsync("freeze", process));
         await AssertGoesOnAsync(process);
     }
 
@@ -78,21 +78,16 @@ public sealed class FrozenProcessTests : IDisposable
 
     private static string StateOf(Process process) => File.ReadAllText($"/proc/{process.Id}/stat").Split(' ')[2];
 
-    /// <summary>Runs the cluster script with the process as node-1. Returns the script's exit code and all that it printed.</summary>
-    private static async Task<(int Code, string Text)> RunScriptAsync(string action, Process process)
+    /// <summary>Runs the cluster command with the process as node-1. Returns its exit code and all that it printed.</summary>
+    private static async Task<(int Code, string Text)> RunCommandAsync(string action, Process process)
     {
         using var data = new DataDirectory();
         var node = Path.Combine(data.Info.FullName, "node-1");
         await File.WriteAllTextAsync($"{node}.command", "");
         await File.WriteAllTextAsync($"{node}.pid", $"{process.Id}");
-        string[] arguments = [RepositoryFiles.PathOf("infra/cluster/cluster.sh"), action, "node-1", "--data", data.Info.FullName];
-        var start = new ProcessStartInfo("bash", arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
-        // Bash warns of a locale that is not installed.
-        start.Environment["LC_ALL"] = "C";
-        using var script = Process.Start(start)!;
-        var text = await Task.WhenAll(script.StandardOutput.ReadToEndAsync(), script.StandardError.ReadToEndAsync()).WaitAsync(Timeout);
-        await script.WaitForExitAsync();
-        return (script.ExitCode, string.Concat(text).TrimEnd());
+        using var text = new StringWriter();
+        var code = await ToolCommandLine.RunAsync(["cluster", action, "node-1", "--data", data.Info.FullName], text, text).WaitAsync(Timeout);
+        return (code, text.ToString().TrimEnd());
     }
 
     /// <summary>Lets an unstoppable process leave the kernel, and checks that it runs on. A pending SIGSTOP would stop it now.</summary>

@@ -1,0 +1,86 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+
+namespace OrleansKv.Silo.Up;
+
+/// <summary>Starts, awaits and stops other programs.</summary>
+internal static class Programs
+{
+    /// <summary>The program of a node.</summary>
+    public static string Node => Path.Combine(AppContext.BaseDirectory, "OrleansKv.Silo.dll");
+
+    /// <summary>A start with pipes for input, output and errors.</summary>
+    public static ProcessStartInfo Piped(string program, params IEnumerable<string> arguments) =>
+        new(program, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true };
+
+    /// <summary>
+    /// For many processes on few cores: one heap each, with 32 MB for new objects. .NET would go by the size of the processor's cache,
+    /// which it often cannot read in a virtual machine.
+    /// </summary>
+    public static void ShareMachine(ProcessStartInfo start) =>
+        (start.Environment["DOTNET_gcServer"], start.Environment["DOTNET_GCgen0size"]) = ("0", "0x2000000");
+
+    /// <summary>Runs a <see cref="Piped"/> program to its end. The code is -1 if it cannot be started.</summary>
+    public static async Task<(int Code, string Said)> RunAsync(ProcessStartInfo start, CancellationToken cancellationToken = default)
+    {
+        try
+        {
+            using var process = Process.Start(start)!;
+            process.StandardInput.Close();
+            var said = await Task.WhenAll(
+                process.StandardOutput.ReadToEndAsync(cancellationToken), process.StandardError.ReadToEndAsync(cancellationToken));
+            await process.WaitForExitAsync(cancellationToken);
+            return (process.ExitCode, string.Concat(said).Trim());
+        }
+        catch (Win32Exception exception)
+        {
+            return (-1, exception.Message);
+        }
+    }
+
+    /// <summary>Stops a child by closing its input. Kills it if it still runs at the deadline.</summary>
+    public static async Task StopAsync(Process child, CancellationToken deadline)
+    {
+        if (!child.HasExited) child.StandardInput.Close();
+        await using (deadline.Register(child.Kill)) await child.WaitForExitAsync(CancellationToken.None);
+    }
+
+    /// <summary>Makes a signal cancel <paramref name="stop"/> and not end this process, so that it can stop its children.</summary>
+    public static IDisposable CancelOn(PosixSignal signal, CancellationTokenSource stop) => PosixSignalRegistration.Create(signal, context =>
+    {
+        context.Cancel = true;
+        stop.Cancel();
+    });
+
+    /// <summary>Polls a condition; false if it does not hold in time.</summary>
+    public static async Task<bool> UntilAsync(Func<Task<bool>> holds, int seconds, CancellationToken cancellationToken = default)
+    {
+        var watch = Stopwatch.StartNew();
+        for (var pause = 1; !await holds(); pause = Math.Min(2 * pause, 200))
+        {
+            if (watch.Elapsed.TotalSeconds >= seconds) return false;
+            await Task.Delay(pause, cancellationToken);
+        }
+        return true;
+    }
+
+    /// <summary>Waits for the effect of SIGSTOP. The main thread takes it only when it gets a core; until then the others go on.</summary>
+    public static Task<bool> StandsStillAsync(int id, int seconds) =>
+        UntilAsync(() => Task.FromResult(StateOf(id) is not ('R' or 'S' or 'D')), seconds);
+
+    /// <summary>Linux' letter for the state of a process; null if it is gone, or the system has no /proc.</summary>
+    public static char? StateOf(int id)
+    {
+        try
+        {
+            // The state follows the program's name, which may hold brackets itself.
+            var stat = File.ReadAllText($"/proc/{id}/stat");
+            return stat[stat.LastIndexOf(')') + 2];
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+}
