@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Net;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Http;
+using OrleansKv.Silo;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Plans;
 using OrleansKv.Silo.Up;
@@ -24,11 +24,11 @@ internal static partial class NodeCommand
         ("start", "Starts one more node, which `join` then makes a member."),
     ];
 
-    /// <summary>Makes the command; what it says goes to <paramref name="output"/> and <paramref name="error"/>.</summary>
-    public static Command Create(TextWriter output, TextWriter error)
+    /// <summary>Makes the command; what it says goes to <paramref name="output"/>.</summary>
+    public static Command Create(TextWriter output)
     {
         var command = new Command("node", "Ends, starts and disturbs nodes of a cluster that `up` runs, and changes which nodes are members.");
-        var door = PlanCommand.AddSteps(command, "plan", output, error);
+        var door = PlanCommand.AddSteps(command, "plan", output);
         var name = new Argument<string>("NAME") { Description = "The node." };
         name.Validators.Add(static result =>
         {
@@ -38,54 +38,24 @@ internal static partial class NodeCommand
         var zone = new Option<string?>("--zone") { Description = "The zone with which it joins later." };
         foreach (var (action, description) in Actions)
         {
-            var step = new Command(action, description) { name };
-            if (action == "start")
-            {
-                step.Options.Add(weight);
-                step.Options.Add(zone);
-            }
-
+            var step = Symbols.Command(action, description, action == "start" ? [name, weight, zone] : [name]);
             step.SetAction((parsed, cancellationToken) =>
             {
                 var query = QueryString.Empty;
                 if (action == "start" && parsed.GetValue(weight) is { } heavy) query = query.Add("weight", heavy.ToString(CultureInfo.InvariantCulture));
                 if (action == "start" && parsed.GetValue(zone) is { } place) query = query.Add("zone", place);
-                return RunAsync(door.Read(parsed), parsed.GetValue(name)!, action, query, output, error, cancellationToken);
+                return door.Read(parsed).UseAsync(async http =>
+                {
+                    // A node may need minutes to start on a busy machine.
+                    http.Timeout = Timeout.InfiniteTimeSpan;
+                    await http.CallAsync(NodeControl.Request(parsed.GetValue(name)!, $"{action}{query}"), cancellationToken);
+                    await output.WriteLineAsync($"{parsed.GetValue(name)}: {action} done");
+                }, cancellationToken);
             });
             command.Subcommands.Add(step);
         }
 
         return command;
-    }
-
-    private static async Task<int> RunAsync(
-        Door door, string node, string action, QueryString query, TextWriter output, TextWriter error, CancellationToken cancellationToken)
-    {
-        // A node may need minutes to start on a busy machine.
-        using var http = door.Connect();
-        http.Timeout = Timeout.InfiniteTimeSpan;
-        using var request = new HttpRequestMessage(HttpMethod.Post, $"dev/nodes/{node}/{action}{query}");
-        request.Headers.Add(NodeControl.Header, "1");
-        try
-        {
-            using var answer = await http.SendAsync(request, cancellationToken);
-            if (answer.StatusCode == HttpStatusCode.NoContent)
-            {
-                await output.WriteLineAsync($"{node}: {action} done");
-                return 0;
-            }
-
-            var body = await answer.Content.ReadAsStringAsync(cancellationToken);
-            await error.WriteLineAsync($"kv: {PlanClient.DetailOf(body) ?? $"{(int)answer.StatusCode} {body}"}");
-        }
-        catch (HttpRequestException exception)
-        {
-            await error.WriteLineAsync(exception.HttpRequestError == HttpRequestError.ConnectionError
-                ? $"kv: nothing listens on {door.Place}."
-                : $"kv: no answer from {door.Place}: {Failures.ReasonOf(exception)}");
-        }
-
-        return 1;
     }
 
     [GeneratedRegex(@"^[A-Za-z0-9._-]+\z")]

@@ -26,7 +26,7 @@ internal static class ToolCommandLine
         var root = KvCommandLine.Create(output, error);
         // `node` has all of it.
         root.Subcommands.Single(static command => command.Name == "plan").Hidden = true;
-        root.Subcommands.Add(NodeCommand.Create(output, error));
+        root.Subcommands.Add(NodeCommand.Create(output));
         root.Subcommands.Add(ClusterCommand.Create(output, error));
         root.Subcommands.Add(DrillCommand.Create(output, error));
         root.Subcommands.Add(CompletionCommand.Create(output));
@@ -34,5 +34,16 @@ internal static class ToolCommandLine
         help.SetAction(_ => output.Write(HelpText.Read()));
         root.Subcommands.Add(help);
         return root;
+    }
+}
+
+/// <summary>What <c>kv help</c> shows.</summary>
+internal static class HelpText
+{
+    /// <summary>The text, with the command as it was typed.</summary>
+    public static string Read()
+    {
+        using var text = new StreamReader(typeof(HelpText).Assembly.GetManifestResourceStream("help.txt")!);
+        return text.ReadToEnd().Replace("Usage: kv ", $"Usage: {TypedCommand.Name} ", StringComparison.Ordinal);
     }
 }

@@ -20,7 +20,7 @@ internal static class ClusterCommand
     /// <summary>Makes the command.</summary>
     public static Command Create(TextWriter output, TextWriter error)
     {
-        var name = new Argument<string?>("NAME") { Description = "node-1 and so on, front-door, or postgres.", Arity = ArgumentArity.ZeroOrOne };
+        var name = Symbols.Optional("NAME", "node-1 and so on, front-door, or postgres.");
         var data = Text("--data", "The cluster's directory: data/cluster unless named.");
         var port = Text("--port", "The front door's port: 8080 unless named. Nodes listen at the ports after it.");
         var weight = Text("--weight", "The node's weight, 1 to 128.");
@@ -101,7 +101,8 @@ internal static class ClusterCommand
         if (Value("--zone") is { } zone) joining = [.. joining, $"Kv__Node__Zone={zone}"];
         if (starts && ClusterDirectory.Variables.FirstOrDefault(static variable => Regex.IsMatch(variable, OwnSettings)) is { } own)
             throw new CommandException(
-                $"cluster cannot use {own}: it makes that setting itself. Unset it; '{TypedCommand.Name} cluster up --help' lists the options.",
+                $"cluster cannot use {own}: it makes that setting itself. Unset it; "
+                + $"'{TypedCommand.Name} cluster up --help' lists the options.",
                 ExitCode.WrongCommandLine);
         if (Value("--data") == "") throw Wrong("--data needs a value.");
 

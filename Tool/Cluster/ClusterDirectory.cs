@@ -3,7 +3,7 @@ using static OrleansKv.Tool.ShellFiles;
 
 namespace OrleansKv.Tool;
 
-/// <summary>What <c>cluster up</c> was told. <c>Postgres</c> is a connection string, or empty for seeds. <c>Silo</c> is a program.</summary>
+/// <summary>Options of <c>up</c>. <c>Postgres</c> is a connection string, or empty for seeds. <c>Silo</c> is a program.</summary>
 internal sealed record ClusterSettings(int Nodes, int Port, int SiloPort, int GatewayPort, string Postgres, string Fsync, string Silo);
 
 /// <summary>
@@ -70,7 +70,8 @@ internal sealed class ClusterDirectory(string data)
     public void WriteNode(ClusterSettings settings, string name, int place, string[] more) =>
         WriteProcess(name, settings.Silo, settings.Port + place,
         [
-            $"Kv__Members={string.Join(',', Enumerable.Range(1, settings.Nodes).Select(static i => $"node-{i}"))}", $"Kv__Node__Name={name}",
+            $"Kv__Members={string.Join(',', Enumerable.Range(1, settings.Nodes).Select(static i => $"node-{i}"))}",
+            $"Kv__Node__Name={name}",
             $"Kv__Node__SiloPort={settings.SiloPort + place - 1}", $"Kv__Node__GatewayPort={settings.GatewayPort + place - 1}",
             $"Kv__Store__Directory={data}/{name}", $"Kv__Store__Fsync={settings.Fsync}", "Logging__LogLevel__OrleansKv=Information",
             "Kv__Api__Meters__0=OrleansKv", "Kv__Api__Meters__1=System.Runtime", "Kv__Api__Meters__2=Microsoft.Orleans",

@@ -25,7 +25,8 @@ internal sealed class ClusterMembers(LocalCluster cluster, string name, TextWrit
         {
             if (!_node.IsRunning)
                 throw new CommandException($"{name} is a node of this cluster and does not run: {_command} restart {name} starts it.");
-            if (await AskAsync(settings.Port) is { Role: "member" }) throw new CommandException($"{name} is a node of this cluster already.");
+            if (await AskAsync(settings.Port) is { Role: "member" })
+                throw new CommandException($"{name} is a node of this cluster already.");
             await ChangeRingAsync("join", settings, stopping);
             return;
         }
@@ -89,7 +90,8 @@ internal sealed class ClusterMembers(LocalCluster cluster, string name, TextWrit
     private Task ChangeRingAsync(string change, ClusterSettings settings, CancellationToken stopping)
     {
         var door = Door.OnPort(settings.Port) with { Key = _key };
-        return door.UseAsync(http => new PlanSession(new PlanClient(http), door, output).CarryOutAsync(new(change, name), stopping), stopping);
+        return door.UseAsync(
+            http => new PlanSession(new PlanClient(http), door, output).CarryOutAsync(new(change, name), stopping), stopping);
     }
 
     /// <summary>What a front door says of the node; null without an answer. A node that it does not know is a spare.</summary>

@@ -26,7 +26,8 @@ internal sealed class LocalCluster(string data, TextWriter output, TextWriter er
         var kept = await Files.LoadAsync();
         var began = kept?.Nodes ?? Files.EarlierNodes;
         if (began is not null && began != settings.Nodes)
-            throw new CommandException($"the cluster in {data} began with {began} nodes, which never change: start it with --nodes {began}.");
+            throw new CommandException(
+                $"the cluster in {data} began with {began} nodes, which never change: start it with --nodes {began}.");
         var knowSeeds = KnowsSeeds(settings.Silo) && KnowsSeeds(frontDoor);
         if (noPostgres && !knowSeeds)
             throw new CommandException(
@@ -177,7 +178,8 @@ internal sealed class LocalCluster(string data, TextWriter output, TextWriter er
         {
             var hasEnded = false;
             var inTime = await Programs.UntilAsync(
-                async () => Regex.IsMatch(await process.HealthAsync() ?? "", "\"status\":\"(ok|degraded)\"") || (hasEnded = !process.IsRunning),
+                async () => Regex.IsMatch(await process.HealthAsync() ?? "", "\"status\":\"(ok|degraded)\"")
+                    || (hasEnded = !process.IsRunning),
                 ReadySeconds, stopping);
             if (inTime && !hasEnded) continue;
             var log = ShellFiles.Tail(process.FileOf("log"), 20);

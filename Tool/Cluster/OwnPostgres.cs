@@ -33,8 +33,8 @@ internal sealed class OwnPostgres(string data)
             if (Environment.IsPrivilegedProcess) await Programs.RunAsync(Programs.Piped("chown", "-R", "postgres", _home));
             if ((await RunAsync("test", "-r", password)).Code != 0)
                 throw new CommandException($"the user postgres cannot reach {_home}: name another directory with --data.");
-            var (code, said) =
-                await RunAsync($"{Bin}/initdb", "-D", $"{_home}/data", "-U", "kv", "-E", "UTF8", "-A", "scram-sha-256", "--pwfile", password);
+            var (code, said) = await RunAsync(
+                $"{Bin}/initdb", "-D", $"{_home}/data", "-U", "kv", "-E", "UTF8", "-A", "scram-sha-256", "--pwfile", password);
             Write($"{data}/initdb.log", said);
             if (code != 0) throw new CommandException($"initdb failed: see {data}/initdb.log.");
         }

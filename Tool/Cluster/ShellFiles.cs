@@ -44,6 +44,7 @@ internal static class ShellFiles
         start.Environment.Clear();
         var (code, said) = await Programs.RunAsync(start);
         if (code != 0) throw new IOException($"bash cannot read {path}. {said}");
-        return said.Split('\0')[..^1].Select(static each => each.Split('=', 2)).ToDictionary(static pair => pair[0], static pair => pair[1]);
+        return said.Split('\0')[..^1].Select(static each => each.Split('=', 2))
+            .ToDictionary(static pair => pair[0], static pair => pair[1]);
     }
 }

@@ -14,6 +14,14 @@ internal static class Symbols
         return command;
     }
 
+    /// <summary>An argument that may be left out.</summary>
+    public static Argument<string?> Optional(string name, string description) =>
+        new(name) { Description = description, Arity = ArgumentArity.ZeroOrOne };
+
+    /// <summary>An option whose value the help calls <paramref name="label"/>.</summary>
+    public static Option<T> Value<T>(string name, string label, string description) =>
+        new(name) { Description = description, HelpName = label };
+
     /// <summary>An option for a number with a default and bounds.</summary>
     public static Option<int> Number(string name, string description, int value, int least, int most) =>
         new Option<int>(name) { Description = description, DefaultValueFactory = _ => value }
@@ -25,7 +33,8 @@ internal static class Symbols
     {
         option.Validators.Add(result =>
         {
-            if (result.Tokens is [var token] && isWrong(token.Value)) result.AddError($"{option.Name} must be {rule}; it is {token.Value}.");
+            if (result.Tokens is [var token] && isWrong(token.Value))
+                result.AddError($"{option.Name} must be {rule}; it is {token.Value}.");
         });
         return option;
     }

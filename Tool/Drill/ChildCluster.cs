@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Drill;
@@ -14,19 +15,16 @@ internal sealed class ChildCluster : IAsyncDisposable
     private readonly Process _process;
     private readonly TaskCompletionSource<Uri> _url = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Task _log;
+    private string _lastLine = "it said nothing.";
 
     private ChildCluster(Process process, string logPath)
     {
         _process = process;
-        LogPath = logPath;
-        _log = WriteLogAsync();
+        _log = WriteLogAsync(logPath);
     }
 
     /// <summary>Where the front door is.</summary>
     public Uri Url => _url.Task.Result;
-
-    /// <summary>What the process has said.</summary>
-    public string LogPath { get; }
 
     /// <summary>Completes when the process has ended.</summary>
     public Task Ended => _process.WaitForExitAsync();
@@ -36,11 +34,12 @@ internal sealed class ChildCluster : IAsyncDisposable
     /// <param name="hasFaults">Whether they can be paused, cut off and wiped: each is a process of its own then.</param>
     /// <param name="directory">Where its data and its log go.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="DrillFailedException">It did not start.</exception>
+    /// <exception cref="CommandException">It did not start.</exception>
     public static async Task<ChildCluster> StartAsync(int nodes, bool hasFaults, DirectoryInfo directory, CancellationToken cancellationToken)
     {
         var data = Path.Combine(directory.FullName, "data");
-        var start = Programs.Piped("dotnet", Programs.Node, "up", "--nodes", $"{nodes}", "--port", "0", "--data", data, "--stop-with-input");
+        var start =
+            Programs.Piped("dotnet", Programs.Node, "up", "--nodes", $"{nodes}", "--port", "0", "--data", data, "--stop-with-input");
         if (hasFaults) start.ArgumentList.Add("--faults");
         start.Environment.Remove(StoreSettings.ConnectionVariable);
         var child = new ChildCluster(Process.Start(start)!, Path.Combine(directory.FullName, "cluster.log"));
@@ -52,7 +51,7 @@ internal sealed class ChildCluster : IAsyncDisposable
         catch (Exception exception)
         {
             await child.DisposeAsync();
-            if (exception is TimeoutException) throw new DrillFailedException($"The cluster did not start within {StartTime.TotalSeconds:0} s.");
+            if (exception is TimeoutException) throw new CommandException($"The cluster did not start within {StartTime.TotalSeconds:0} s.");
             throw;
         }
     }
@@ -66,11 +65,11 @@ internal sealed class ChildCluster : IAsyncDisposable
         _process.Dispose();
     }
 
-    private async Task WriteLogAsync()
+    private async Task WriteLogAsync(string path)
     {
-        await using var log = TextWriter.Synchronized(new StreamWriter(LogPath) { AutoFlush = true });
+        await using var log = TextWriter.Synchronized(new StreamWriter(path) { AutoFlush = true });
         await Task.WhenAll(CopyAsync(_process.StandardOutput, log), CopyAsync(_process.StandardError, log));
-        if (!_url.Task.IsCompleted) _url.TrySetException(new DrillFailedException($"The cluster ended before it served: {await LastLineAsync()}"));
+        if (!_url.Task.IsCompleted) _url.TrySetException(new CommandException($"The cluster ended before it served: {_lastLine}"));
     }
 
     private async Task CopyAsync(StreamReader from, TextWriter log)
@@ -78,11 +77,9 @@ internal sealed class ChildCluster : IAsyncDisposable
         while (await from.ReadLineAsync() is { } line)
         {
             await log.WriteLineAsync(line);
+            if (line.Length > 0) _lastLine = line;
             if (!_url.Task.IsCompleted && line.IndexOf("http://", StringComparison.Ordinal) is >= 0 and var at)
                 _url.TrySetResult(new Uri(new Uri(line[at..].Split(' ')[0]), "/"));
         }
     }
-
-    private async Task<string> LastLineAsync() =>
-        (await File.ReadAllLinesAsync(LogPath)).LastOrDefault(static line => line.Length > 0) ?? "it said nothing.";
 }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Drill;
@@ -7,28 +8,22 @@ namespace OrleansKv.Drill;
 internal sealed class ClusterControl(HttpClient http)
 {
     /// <summary>Does something to a node.</summary>
-    /// <exception cref="DrillFailedException">It was refused.</exception>
-    public async Task ChangeAsync(string node, string action, CancellationToken cancellationToken)
-    {
-        using var request = new HttpRequestMessage(HttpMethod.Post, $"/dev/nodes/{node}/{action}");
-        request.Headers.Add(NodeControl.Header, "1");
-        using var response = await http.SendAsync(request, cancellationToken);
-        if (!response.IsSuccessStatusCode)
-            throw new DrillFailedException($"'{action}' of {node} was refused: {(int)response.StatusCode} {await response.Content.ReadAsStringAsync(cancellationToken)}");
-    }
+    /// <exception cref="CommandException">It was refused.</exception>
+    public Task ChangeAsync(string node, string action, CancellationToken cancellationToken) =>
+        http.CallAsync(NodeControl.Request(node, action), cancellationToken);
 
     /// <summary>The nodes; none when nobody answered in time.</summary>
     public async Task<IReadOnlyList<NodeObservation>> ObserveAsync(CancellationToken cancellationToken) =>
-        await GetAsync("/v1/cluster/nodes", cancellationToken) is { } answer ? NodesReader.Read(answer) : [];
+        await GetAsync("/v1/cluster/nodes", cancellationToken) is { } answer ? NodeObservation.Read(answer) : [];
 
     /// <summary>Whether every home replica of a key holds the same versions of it.</summary>
     public async Task<bool> IsEqualAsync(string key, CancellationToken cancellationToken) =>
         await GetAsync($"/v1/cluster/locate/{KvConnection.Bucket}/{key}", cancellationToken) is { } answer && IsEqual(answer);
 
     /// <summary>The members' loads.</summary>
-    /// <exception cref="DrillFailedException">Nobody answered in time.</exception>
+    /// <exception cref="CommandException">Nobody answered in time.</exception>
     public async Task<IReadOnlyList<NodeLoad>> LoadsAsync(CancellationToken cancellationToken) =>
-        await GetAsync("/v1/cluster/ring", cancellationToken) is { } answer ? LoadsReader.Read(answer) : throw new DrillFailedException("The cluster did not show its ring.");
+        await GetAsync("/v1/cluster/ring", cancellationToken) is { } answer ? LoadsReader.Read(answer) : throw new CommandException("The cluster did not show its ring.");
 
     /// <summary>Bytes that exchanges have moved so far; null when they are not shown.</summary>
     public async Task<long?> MovedBytesAsync(CancellationToken cancellationToken)
@@ -50,10 +45,7 @@ internal sealed class ClusterControl(HttpClient http)
     {
         try
         {
-            using var response = await http.GetAsync(path, cancellationToken);
-            if (!response.IsSuccessStatusCode) return null;
-            using var document = JsonDocument.Parse(await response.Content.ReadAsByteArrayAsync(cancellationToken));
-            return document.RootElement.Clone();
+            return JsonElement.Parse(await http.GetByteArrayAsync(path, cancellationToken));
         }
         catch (Exception exception) when (exception is HttpRequestException || (exception is OperationCanceledException && !cancellationToken.IsCancellationRequested))
         {

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
+using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Up;
 using static OrleansKv.Silo.Symbols;
 
@@ -79,7 +80,7 @@ internal static class DrillCommand
             isWell = report.IsWell;
             return report.ExitCode;
         }
-        catch (DrillFailedException exception)
+        catch (CommandException exception)
         {
             await error.WriteLineAsync($"The drill could not be run: {exception.Message}");
             return 1;
@@ -109,7 +110,7 @@ internal static class DrillCommand
         {
             await broken.CancelAsync();
             await run.ContinueWith(static _ => { }, CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
-            throw new DrillFailedException("The cluster's process ended in the middle of the drill.");
+            throw new CommandException("The cluster's process ended in the middle of the drill.");
         }
         return await run;
     }

@@ -1,4 +1,4 @@
-using System.Globalization;
+using static System.FormattableString;
 
 namespace OrleansKv.Drill;
 
@@ -78,6 +78,4 @@ internal sealed record DrillReport(
     private string HintsLeft => Hints is null ? "hints are not shown" : Invariant($"{Hints} hints left");
 
     private int Count(KeyVerdict verdict) => Wrong.Values.Count(each => each == verdict);
-
-    private static string Invariant(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
 }

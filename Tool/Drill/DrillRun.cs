@@ -1,56 +1,41 @@
 using System.Diagnostics;
+using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Plans;
 
 namespace OrleansKv.Drill;
 
 /// <summary>One drill against a cluster that runs already: the story under load, the settling, the reading back.</summary>
-internal sealed class DrillRun
+/// <remarks>The load has a client of its own, with as many connections as it needs.</remarks>
+internal sealed class DrillRun(DrillSettings settings, HttpClient loadHttp, HttpClient http, IDrillView view)
 {
     private static readonly TimeSpan Look = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan CompareInterval = TimeSpan.FromSeconds(1);
 
-    private readonly DrillSettings _settings;
-    private readonly IDrillView _view;
-    private readonly ClusterControl _control;
-    private readonly KvConnection _connection;
-    private readonly ChangeControl _changeControl;
-    private readonly DrillLoad _load;
+    private readonly ClusterControl _control = new(http);
+    private readonly ChangeControl _changeControl = new(new ClusterControl(http), new PlanClient(http), settings.ChangeTime);
+    private readonly DrillLoad _load = new(loadHttp, settings);
     private readonly List<StepFigures> _steps = [];
     private readonly List<ChangeFigures> _changes = [];
 
-    /// <param name="settings">What was asked for.</param>
-    /// <param name="load">Talks to the front door for the load, with as many connections as that has.</param>
-    /// <param name="control">Talks to it for everything else.</param>
-    /// <param name="view">Shows it.</param>
-    public DrillRun(DrillSettings settings, HttpClient load, HttpClient control, IDrillView view)
-    {
-        _settings = settings;
-        _view = view;
-        _control = new ClusterControl(control);
-        _connection = new KvConnection(control, settings.IsStrict);
-        _changeControl = new ChangeControl(_control, new PlanClient(control), settings.ChangeTime);
-        _load = new DrillLoad(load, settings);
-    }
-
     /// <summary>Runs it.</summary>
-    /// <exception cref="DrillFailedException">A fault or a change could not be made.</exception>
+    /// <exception cref="CommandException">A fault or a change could not be made.</exception>
     /// <exception cref="OperationCanceledException">It was broken off.</exception>
     public async Task<DrillReport> RunAsync(CancellationToken cancellationToken)
     {
-        _view.Write(DrillText.Heading);
+        view.Write(DrillText.Heading);
         _load.Figures = Begin("");
         await TellAsync(cancellationToken);
-        _view.Write("");
+        view.Write("");
         var (unequal, hints, settledAfter) = await SettleAsync(cancellationToken);
         var reading = Begin("reading back");
-        var readBack = new ReadBack(_connection, reading);
+        var readBack = new ReadBack(new KvConnection(http, settings.IsStrict), reading);
         var written = _load.Keys.ToArray();
         await ShowWhileAsync(() => reading.Name, reading, readBack.RunAsync(written, cancellationToken), cancellationToken);
         End(reading);
         return new DrillReport(
             _steps.Skip(1).ToArray(), written.Count(static key => key.LastAcknowledged > 0), readBack.Checked, readBack.Wrong, unequal, hints, settledAfter)
         {
-            IsStrict = _settings.IsStrict,
+            IsStrict = settings.IsStrict,
             Changes = _changes,
         };
     }
@@ -62,7 +47,7 @@ internal sealed class DrillRun
         var load = _load.RunAsync(broken.Token);
         try
         {
-            foreach (var step in DrillStory.Of(_settings)) await RunAsync(step, cancellationToken);
+            foreach (var step in DrillStory.Of(settings)) await RunAsync(step, cancellationToken);
             _load.Stop();
             await load.WaitAsync(cancellationToken);
             End(_load.Figures);
@@ -100,15 +85,14 @@ internal sealed class DrillRun
     {
         var settling = new StepFigures("settling");
         var comparison = new ReplicaComparison(_load.Keys.Select(static key => key.Key), _control.IsEqualAsync);
-        long? hints;
         while (true)
         {
             await ShowWhileAsync(Waiting, settling, CompareAsync(), cancellationToken);
             var nodes = await _control.ObserveAsync(cancellationToken);
-            _view.Show(new DrillProgress(Waiting(), settling.Elapsed, 0, Errors, nodes));
-            hints = nodes.Any(static node => node.Hints is not null) ? nodes.Sum(static node => node.Hints ?? 0) : null;
+            view.Show(new DrillProgress(Waiting(), settling.Elapsed, 0, Errors, nodes));
+            long? hints = nodes.Any(static node => node.Hints is not null) ? nodes.Sum(static node => node.Hints ?? 0) : null;
             if (comparison.Unequal == 0 && nodes.Count > 0 && hints is null or 0) return (0, hints, settling.Elapsed);
-            if (settling.Elapsed >= _settings.SettleTime) return (comparison.Unequal, hints, null);
+            if (settling.Elapsed >= settings.SettleTime) return (comparison.Unequal, hints, null);
         }
 
         string Waiting() => $"settling: {comparison.Unequal} of {comparison.Total} keys not seen equal";
@@ -132,7 +116,7 @@ internal sealed class DrillRun
     private void End(StepFigures figures)
     {
         figures.Stop();
-        if (figures.Name.Length > 0) _view.Write(DrillText.Line(figures));
+        if (figures.Name.Length > 0) view.Write(DrillText.Line(figures));
     }
 
     /// <summary>Shows what goes on, once a second, until the work is done.</summary>
@@ -144,7 +128,7 @@ internal sealed class DrillRun
             cancellationToken.ThrowIfCancellationRequested();
             var nodes = await _control.ObserveAsync(cancellationToken);
             var (now, done) = (Stopwatch.GetTimestamp(), figures.Latencies.Count);
-            _view.Show(new DrillProgress(name(), figures.Elapsed, (done - count) / Stopwatch.GetElapsedTime(at, now).TotalSeconds, Errors, nodes));
+            view.Show(new DrillProgress(name(), figures.Elapsed, (done - count) / Stopwatch.GetElapsedTime(at, now).TotalSeconds, Errors, nodes));
             (at, count) = (now, done);
         }
         await work;

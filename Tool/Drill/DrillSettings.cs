@@ -49,3 +49,29 @@ internal sealed record DrillSettings
     /// <summary>The faults of the story of failures, in its order.</summary>
     public IReadOnlyList<DrillFault> Faults { get; init; } = Enum.GetValues<DrillFault>();
 }
+
+/// <summary>The stories that a drill can tell.</summary>
+internal enum DrillTale
+{
+    /// <summary>Nodes fail one after the other.</summary>
+    Failures,
+
+    /// <summary>The ring changes: nodes join, leave, are replaced and weighed anew.</summary>
+    Changes,
+}
+
+/// <summary>What happens to a node in the story.</summary>
+internal enum DrillFault
+{
+    /// <summary>It is killed, and comes back.</summary>
+    Kill,
+
+    /// <summary>It stands still for a while.</summary>
+    Pause,
+
+    /// <summary>It is cut off from the others, and the network heals.</summary>
+    Cut,
+
+    /// <summary>It is killed, loses its disk, and comes back empty.</summary>
+    Wipe,
+}

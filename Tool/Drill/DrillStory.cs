@@ -1,4 +1,5 @@
 using System.Globalization;
+using OrleansKv.Silo.Plans;
 
 namespace OrleansKv.Drill;
 
@@ -6,12 +7,8 @@ namespace OrleansKv.Drill;
 internal static class DrillStory
 {
     /// <summary>Makes the steps of the story that was asked for.</summary>
-    public static IReadOnlyList<DrillStep> Of(DrillSettings settings) => settings.Tale switch
-    {
-        DrillTale.Failures => FailuresOf(settings),
-        DrillTale.Changes => ChangeStory.Of(settings),
-        _ => throw new ArgumentOutOfRangeException(nameof(settings), settings.Tale, null),
-    };
+    public static IReadOnlyList<DrillStep> Of(DrillSettings settings) =>
+        settings.Tale == DrillTale.Changes ? ChangeStory.Of(settings) : FailuresOf(settings);
 
     /// <summary>One fault after the other, each on another node as long as there are enough.</summary>
     private static List<DrillStep> FailuresOf(DrillSettings settings)
@@ -47,4 +44,43 @@ internal static class DrillStory
         ],
         _ => throw new ArgumentOutOfRangeException(nameof(fault), fault, null),
     };
+}
+
+/// <summary>The script of a drill in which the ring changes: from three nodes to five, to four, one of which is replaced, and another one gets twice its weight.</summary>
+internal static class ChangeStory
+{
+    /// <summary>How many nodes the cluster begins with.</summary>
+    public const int Nodes = 3;
+
+    /// <summary>See <see cref="DrillSettings.RequestsPerKey"/>. New keys come more seldom than in the story of failures: while clients wait, a node is filled with 64 keys a second, and each change would take longer than the one before.</summary>
+    public const int RequestsPerKey = 100;
+
+    /// <summary>Makes the steps.</summary>
+    public static IReadOnlyList<DrillStep> Of(DrillSettings settings)
+    {
+        string[] nodes = ["node-1", "node-2", "node-3", "node-4", "node-5"];
+        new Random(settings.Seed).Shuffle(nodes);
+        var (leaving, replaced, heavier) = (nodes[0], nodes[1], nodes[2]);
+        return
+        [
+            new DrillStep("load alone", "", [], settings.StepTime),
+            Step("3 -> 5: node-4 and node-5 join", new NodeChange("join", "node-4"), new NodeChange("join", "node-5")),
+            Step($"5 -> 4: {leaving} leaves", new NodeChange("leave", leaving)),
+            Step($"{replaced} is replaced by node-6", new NodeChange("replace", replaced) { By = "node-6" }),
+            Step($"{heavier} gets twice its weight", new NodeChange("weight", heavier) { Weight = 2 }),
+        ];
+
+        DrillStep Step(string name, params NodeChange[] changes) => new(name, "", [], settings.StepTime) { Changes = changes };
+    }
+}
+
+/// <summary>A step of the story: control commands one after the other, changes of the ring until they are done, then time to watch.</summary>
+/// <param name="Name">What happens, for people.</param>
+/// <param name="Node">The node that it happens to; empty for none.</param>
+/// <param name="Actions">The commands, as <c>kv node</c> knows them.</param>
+/// <param name="Time">How long the load runs on after the commands and the changes.</param>
+internal sealed record DrillStep(string Name, string Node, IReadOnlyList<string> Actions, TimeSpan Time)
+{
+    /// <summary>Changes of the ring, in one plan; none for no plan.</summary>
+    public IReadOnlyList<NodeChange> Changes { get; init; } = [];
 }

@@ -1,7 +1,7 @@
 using System.Diagnostics;
-using System.Net;
 using System.Text;
 using System.Text.Json;
+using OrleansKv.Silo.Data;
 
 namespace OrleansKv.Drill;
 
@@ -23,80 +23,65 @@ internal sealed class KvConnection(HttpClient http, bool isStrict = false)
     private readonly string _sloppy = isStrict ? "&sloppy=false" : "";
 
     /// <summary>Writes a value to a quorum.</summary>
-    public Task<KvAnswer> PutAsync(string key, string value, string? context, CancellationToken cancellationToken) => SendAsync(
-        () =>
-        {
-            var request = new HttpRequestMessage(HttpMethod.Put, $"/v1/buckets/{Bucket}/keys/{key}?w=quorum{_sloppy}") { Content = new StringContent(value, Encoding.UTF8, "text/plain") };
-            if (context is not null) request.Headers.TryAddWithoutValidation(ContextHeader, context);
-            return request;
-        },
-        static (response, _) => Task.FromResult<IReadOnlyList<string>?>(response.StatusCode == HttpStatusCode.NoContent ? [] : null),
-        cancellationToken);
+    public Task<KvAnswer> PutAsync(string key, string value, string? context, CancellationToken cancellationToken) =>
+        SendAsync($"{key}?w=quorum", value, context, cancellationToken);
 
-    /// <summary>Reads all siblings; none is a success of its own, which the caller must judge.</summary>
-    /// <param name="key">The key.</param>
-    /// <param name="r">The quorum.</param>
-    /// <param name="cancellationToken">Ends the request.</param>
-    public Task<KvAnswer> GetAsync(string key, string r, CancellationToken cancellationToken) => SendAsync(
-        () => new HttpRequestMessage(HttpMethod.Get, $"/v1/buckets/{Bucket}/keys/{key}?r={r}{_sloppy}"),
-        static async (response, cancellation) => response.StatusCode switch
-        {
-            HttpStatusCode.OK => [await response.Content.ReadAsStringAsync(cancellation)],
-            HttpStatusCode.MultipleChoices => Siblings(await response.Content.ReadAsByteArrayAsync(cancellation)),
-            HttpStatusCode.NotFound => [],
-            _ => null,
-        },
-        cancellationToken);
+    /// <summary>Reads all siblings with the quorum <paramref name="r"/>. None is a success too, which the caller must judge.</summary>
+    public Task<KvAnswer> GetAsync(string key, string r, CancellationToken cancellationToken) =>
+        SendAsync($"{key}?r={r}", null, null, cancellationToken);
 
-    private async Task<KvAnswer> SendAsync(
-        Func<HttpRequestMessage> make, Func<HttpResponseMessage, CancellationToken, Task<IReadOnlyList<string>?>> read, CancellationToken cancellationToken)
+    private async Task<KvAnswer> SendAsync(string target, string? value, string? context, CancellationToken cancellationToken)
     {
-        var began = Stopwatch.GetTimestamp();
+        var (began, method) = (Stopwatch.GetTimestamp(), value is null ? HttpMethod.Get : HttpMethod.Put);
         for (var attempt = 1; ; attempt++)
         {
-            var (error, values, context) = await SendOnceAsync(make, read, cancellationToken);
-            if (error?.Kind == EntryLost && attempt < MaxAttempts) continue;
-            return new KvAnswer(error, values, context, attempt, Stopwatch.GetElapsedTime(began));
+            using var request = new HttpRequestMessage(method, $"/v1/buckets/{Bucket}/keys/{target}{_sloppy}");
+            if (value is not null) request.Content = new StringContent(value);
+            if (context is not null) request.Headers.TryAddWithoutValidation(ContextHeader, context);
+            var (error, values, seen) = await SendOnceAsync(request, cancellationToken);
+            if (error?.Kind != EntryLost || attempt == MaxAttempts)
+                return new(error, values, seen, attempt, Stopwatch.GetElapsedTime(began));
         }
     }
 
-    private async Task<(KvError? Error, IReadOnlyList<string> Values, string? Context)> SendOnceAsync(
-        Func<HttpRequestMessage> make, Func<HttpResponseMessage, CancellationToken, Task<IReadOnlyList<string>?>> read, CancellationToken cancellationToken)
+    private async Task<(KvError?, List<string>, string?)> SendOnceAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         try
         {
-            using var request = make();
             using var response = await http.SendAsync(request, cancellationToken);
+            var body = await response.Content.ReadAsStringAsync(cancellationToken);
             var context = response.Headers.TryGetValues(ContextHeader, out var contexts) ? contexts.First() : null;
-            return await read(response, cancellationToken) is { } values ? (null, values, context) : (await ErrorAsync(response, cancellationToken), [], null);
+            return (request.Method.Method, (int)response.StatusCode) switch
+            {
+                ("PUT", 204) or ("GET", 404) => (null, [], context),
+                ("GET", 200) => (null, [body], context),
+                ("GET", 300) => (null, Siblings(body), context),
+                (_, var status) => (new KvError($"{status} {ApiRequests.FieldOf(body, "code")}".TrimEnd(), body), [], null),
+            };
         }
-        catch (HttpRequestException exception)
+        catch (Exception exception) when (exception is HttpRequestException or OperationCanceledException)
         {
-            return (new KvError("no connection", exception.Message), [], null);
-        }
-        catch (OperationCanceledException exception) when (!cancellationToken.IsCancellationRequested)
-        {
-            return (new KvError("no answer", exception.Message), [], null);
+            cancellationToken.ThrowIfCancellationRequested();
+            return (new KvError(exception is HttpRequestException ? "no connection" : "no answer", exception.Message), [], null);
         }
     }
 
-    private static async Task<KvError> ErrorAsync(HttpResponseMessage response, CancellationToken cancellationToken)
-    {
-        var body = await response.Content.ReadAsStringAsync(cancellationToken);
-        try
-        {
-            using var problem = JsonDocument.Parse(body);
-            return new KvError($"{(int)response.StatusCode} {problem.RootElement.GetProperty("code").GetString()}", body);
-        }
-        catch (Exception exception) when (exception is JsonException or KeyNotFoundException or InvalidOperationException)
-        {
-            return new KvError($"{(int)response.StatusCode}", body);
-        }
-    }
-
-    private static List<string> Siblings(byte[] body)
+    private static List<string> Siblings(string body)
     {
         using var document = JsonDocument.Parse(body);
         return [.. document.RootElement.GetProperty("siblings").EnumerateArray().Select(static sibling => Encoding.UTF8.GetString(sibling.GetProperty("value").GetBytesFromBase64()))];
     }
 }
+
+/// <summary>The answer to a put or a get.</summary>
+/// <param name="Error">Null when it is a success.</param>
+/// <param name="Values">The siblings that a get found; none when the key has no value.</param>
+/// <param name="Context">The context, where the answer had one.</param>
+/// <param name="Attempts">How often the request was sent.</param>
+/// <param name="Latency">From the first attempt to the answer.</param>
+internal sealed record KvAnswer(KvError? Error, IReadOnlyList<string> Values, string? Context, int Attempts, TimeSpan Latency);
+
+/// <summary>An answer that is no success.</summary>
+/// <param name="Kind">Status and code, to count by.</param>
+/// <param name="Detail">What the answer said.</param>
+internal sealed record KvError(string Kind, string Detail);

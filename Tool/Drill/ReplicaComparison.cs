@@ -3,26 +3,15 @@ using System.Collections.Concurrent;
 namespace OrleansKv.Drill;
 
 /// <summary>Compares the replicas of all keys, again and again until all are equal. Without load, replicas that are equal stay so.</summary>
-internal sealed class ReplicaComparison
+internal sealed class ReplicaComparison(IEnumerable<string> keys, Func<string, CancellationToken, Task<bool>> isEqual)
 {
     private const int AtOnce = 16;
 
-    private readonly Func<string, CancellationToken, Task<bool>> _isEqual;
-    private IReadOnlyCollection<string> _unequal;
+    private IReadOnlyCollection<string> _unequal = [.. keys];
 
-    /// <param name="keys">Every key.</param>
-    /// <param name="isEqual">Looks at one key.</param>
-    public ReplicaComparison(IEnumerable<string> keys, Func<string, CancellationToken, Task<bool>> isEqual)
-    {
-        _unequal = [.. keys];
-        _isEqual = isEqual;
-        Total = _unequal.Count;
-    }
+    public int Total { get; } = keys.Count();
 
-    /// <summary>How many keys there are.</summary>
-    public int Total { get; }
-
-    /// <summary>How many of them were not seen equal yet.</summary>
+    /// <summary>How many keys were not seen equal yet.</summary>
     public int Unequal => _unequal.Count;
 
     /// <summary>Looks once more at each key that was not equal.</summary>
@@ -31,7 +20,7 @@ internal sealed class ReplicaComparison
         var unequal = new ConcurrentBag<string>();
         await Parallel.ForEachAsync(_unequal, new ParallelOptions { MaxDegreeOfParallelism = AtOnce, CancellationToken = cancellationToken }, async (key, cancellation) =>
         {
-            if (!await _isEqual(key, cancellation)) unequal.Add(key);
+            if (!await isEqual(key, cancellation)) unequal.Add(key);
         });
         _unequal = unequal;
     }

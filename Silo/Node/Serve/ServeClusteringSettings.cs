@@ -29,3 +29,16 @@ internal sealed record ServeClusteringSettings
     /// <summary>The settings without the connection string.</summary>
     public override string ToString() => $"{nameof(ServeClusteringSettings)} {{ {nameof(Kind)} = {Kind}, {nameof(PrimaryPort)} = {PrimaryPort}, {nameof(Directory)} = {Directory} }}";
 }
+
+/// <summary>How silos find each other.</summary>
+internal enum SiloClustering
+{
+    /// <summary>On one machine: the seeds are the nodes that have listed themselves in a directory.</summary>
+    Localhost,
+
+    /// <summary>Through tables in PostgreSQL.</summary>
+    AdoNet,
+
+    /// <summary>Through seed nodes.</summary>
+    Seeds,
+}

@@ -102,3 +102,16 @@ internal sealed record StoreSettings(StoreKind Kind)
         var interval => $"every {interval.TotalMilliseconds:0} ms: a crash of the machine may take back what was acknowledged since",
     };
 }
+
+/// <summary>The stores that a node can have.</summary>
+internal enum StoreKind
+{
+    /// <summary>A log-structured store in a directory of its own.</summary>
+    Log,
+
+    /// <summary>A schema of its own in a PostgreSQL database.</summary>
+    Postgres,
+
+    /// <summary>Memory: values live as long as the node.</summary>
+    Memory,
+}

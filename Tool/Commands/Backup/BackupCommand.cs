@@ -60,7 +60,7 @@ internal static class BackupCommand
         {
             return await run() ? 0 : 1;
         }
-        catch (Exception exception) when (exception is BackupException or IOException or UnauthorizedAccessException)
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             await error.WriteLineAsync($"kv: {exception.Message}");
             return 1;
@@ -88,7 +88,7 @@ internal static class BackupCommand
             if (!isNamed)
             {
                 var found = Path.GetDirectoryName(sources[0]);
-                throw new BackupException(
+                throw new CommandException(
                     $"The cluster on {door.Place} does not use the data in {found}: say with --data which is meant. {InPostgres}");
             }
         }
@@ -138,7 +138,7 @@ internal static class BackupCommand
         var filled = places.FindAll(static place => StoresIn(place).Count > 0);
         if (filled.Count == 1) return StoresIn(filled[0]);
         var names = string.Join(" and in ", (filled.Count > 1 ? filled : places).Select(static place => place.FullName));
-        throw new BackupException(filled.Count > 1
+        throw new CommandException(filled.Count > 1
             ? $"There is data in {names}: say with --data which is meant."
             : $"There is no log store in {names}: name the nodes' data with --data. {InPostgres}");
     }

@@ -1,3 +1,4 @@
+using OrleansKv.Silo.Data;
 using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Silo.Backup;
@@ -10,13 +11,13 @@ internal sealed class BackupDirectory : IDisposable
     private readonly bool _isNew;
     private readonly List<string> _copies = [];
 
-    /// <exception cref="BackupException">Something else is there.</exception>
+    /// <exception cref="CommandException">Something else is there.</exception>
     public BackupDirectory(DirectoryInfo target)
     {
         (_path, _claim, _isNew) = (target.FullName, Path.Combine(target.FullName, "backup.unfinished"), !target.Exists);
-        if (File.Exists(_path)) throw new BackupException($"{_path} is not a directory: a backup needs a directory of its own.");
+        if (File.Exists(_path)) throw new CommandException($"{_path} is not a directory: a backup needs a directory of its own.");
         if (!_isNew && target.EnumerateFileSystemInfos().Any())
-            throw new BackupException($"{_path} is not empty: a backup needs a directory of its own.");
+            throw new CommandException($"{_path} is not empty: a backup needs a directory of its own.");
         DurableFiles.CreateDirectory(_path, isPrivate: true);
         // Of two backups that start together, one fails here, and does not remove the other's files.
         OwnFile.Open(_claim, FileMode.CreateNew).Dispose();

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using OrleansKv.Backup;
+using OrleansKv.Silo.Data;
 
 namespace OrleansKv.Silo.Backup;
 
@@ -24,16 +25,16 @@ internal sealed record BackupManifest(
     private const int LimitMiB = 16;
 
     /// <summary>Reads the manifest of a backup.</summary>
-    /// <exception cref="BackupException">There is none, it is of another format, or files are missing; the message says which.</exception>
+    /// <exception cref="CommandException">There is none, it is of another format, or files are missing; the message says which.</exception>
     public static BackupManifest Read(DirectoryInfo directory)
     {
         var file = Path.Combine(directory.FullName, FileName);
         if (!File.Exists(file))
-            throw new BackupException($"{directory.FullName} is no whole backup: it has no {FileName}, which 'kv backup' writes last.");
+            throw new CommandException($"{directory.FullName} is no whole backup: it has no {FileName}, which 'kv backup' writes last.");
         var manifest = Parse(file);
         if (manifest.Format != CurrentFormat)
         {
-            throw new BackupException(
+            throw new CommandException(
                 $"{file} has format {manifest.Format}; this program reads {CurrentFormat}. Use the version that made it, or a later one.");
         }
 
@@ -41,7 +42,7 @@ internal sealed record BackupManifest(
         {
             var files = StoreCopy.FilesIn(node.PathIn(directory));
             if (files == node.Files) continue;
-            throw new BackupException(
+            throw new CommandException(
                 $"{directory.FullName} is no whole backup: of node {node.Node} it has {files} files, and should have {node.Files}.");
         }
 
@@ -66,7 +67,7 @@ internal sealed record BackupManifest(
         }
         catch (JsonException exception)
         {
-            throw new BackupException($"{file} is not readable: {exception.Message}");
+            throw new CommandException($"{file} is not readable: {exception.Message}");
         }
     }
 }
@@ -82,9 +83,6 @@ internal sealed record BackupNode(string Node, string Directory, int Files, long
     /// <summary>Where it is in a backup.</summary>
     public string PathIn(DirectoryInfo backup) => Path.Combine(backup.FullName, Directory);
 }
-
-/// <summary>A backup cannot be made or restored. The message says why, and what to do.</summary>
-internal sealed class BackupException(string message) : Exception(message);
 
 /// <summary>The serializer of manifests, made at build time.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, WriteIndented = true)]

@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Http.Headers;
 using OrleansKv.Client.Api.Backup;
 using OrleansKv.Silo.Data;
-using OrleansKv.Silo.Plans;
 
 namespace OrleansKv.Silo.Backup;
 
@@ -19,29 +18,29 @@ internal sealed class RestoreClient(Door door) : IDisposable
     private readonly HttpClient _http = door.Connect();
 
     /// <summary>Sees whether there is a cluster.</summary>
-    /// <exception cref="BackupException">There is none.</exception>
+    /// <exception cref="CommandException">There is none.</exception>
     public async Task CheckAsync(CancellationToken cancellationToken)
     {
         if (await TryAsync(HttpMethod.Get, "v1/cluster", null, cancellationToken) is not { } failure) return;
-        throw new BackupException(
+        throw new CommandException(
             $"No cluster answers on {door.Place}: {failure.Reason} "
             + "Start the new cluster first, or name its front door's port with --port.");
     }
 
     /// <summary>Sends records until they are stored.</summary>
-    /// <exception cref="BackupException">They are refused for good, or were for too long.</exception>
+    /// <exception cref="CommandException">They are refused for good, or were for too long.</exception>
     public async Task SendAsync(byte[] records, CancellationToken cancellationToken)
     {
         var since = Stopwatch.StartNew();
         for (var wait = FirstWait; ; wait = TimeSpan.FromTicks(Math.Min(2 * wait.Ticks, LongestWait.Ticks)))
         {
             if (await TryAsync(HttpMethod.Post, "v1/cluster/restore", records, cancellationToken) is not { } failure) return;
-            if (!failure.IsPassing) throw new BackupException($"The cluster refuses what the backup has: {failure.Reason}");
+            if (!failure.IsPassing) throw new CommandException($"The cluster refuses what the backup has: {failure.Reason}");
             // A cluster that limits its clients is slow, not broken.
             if (failure.IsRateLimit) since.Restart();
             if (since.Elapsed > Patience)
             {
-                throw new BackupException(
+                throw new CommandException(
                     $"The cluster has not taken some records for {Patience.TotalMinutes:0} minutes: {failure.Reason} "
                     + "Run the command again when that is mended: what is stored already does no harm.");
             }
@@ -64,7 +63,7 @@ internal sealed class RestoreClient(Door door) : IDisposable
             using var response = await _http.SendAsync(request, cancellationToken);
             if (response.IsSuccessStatusCode) return null;
             var body = await response.Content.ReadAsStringAsync(cancellationToken);
-            var reason = PlanClient.DetailOf(body) ?? $"status {(int)response.StatusCode}.";
+            var reason = ApiRequests.FieldOf(body, "detail") ?? $"status {(int)response.StatusCode}.";
             var isRateLimit = response.StatusCode == HttpStatusCode.TooManyRequests;
             var isPassing = isRateLimit || response.StatusCode is HttpStatusCode.RequestTimeout or >= HttpStatusCode.InternalServerError;
             return new Failure(reason, isPassing, isRateLimit, RateLimitHandler.WaitOf(response));

@@ -21,16 +21,9 @@ internal static class DataCommand
         string name, string description, IEnumerable<Symbol> symbols, DataConsole console,
         Func<ParseResult, Cluster, CancellationToken, Task<int>> run)
     {
-        var command = new Command(name, description);
-        foreach (var symbol in symbols)
-        {
-            if (symbol is Argument argument) command.Add(argument);
-            if (symbol is not Option option) continue;
-            // What follows a flag is an argument, also when it is the word true or false.
-            if (option.ValueType == typeof(bool)) option.Arity = ArgumentArity.Zero;
-            command.Add(option);
-        }
-
+        var command = Symbols.Command(name, description, symbols);
+        // What follows a flag is an argument, also when it is the word true or false.
+        foreach (var flag in command.Options.OfType<Option<bool>>()) flag.Arity = ArgumentArity.Zero;
         var door = DoorOptions.OfCluster(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -55,36 +48,26 @@ internal static class DataCommand
         {
             return await run();
         }
-        catch (CommandException exception)
-        {
-            return await FailAsync(exception.Message, exception.ExitCode);
-        }
-        catch (KvException exception)
-        {
-            return await FailAsync(Failures.TextOf(exception, url), Failures.ExitCodeOf(exception));
-        }
-        catch (HttpRequestException exception)
-        {
-            return await FailAsync(Failures.Unreachable(url, Failures.ReasonOf(exception)), ExitCode.Unavailable);
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
-        {
-            return await FailAsync(Failures.Unreachable(url, "the request was accepted, but not answered in time."), ExitCode.Unavailable);
-        }
         catch (IOException exception) when (exception.HResult == BrokenPipe)
         {
             // Whoever reads the output has enough.
             return ExitCode.Failed;
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or JsonException)
-        {
-            return await FailAsync(exception.Message, ExitCode.Failed);
-        }
-
-        async Task<int> FailAsync(string message, int exitCode)
+        catch (Exception exception) when (FailureOf(exception) is var (message, exitCode))
         {
             await console.SayAsync($"kv: {message}");
             return exitCode;
         }
+
+        (string, int)? FailureOf(Exception exception) => exception switch
+        {
+            CommandException failed => (failed.Message, failed.ExitCode),
+            KvException refused => (Failures.TextOf(refused, url), Failures.ExitCodeOf(refused)),
+            HttpRequestException => (Failures.Unreachable(url, Failures.ReasonOf(exception)), ExitCode.Unavailable),
+            OperationCanceledException when !cancellationToken.IsCancellationRequested =>
+                (Failures.Unreachable(url, "the request was accepted, but not answered in time."), ExitCode.Unavailable),
+            IOException or UnauthorizedAccessException or JsonException => (exception.Message, ExitCode.Failed),
+            _ => null,
+        };
     }
 }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OrleansKv.Security;
 using OrleansKv.Silo.Data.Access;
 
 namespace OrleansKv.Silo.Data;
@@ -29,17 +30,8 @@ internal sealed class DoorOptions
     /// <summary>For a command and its steps that look on this machine, at a port, unless an address is given.</summary>
     public static DoorOptions OfMachine(Command command)
     {
-        var port = new Option<int>("--port")
-        {
-            Description = "The front door's port on this machine.",
-            DefaultValueFactory = static _ => Door.UsualPort,
-            Recursive = true,
-        };
-        port.Validators.Add(static result =>
-        {
-            if (result.Tokens is [var token] && int.TryParse(token.Value, out var value) && value is < 1 or > 65535)
-                result.AddError($"--port must be 1 to 65535; it is {token.Value}.");
-        });
+        var port = Symbols.Number("--port", "The front door's port on this machine.", Door.UsualPort, 1, 65535);
+        port.Recursive = true;
         var url = new Option<Uri?>("--url")
         {
             Description = "The front door's address, where it has https or is on another machine. Goes before --port.",
@@ -56,4 +48,66 @@ internal sealed class DoorOptions
         parsed.GetValue(_url) ?? Door.OnPort(_port is null ? Door.UsualPort : parsed.GetValue(_port)).Url,
         parsed.GetValue(_authority),
         ToolKey.Read(parsed.GetValue(_keyFile)));
+}
+
+/// <summary>The option that names the cluster: the address of a front door.</summary>
+internal static class ClusterUrl
+{
+    /// <summary>The variable that names the cluster where the option is left out.</summary>
+    public const string Variable = "KV_URL";
+
+    private const string Usual = "http://127.0.0.1:8080";
+
+    /// <summary>Makes the option.</summary>
+    public static Option<Uri?> Option() => new("--url")
+    {
+        Description = $"The cluster's address; when left out that of the variable {Variable}, or {Usual}.",
+        HelpName = "URL",
+        DefaultValueFactory = static result =>
+            Read(Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } text ? text : Usual, Variable, result.AddError),
+        CustomParser = static result => Read(result.Tokens[0].Value, "--url", result.AddError),
+    };
+
+    /// <summary>Reads an address as people type it.</summary>
+    public static Uri? Read(string text, string name, Action<string> fail)
+    {
+        var whole = text.Contains("://", StringComparison.Ordinal) ? text : $"http://{text}";
+        if (Uri.TryCreate(whole, UriKind.Absolute, out var url)
+            && url is { Scheme: "http" or "https", Query: "", Fragment: "", UserInfo: "" }) return url;
+        fail($"{name} must be an address such as {Usual}; it is '{text}'.");
+        return null;
+    }
+}
+
+/// <summary>The option that names the authority whose certificates are taken of a front door with https.</summary>
+internal static class AuthorityOption
+{
+    /// <summary>The variable that names it where the option is left out.</summary>
+    public const string Variable = "KV_CA";
+
+    /// <summary>Makes the option.</summary>
+    public static Option<string?> Create() => new("--ca")
+    {
+        Description = "The file with the certificate of the authority to trust with https; "
+            + $"when left out that of the variable {Variable}, or those that this machine trusts.",
+        HelpName = "FILE",
+        Recursive = true,
+        DefaultValueFactory = static result =>
+            Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } file ? Check(file, Variable, result.AddError) : null,
+        CustomParser = static result => Check(result.Tokens[0].Value, "--ca", result.AddError),
+    };
+
+    private static string? Check(string file, string name, Action<string> fail)
+    {
+        try
+        {
+            AuthorityFile.Read(file, name);
+            return file;
+        }
+        catch (ArgumentException exception)
+        {
+            fail(exception.Message);
+            return null;
+        }
+    }
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
 using OrleansKv.Silo.Data;
 
 namespace OrleansKv.Silo.Plans;
@@ -7,11 +6,11 @@ namespace OrleansKv.Silo.Plans;
 /// <summary><c>plan</c>, which the tool has as <c>kv node</c>: makes, shows, commits and cancels plans of changes of the ring, over the cluster's API.</summary>
 internal static class PlanCommand
 {
-    /// <summary>Makes the command; what it says goes to <paramref name="output"/> and <paramref name="error"/>.</summary>
-    public static Command Create(TextWriter output, TextWriter error)
+    /// <summary>Makes the command; what it says goes to <paramref name="output"/>.</summary>
+    public static Command Create(TextWriter output)
     {
         var command = new Command("plan", "Changes the ring of a running cluster.");
-        AddSteps(command, "show", output, error);
+        AddSteps(command, "show", output);
         return command;
     }
 
@@ -19,8 +18,7 @@ internal static class PlanCommand
     /// <param name="command">The command.</param>
     /// <param name="show">The name of the step that shows a plan.</param>
     /// <param name="output">Where plans are written.</param>
-    /// <param name="error">Where failures are.</param>
-    public static DoorOptions AddSteps(Command command, string show, TextWriter output, TextWriter error)
+    public static DoorOptions AddSteps(Command command, string show, TextWriter output)
     {
         var door = DoorOptions.OfMachine(command);
         var node = new Argument<string>("NAME") { Description = "The node that the change is about." };
@@ -29,7 +27,7 @@ internal static class PlanCommand
         var by = new Option<string>("--by") { Description = "The node that comes in its place.", Required = true };
         var newWeight = new Argument<int>("W") { Description = "Its new weight." };
         var now = new Option<bool>("--now") { Description = "Carries the change out at once, and returns when that is done." };
-        var id = new Argument<string?>("ID") { Description = "The plan; the newest that fits when left out.", Arity = ArgumentArity.ZeroOrOne };
+        var id = Symbols.Optional("ID", "The plan; the newest that fits when left out.");
 
         AddChange("join", "Plans that a node becomes a member.", [node, weight, zone], parsed => new NodeChange("join", parsed.GetValue(node)!) { Weight = parsed.GetValue(weight), Zone = parsed.GetValue(zone) });
         AddChange("leave", "Plans that a node hands over all that it holds, and is a member no more.", [node], parsed => new NodeChange("leave", parsed.GetValue(node)!));
@@ -47,42 +45,13 @@ internal static class PlanCommand
 
         void Add(string name, string description, Symbol[] symbols, Func<ParseResult, PlanSession, CancellationToken, Task> run)
         {
-            var step = new Command(name, description);
-            foreach (var symbol in symbols)
+            var step = Symbols.Command(name, description, symbols);
+            step.SetAction((parsed, token) =>
             {
-                if (symbol is Argument argument) step.Add(argument);
-                if (symbol is Option option) step.Add(option);
-            }
-
-            step.SetAction(
-                (parsed, cancellation) =>
-                RunAsync(door.Read(parsed), (session, token) => run(parsed, session, token), output, error, cancellation));
+                var at = door.Read(parsed);
+                return at.UseAsync(http => run(parsed, new PlanSession(new PlanClient(http), at, output), token), token);
+            });
             command.Subcommands.Add(step);
         }
-    }
-
-    private static async Task<int> RunAsync(
-        Door door, Func<PlanSession, CancellationToken, Task> run, TextWriter output, TextWriter error, CancellationToken cancellationToken)
-    {
-        using var http = door.Connect();
-        try
-        {
-            await run(new PlanSession(new PlanClient(http), door, output), cancellationToken);
-            return 0;
-        }
-        catch (PlanFailedException exception)
-        {
-            await error.WriteLineAsync($"kv: {exception.Message}");
-        }
-        catch (HttpRequestException exception) when (exception.HttpRequestError == HttpRequestError.ConnectionError)
-        {
-            await error.WriteLineAsync($"kv: nothing listens on {door.Place}.");
-        }
-        catch (Exception exception) when (exception is HttpRequestException or JsonException or OperationCanceledException)
-        {
-            await error.WriteLineAsync($"kv: no answer from {door.Place}: {Failures.ReasonOf(exception)}");
-        }
-
-        return 1;
     }
 }

@@ -11,7 +11,7 @@ internal sealed class PlanSession(PlanClient client, Door door, TextWriter outpu
     private const int LooksToSay = 5;
 
     /// <summary>Makes a plan with a change and those of the newest staged plan, whose place it takes; one that was made for an earlier ring is left alone, it cannot be committed any more.</summary>
-    /// <exception cref="PlanFailedException">It was refused: what was staged before is still there.</exception>
+    /// <exception cref="CommandException">It was refused: what was staged before is still there.</exception>
     public async Task StageAsync(NodeChange change, CancellationToken cancellationToken)
     {
         var plans = (await client.ListAsync(cancellationToken)).Plans;
@@ -26,7 +26,7 @@ internal sealed class PlanSession(PlanClient client, Door door, TextWriter outpu
     /// <summary>
     /// Makes a plan of one change, carries it out, and says how far it is until it is done. Goes on with a plan that does so already: whoever asked for it may have gone away.
     /// </summary>
-    /// <exception cref="PlanFailedException">It was refused, or somebody cancelled it.</exception>
+    /// <exception cref="CommandException">It was refused, or somebody cancelled it.</exception>
     public async Task CarryOutAsync(NodeChange change, CancellationToken cancellationToken)
     {
         var plan = (await client.ListAsync(cancellationToken)).Plans
@@ -42,17 +42,17 @@ internal sealed class PlanSession(PlanClient client, Door door, TextWriter outpu
             await Task.Delay(LookInterval, cancellationToken);
         }
 
-        if (plan.Status != "done") throw new PlanFailedException($"{plan.Id} is {plan.Status}.");
+        if (plan.Status != "done") throw new CommandException($"{plan.Id} is {plan.Status}.");
         await output.WriteLineAsync(FormattableString.Invariant($"{change}: done after {(plan.EndedAt - plan.CommittedAt)?.TotalSeconds:0} s"));
     }
 
     /// <summary>Shows a plan, or the newest one.</summary>
-    /// <exception cref="PlanFailedException">There is none.</exception>
+    /// <exception cref="CommandException">There is none.</exception>
     public async Task ShowAsync(string? id, CancellationToken cancellationToken) =>
         await PlanText.WriteAsync(await client.GetAsync(id ?? await NewestAsync([], "There is no plan.", cancellationToken), cancellationToken), output);
 
     /// <summary>Commits a plan, or the newest staged one.</summary>
-    /// <exception cref="PlanFailedException">It was refused.</exception>
+    /// <exception cref="CommandException">It was refused.</exception>
     public async Task CommitAsync(string? id, CancellationToken cancellationToken)
     {
         var plan = await client.CommitAsync(id ?? await NewestAsync([Staged], "There is no staged plan.", cancellationToken), cancellationToken);
@@ -60,7 +60,7 @@ internal sealed class PlanSession(PlanClient client, Door door, TextWriter outpu
     }
 
     /// <summary>Cancels a plan, or the newest one that is not over.</summary>
-    /// <exception cref="PlanFailedException">It was refused.</exception>
+    /// <exception cref="CommandException">It was refused.</exception>
     public async Task CancelAsync(string? id, CancellationToken cancellationToken)
     {
         var plan = await client.CancelAsync(id ?? await NewestAsync([Staged, Committed], "There is no plan that is staged or under way.", cancellationToken), cancellationToken);
@@ -75,5 +75,5 @@ internal sealed class PlanSession(PlanClient client, Door door, TextWriter outpu
     private string Command(string step) => $"{TypedCommand.Plans} {step}{door.Arguments}";
 
     private async Task<string> NewestAsync(string[] statuses, string otherwise, CancellationToken cancellationToken) =>
-        (await client.ListAsync(cancellationToken)).Plans.LastOrDefault(plan => statuses.Length == 0 || statuses.Contains(plan.Status))?.Id ?? throw new PlanFailedException(otherwise);
+        (await client.ListAsync(cancellationToken)).Plans.LastOrDefault(plan => statuses.Length == 0 || statuses.Contains(plan.Status))?.Id ?? throw new CommandException(otherwise);
 }

@@ -1,4 +1,4 @@
-using System.Globalization;
+using static System.FormattableString;
 
 namespace OrleansKv.Silo.Plans;
 
@@ -67,6 +67,4 @@ internal static class PlanText
         < 10_000_000_000 => Invariant($"{bytes / 1_000_000.0:0} MB"),
         _ => Invariant($"{bytes / 1_000_000_000.0:0} GB"),
     };
-
-    private static string Invariant(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
 }

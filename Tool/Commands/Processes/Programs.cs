@@ -47,9 +47,9 @@ internal static class Programs
     }
 
     /// <summary>Makes a signal cancel <paramref name="stop"/> and not end this process, so that it can stop its children.</summary>
-    public static IDisposable CancelOn(PosixSignal signal, CancellationTokenSource stop) => PosixSignalRegistration.Create(signal, context =>
+    public static IDisposable CancelOn(PosixSignal signal, CancellationTokenSource stop) => PosixSignalRegistration.Create(signal, sent =>
     {
-        context.Cancel = true;
+        sent.Cancel = true;
         stop.Cancel();
     });
 

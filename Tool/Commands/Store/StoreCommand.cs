@@ -9,17 +9,13 @@ namespace OrleansKv.Silo.Store;
 internal static class StoreCommand
 {
     /// <summary>Makes the command; what it says goes to <paramref name="output"/> and <paramref name="error"/>.</summary>
-    public static Command Create(TextWriter output, TextWriter error)
-    {
-        var command = new Command("store", "Looks into the log stores of nodes that are not running; nothing is changed.");
-        command.Subcommands.Add(Create(
-            "check", "Verifies every record. Ends with 0 when all are whole, with 1 when something is damaged or cannot be read.", error,
-            async directory => await CheckAsync(directory, output)));
-        command.Subcommands.Add(Create(
-            "stats", "Counts keys, records and bytes.", error,
-            async directory => await StatsAsync(directory, output)));
-        return command;
-    }
+    public static Command Create(TextWriter output, TextWriter error) =>
+        new("store", "Looks into the log stores of nodes that are not running; nothing is changed.")
+        {
+            Create("check", "Verifies every record. Ends with 0 when all are whole, with 1 when something is damaged or cannot be read.",
+                error, directory => CheckAsync(directory, output)),
+            Create("stats", "Counts keys, records and bytes.", error, directory => StatsAsync(directory, output)),
+        };
 
     private static Command Create(string name, string description, TextWriter error, Func<string, Task<bool>> run)
     {

@@ -1,5 +1,6 @@
 using System.Globalization;
 using OrleansKv.Storage.Log;
+using static System.FormattableString;
 
 namespace OrleansKv.Silo.Store;
 
@@ -49,6 +50,4 @@ internal static class StoreReportText
     private static long Total(LogStoreReport report) => report.Records.Values.Sum();
 
     private static Task LineAsync(TextWriter output, string name, object figure) => output.WriteLineAsync(Invariant($"  {name,-18} {figure}"));
-
-    private static string Invariant(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
 }

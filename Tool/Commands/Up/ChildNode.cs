@@ -8,7 +8,7 @@ using OrleansKv.Silo.Serve;
 namespace OrleansKv.Silo.Up;
 
 /// <summary>A node as a process of its own: this program's <c>serve</c>. It ends when this process ends, however that comes about.</summary>
-internal sealed class ChildNode : IRunningNode, INodeFaults
+internal sealed class ChildNode : IRunningNode
 {
     private static readonly TimeSpan StartTime = TimeSpan.FromMinutes(3);
 
@@ -27,8 +27,6 @@ internal sealed class ChildNode : IRunningNode, INodeFaults
     public Task<NodeEnding> Ending => _ending.Task;
 
     public CurrentRing? Ring => null;
-
-    public INodeFaults Faults => this;
 
     /// <summary>Starts it, and waits until it has joined the others.</summary>
     /// <exception cref="IOException">It did not start; the message says why.</exception>

@@ -64,8 +64,6 @@ internal sealed class LocalNode : IRunningNode
 
     public CurrentRing Ring { get; }
 
-    public INodeFaults? Faults => null;
-
     /// <summary>Starts it.</summary>
     public static async Task<IRunningNode> StartAsync(
         UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds, MemoryLinks links, ProcessLoad load,

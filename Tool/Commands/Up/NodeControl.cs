@@ -17,6 +17,10 @@ internal static class NodeControl
 
     private static readonly TimeSpan NoticeTime = TimeSpan.FromSeconds(15);
 
+    /// <summary>The request that a client sends for an action.</summary>
+    public static HttpRequestMessage Request(string node, string action) =>
+        new(HttpMethod.Post, $"dev/nodes/{node}/{action}") { Headers = { { Header, "1" } } };
+
     public static void Map(WebApplication app, UpCluster cluster)
     {
         var nodes = app.MapGroup("/dev/nodes/{node}").ExcludeFromDescription().AddEndpointFilter(async (call, next) =>

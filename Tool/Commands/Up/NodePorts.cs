@@ -14,34 +14,16 @@ internal sealed record NodePorts(int Silo, int Gateway)
     /// <summary>Finds ports for some nodes.</summary>
     public static NodePorts[] Find(int nodes)
     {
-        // All are held until all are known, so that none is given twice.
-        var held = new List<TcpListener>();
-        try
-        {
-            while (held.Count < 2 * nodes)
-            {
-                var listener = new TcpListener(IPAddress.Loopback, Random.Shared.Next(First, End));
-                if (TryStart(listener)) held.Add(listener);
-                else listener.Dispose();
-            }
-            var ports = held.ConvertAll(static listener => ((IPEndPoint)listener.LocalEndpoint).Port);
-            return [.. Enumerable.Range(0, nodes).Select(i => new NodePorts(ports[2 * i], ports[(2 * i) + 1]))];
-        }
-        finally
-        {
-            held.ForEach(static listener => listener.Dispose());
-        }
+        var ports = new HashSet<int>();
+        while (ports.Count < 2 * nodes)
+            if (Random.Shared.Next(First, End) is var port && IsFree(port)) ports.Add(port);
+        return [.. ports.Chunk(2).Select(static pair => new NodePorts(pair[0], pair[1]))];
     }
 
     /// <summary>Whether a port of loopback can be listened at.</summary>
     public static bool IsFree(int port)
     {
         using var listener = new TcpListener(IPAddress.Loopback, port);
-        return TryStart(listener);
-    }
-
-    private static bool TryStart(TcpListener listener)
-    {
         try
         {
             listener.Start();

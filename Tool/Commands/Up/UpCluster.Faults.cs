@@ -13,14 +13,14 @@ internal sealed partial class UpCluster
     /// <summary>Freezes a node; false when it is not running, frozen already or unknown.</summary>
     public Task<bool> PauseAsync(string name) => ChangeAsync(name, static node => node is { IsRunning: true, IsPaused: false }, static async node =>
     {
-        await node.Running!.Faults!.PauseAsync();
+        await ((ChildNode)node.Running!).PauseAsync();
         (node.IsPaused, node.IsEntry) = (true, false);
     });
 
     /// <summary>Lets a frozen node go on, and returns when client requests enter through it again; false when it is not frozen.</summary>
     public Task<bool> ResumeAsync(string name) => ChangeAsync(name, static node => node.IsPaused, async node =>
     {
-        var faults = node.Running!.Faults!;
+        var faults = (ChildNode)node.Running!;
         await faults.ResumeAsync();
         node.IsPaused = false;
         // What has changed around it meanwhile it has not been told.
@@ -32,14 +32,14 @@ internal sealed partial class UpCluster
     public Task<bool> CutAsync(string name) => ChangeAsync(name, static node => !node.IsCut, static async node =>
     {
         (node.IsCut, node.IsEntry) = (true, false);
-        if (node is { IsPaused: false, Running.Faults: { } faults }) await faults.CutAsync();
+        if (node is { IsPaused: false, Running: ChildNode faults }) await faults.CutAsync();
     });
 
     /// <summary>Mends the network around a node, and returns when client requests enter through it again; false when it is not cut off.</summary>
     public Task<bool> HealAsync(string name) => ChangeAsync(name, static node => node.IsCut, async node =>
     {
         node.IsCut = false;
-        if (node is { IsPaused: false, Running.Faults: { } faults }) await faults.HealAsync();
+        if (node is { IsPaused: false, Running: ChildNode faults }) await faults.HealAsync();
         await OpenEntryAsync(node);
     });
 
@@ -66,8 +66,8 @@ internal sealed partial class UpCluster
     {
         foreach (var node in _nodes)
         {
-            if (node is { IsPaused: true, Running.Faults: { } paused }) await paused.ResumeAsync();
-            if (node is { IsCut: true, Running.Faults: { } cut }) await cut.HealAsync();
+            if (node is { IsPaused: true, Running: ChildNode paused }) await paused.ResumeAsync();
+            if (node is { IsCut: true, Running: ChildNode cut }) await cut.HealAsync();
             (node.IsPaused, node.IsCut) = (false, false);
         }
     }

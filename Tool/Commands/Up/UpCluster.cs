@@ -190,7 +190,7 @@ internal sealed partial class UpCluster : IAsyncDisposable
     {
         if (RemovalOf(node.Name) is { } removed) throw new NodeRemovedException(removed);
         await StartAsync(node, CancellationToken.None);
-        if (node.IsCut) await node.Running!.Faults!.CutAsync();
+        if (node is { IsCut: true, Running: ChildNode child }) await child.CutAsync();
         await OpenEntryAsync(node);
     }
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.CommandLine.Parsing;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Export;
 
@@ -11,18 +10,12 @@ internal static class UpCommand
     /// <summary>Makes the command; what it says goes to <paramref name="output"/> and <paramref name="error"/>.</summary>
     public static Command Create(TextWriter output, TextWriter error)
     {
-        var nodes = new Option<int>("--nodes") { Description = $"How many nodes, 1 to {UpSettings.MaxNodes}.", DefaultValueFactory = _ => 5 };
-        nodes.Validators.Add(result => Between(result, 1, UpSettings.MaxNodes));
-        var port = new Option<int>("--port") { Description = "The front door's port on loopback; 0 takes any free one.", DefaultValueFactory = _ => 8080 };
-        port.Validators.Add(result => Between(result, 0, 65535));
+        var nodes = Symbols.Number("--nodes", $"How many nodes, 1 to {UpSettings.MaxNodes}.", 5, 1, UpSettings.MaxNodes);
+        var port = Symbols.Number("--port", "The front door's port on loopback; 0 takes any free one.", 8080, 0, 65535);
         var data = new Option<DirectoryInfo>("--data") { Description = "The directory for the nodes' data, each in one of its own; it is made when it is not there.", DefaultValueFactory = _ => new DirectoryInfo("data") };
         var store = new Option<StoreKind>("--store") { Description = "Where nodes keep their data: log, postgres (needs the connection string in KV_POSTGRES), or memory.", DefaultValueFactory = _ => StoreKind.Log };
         var fsync = new Option<string>("--fsync") { Description = $"When the log store syncs: {FsyncText.Forms}.", DefaultValueFactory = _ => "always" };
-        fsync.Validators.Add(static result =>
-        {
-            if (result.Tokens is [var token] && FsyncText.Parse(token.Value) is null) result.AddError($"--fsync must be {FsyncText.Forms}; it is {token.Value}.");
-        });
-
+        fsync.Refusing(static text => FsyncText.Parse(text) is null, FsyncText.Forms);
         var faults = new Option<bool>("--faults") { Description = "Lets `kv node` pause and cut off running nodes too, and wipe the disks of killed ones. Each node is a process of its own then." };
         var keys = new Option<bool>("--keys") { Description = "Has everybody need an access key, and makes the first one." };
         var https = new Option<bool>("--https")
@@ -54,13 +47,6 @@ internal static class UpCommand
             return RunAsync(settings, output, error, cancellationToken);
         });
         return command;
-    }
-
-    private static void Between(OptionResult result, int least, int most)
-    {
-        // What is not a number is refused by the parser already.
-        if (result.Tokens is [var token] && int.TryParse(token.Value, out var value) && (value < least || value > most))
-            result.AddError($"{result.Option.Name} must be {least} to {most}; it is {value}.");
     }
 
     private static async Task<int> RunAsync(UpSettings settings, TextWriter output, TextWriter error, CancellationToken cancellationToken)

@@ -39,3 +39,28 @@ internal sealed class UpNode(string name, NodePorts ports, RingMember? joining)
         return running;
     }
 }
+
+/// <summary>A node of <c>kv up</c> from its start to its end: in this process, or in one of its own.</summary>
+internal interface IRunningNode
+{
+    /// <summary>Completes when it has ended, or has to, without being told to: with the reason.</summary>
+    Task<NodeEnding> Ending { get; }
+
+    /// <summary>The ring that it goes by; null where this process cannot see it.</summary>
+    CurrentRing? Ring { get; }
+
+    /// <summary>Returns when client requests may enter through it.</summary>
+    Task AwaitReadyAsync();
+
+    /// <summary>Ends it in order.</summary>
+    /// <param name="cancellationToken">Ends the patience with it.</param>
+    Task StopAsync(CancellationToken cancellationToken);
+
+    /// <summary>Ends it as a crash would: nothing is handed over, closed or flushed, and nobody is told. Returns when it has let its ports and its directory go.</summary>
+    Task KillAsync();
+}
+
+/// <summary>Why a node has ended by itself.</summary>
+/// <param name="Reason">For people.</param>
+/// <param name="ComesBack">Whether a new start may help.</param>
+internal sealed record NodeEnding(string Reason, bool ComesBack);

@@ -148,7 +148,7 @@ public sealed class BackupTests : IDisposable
         using var client = new RestoreClient(new Door(new Uri(cluster.Urls.Single())));
         await client.SendAsync([1], CancellationToken.None);
         Assert.Single(answers);
-        await Assert.ThrowsAsync<BackupException>(() => client.SendAsync([1], CancellationToken.None));
+        await Assert.ThrowsAsync<CommandException>(() => client.SendAsync([1], CancellationToken.None));
     }
 
     [Fact]

@@ -31,13 +31,13 @@ public sealed class DrillFigureTests
     [Theory]
     [InlineData("""{"nodes":[{"node":"a","status":"up"},{"node":"b","status":"down"}]}""", "a up - -; b down - -")]
     [InlineData("""{"nodes":[{"node":"a","status":"up","belief":{"status":"suspect"}},{"node":"b","status":"up","belief":null}]}""", "a suspect - -; b up - -")]
-    [InlineData("""{"nodes":[{"node":"a","hints":{"b":3}},{"node":"b","hints":{}},{"node":"c","hints":{"b":4,"a":1}}]}""", "a - 1 -; b - 7 -; c - 0 -")]
+    [InlineData("""{"nodes":[{"node":"a","hints":[{"target":"b","count":3}]},{"node":"b","hints":[]},{"node":"c","hints":[{"target":"b","count":4},{"target":"a","count":1}]}]}""", "a - 1 -; b - 7 -; c - 0 -")]
     [InlineData("""{"nodes":[{"node":"a","hints":[{"target":"b","count":3,"bytes":9}]},{"node":"b","hints":[]}]}""", "a - 0 -; b - 3 -")]
-    [InlineData("""{"nodes":[{"node":"a","hints":5,"replicasOutOfDate":2},{"node":"b","hints":0,"replicasOutOfDate":null}]}""", "a - 5 2; b - 0 -")]
+    [InlineData("""{"nodes":[{"node":"a","replicasOutOfDate":2},{"node":"b","replicasOutOfDate":null}]}""", "a - - 2; b - - -")]
     public void Nodes_are_read_whatever_is_shown_of_them(string answer, string expected)
     {
         using var document = JsonDocument.Parse(answer);
-        var nodes = NodesReader.Read(document.RootElement);
+        var nodes = NodeObservation.Read(document.RootElement);
         Assert.Equal(expected, string.Join("; ", nodes.Select(static node => $"{node.Node} {node.State} {DrillText.Count(node.Hints)} {DrillText.Count(node.OutOfDate)}")));
     }
 

@@ -95,7 +95,7 @@ public sealed class DrillRunTests
     [Fact]
     public async Task Hints_that_are_left_fail_it()
     {
-        _cluster.Nodes = """{"nodes":[{"node":"node-1","hints":{"node-2":7}},{"node":"node-2","hints":{}}]}""";
+        _cluster.Nodes = """{"nodes":[{"node":"node-1","hints":[{"target":"node-2","count":7}]},{"node":"node-2","hints":[]}]}""";
         var report = await RunAsync();
         Assert.Equal(1, report.ExitCode);
         Assert.Contains("7 hints left", Text(report));

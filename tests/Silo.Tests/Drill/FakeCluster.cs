@@ -22,7 +22,7 @@ internal sealed class FakeCluster : HttpMessageHandler
     /// <summary>What the replicas look like.</summary>
     public Func<string, bool> IsEqual { get; set; } = static _ => true;
 
-    public string Nodes { get; set; } = """{"nodes":[{"node":"node-1","status":"up","hints":0}]}""";
+    public string Nodes { get; set; } = """{"nodes":[{"node":"node-1","status":"up","hints":[]}]}""";
 
     public ConcurrentQueue<string> Controls { get; } = [];
 

@@ -140,7 +140,7 @@ public sealed class FaultControlTests(FaultControlTests.RunningCluster running) 
         using var pause = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
         while (true)
         {
-            if (isReached(NodesReader.Read(await NodesAsync(patience.Token)).Single(static node => node.Node == "node-2").State)) return;
+            if (isReached(NodeObservation.Read(await NodesAsync(patience.Token)).Single(static node => node.Node == "node-2").State)) return;
             await pause.WaitForNextTickAsync(patience.Token);
         }
     }

@@ -22,7 +22,7 @@ public sealed class PlanSessionTests
     [Fact]
     public async Task A_plan_with_another_weight_is_not_taken_for_the_one_that_is_wanted()
     {
-        var refused = await Assert.ThrowsAsync<PlanFailedException>(() => CarryOutAsync(new NodeChange("weight", "node-1") { Weight = 3 }));
+        var refused = await Assert.ThrowsAsync<CommandException>(() => CarryOutAsync(new NodeChange("weight", "node-1") { Weight = 3 }));
         Assert.Equal("409 a new plan", refused.Message);
     }
 

@@ -86,7 +86,8 @@ public sealed class FrozenProcessTests : IDisposable
         await File.WriteAllTextAsync($"{node}.command", "");
         await File.WriteAllTextAsync($"{node}.pid", $"{process.Id}");
         using var text = new StringWriter();
-        var code = await ToolCommandLine.RunAsync(["cluster", action, "node-1", "--data", data.Info.FullName], text, text).WaitAsync(Timeout);
+        var code = await ToolCommandLine.RunAsync(["cluster", action, "node-1", "--data", data.Info.FullName], text, text)
+            .WaitAsync(Timeout);
         return (code, text.ToString().TrimEnd());
     }
 

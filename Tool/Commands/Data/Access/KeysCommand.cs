@@ -5,7 +5,6 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using OrleansKv.Coordination;
 using OrleansKv.Silo.Data.Screen;
-using OrleansKv.Silo.Plans;
 using Spectre.Console;
 
 namespace OrleansKv.Silo.Data.Access;
@@ -38,11 +37,7 @@ internal static class KeysCommand
             HelpName = "BUCKETS",
         }).ToArray();
         var admin = new Option<bool>("--admin") { Description = "Lets it administer the cluster: nodes, plans, metrics, and access keys." };
-        var expires = new Option<string?>("--expires")
-        {
-            Description = "How long it is taken, such as 90d; for ever when left out.",
-            HelpName = "TIME",
-        };
+        var expires = Symbols.Value<string?>("--expires", "TIME", "How long it is taken, such as 90d; for ever when left out.");
         expires.Validators.Add(static result =>
         {
             if (result.Tokens is [var token] && !TtlText.TryParse(token.Value, out _))
@@ -124,17 +119,10 @@ internal static class KeysCommand
 
     /// <summary>The body of an answer.</summary>
     /// <exception cref="CommandException">It was refused.</exception>
-    internal static async Task<string> SendAsync(
-        HttpClient http, HttpMethod method, string path, HttpContent? content, CancellationToken cancellationToken)
-    {
-        using var request = new HttpRequestMessage(method, path) { Content = content };
-        using var response = await http.SendAsync(request, cancellationToken);
-        var body = await response.Content.ReadAsStringAsync(cancellationToken);
-        if (response.IsSuccessStatusCode) return body;
-        throw new CommandException(
-            PlanClient.DetailOf(body) ?? $"The cluster answers {(int)response.StatusCode}: does its release know access keys?",
-            Failures.ExitCodeOf((int)response.StatusCode));
-    }
+    internal static Task<string> SendAsync(
+        HttpClient http, HttpMethod method, string path, HttpContent? content, CancellationToken token) =>
+        http.CallAsync(new(method, path) { Content = content }, token, static status =>
+            ($"The cluster answers {status}: does its release know access keys?", Failures.ExitCodeOf(status)));
 
     private static Table TableOf(ImmutableArray<Key> keys)
     {

@@ -14,12 +14,8 @@ internal static class ListCommand
     /// <summary>Makes the command.</summary>
     public static Command Create(DataConsole console)
     {
-        var bucket = new Argument<string?>("BUCKET")
-        {
-            Description = "The bucket whose keys are listed; all buckets when left out.",
-            Arity = ArgumentArity.ZeroOrOne,
-        };
-        var prefix = new Option<string?>("--prefix") { Description = "Lists only keys that begin with this.", HelpName = "TEXT" };
+        var bucket = Symbols.Optional("BUCKET", "The bucket whose keys are listed; all buckets when left out.");
+        var prefix = Symbols.Value<string?>("--prefix", "TEXT", "Lists only keys that begin with this.");
         var json = new Option<bool>("--json") { Description = "Writes JSON lines." };
         var command = DataCommand.Create(
             "ls", "Lists buckets, or the keys of one.", [bucket, prefix, json], console, async (parsed, cluster, cancellationToken) =>

@@ -21,7 +21,7 @@ internal static class ExportCommand
             DefaultValueFactory = static _ => FileFormat.Jsonl,
             HelpName = "FORMAT",
         };
-        var file = new Option<FileInfo?>("--file") { Description = "The file; standard output when left out.", HelpName = "FILE" };
+        var file = Symbols.Value<FileInfo?>("--file", "FILE", "The file; standard output when left out.");
         return DataCommand.Create(
             "export", "Writes keys with their values, for kv import and other programs.", [bucket, format, file, properties], console,
             async (parsed, cluster, cancellationToken) =>

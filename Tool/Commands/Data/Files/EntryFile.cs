@@ -38,3 +38,23 @@ internal sealed partial record EntryFile(string? Bucket, FileFormat? Format, Enc
     [GeneratedRegex(@"^(\{|\[(?!\[?[A-Za-z][\w. -]*\]))")]
     private static partial Regex JsonStart();
 }
+
+/// <summary>The forms of files of keys.</summary>
+internal enum FileFormat
+{
+    /// <summary>JSON lines. An import reads other JSON under this name too.</summary>
+    Jsonl,
+
+    /// <summary>CSV, also with semicolons or tabs.</summary>
+    Csv,
+}
+
+/// <summary>Writes a file of keys, one after the other.</summary>
+internal interface IEntryWriter : IAsyncDisposable
+{
+    /// <summary>Writes a key.</summary>
+    ValueTask WriteAsync(Entry entry, CancellationToken cancellationToken);
+
+    /// <summary>Writes what is still kept back.</summary>
+    Task FlushAsync(CancellationToken cancellationToken);
+}

@@ -24,21 +24,9 @@ internal static class ImportCommand
             Description = "JSON, JSON lines or CSV, also with gzip; - is standard input.",
             Arity = ArgumentArity.OneOrMore,
         };
-        var bucket = new Option<string?>("--bucket")
-        {
-            Description = "The bucket of all keys; when left out the files say it.",
-            HelpName = "BUCKET",
-        };
-        var format = new Option<FileFormat?>("--format")
-        {
-            Description = "jsonl (any JSON) or csv; when left out the first character tells.",
-            HelpName = "FORMAT",
-        };
-        var keyColumn = new Option<string?>("--key-column")
-        {
-            Description = "The column or field with the keys; 'key' or 'id' when left out.",
-            HelpName = "NAME",
-        };
+        var bucket = Symbols.Value<string?>("--bucket", "BUCKET", "The bucket of all keys; when left out the files say it.");
+        var format = Symbols.Value<FileFormat?>("--format", "FORMAT", "jsonl (any JSON) or csv; when left out the first character tells.");
+        var keyColumn = Symbols.Value<string?>("--key-column", "NAME", "The column or field with the keys; 'key' or 'id' when left out.");
         var valueColumn = new Option<string?>("--value-column")
         {
             Description = "The column or field with the values; 'value' when left out, or else the whole row as a JSON object.",

@@ -11,8 +11,8 @@ internal static class GetCommand
     public static Command Create(DataConsole console)
     {
         var (bucket, key, json) = (DataCommand.Bucket(), DataCommand.Key(), DataCommand.Json());
-        var file = new Option<FileInfo?>("--file") { Description = "Writes the value to this file.", HelpName = "FILE" };
-        var sibling = new Option<string?>("--sibling") { Description = "Reads this one of several values.", HelpName = "ID" };
+        var file = Symbols.Value<FileInfo?>("--file", "FILE", "Writes the value to this file.");
+        var sibling = Symbols.Value<string?>("--sibling", "ID", "Reads this one of several values.");
         var raw = new Option<bool>("--raw") { Description = "Writes the bytes as they are, also on a terminal." };
         var command = DataCommand.Create(
             "get", "Reads a value.", [bucket, key, file, sibling, raw, json], console, async (parsed, cluster, cancellationToken) =>

@@ -40,11 +40,8 @@ internal static class OperationCommands
         yield return Create(
             "remove", "Takes texts out of a set.", removed, console, isShown: false,
             (parsed, _) => Task.FromResult(KvOperation.Remove(parsed.GetValue(removed)!)));
-        var operation = new Argument<string?>("OPERATION")
-        {
-            Description = "What to do, as JSON: docs/data-types.md has all operations. Standard input when left out.",
-            Arity = ArgumentArity.ZeroOrOne,
-        };
+        var operation = Symbols.Optional(
+            "OPERATION", "What to do, as JSON: docs/data-types.md has all operations. Standard input when left out.");
         yield return Create(
             "update", "Changes a map, or any other value that merges by itself.", operation, console, isShown: false,
             async (parsed, cancellation) =>
@@ -81,11 +78,7 @@ internal static class OperationCommands
         Func<ParseResult, CancellationToken, Task<KvOperation>> read)
     {
         var (bucket, key, json) = (DataCommand.Bucket(), DataCommand.Key(), DataCommand.Json());
-        var id = new Option<string?>("--id")
-        {
-            Description = "An id for the operation: run again under the same one, it counts once.",
-            HelpName = "ID",
-        };
+        var id = Symbols.Value<string?>("--id", "ID", "An id for the operation: run again under the same one, it counts once.");
         return DataCommand.Create(name, description, [bucket, key, what, id, json], console, async (parsed, cluster, cancellationToken) =>
         {
             var (into, named, isJson) = (parsed.GetValue(bucket)!, parsed.GetValue(key)!, parsed.GetValue(json));

@@ -15,20 +15,12 @@ internal static class PutCommand
     public static Command Create(DataConsole console)
     {
         var (bucket, key, json) = (DataCommand.Bucket(), DataCommand.Key(), DataCommand.Json());
-        var value = new Argument<string?>("VALUE")
-        {
-            Description = "The value; standard input when left out.",
-            Arity = ArgumentArity.ZeroOrOne,
-        };
-        var file = new Option<FileInfo?>("--file") { Description = "Writes what this file has.", HelpName = "FILE" };
-        var choose = new Option<string?>("--choose")
-        {
-            Description = "Writes this one of the key's values; needs --context.",
-            HelpName = "ID",
-        };
+        var value = Symbols.Optional("VALUE", "The value; standard input when left out.");
+        var file = Symbols.Value<FileInfo?>("--file", "FILE", "Writes what this file has.");
+        var choose = Symbols.Value<string?>("--choose", "ID", "Writes this one of the key's values; needs --context.");
         var context = ContextOption();
         var absent = new Option<bool>("--if-absent") { Description = "Writes only if the key has no value." };
-        var type = new Option<string?>("--type") { Description = "The value's media type, such as text/plain.", HelpName = "TYPE" };
+        var type = Symbols.Value<string?>("--type", "TYPE", "The value's media type, such as text/plain.");
         var ttl = TtlOption("How long the value lives, such as 90s or 30d; none: for ever. When left out as the bucket says.");
         var command = DataCommand.Create(
             "put", "Writes a value in the place of the one that the key has.",

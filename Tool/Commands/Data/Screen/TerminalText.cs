@@ -1,5 +1,7 @@
+using System.Buffers;
 using System.Globalization;
 using System.Text;
+using System.Text.Unicode;
 
 namespace OrleansKv.Silo.Data.Screen;
 
@@ -62,4 +64,25 @@ internal static class TerminalText
         UnicodeCategory.Format => rune.Value is not (0x200C or 0x200D),
         _ => false,
     };
+}
+
+/// <summary>Writes a text so that a shell takes it as one word: for commands that people copy.</summary>
+internal static class ShellText
+{
+    /// <summary>The text, in quotes where it needs them.</summary>
+    public static string Of(string text) =>
+        text.Length > 0
+            && text.All(static c => char.IsLetterOrDigit(c) || c is '.' or '_' or '-' or '/' or ':' or '@' or '%' or '+' or ',' or '=')
+            ? text : $"'{text.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+}
+
+/// <summary>Tells values that are text from others.</summary>
+internal static class ValueText
+{
+    /// <summary>The text of a value; null when it is not valid UTF-8.</summary>
+    public static string? Of(ReadOnlyMemory<byte> value) => Utf8.IsValid(value.Span) ? Encoding.UTF8.GetString(value.Span) : null;
+
+    /// <summary>How many of these bytes are whole characters, when the last one may have been cut.</summary>
+    public static int WholeCharacters(ReadOnlySpan<byte> bytes) =>
+        Rune.DecodeLastFromUtf8(bytes, out _, out var length) == OperationStatus.NeedMoreData ? bytes.Length - length : bytes.Length;
 }

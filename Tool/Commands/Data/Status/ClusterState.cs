@@ -25,6 +25,9 @@ internal sealed record NodeState(string Node, string Zone, string Role, string S
 
     /// <summary>Its comparisons with other replicas; null when it did not answer.</summary>
     public NodeRepair? AntiEntropy { get; init; }
+
+    /// <summary>Its replicas that may lack something; null if that is not known.</summary>
+    public int? ReplicasOutOfDate { get; init; }
 }
 
 /// <summary>What a node believes of another one.</summary>

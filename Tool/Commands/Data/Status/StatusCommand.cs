@@ -1,7 +1,5 @@
 using System.CommandLine;
-using System.Net;
 using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Plans;
 using Spectre.Console;
@@ -42,10 +40,10 @@ internal static class StatusCommand
 
     private static async Task ShowAsync(HttpClient http, DataConsole console, bool isWatched, CancellationToken cancellationToken)
     {
-        var state = await GetAsync(http, "v1/cluster", StatusJson.Default.ClusterState, cancellationToken);
-        var nodes = await GetAsync(http, "v1/cluster/nodes", StatusJson.Default.NodeStates, cancellationToken);
-        var ring = await GetAsync(http, "v1/cluster/ring", StatusJson.Default.RingShares, cancellationToken);
-        var plans = await GetAsync(http, "v1/cluster/plans", PlanJson.Default.PlanList, cancellationToken);
+        var state = await GetAsync(http, "v1/cluster", cancellationToken).ReadAsync(StatusJson.Default.ClusterState);
+        var nodes = await GetAsync(http, "v1/cluster/nodes", cancellationToken).ReadAsync(StatusJson.Default.NodeStates);
+        var ring = await GetAsync(http, "v1/cluster/ring", cancellationToken).ReadAsync(StatusJson.Default.RingShares);
+        var plans = await GetAsync(http, "v1/cluster/plans", cancellationToken).ReadAsync(PlanJson.Default.PlanList);
         var loads = NodeLoads.Read(await GetAsync(http, "metrics", cancellationToken));
         await console.ShowAsync(
             screen =>
@@ -77,17 +75,7 @@ internal static class StatusCommand
             cancellationToken);
     }
 
-    private static async Task<T> GetAsync<T>(HttpClient http, string path, JsonTypeInfo<T> type, CancellationToken cancellationToken) =>
-        JsonSerializer.Deserialize(await GetAsync(http, path, cancellationToken), type) ?? throw new JsonException($"{path} is empty.");
-
-    private static async Task<string> GetAsync(HttpClient http, string path, CancellationToken cancellationToken)
-    {
-        using var response = await http.GetAsync(path, cancellationToken);
-        var body = await response.Content.ReadAsStringAsync(cancellationToken);
-        if (response.IsSuccessStatusCode) return body;
-        throw new CommandException(
-            PlanClient.DetailOf(body)
-                ?? $"{response.RequestMessage!.RequestUri} answers {(int)response.StatusCode}: is it an OrleansKv cluster?",
-            response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden ? ExitCode.Failed : ExitCode.Unavailable);
-    }
+    private static Task<string> GetAsync(HttpClient http, string path, CancellationToken cancellationToken) => http.CallAsync(
+        new(HttpMethod.Get, path), cancellationToken, status => ($"{http.BaseAddress}{path} answers {status}: is it an OrleansKv cluster?",
+            status is 401 or 403 ? ExitCode.Failed : ExitCode.Unavailable));
 }

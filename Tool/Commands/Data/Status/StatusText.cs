@@ -3,6 +3,7 @@ using System.Globalization;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Plans;
 using Spectre.Console;
+using static System.FormattableString;
 
 namespace OrleansKv.Silo.Data.Status;
 
@@ -75,6 +76,4 @@ internal static class StatusText
 
     private static string StatusOf(NodeState node) =>
         (node.Status == "up" && !IsUp(node) ? node.Belief!.Status : node.Status) + (node.Role == "member" ? "" : $", {node.Role}");
-
-    private static string Invariant(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
 }
