@@ -57,8 +57,6 @@ internal sealed class ClusterDirectory(string data)
     /// <summary>Configures all processes anew. Keeps the variables for those that start later, from another shell.</summary>
     public void WriteAll(ClusterSettings settings, string frontDoor)
     {
-        foreach (var file in Directory.GetFiles(data))
-            if (Path.GetExtension(file) is ".command" or ".env" or ".down" or ".pid" or ".exit") File.Delete(file);
         Write(
             $"{data}/up.variables",
             Variables.Select(static name => $"[ -v {name} ] || {name}={Quote(Environment.GetEnvironmentVariable(name)!)}"));

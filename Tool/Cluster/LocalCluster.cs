@@ -32,6 +32,9 @@ internal sealed class LocalCluster(string data, TextWriter output, TextWriter er
         if (noPostgres && !knowSeeds)
             throw new CommandException(
                 "cluster: --no-postgres needs programs that know seeds; KV_SILO or KV_CLIENT_API names one of an earlier release.");
+        // The ids of an earlier run may belong to other processes by now.
+        foreach (var file in Directory.GetFiles(data))
+            if (Path.GetExtension(file) is ".command" or ".env" or ".down" or ".pid" or ".exit") File.Delete(file);
         var isDetached = false;
         try
         {
@@ -174,7 +177,8 @@ internal sealed class LocalCluster(string data, TextWriter output, TextWriter er
     public async Task StartAsync(List<ClusterProcess> processes, CancellationToken stopping, Func<ClusterProcess, Task>? forget = null)
     {
         foreach (var process in processes) await process.StartAsync();
-        foreach (var process in processes)
+        // Nodes first: without them the front door never gets ready, and its log does not say why.
+        foreach (var process in processes.OrderBy(static process => process.Name == ClusterProcess.FrontDoor))
         {
             var hasEnded = false;
             var inTime = await Programs.UntilAsync(
