@@ -48,6 +48,7 @@ internal static partial class ApiLog
     [LoggerMessage(5014, LogLevel.Warning, "Traces, metrics or logs could not be sent to the OpenTelemetry collector: {Reason}")]
     public static partial void NotExported(this ILogger logger, string reason);
 
-    [LoggerMessage(5015, LogLevel.Warning, "Everybody who reaches {Address} may read and change all data: there are no access keys. See docs/security.md")]
+    [LoggerMessage(5015, LogLevel.Warning,
+        "Everybody who reaches {Address} may read and change all data: there are no access keys. See docs/operate/security.md")]
     public static partial void OpenToAll(this ILogger logger, string address);
 }

@@ -9,8 +9,8 @@ using OrleansKv.DataTypes;
 namespace OrleansKv.Client.Api.DataTypes;
 
 /// <summary>
-/// Reads an operation on a value that merges by itself, as docs/data-types.md has them. What is not known is refused. Each problem is a
-/// sentence for the client with the place in front, such as <c>update.tags.add[2]</c>.
+/// Reads an operation on a value that merges by itself, as docs/develop/data-types.md has them. What is not known is refused. Each problem
+/// is a sentence for the client with the place in front, such as <c>update.tags.add[2]</c>.
 /// </summary>
 internal sealed class OperationReader
 {

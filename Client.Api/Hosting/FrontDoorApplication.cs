@@ -18,7 +18,7 @@ internal static class FrontDoorApplication
           dotnet OrleansKv.Client.Api.dll health       Checks the health of a running front door. health --help lists its options.
 
         Write a setting as --Kv:Clustering:Seeds=10.0.0.1, in appsettings.json, or in the environment (Kv__Clustering__Seeds).
-        docs/clusters.md lists the settings.
+        docs/reference/settings.md lists the settings.
         """;
 
     /// <summary>

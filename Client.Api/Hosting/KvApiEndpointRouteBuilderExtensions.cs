@@ -25,7 +25,7 @@ public static class KvApiEndpointRouteBuilderExtensions
     private static readonly string[] Put = [HttpMethods.Put];
     private static readonly string[] Delete = [HttpMethods.Delete];
 
-    /// <summary>Maps every endpoint of docs/http-api.md. Conventions on the result apply to all of them.</summary>
+    /// <summary>Maps every endpoint of the HTTP API. Conventions on the result apply to all of them.</summary>
     /// <param name="routes">The application or a route group. It needs <see cref="KvApiServiceCollectionExtensions.AddKvApi"/>.</param>
     public static IEndpointConventionBuilder MapKvApi(this IEndpointRouteBuilder routes)
     {
@@ -91,7 +91,8 @@ public static class KvApiEndpointRouteBuilderExtensions
     }
 
     /// <summary>
-    /// Maps the live page of docs/live-page.md to <c>/</c> for browsers, and its files to <c>/page</c>. An application with a page of its own there leaves it out.
+    /// Maps the live page of docs/operate/monitoring.md to <c>/</c> for browsers, and its files to <c>/page</c>. An application with a page
+    /// of its own there leaves it out.
     /// </summary>
     /// <param name="routes">The application, with <see cref="MapKvApi"/>, which the page asks.</param>
     public static void MapKvPage(this IEndpointRouteBuilder routes) =>

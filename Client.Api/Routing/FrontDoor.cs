@@ -125,7 +125,7 @@ internal sealed class FrontDoor(
             return Task.CompletedTask;
         return response.StatusCode switch
         {
-            404 => problems.WriteAsync(context, ProblemKind.NotFound, "No resource has this path; docs/http-api.md lists them."),
+            404 => problems.WriteAsync(context, ProblemKind.NotFound, "No resource has this path; docs/reference/http-api.md lists them."),
             405 => problems.RefuseMethodAsync(context, response.Headers.Allow.ToString()),
             415 => problems.WriteAsync(context, ProblemKind.UnsupportedMediaType, "The media type of the body is not supported here."),
             _ => Task.CompletedTask,

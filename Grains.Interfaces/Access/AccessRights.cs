@@ -24,7 +24,7 @@ public enum AccessRights
 }
 
 /// <summary>
-/// What a caller must have for a route of the HTTP API, or for a method of a grain. docs/security.md has a table of them.
+/// What a caller must have for a route of the HTTP API, or for a method of a grain. docs/reference/permissions.md has a table of them.
 /// </summary>
 public enum AccessNeed
 {

@@ -69,7 +69,7 @@ public sealed record NodeNote([property: Id(0)] string Node, [property: Id(1)] I
 /// <param name="Failures">Exchanges that did not.</param>
 /// <param name="KeysRepaired">Version sets that were stored because of an exchange, on either side.</param>
 /// <param name="Messages">Messages to and from peers.</param>
-/// <param name="Bytes">Their bytes, as counted by exchanges: see docs/anti-entropy.md.</param>
+/// <param name="Bytes">Their bytes, as counted by exchanges: see docs/internals/repair.md.</param>
 /// <param name="TreesRebuilt">Trees that were made anew because they did not say what the store has.</param>
 /// <param name="Ranges">Each of the node's home ranges with each other home replica.</param>
 /// <param name="Round">The last repair round; null when none was asked for.</param>

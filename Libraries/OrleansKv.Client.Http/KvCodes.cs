@@ -1,6 +1,6 @@
 namespace OrleansKv.Client;
 
-/// <summary>The codes of <see cref="KvException.Code"/>; docs/http-api.md tells when each occurs.</summary>
+/// <summary>The codes of <see cref="KvException.Code"/>; docs/reference/errors.md tells when each occurs.</summary>
 public static class KvCodes
 {
     /// <summary>400: the request itself is wrong.</summary>

@@ -27,9 +27,10 @@ internal static class ClusterCommand
         var zone = Text("--zone", "The node's zone.");
         Option[] start =
         [
-            Text("--nodes", "How many nodes, 1 to 50."), port, data,
-            Text("--fsync", "When the log stores sync: always, never, or interval:250ms."), Text("--silo-port", "The first port between nodes."),
-            Text("--gateway-port", "The first port for Orleans clients."),
+            Text("--nodes", "How many nodes, 1 to 50; default 5."), port, data,
+            Text("--fsync", "When the log stores sync: always (default), never, or interval:250ms."),
+            Text("--silo-port", "The first port between nodes; default 11111."),
+            Text("--gateway-port", "The first port for Orleans clients; default 30000."),
             Text("--postgres", "Nodes find each other in the database of this connection string, not through seeds."),
             Text("--postgres-port", "Nodes find each other in a PostgreSQL of the cluster's own, at this port."),
             new Option<bool>("--no-postgres") { Description = "Moves a cluster that has used PostgreSQL to seeds, with its data." },

@@ -1,4 +1,4 @@
-# What to be told of, after the last column of the table in docs/operations.md. `page`: somebody must look now; `ticket`: this week.
+# Alert rules, explained in docs/operate/alerts.md. `page`: somebody must look now; `ticket`: this week.
 groups:
   - name: orleanskv-requests
     rules:

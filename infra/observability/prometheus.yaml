@@ -8,9 +8,9 @@ rule_files:
   - alerts.yaml
 
 scrape_configs:
-  # Nodes on machines of their own, as docs/clusters.md sets them up.
+  # Nodes on machines of their own, as docs/operate/deploy.md sets them up.
   - job_name: orleanskv-machines
-    # With HTTPS and access keys, as docs/security.md sets them up:
+    # With HTTPS and access keys, as docs/operate/security.md sets them up:
     # scheme: https
     # tls_config: { ca_file: ca.crt }
     # authorization: { credentials_file: metrics.key }

@@ -1,4 +1,4 @@
-// Asks the HTTP API of this address. docs/http-api.md describes it.
+// Asks the HTTP API of this address. docs/reference/http-api.md describes it.
 
 import { accessKey, askForKey } from './access.js';
 

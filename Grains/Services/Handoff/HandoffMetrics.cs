@@ -22,7 +22,7 @@ internal static class HandoffMetrics
             "kv.hints.outstanding", static () => MeasureHints(static hints => hints.Count), "{hint}",
             "Keys that a node keeps for another one, by node and by the other, the target.");
         KvMetrics.Meter.CreateObservableGauge(
-            "kv.hints.data", static () => MeasureHints(static hints => hints.Bytes), "By", "Bytes of the values of those keys, roughly.");
+            "kv.hints.data", static () => MeasureHints(static hints => hints.Bytes), "By", "Approximate size of the values in hints.");
     }
 
     private static List<Measurement<long>> MeasureHints(Func<HintsView, long> value) => HintTables.Measure((node, table) =>

@@ -5,7 +5,7 @@ namespace OrleansKv.Ring;
 
 /// <summary>
 /// How key ranges move, phase by phase: a range goes on when every node that takes part has seen the phase that it is in, durably, so that requests are never more than one phase apart
-/// (docs/decisions/0003-ring-changes.md). Nodes that were given up for dead are waited for by nobody. Pure.
+/// (docs/internals/ring-changes.md). Nodes that were given up for dead are waited for by nobody. Pure.
 /// </summary>
 internal static class RingProgress
 {

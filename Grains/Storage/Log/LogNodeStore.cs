@@ -9,7 +9,7 @@ namespace OrleansKv.Storage.Log;
 
 /// <summary>
 /// A node's store in a directory: an append-only log in segments, one write and one sync for all appends that wait, and an
-/// index in memory. What it promises and how it recovers is in <c>docs/storage.md</c>.
+/// index in memory. What it promises and how it recovers is in <c>docs/internals/storage.md</c>.
 /// </summary>
 public sealed class LogNodeStore : INodeStore, IAsyncDisposable
 {

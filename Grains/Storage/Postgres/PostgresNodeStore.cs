@@ -9,7 +9,8 @@ namespace OrleansKv.Storage.Postgres;
 
 /// <summary>
 /// A node's store in a schema of a PostgreSQL database, one transaction and one round trip for all writes that wait. What it
-/// promises and how it does it is in <c>docs/storage-postgres.md</c>. One session writes, which is made again when it is lost; others read.
+/// promises and how it does it is in <c>docs/internals/storage.md</c>. One session writes, which is made again when it is lost; others
+/// read.
 /// </summary>
 public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
 {

@@ -5,8 +5,8 @@ namespace OrleansKv.Ring;
 
 /// <summary>
 /// Where a key range lies at one version of it. While it moves there are two preference lists: reads go by one of them, writes by both, so that each quorum meets
-/// those of requests that are a phase behind or ahead (docs/decisions/0003-ring-changes.md). Of each list only the home replicas of a bucket of the most
-/// (<see cref="BucketRules.MaxN"/>) are kept here.
+/// those of requests that are a phase behind or ahead (docs/internals/ring-changes.md). Of each list only the home replicas of a bucket of
+/// the most (<see cref="BucketRules.MaxN"/>) are kept here.
 /// </summary>
 /// <param name="version">The version of the range: of two nodes with the same one, both have this layout.</param>
 /// <param name="range">The range.</param>

@@ -47,7 +47,7 @@ public sealed record RingParameters
 
     /// <summary>
     /// The load bound of a ring of so many members. Beyond <see cref="TightMembers"/> it grows by a tenth with each factor of ten: the more nodes, the more of them are full, and the further a change
-    /// of one would spread among the full ones under the same bound (docs/scale.md).
+    /// of one would spread among the full ones under the same bound (docs/internals/ring.md).
     /// </summary>
     /// <param name="members">The number of members.</param>
     public double LoadBoundOf(int members) => members <= TightMembers ? LoadBound : LoadBound + 0.1 * Math.Log10((double)members / TightMembers);

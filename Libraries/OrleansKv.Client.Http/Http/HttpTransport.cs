@@ -14,7 +14,7 @@ using OrleansKv.Security;
 
 namespace OrleansKv.Client.Http;
 
-/// <summary>Speaks the HTTP API of docs/http-api.md. An address is a base address without a slash at its end.</summary>
+/// <summary>Speaks the HTTP API of docs/reference/http-api.md. An address is a base address without a slash at its end.</summary>
 internal sealed class HttpTransport : IKvTransport
 {
     private const string ContextHeader = "X-Kv-Context";

@@ -27,6 +27,6 @@ internal sealed record NodeSettings
     /// <summary>Time for a graceful shutdown. Keep it below the orchestrator's grace period. 1 s to 10 min; default 25 s.</summary>
     public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(25);
 
-    /// <summary>On Linux, whether threads interrupt each other less; see <see cref="ThreadScheduling"/>. Default false.</summary>
+    /// <summary>Uses SCHED_BATCH on Linux: fewer context switches, but slower single writes on a busy host. Default false.</summary>
     public bool BatchScheduling { get; init; }
 }

@@ -2,7 +2,9 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace OrleansKv.Silo.Serve;
 
-/// <summary>What makes a node faster, but is only right for a process that runs nothing else. See <c>docs/performance.md</c>.</summary>
+/// <summary>
+/// What makes a node faster, but is only right for a process that runs nothing else. See <c>docs/reference/performance.md</c>.
+/// </summary>
 internal static class NodeTuning
 {
     private const string RequestLog = "Microsoft.AspNetCore.Hosting.Diagnostics";

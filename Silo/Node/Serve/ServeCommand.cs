@@ -19,7 +19,8 @@ internal static class ServeCommand
     {
         var settings = new Argument<string[]>("settings")
         {
-            Description = "Settings as --Kv:Node:Name=node-1; also from appsettings.json and the environment (Kv__Node__Name). docs/clusters.md lists them.",
+            Description = "Settings as --Kv:Node:Name=node-1; also from appsettings.json and the environment (Kv__Node__Name). "
+            + "docs/reference/settings.md lists them.",
             Arity = ArgumentArity.ZeroOrMore,
         };
         var withParent = new Option<bool>(WithParent) { Hidden = true };

@@ -24,7 +24,7 @@ internal static class BackupCommand
     private const int MostTries = 5;
 
     private const string InPostgres =
-        "Nodes that keep their data in PostgreSQL are backed up by PostgreSQL's own means: see \"Back up\" in docs/operations.md.";
+        "Nodes that keep their data in PostgreSQL are backed up by PostgreSQL's own means: see \"Backups\" in docs/operate/postgres.md.";
 
     /// <summary>A front door that is not there refuses at once. One that is asks all nodes, which may be busy.</summary>
     private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(30);

@@ -22,7 +22,7 @@ internal static partial class CertsCommand
             if (result.Tokens is [var token] && !NodesIn(token.Value).TrueForAll(IsNode))
                 result.AddError($"--nodes must be {Form}; it is '{token.Value}'.");
         });
-        var days = Symbols.Number("--days", "How long the nodes' certificates are valid, 1 to 3650 days.", 365, 1, 3650);
+        var days = Symbols.Number("--days", "Validity in days, 1 to 3650. The authority lasts ten years.", 365, 1, 3650);
         var newAuthority = new Option<bool>("--new-authority")
         {
             Description = "Makes another authority in the place of the one that is there. Nodes go on trusting both.",

@@ -6,7 +6,7 @@ internal sealed class CommandException(string message, int exitCode = ExitCode.F
     public int ExitCode { get; } = exitCode;
 }
 
-/// <summary>What the data commands end with, for scripts; docs/command-line.md lists them.</summary>
+/// <summary>What the data commands end with, for scripts; docs/develop/command-line.md lists them.</summary>
 internal static class ExitCode
 {
     public const int Done = 0;

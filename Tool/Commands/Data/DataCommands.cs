@@ -9,7 +9,7 @@ using OrleansKv.Silo.Data.Status;
 
 namespace OrleansKv.Silo.Data;
 
-/// <summary>The commands for a cluster's data; docs/command-line.md describes them.</summary>
+/// <summary>The commands for a cluster's data; docs/develop/command-line.md describes them.</summary>
 internal static class DataCommands
 {
     /// <summary>Makes them.</summary>

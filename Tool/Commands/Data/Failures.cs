@@ -25,7 +25,7 @@ internal static class Failures
             Unreachable(url, ReasonOf(exception.InnerException ?? exception)),
         KvCodes.Unauthorized => $"{exception.Message} Commands take it from the variable {ToolKey.Variable}, or from --key-file.",
         KvCodes.QuorumNotMet => $"{exception.Message} '{TypedCommand.Name} status' shows which nodes are down.",
-        KvCodes.ValueTooLarge => $"{exception.Message} See \"Larger values\" in docs/http-api.md.",
+        KvCodes.ValueTooLarge => $"{exception.Message} See \"Larger values\" in docs/reference/errors.md.",
         KvCodes.TooManySiblings => $"{exception.Message} '{TypedCommand.Name} get' shows its values, and how to make one of them.",
         _ => exception.Message,
     };

@@ -15,7 +15,7 @@ internal static class DevelopmentCertificate
             ? (await RunAsync(["--check", "--trust"], cancellationToken)).Code == 0
             : throw new IOException(
                 $"--https needs a certificate, and 'dotnet dev-certs https' could make none: {said} "
-                + "docs/encryption.md tells how to use one of your own.");
+                + "docs/operate/tls.md tells how to use one of your own.");
     }
 
     private static Task<(int Code, string Said)> RunAsync(string[] arguments, CancellationToken cancellationToken) =>

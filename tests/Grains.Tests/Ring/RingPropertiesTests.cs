@@ -10,7 +10,7 @@ public sealed class RingPropertiesTests
 
     /// <summary>
     /// What other changes may move beyond <see cref="WorstMovement"/> times the minimum, as a part of all home replicas: what a light node's change
-    /// sets off among the others can be more than the node's small share (docs/ring.md, "What a change moves").
+    /// sets off among the others can be more than the node's small share (docs/internals/ring.md, "Balance and movement").
     /// </summary>
     private const double Disturbance = 0.05;
 

@@ -46,7 +46,7 @@ internal sealed class SimArguments
         {
             if (result.Tokens is [var token] && PlantedBugNames.ErrorOf(token.Value) is { } error) result.AddError(error);
         });
-        _root = new RootCommand("Runs the whole cluster in a simulated world, seed by seed, and judges each run. See docs/simulation.md.")
+        _root = new RootCommand("Runs and checks whole clusters in a simulated world, seed by seed. See docs/internals/simulation.md.")
         {
             _seed, _runs, _minutes, _faults, _fixedRing, _nodes, _clients, _operations, _injections, _planted, _trace, _hashes, _shrink, _shrinkMinutes, _jobs,
         };

@@ -41,7 +41,9 @@ internal sealed class MembershipArguments
     /// <param name="run">Does what a correct one asks for, and returns the exit code.</param>
     public RootCommand Command(Func<MembershipSettings, Task<int>> run)
     {
-        var command = new RootCommand("Measures the gossip about members alone, in virtual time. See docs/membership.md.") { _seed, _sizes, _losses, _hours };
+        var command = new RootCommand(
+            "Measures the gossip about members alone, in virtual time. See docs/internals/membership.md.") { _seed, _sizes, _losses,
+            _hours };
         command.SetAction((parsed, _) =>
         {
             double? hours = parsed.GetResult(_hours) is null ? null : parsed.GetValue(_hours);

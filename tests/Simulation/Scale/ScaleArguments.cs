@@ -51,7 +51,9 @@ internal sealed class ScaleArguments
     /// <param name="run">Does what a correct one asks for, and returns the exit code.</param>
     public RootCommand Command(Func<ScaleSettings, Task<int>> run)
     {
-        var command = new RootCommand("Measures the ring and the gossip against the size of the cluster. See docs/scale.md.") { _seed, _sizes, _loadBounds, _digests };
+        var command = new RootCommand(
+            "Measures the ring and the gossip against the size of the cluster. See docs/internals/ring.md.") { _seed, _sizes, _loadBounds,
+            _digests };
         command.SetAction((parsed, _) => run(new ScaleSettings(
             parsed.GetValue(_seed), [.. parsed.GetValue(_sizes)!], [.. parsed.GetValue(_loadBounds)!], [.. parsed.GetValue(_digests)!])));
         return command;
