@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Orleans.Configuration;
 using Orleans.Networking.Shared;
-using OrleansKv.Telemetry;
+using OrleansKv.Membership;
 
 namespace OrleansKv.Silo.Seeds;
 
