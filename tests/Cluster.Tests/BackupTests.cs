@@ -13,6 +13,7 @@ public sealed partial class BackupTests(ProcessCluster cluster) : IDisposable
 
     [Fact]
     [Trait("Part", "slow")]
+    [Trait("Part", "real")]
     public async Task Every_write_that_was_acknowledged_before_a_backup_began_is_in_the_cluster_that_it_is_restored_into()
     {
         await cluster.AwaitWholeAsync();
@@ -41,15 +42,8 @@ public sealed partial class BackupTests(ProcessCluster cluster) : IDisposable
         Assert.Empty(await Load.FindLostAsync(acknowledged, cluster.FrontDoor));
     }
 
-    private static Process Start(params string[] arguments)
-    {
-        var start = new ProcessStartInfo("dotnet", [ProcessCluster.Program("Silo", "OrleansKv.Silo"), .. arguments])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-        };
-        return Process.Start(start)!;
-    }
+    private static Process Start(params string[] arguments) =>
+        new ChildProgram(["dotnet", ProcessCluster.Program("Silo", "OrleansKv.Silo"), .. arguments]).Start(pipeError: false);
 
     private static async Task<Uri> FindUrlAsync(StreamReader output)
     {

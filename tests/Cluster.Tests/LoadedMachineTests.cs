@@ -23,7 +23,8 @@ public class LoadedMachineTests(ProcessCluster cluster) : IAsyncLifetime
         // With a database, a node that the others declare dead ends itself, and is another process then.
         var others = (await ProcessesAsync()).Where(static line => !line.StartsWith("node-2:", StringComparison.Ordinal)).ToArray();
         Assert.Equal(ProcessCluster.Nodes, others.Length);
-        var busy = Enumerable.Range(0, BusyForEachProcessor * Environment.ProcessorCount).Select(static _ => Process.Start("sh", ["-c", "while :; do :; done"])).ToArray();
+        var busy = Enumerable.Range(0, BusyForEachProcessor * Environment.ProcessorCount)
+            .Select(static _ => new ChildProgram("sh", "-c", "while :; do :; done").Start()).ToArray();
         try
         {
             await cluster.DoAsync("restart", "node-2");

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using OrleansKv.Cluster.Database;
 
 namespace OrleansKv.Cluster;
@@ -15,8 +14,16 @@ public sealed class UpgradeTests
             .Select(static path => Path.GetFileName(path).Split('.')[1]),
     ];
 
+    public static TheoryData<string> OtherReleases => [.. Releases.Where<string>(static release => release != LastWithoutSeeds)];
+
+    [ReleaseFact(LastWithoutSeeds)]
+    [Trait("Part", "slow")]
+    [Trait("Part", "real")]
+    public async Task A_rolling_upgrade_from_the_last_release_costs_no_request_and_no_write() =>
+        await ReplaceAllAsync(await BuildAsync(LastWithoutSeeds), null);
+
     [Theory]
-    [MemberData(nameof(Releases))]
+    [MemberData(nameof(OtherReleases))]
     [Trait("Part", "slow")]
     public async Task An_upgrade_node_by_node_costs_no_request_and_no_write(string release) =>
         await ReplaceAllAsync(await BuildAsync(release), null);
@@ -98,9 +105,6 @@ public sealed class UpgradeTests
     private static async Task<string> BuildAsync(string release)
     {
         var script = Path.Combine(ProcessCluster.Root, "infra", "cluster", "build-release.sh");
-        using var process = Process.Start(new ProcessStartInfo(script, [release]) { RedirectStandardOutput = true, RedirectStandardError = true })!;
-        var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-        await process.WaitForExitAsync();
-        return process.ExitCode == 0 ? (await output).Trim() : throw new InvalidOperationException($"Release {release} was not built: {await error}");
+        return (await new ChildProgram(script, release) { Environment = { ["RunAnalyzers"] = "false" } }.SucceedAsync()).Trim();
     }
 }

@@ -1,10 +1,8 @@
-using System.Diagnostics;
-
 namespace OrleansKv.Infra;
 
 public sealed class ShellScriptTests
 {
-    public static TheoryData<string> Scripts => ["kv", ".ci/run", .. RepositoryFiles.Find("infra", "*.sh")];
+    public static TheoryData<string> Scripts => ["kv", ".ci/run", "tests/run.sh", .. RepositoryFiles.Find("infra", "*.sh")];
 
     [Theory]
     [MemberData(nameof(Scripts))]
@@ -30,11 +28,6 @@ public sealed class ShellScriptTests
         }
     }
 
-    private static async Task<string> CheckAsync(string path)
-    {
-        using var bash = Process.Start(new ProcessStartInfo("bash", ["-n", RepositoryFiles.PathOf(path)]) { RedirectStandardError = true })!;
-        var error = await bash.StandardError.ReadToEndAsync();
-        await bash.WaitForExitAsync();
-        return error;
-    }
+    private static async Task<string> CheckAsync(string path) =>
+        (await new ChildProgram("bash", "-n", RepositoryFiles.PathOf(path)).RunAsync()).Error;
 }

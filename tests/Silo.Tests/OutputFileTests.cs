@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace OrleansKv.Silo;
 
 public sealed class OutputFileTests : IDisposable
@@ -72,13 +70,6 @@ public sealed class OutputFileTests : IDisposable
         if (commit) file.Commit();
     }
 
-    private async Task<string> ShellAsync(string script)
-    {
-        using var shell = Process.Start(
-            new ProcessStartInfo("sh", ["-c", script]) { WorkingDirectory = _directory.FullName, RedirectStandardOutput = true })!;
-        var output = await shell.StandardOutput.ReadToEndAsync();
-        await shell.WaitForExitAsync();
-        Assert.Equal(0, shell.ExitCode);
-        return output;
-    }
+    private Task<string> ShellAsync(string script) =>
+        new ChildProgram("sh", "-c", script) { Directory = _directory.FullName }.SucceedAsync();
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
@@ -57,20 +56,8 @@ public sealed partial class ReadmeTourTests
 
     private static async Task<(int ExitCode, string Output)> RunAsync(string script, string directory)
     {
-        using var bash = Process.Start(new ProcessStartInfo("bash", "-s")
-        {
-            WorkingDirectory = directory,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-        var error = bash.StandardError.ReadToEndAsync();
-        var output = bash.StandardOutput.ReadToEndAsync();
-        await bash.StandardInput.WriteAsync(script);
-        bash.StandardInput.Close();
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
-        await bash.WaitForExitAsync(patience.Token);
-        return (bash.ExitCode, await output + await error);
+        var (code, output, error) = await new ChildProgram("bash", "-s") { Directory = directory }.RunAsync(script);
+        return (code, output + error);
     }
 
     [GeneratedRegex(@"```sh\n(.*?)```", RegexOptions.Singleline)]

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using OrleansKv.Infra;
 
 namespace OrleansKv.Tool;
 
@@ -19,25 +20,26 @@ public sealed class BuiltPackages : IAsyncLifetime, ICollectionFixture<BuiltPack
     public string Directory { get; } = System.IO.Directory.CreateTempSubdirectory("kv-packages-").FullName;
 
     /// <summary>The folder with the packages of this checkout.</summary>
-    public string Own { get; } = Path.Combine(Checkout.Root, "artifacts", "packages");
+    public string Own { get; } = Path.Combine(RepositoryFiles.Root, "artifacts", "packages");
 
     /// <summary>The folder with those of a clone, which are built when a test first asks for them.</summary>
     public Task<string> Cloned => _cloned.Value;
 
     public async Task InitializeAsync()
     {
-        await RunAsync(Checkout.Root, Path.Combine(Checkout.Root, "kv"), "pack");
+        // With the usual cache of packages: another one would have everything restored and compiled again.
+        await new ChildProgram(RepositoryFiles.PathOf("kv"), "pack").SucceedAsync();
         await File.WriteAllTextAsync(Path.Combine(Directory, "nuget.config"), $"""<configuration><packageSources><add key="kv" value="{Own}" /></packageSources></configuration>""");
     }
 
     private async Task<string> CloneAsync()
     {
-        await RunAsync(Directory, "git", "clone", "--quiet", $"file://{Checkout.Root}", "clone");
+        await RunAsync(Directory, "git", "clone", "--quiet", $"file://{RepositoryFiles.Root}", "clone");
         var clone = Path.Combine(Directory, "clone");
         // With what is not committed yet.
-        foreach (var file in (await RunAsync(Checkout.Root, "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard")).Split('\0', StringSplitOptions.RemoveEmptyEntries))
+        foreach (var file in (await RunAsync(RepositoryFiles.Root, "git", "ls-files", "-z", "--cached", "--others", "--exclude-standard")).Split('\0', StringSplitOptions.RemoveEmptyEntries))
         {
-            var (source, target) = (Path.Combine(Checkout.Root, file), Path.Combine(clone, file));
+            var (source, target) = (Path.Combine(RepositoryFiles.Root, file), Path.Combine(clone, file));
             System.IO.Directory.CreateDirectory(Path.GetDirectoryName(target)!);
             if (File.Exists(source)) File.Copy(source, target, overwrite: true);
             else File.Delete(target);
@@ -54,17 +56,12 @@ public sealed class BuiltPackages : IAsyncLifetime, ICollectionFixture<BuiltPack
     }
 
     /// <summary>Runs a program to its end, with a cache of packages that has no earlier ones of the same version. Returns what it said; it must end well.</summary>
-    public async Task<string> RunAsync(string directory, params string[] command)
-    {
-        var (code, output, error) = await Checkout.RunAsync(directory, Environment, command);
-        Assert.True(code == 0, $"{string.Join(' ', command)} ended with {code}:\n{output}{error}");
-        return output;
-    }
+    public Task<string> RunAsync(string directory, params string[] command) => Isolated(directory, command).SucceedAsync();
 
     /// <summary>Starts a program that serves, and returns when it has said so.</summary>
     public async Task<IAsyncDisposable> ServeAsync(string directory, string said, params string[] command)
     {
-        var process = Checkout.Start(directory, Environment, command);
+        var process = Isolated(directory, command).Start();
         var error = process.StandardError.ReadToEndAsync();
         var lines = new List<string>();
         while (await process.StandardOutput.ReadLineAsync() is { } line)
@@ -96,7 +93,11 @@ public sealed class BuiltPackages : IAsyncLifetime, ICollectionFixture<BuiltPack
         return ((IPEndPoint)listener.LocalEndpoint).Port;
     }
 
-    private Dictionary<string, string?> Environment => new() { ["NUGET_PACKAGES"] = Path.Combine(Directory, "cache"), ["KV_COMMAND"] = null };
+    private ChildProgram Isolated(string directory, string[] command) => new(command)
+    {
+        Directory = directory,
+        Environment = { ["NUGET_PACKAGES"] = Path.Combine(Directory, "cache"), ["KV_COMMAND"] = null },
+    };
 
     private sealed class Server(Process process, Task<string> output, Task<string> error) : IAsyncDisposable
     {

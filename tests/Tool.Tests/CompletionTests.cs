@@ -22,9 +22,9 @@ public sealed class CompletionTests
     [InlineData("kv cluster up --de", "--detach")]
     public async Task Bash_completes_commands_steps_and_options(string line, string expected)
     {
-        var program = new Dictionary<string, string?> { ["PROGRAM"] = Path.Combine(AppContext.BaseDirectory, "kv.dll") };
+        var program = new Dictionary<string, string> { ["PROGRAM"] = Path.Combine(AppContext.BaseDirectory, "kv.dll") };
 
-        var (_, output, error) = await Checkout.RunAsync(AppContext.BaseDirectory, program, "bash", "-c", Script, "bash", line);
+        var (_, output, error) = await new ChildProgram("bash", "-c", Script, "bash", line).With(program).RunAsync();
 
         Assert.Equal("", error);
         Assert.Equal(expected.Split(' '), output.Trim().Split(' ').Order(StringComparer.Ordinal));

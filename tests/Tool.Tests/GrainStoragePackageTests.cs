@@ -28,7 +28,7 @@ public sealed class GrainStoragePackageTests(BuiltPackages packages)
     private static async Task<int[]> VisitsAsync(string folder, Func<Task> inTheMiddle)
     {
         const string Begin = "visits: ";
-        using var process = Checkout.Start(folder, new Dictionary<string, string?>(), "dotnet", "bin/Debug/net10.0/Visits.dll");
+        using var process = new ChildProgram("dotnet", "bin/Debug/net10.0/Visits.dll") { Directory = folder }.Start();
         var error = process.StandardError.ReadToEndAsync();
         var (visits, other) = (new List<int>(), new List<string>());
         while (await process.StandardOutput.ReadLineAsync() is { } line)

@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using System.Reflection.PortableExecutable;
 using System.Xml.Linq;
+using OrleansKv.Infra;
 
 namespace OrleansKv.Tool;
 
@@ -36,7 +37,7 @@ public sealed class PackageTests(BuiltPackages packages)
         Assert.Equal(dependencies.Order(), metadata["dependency"].Select(static dependency => dependency.Attribute("id")!.Value).Order());
         Assert.NotEmpty(Assert.Single(metadata["description"]).Value);
         Assert.Equal("MIT", Assert.Single(metadata["license"]).Value);
-        Assert.Equal((await packages.RunAsync(Checkout.Root, "git", "rev-parse", "HEAD")).Trim(), Assert.Single(metadata["repository"]).Attribute("commit")!.Value);
+        Assert.Equal((await packages.RunAsync(RepositoryFiles.Root, "git", "rev-parse", "HEAD")).Trim(), Assert.Single(metadata["repository"]).Attribute("commit")!.Value);
         using var readme = new StreamReader(package.GetEntry("README.md")!.Open());
         // There is nothing beside it that a link could lead to.
         Assert.DoesNotContain("](", await readme.ReadToEndAsync(), StringComparison.Ordinal);
@@ -57,14 +58,18 @@ public sealed class PackageTests(BuiltPackages packages)
         });
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task The_tool_serves_as_its_readme_says(bool fromClone)
+    [Fact]
+    [Trait("Part", "real")]
+    public Task The_tool_serves_as_its_readme_says() => InstallAndServeAsync(packages.Own);
+
+    [Fact]
+    public async Task The_tool_of_a_clone_serves_too() => await InstallAndServeAsync(await packages.Cloned);
+
+    private async Task InstallAndServeAsync(string source)
     {
         var blocks = new Readme("Tool/README.md").Blocks("sh");
-        var (tool, port) = (await packages.InstallToolAsync(fromClone ? await packages.Cloned : packages.Own), BuiltPackages.FreePort());
-        Assert.Contains((await packages.RunAsync(Checkout.Root, "git", "rev-parse", "HEAD")).Trim(), await packages.RunAsync(packages.Directory, tool, "--version"), StringComparison.Ordinal);
+        var (tool, port) = (await packages.InstallToolAsync(source), BuiltPackages.FreePort());
+        Assert.Contains((await packages.RunAsync(RepositoryFiles.Root, "git", "rev-parse", "HEAD")).Trim(), await packages.RunAsync(packages.Directory, tool, "--version"), StringComparison.Ordinal);
 
         Assert.EndsWith("\nkv up\n", blocks[0], StringComparison.Ordinal);
         await using var up = await packages.ServeAsync(packages.EmptyFolder(), "Ctrl-C stops it.", tool, "up", "--port", $"{port}");

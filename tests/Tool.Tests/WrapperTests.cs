@@ -1,3 +1,5 @@
+using OrleansKv.Infra;
+
 namespace OrleansKv.Tool;
 
 /// <summary>The script <c>kv</c> of a checkout. A stand-in for dotnet builds, and otherwise says what it was given.</summary>
@@ -68,5 +70,9 @@ public sealed class WrapperTests : IDisposable
     public void Dispose() => _directory.Delete(recursive: true);
 
     private Task<(int Code, string Output, string Error)> RunAsync(string[] words) =>
-        Checkout.RunAsync(_directory.FullName, new Dictionary<string, string?> { ["PATH"] = $"{_directory.FullName}:{Environment.GetEnvironmentVariable("PATH")}" }, [Path.Combine(Checkout.Root, "kv"), .. words]);
+        new ChildProgram([Path.Combine(RepositoryFiles.Root, "kv"), .. words])
+        {
+            Directory = _directory.FullName,
+            Environment = { ["PATH"] = $"{_directory.FullName}:{Environment.GetEnvironmentVariable("PATH")}" },
+        }.RunAsync();
 }

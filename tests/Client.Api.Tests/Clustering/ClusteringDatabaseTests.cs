@@ -1,6 +1,6 @@
-using System.Diagnostics;
 using Microsoft.Extensions.Logging.Abstractions;
 using Npgsql;
+using OrleansKv.Infra;
 using OrleansKv.Storage.Postgres;
 
 namespace OrleansKv.Client.Api.Clustering;
@@ -101,22 +101,16 @@ public sealed class ClusteringDatabaseTests : IAsyncLifetime
     [Fact]
     public async Task An_administrator_can_make_the_schema_by_hand()
     {
-        var root = new DirectoryInfo(AppContext.BaseDirectory);
-        while (!File.Exists(Path.Combine(root!.FullName, "OrleansKv.sln"))) root = root.Parent;
         var server = new NpgsqlConnectionStringBuilder(_server.ConnectionString);
         // The second time there is nothing to make.
         for (var time = 0; time < 2; time++)
         {
-            var start = new ProcessStartInfo(Path.Combine(root.FullName, "infra/postgres/schema.sh"), ["apply"])
+            var script = new ChildProgram(RepositoryFiles.PathOf("infra/postgres/schema.sh"), "apply")
             {
                 Environment = { ["PGHOST"] = server.Host, ["PGUSER"] = server.Username, ["PGDATABASE"] = server.Database },
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
             };
-            using var script = Process.Start(start)!;
-            Assert.Equal("", await script.StandardError.ReadToEndAsync());
-            await script.WaitForExitAsync();
-            Assert.Equal(0, script.ExitCode);
+            var (code, _, error) = await script.RunAsync();
+            Assert.Equal((0, ""), (code, error));
         }
 
         AssertIs([], [], await CheckAsync());

@@ -6,6 +6,8 @@ namespace OrleansKv.Cluster.Network;
 public sealed class PartitionTests(ITestOutputHelper output) : NetworkTest(output)
 {
     [NetworkFact]
+    [Trait("Part", "slow")]
+    [Trait("Part", "real")]
     public Task A_node_that_restarts_on_the_small_side_of_a_short_split_takes_writes()
     {
         // The last replicas would wait up to a minute for their exchange. The long split runs with the default.

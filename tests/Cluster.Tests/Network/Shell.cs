@@ -6,12 +6,7 @@ internal static class Shell
 {
     /// <summary>Starts a script. Its input ends when this process does, even by a kill: scripts wait for that to clean up.</summary>
     public static Process Start(string script, params string[] arguments) =>
-        Process.Start(new ProcessStartInfo("sh", ["-ec", script, "sh", .. arguments])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
+        new ChildProgram(["sh", "-ec", script, "sh", .. arguments]).Start();
 
     public static void Run(string script, params string[] arguments)
     {

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace OrleansKv.Infra.Compose;
 
 /// <summary>The script for administrators, without a database.</summary>
@@ -26,13 +24,6 @@ public sealed class SchemaScriptTests : IDisposable
     [InlineData("drop")]
     public async Task What_it_does_not_know_is_refused(params string[] arguments) => Assert.Equal(1, await RunAsync(arguments));
 
-    private static async Task<int> RunAsync(params string[] arguments)
-    {
-        var start = new ProcessStartInfo(RepositoryFiles.PathOf("infra/postgres/schema.sh"), arguments) { RedirectStandardError = true };
-        using var script = Process.Start(start)!;
-        await script.StandardError.ReadToEndAsync();
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        await script.WaitForExitAsync(patience.Token);
-        return script.ExitCode;
-    }
+    private static async Task<int> RunAsync(params string[] arguments) =>
+        (await new ChildProgram([RepositoryFiles.PathOf("infra/postgres/schema.sh"), .. arguments]).RunAsync()).Code;
 }

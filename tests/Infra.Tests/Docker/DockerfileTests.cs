@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Xml.Linq;
 using OrleansKv.Infra.Compose;
 using OrleansKv.Infra.Settings;
@@ -117,12 +116,8 @@ public sealed class DockerfileTests
 
     private static async Task<(int Code, string Output)> RunAsync(IEnumerable<string> arguments, string directory)
     {
-        using var process = Process.Start(new ProcessStartInfo("dotnet", arguments) { WorkingDirectory = directory, RedirectStandardOutput = true, RedirectStandardError = true })!;
-        var error = process.StandardError.ReadToEndAsync();
-        var output = await process.StandardOutput.ReadToEndAsync();
-        using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(1));
-        await process.WaitForExitAsync(patience.Token);
-        return (process.ExitCode, output + await error);
+        var (code, output, error) = await new ChildProgram(["dotnet", .. arguments]) { Directory = directory }.RunAsync();
+        return (code, output + error);
     }
 
     /// <summary>An image: its Dockerfile, the project that it publishes, the program that it starts, and its name without a tag.</summary>

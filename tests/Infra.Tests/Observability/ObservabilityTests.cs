@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
@@ -103,13 +102,8 @@ public sealed partial class ObservabilityTests(RunningCluster cluster)
 
     /// <summary>An alert is told of the first event of each kind: its series was there at 0.</summary>
     [Fact]
-    public async Task Each_alert_comes_when_it_should()
-    {
-        using var promtool = Process.Start(new ProcessStartInfo("promtool", ["test", "rules", RepositoryFiles.PathOf($"{Folder}/alerts.test.yaml")]) { RedirectStandardOutput = true, RedirectStandardError = true })!;
-        var said = await promtool.StandardOutput.ReadToEndAsync() + await promtool.StandardError.ReadToEndAsync();
-        await promtool.WaitForExitAsync();
-        Assert.True(promtool.ExitCode == 0, said);
-    }
+    public async Task Each_alert_comes_when_it_should() =>
+        await new ChildProgram("promtool", "test", "rules", RepositoryFiles.PathOf($"{Folder}/alerts.test.yaml")).SucceedAsync();
 
     [Fact]
     public async Task Every_path_that_is_asked_by_machines_is_answered()

@@ -161,12 +161,7 @@ public sealed partial class SecuredProcessesTests : IAsyncLifetime
     {
         // Built with these tests, to the folder beside theirs.
         var program = OwnFolder().Replace(AppContext.BaseDirectory, $"/{sample}Sample/release/OrleansKv.Samples.{sample}.dll");
-        return Process.Start(new ProcessStartInfo("dotnet", [program, .. arguments])
-        {
-            Environment = { ["KV_CA"] = Authority, ["KV_KEY"] = _key },
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
+        return new ChildProgram(["dotnet", program, .. arguments]) { Environment = { ["KV_CA"] = Authority, ["KV_KEY"] = _key } }.Start();
     }
 
     [GeneratedRegex("/Infra.Tests/release/?$")]

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
@@ -122,15 +121,10 @@ public sealed class BackupTests : IDisposable
     {
         await MakeStoreAsync("data/node-1");
         await using var up = await UpApplication.StartAsync(new UpSettings(1, 0, StoreSettings.Memory), CancellationToken.None);
-        var start = new ProcessStartInfo("dotnet", [typeof(KvCommandLine).Assembly.Location, "backup", Backup("b"), "--port", PortOf(up)])
-        {
-            WorkingDirectory = _old.Info.FullName,
-            RedirectStandardError = true,
-        };
-        using var process = Process.Start(start)!;
-        Assert.Contains("does not use the data in", await process.StandardError.ReadToEndAsync());
-        await process.WaitForExitAsync();
-        Assert.Equal((1, false), (process.ExitCode, Directory.Exists(Backup("b"))));
+        string[] command = ["dotnet", typeof(KvCommandLine).Assembly.Location, "backup", Backup("b"), "--port", PortOf(up)];
+        var (code, _, error) = await new ChildProgram(command) { Directory = _old.Info.FullName }.RunAsync();
+        Assert.Contains("does not use the data in", error);
+        Assert.Equal((1, false), (code, Directory.Exists(Backup("b"))));
 
         Assert.Equal(0, await RunAsync("backup", Backup("b"), "--data", Path.Combine(_old.Info.FullName, "data"), "--port", PortOf(up)));
         Assert.Contains("No cluster that uses this data answers", _output.ToString());

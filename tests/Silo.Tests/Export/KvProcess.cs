@@ -17,17 +17,9 @@ internal sealed class KvProcess : IAsyncDisposable
 
     private KvProcess(Assembly program, IReadOnlyDictionary<string, string> environment, string[] arguments)
     {
-        var start = new ProcessStartInfo("dotnet", [program.Location, .. arguments])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            RedirectStandardInput = true,
-        };
-        foreach (var (name, value) in environment) start.Environment[name] = value;
-        _process = new Process { StartInfo = start };
+        _process = new ChildProgram(["dotnet", program.Location, .. arguments]).With(environment).Start();
         _process.OutputDataReceived += Note;
         _process.ErrorDataReceived += Note;
-        _process.Start();
         _process.BeginOutputReadLine();
         _process.BeginErrorReadLine();
     }
@@ -80,11 +72,7 @@ internal sealed class KvProcess : IAsyncDisposable
     }
 
     /// <summary>Sends it SIGTERM.</summary>
-    public async Task TerminateAsync()
-    {
-        using var kill = Process.Start("kill", ["-TERM", $"{Id}"]);
-        await kill.WaitForExitAsync();
-    }
+    public Task TerminateAsync() => new ChildProgram("kill", "-TERM", $"{Id}").RunAsync();
 
     /// <summary>Waits for its end, and returns its exit code.</summary>
     public async Task<int> EndedAsync()

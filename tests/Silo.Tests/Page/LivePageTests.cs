@@ -24,6 +24,7 @@ public sealed class LivePageTests(PageBrowser browser) : IClassFixture<PageBrows
     }
 
     [Fact]
+    [Trait("Part", "real")]
     public async Task Siblings_are_seen_side_by_side_and_a_merged_value_takes_their_place()
     {
         const string path = "/v1/buckets/page/keys/cart";

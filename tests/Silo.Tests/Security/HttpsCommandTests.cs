@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Export;
 
@@ -53,16 +52,7 @@ public sealed class HttpsCommandTests : IDisposable
         Assert.Contains("dotnet dev-certs https --trust", up.Said, StringComparison.Ordinal);
 
         var file = _certificates.PathOf("development.pem");
-        var start = new ProcessStartInfo(
-            "dotnet", ["dev-certs", "https", "--format", "Pem", "--export-path", file])
-        { RedirectStandardOutput = true };
-        foreach (var (name, value) in environment) start.Environment[name] = value;
-        using (var export = Process.Start(start)!)
-        {
-            await export.StandardOutput.ReadToEndAsync();
-            await export.WaitForExitAsync();
-        }
-
+        await new ChildProgram("dotnet", "dev-certs", "https", "--format", "Pem", "--export-path", file).With(environment).RunAsync();
         Assert.Equal(3, (await RunAsync(url, "get", "b", "k", "--ca", file)).Code);
     }
 

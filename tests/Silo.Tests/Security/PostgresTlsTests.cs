@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Npgsql;
 using OrleansKv.Client;
 using OrleansKv.Client.Api.Clustering;
@@ -30,8 +29,7 @@ public sealed class PostgresTlsTests : IAsyncLifetime
             foreach (var command in new[] { $"chmod 711 {_certificates.PathOf("")}",
                 $"chown -R postgres {_certificates.PathOf("database")}" })
             {
-                using var process = Process.Start("sh", ["-c", command]);
-                await process.WaitForExitAsync();
+                await new ChildProgram("sh", "-c", command).SucceedAsync();
             }
         }
 

@@ -64,9 +64,9 @@ public sealed class KillTests(PostgresServer postgres) : IClassFixture<PostgresS
 
     private Process Start(params string[] store)
     {
-        var program = new ProcessStartInfo("dotnet", [typeof(KvCommandLine).Assembly.Location, "up", "--nodes", "3", "--port", "0", .. store]) { RedirectStandardOutput = true };
+        var program = new ChildProgram(["dotnet", typeof(KvCommandLine).Assembly.Location, "up", "--nodes", "3", "--port", "0", .. store]);
         program.Environment[StoreSettings.ConnectionVariable] = postgres.ConnectionString;
-        return Process.Start(program)!;
+        return program.Start(pipeError: false);
     }
 
     private static async Task<Uri> UrlAsync(Process process)

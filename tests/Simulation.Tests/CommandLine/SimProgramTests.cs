@@ -61,13 +61,11 @@ public sealed class SimProgramTests
     [Fact]
     public async Task A_signal_lets_the_runs_under_way_end_and_sums_up()
     {
-        using var program = Process.Start(new ProcessStartInfo("dotnet", [typeof(SimulationRun).Assembly.Location, "--minutes", "10", "--faults", "none", .. Small])
-        {
-            RedirectStandardOutput = true,
-        })!;
+        string[] command = ["dotnet", typeof(SimulationRun).Assembly.Location, "--minutes", "10", "--faults", "none", .. Small];
+        using var program = new ChildProgram(command).Start(pipeError: false);
         Assert.StartsWith("Seeds from ", await program.StandardOutput.ReadLineAsync(), StringComparison.Ordinal);
 
-        using (var kill = Process.Start("kill", ["-TERM", $"{program.Id}"])) await kill.WaitForExitAsync();
+        await new ChildProgram("kill", "-TERM", $"{program.Id}").SucceedAsync();
 
         var rest = await program.StandardOutput.ReadToEndAsync();
         await program.WaitForExitAsync();

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using OrleansKv.Simulation.Runs;
 
@@ -64,16 +63,9 @@ public sealed class DeterminismTests(FixedSeeds fixedSeeds)
     private static async Task<SortedDictionary<ulong, ulong>> HashesOfProcessAsync()
     {
         var program = typeof(SimulationRun).Assembly.Location;
-        using var process = Process.Start(new ProcessStartInfo("dotnet", [program, "--seed", "1", "--runs", $"{Seeds}", "--hashes"])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-        var error = process.StandardError.ReadToEndAsync();
-        var output = await process.StandardOutput.ReadToEndAsync();
-        await process.WaitForExitAsync();
+        var (code, output, error) = await new ChildProgram("dotnet", program, "--seed", "1", "--runs", $"{Seeds}", "--hashes").RunAsync();
         // A broken promise is another test's matter.
-        Assert.True(process.ExitCode is 0 or 1, await error);
+        Assert.True(code is 0 or 1, error);
         return new SortedDictionary<ulong, ulong>(output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Select(static line => line.Split(' '))
             .ToDictionary(static words => ulong.Parse(words[0], CultureInfo.InvariantCulture), static words => ulong.Parse(words[1], NumberStyles.HexNumber, CultureInfo.InvariantCulture)));

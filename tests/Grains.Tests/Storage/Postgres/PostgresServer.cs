@@ -85,21 +85,16 @@ public sealed class PostgresServer : IAsyncLifetime
         var programs = Programs ?? throw new InvalidOperationException(
             $"These tests need PostgreSQL: run infra/postgres/install.sh, or have {Variable} say how to reach a database that they may make schemas in.");
         var script = Path.Combine(Path.GetDirectoryName(source)!, "postgres-server.sh");
-        var start = new ProcessStartInfo { RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true };
         // As text, since the other user may not be allowed to read the file.
         var program = await File.ReadAllTextAsync(script);
         // PostgreSQL does not run as root.
         string[] command = Environment.UserName == "root" ? ["runuser", "-u", "postgres", "--", "sh", "-c", program] : ["sh", "-c", program];
-        start.FileName = command[0];
-        foreach (var argument in command[1..]) start.ArgumentList.Add(argument);
-        start.ArgumentList.Add("postgres-server.sh");
-        start.ArgumentList.Add(programs);
-        foreach (var setting in _settings) start.ArgumentList.Add(setting);
+        var server = new ChildProgram([.. command, "postgres-server.sh", programs, .. _settings]);
         // Its own tools take the port from there.
         var port = _settings.FirstOrDefault(
             static setting => setting.StartsWith(PortSetting, StringComparison.Ordinal))?[PortSetting.Length..];
-        if (port is not null) start.Environment["PGPORT"] = port;
-        _process = Process.Start(start)!;
+        if (port is not null) server.Environment["PGPORT"] = port;
+        _process = server.Start();
         _complaints = _process.StandardError.ReadToEndAsync();
         ConnectionString = $"Host={await AnswerAsync()};Username=kv;Database=postgres{(port is null ? "" : $";Port={port}")}";
         await StartAsync();
