@@ -258,15 +258,18 @@ public sealed class RetryTests
     [Fact]
     public async Task One_that_had_but_little_time_to_answer_is_not_left_in_peace()
     {
+        // No real time passes: on a busy machine it would use up the last 50 ms before the second try.
+        var time = new ManualTime();
         var transport = new FakeTransport("a", "b");
-        transport.Answer = async (_, token) =>
+        transport.Answer = (_, token) =>
         {
-            if (transport.Tried.Count > 1)
-                await Task.Delay(Timeout.Infinite, token);
-            _clock.Advance(TimeSpan.FromSeconds(4.95));
+            time.Advance(TimeSpan.FromMilliseconds(transport.Tried.Count == 1 ? 4950 : 50));
+            token.ThrowIfCancellationRequested();
             throw Failure("quorum-not-met");
         };
-        await using var client = new FakeTransportClient(Quick with { Timeout = TimeSpan.FromSeconds(5), AttemptTimeout = TimeSpan.FromSeconds(5) }, transport, null, _clock, static () => 0.5);
+        var options = Quick with { Timeout = TimeSpan.FromSeconds(5), AttemptTimeout = TimeSpan.FromSeconds(5) };
+        // The pause between the tries is below a millisecond, so it needs no timer.
+        await using var client = new FakeTransportClient(options, transport, null, time, static () => 0);
         Assert.Equal(504, (await Assert.ThrowsAsync<KvException>(() => client.GetAsync("b", "k"))).Status);
         transport.Answer = static (_, _) => Task.FromResult(0L);
         transport.Tried.Clear();
