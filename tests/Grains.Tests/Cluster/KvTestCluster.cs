@@ -20,6 +20,9 @@ internal sealed class KvTestCluster : IAsyncDisposable
     /// <summary>Many silos start at once in one process here: one that lives may answer after a second or two.</summary>
     private static readonly CoordinationOptions Patient = new() { ReplicaTimeout = TimeSpan.FromSeconds(5), RequestTimeout = TimeSpan.FromSeconds(20) };
 
+    /// <summary>For tests that repeat background work several times a second: each round visits every key range.</summary>
+    public static readonly RingParameters SmallRing = new() { KeyRanges = 32 };
+
     private readonly InProcessTestCluster _cluster;
 
     /// <summary>The test host leaves these to who started them.</summary>

@@ -26,6 +26,7 @@ public sealed class HandoffTests : IAsyncLifetime
             5,
             options => options with
             {
+                Ring = KvTestCluster.SmallRing,
                 Gossip = options.Gossip with
                 {
                     Interval = TimeSpan.FromMilliseconds(100),

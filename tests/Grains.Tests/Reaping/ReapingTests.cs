@@ -32,6 +32,7 @@ public sealed class ReapingTests : IAsyncLifetime
             5,
             options => options with
             {
+                Ring = KvTestCluster.SmallRing,
                 Gossip = options.Gossip with
                 {
                     Interval = TimeSpan.FromMilliseconds(100),

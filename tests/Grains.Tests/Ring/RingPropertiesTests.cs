@@ -85,12 +85,14 @@ public sealed class RingPropertiesTests
                 for (var n = 1; n <= list.Length; n++)
                 {
                     used.Add(zoneOf[list[n - 1]]);
-                    Assert.True(used.Count == Math.Min(n, zoneCount), $"The first {n} of range {range} are in {used.Count} of {zoneCount} zones; {cluster}");
-                    if (n <= 9) Assert.True(ring.HomeReplicas(range, n).SequenceEqual(list.AsSpan(0, n)), $"Range {range}, n={n}; {cluster}");
+                    if (used.Count != Math.Min(n, zoneCount))
+                        Assert.Fail($"The first {n} of range {range} are in {used.Count} of {zoneCount} zones; {cluster}");
+                    if (n <= 9 && !ring.HomeReplicas(range, n).SequenceEqual(list.AsSpan(0, n)))
+                        Assert.Fail($"Range {range}, n={n}; {cluster}");
                 }
                 Assert.Equal(Math.Min(nodes.Length, HashRing.MaxPreferenceList), list.Distinct().Count());
                 Assert.Equal(list.Distinct().Count(), list.Length);
-                Assert.True(list.All(zoneOf.ContainsKey), $"Range {range} names strangers; {cluster}");
+                if (!list.All(zoneOf.ContainsKey)) Assert.Fail($"Range {range} names strangers; {cluster}");
             }
         }
     }
@@ -102,7 +104,8 @@ public sealed class RingPropertiesTests
         {
             var (ring, order) = (cluster.Ring, OrderOfAllNodes(cluster.Ring));
             for (var range = 0; range < ring.KeyRanges; range += 1 + ring.KeyRanges / 64)
-                Assert.True(ring.PreferenceList(range).SequenceEqual(order(range).Take(HashRing.MaxPreferenceList)), $"Range {range}; {cluster}");
+                if (!ring.PreferenceList(range).SequenceEqual(order(range).Take(HashRing.MaxPreferenceList)))
+                    Assert.Fail($"Range {range}; {cluster}");
         }
 
         Assert.Contains(Sample.Value, static cluster => cluster.Members.Length > HashRing.MaxPreferenceList);

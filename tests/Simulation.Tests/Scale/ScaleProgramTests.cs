@@ -2,6 +2,8 @@ using OrleansKv.Simulation.CommandLine;
 
 namespace OrleansKv.Simulation.Tests.Scale;
 
+// The program weighs rings by collecting garbage until the heap is steady, which takes long while other tests allocate.
+[Collection(nameof(ScaleTests))]
 public sealed class ScaleProgramTests
 {
     /// <summary>Cells that a seed does not decide: times and memory.</summary>

@@ -6,6 +6,7 @@ using OrleansKv.Simulation.Scale;
 namespace OrleansKv.Simulation.Tests.Scale;
 
 /// <summary>What does not grow with the cluster, and what grows with its logarithm; <c>kv sim scale</c> measures more of it.</summary>
+[Collection(nameof(ScaleTests))]
 public sealed class ScaleTests
 {
     private static readonly GossipOptions Options = new();

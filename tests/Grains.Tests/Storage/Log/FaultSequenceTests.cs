@@ -60,7 +60,8 @@ public sealed class FaultSequenceTests
             catch (IOException exception)
             {
                 var isRefusal = exception is StoreFullException && _space != Space.Enough;
-                Assert.True(isRefusal || _hasSyncFailed || _isDead, $"Seed {seed}, step {step}: {exception}");
+                // Assert.True would format the stack trace of every expected exception.
+                if (!isRefusal && !_hasSyncFailed && !_isDead) Assert.Fail($"Seed {seed}, step {step}: {exception}");
             }
 
             if (!_isDead) return;
