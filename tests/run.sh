@@ -41,15 +41,15 @@ clusters=(
   "Grains:$(any_of "${repair[@]}")"
   "Grains:$(none_of "${repair[@]}" "${storage[@]}")"
   "Silo:$(none_of "${faults[@]}")"
+  "Grains:($(any_of "${storage[@]}"))&$(none_of "${repair[@]}")"
 )
 for project in tests/*.Tests; do
   project=$(basename "$project" .Tests)
   case "$project" in Cluster|Grains|Silo|Simulation|Grains.Interfaces) ;; *) clusters+=("$project") ;; esac
 done
-# Tests of the log and of scale cause many full garbage collections. These are cheap only in a process that holds no clusters.
+# Tests of scale force full garbage collections, which are cheap only in a process of their own.
 computing=(
   "Simulation:$(none_of .Scale.)"
-  "Grains:($(any_of "${storage[@]}"))&$(none_of "${repair[@]}")"
   "Simulation:$(any_of .Scale.)"
   Grains.Interfaces
 )

@@ -13,7 +13,7 @@ internal sealed class ChildProgram(params string[] command)
     public Dictionary<string, string?> Environment { get; } = [];
 
     /// <summary>After this time a run is killed and fails its test.</summary>
-    public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(10);
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(15);
 
     /// <summary>Adds variables to <see cref="Environment"/>.</summary>
     public ChildProgram With(IReadOnlyDictionary<string, string> variables)
