@@ -198,8 +198,8 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         var next = set.Siblings.Length == 1 && set.Siblings[0].Dot == dot
             ? ContextPruning.LimitDots(set.Context, set.Context, [dot], _writer.Versioning.MaxSingleDots)
             : context.ReplyContext(dot, set.Siblings.First(sibling => sibling.Dot == dot).Written, _writer.Versioning);
-        return new PutResult(
-            null, _tokens.Encode(key, next), VersionSetTag.Of(set, dot, _peers.Time.GetUtcNow())) { RingVersion = RingVersion };
+        var tag = VersionSetTag.Of(set, dot, _peers.Time.GetUtcNow());
+        return new PutResult(null, _tokens.Encode(key, next), tag) { RingVersion = RingVersion };
     }
 
     /// <summary>A value over the limit is refused for that.</summary>

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.RegularExpressions;
+using OrleansKv.Infra;
 
 namespace OrleansKv.Cluster;
 
@@ -74,24 +75,11 @@ public partial class ProcessCluster : IAsyncLifetime
     public Task DoAsync(string action, string process) => RunAsync(action, process);
 
     /// <summary>What a command that starts no process says; it may fail.</summary>
-    public async Task<(int Code, string Output, string Error)> AskAsync(params string[] arguments)
-    {
-        using var process = Start(arguments);
-        var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-        await process.WaitForExitAsync();
-        return (process.ExitCode, await output, await error);
-    }
+    public Task<(int Code, string Output, string Error)> AskAsync(params string[] arguments) => Command(arguments).RunAsync();
 
     /// <summary>Runs a command of the nodes' program against a front door, and returns what it said.</summary>
-    public static async Task<string> CommandAsync(Uri at, params string[] arguments)
-    {
-        string[] words = [Program("Silo", "OrleansKv.Silo"), .. arguments, "--port", Text(at.Port)];
-        using var process = Process.Start(new ProcessStartInfo("dotnet", words) { RedirectStandardOutput = true })!;
-        var output = await process.StandardOutput.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == 0, $"{string.Join(' ', arguments)} ended with {process.ExitCode}: {output}");
-        return output;
-    }
+    public static Task<string> CommandAsync(Uri at, params string[] arguments) =>
+        new ChildProgram(["dotnet", Program("Silo", "OrleansKv.Silo"), .. arguments, "--port", Text(at.Port)]).SucceedAsync();
 
     /// <summary>Waits until a node says that it is ready, and returns how long that took.</summary>
     public async Task<TimeSpan> AwaitReadyAsync(int node)
@@ -138,20 +126,19 @@ public partial class ProcessCluster : IAsyncLifetime
         }
     }
 
-    private Process Start(string[] arguments)
+    private ChildProgram Command(string[] arguments) => new(["dotnet", Program("Tool", "kv"), "cluster", .. arguments, "--data", Data])
     {
-        var start = new ProcessStartInfo("dotnet", [Program("Tool", "kv"), "cluster"]);
-        (start.RedirectStandardOutput, start.RedirectStandardError) = (true, true);
-        start.Environment["KV_COMMAND"] = "./kv";
-        foreach (var argument in arguments.Append("--data").Append(_data.FullName)) start.ArgumentList.Add(argument);
-        start.Environment["KV_SILO"] = Program("Silo", "OrleansKv.Silo", Released);
-        start.Environment["KV_CLIENT_API"] = Program("Client.Api", "OrleansKv.Client.Api", Released);
-        return Process.Start(start)!;
-    }
+        Environment =
+        {
+            ["KV_COMMAND"] = "./kv",
+            ["KV_SILO"] = Program("Silo", "OrleansKv.Silo", Released),
+            ["KV_CLIENT_API"] = Program("Client.Api", "OrleansKv.Client.Api", Released),
+        },
+    };
 
     private async Task RunAsync(params string[] arguments)
     {
-        using var process = Start(arguments);
+        using var process = Command(arguments).Start();
         // A process that stays keeps the pipes open: what was said before the command ended is all that counts.
         var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
         // The command gives up by itself when a process is not ready in time, and then leaves none behind.
@@ -160,15 +147,7 @@ public partial class ProcessCluster : IAsyncLifetime
     }
 
     /// <summary>The directory of the solution.</summary>
-    public static string Root
-    {
-        get
-        {
-            var directory = new DirectoryInfo(AppContext.BaseDirectory);
-            while (!File.Exists(Path.Combine(directory!.FullName, "OrleansKv.sln"))) directory = directory.Parent;
-            return directory.FullName;
-        }
-    }
+    public static string Root => RepositoryFiles.Root;
 
     /// <summary>A program of an earlier release, or the one beside the tests, among the outputs of the same configuration.</summary>
     internal static string Program(string project, string name, string? released = null)

@@ -29,8 +29,10 @@ internal static class CoordinationMetrics
     private static readonly Histogram<double> RequestDuration =
         KvMetrics.Meter.CreateHistogram(
             "kv.request.duration", "s", "Time that the coordinator took for a client request, by operation and outcome.", null,
-            new InstrumentAdvice<double> { HistogramBucketBoundaries =
-                [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10] });
+            new InstrumentAdvice<double>
+            {
+                HistogramBucketBoundaries = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
+            });
 
     private static readonly Histogram<int> ReadSiblings =
         KvMetrics.Meter.CreateHistogram(

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Numerics;
 using System.Text;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Ring;
 

@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Connections;
 using OrleansKv.Membership;
 using OrleansKv.Ring;
 using OrleansKv.Seeds;
-using OrleansKv.Telemetry;
 
 namespace OrleansKv.Silo.Seeds;
 

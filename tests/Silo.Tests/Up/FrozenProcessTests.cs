@@ -70,7 +70,7 @@ public sealed class FrozenProcessTests : IDisposable
     [Fact]
     public async Task A_process_that_has_ended_cannot_be_frozen()
     {
-        using var process = Process.Start("/bin/true");
+        using var process = new ChildProgram("/bin/true").Start();
         await process.WaitForExitAsync();
         var refusal = await Assert.ThrowsAsync<IOException>(() => FrozenProcess.FreezeAsync(process));
         Assert.Equal($"Process {process.Id} cannot be frozen.", refusal.Message);
@@ -111,8 +111,7 @@ public sealed class FrozenProcessTests : IDisposable
             $| = 1;
             if (syscall({{clone}}, {{VforkAndSigchld}}, 0)) { print "goes on\n" } else { print "waits\n"; <STDIN> }
             """;
-        var start = new ProcessStartInfo("perl", ["-e", script]) { RedirectStandardInput = true, RedirectStandardOutput = true };
-        var process = Process.Start(start)!;
+        var process = new ChildProgram("perl", "-e", script).Start();
         _processes.Add(process);
         Assert.Equal("waits", await process.StandardOutput.ReadLineAsync());
         return process;
@@ -126,7 +125,7 @@ public sealed class FrozenProcessTests : IDisposable
     {
         for (var i = 0; i < 4; i++)
         {
-            var process = Process.Start("/bin/sh", ["-c", "while kill -0 $PPID; do :; done"]);
+            var process = new ChildProgram("/bin/sh", "-c", "while kill -0 $PPID; do :; done").Start();
             _processes.Add(process);
             var cores = process.ProcessorAffinity;
             process.ProcessorAffinity = cores & -cores;
