@@ -4,14 +4,15 @@ using System.Net.NetworkInformation;
 namespace OrleansKv.Tool;
 
 /// <summary>
-/// The examples of docs/use-it-for.md, and some of READMEs, built from the packages and run against a real cluster word for word, but for
+/// The examples of docs/develop/use-cases.md, and some of READMEs, built from the packages and run against a real cluster word for word,
+/// but for
 /// ports.
 /// </summary>
 [Collection(BuiltPackages.Name)]
 [Trait("Part", "slow")]
 public sealed class ExampleTests(BuiltPackages packages, ExampleTests.Cluster cluster) : IClassFixture<ExampleTests.Cluster>
 {
-    private static readonly string[] Examples = new Readme("docs/use-it-for.md").Blocks("csharp");
+    private static readonly string[] Examples = new Readme("docs/develop/use-cases.md").Blocks("csharp");
 
     [Fact]
     public Task A_price_in_the_cache_is_found_by_another_process_while_a_node_is_dead() => RunAsync(
@@ -58,7 +59,7 @@ public sealed class ExampleTests(BuiltPackages packages, ExampleTests.Cluster cl
     [Fact]
     public async Task Hosts_read_what_others_have_protected_as_the_readme_says()
     {
-        var (readme, folder) = (new Readme("OrleansKv.AspNetCore/README.md"), await MakeAsync("web", "OrleansKv.AspNetCore/README.md"));
+        var (readme, folder) = (new Readme("Libraries/OrleansKv.AspNetCore/README.md"), await MakeAsync("web", "Libraries/OrleansKv.AspNetCore/README.md"));
         await packages.RunAsync(folder, "dotnet", "build");
         var commands = readme.Blocks("sh")[1];
         await using var first = await ServeAsync(":5001");
@@ -76,7 +77,7 @@ public sealed class ExampleTests(BuiltPackages packages, ExampleTests.Cluster cl
     [Fact]
     public async Task A_program_shows_its_traces_and_metrics_as_the_readme_says()
     {
-        var said = await packages.RunAsync(await MakeAsync("console", "OrleansKv.OpenTelemetry/README.md"), "dotnet", "run");
+        var said = await packages.RunAsync(await MakeAsync("console", "Libraries/OrleansKv.OpenTelemetry/README.md"), "dotnet", "run");
         Assert.Contains("kv.client.get", said, StringComparison.Ordinal);
         Assert.Contains("kv.client.call.duration", said, StringComparison.Ordinal);
     }

@@ -10,7 +10,7 @@ public sealed class GrainStoragePackageTests(BuiltPackages packages)
     [Fact]
     public async Task A_silo_keeps_its_grains_as_the_readme_says_also_when_a_node_is_killed()
     {
-        var readme = new Readme("OrleansKv.GrainStorage/README.md");
+        var readme = new Readme("Libraries/OrleansKv.GrainStorage/README.md");
         await using var cluster = await KvTestCluster.StartAsync(new KvTestClusterOptions { Http = true });
         await packages.RunAsync(packages.Directory, "bash", "-ec", readme.Blocks("sh")[0]);
         var folder = Path.Combine(packages.Directory, "Visits");
@@ -28,7 +28,7 @@ public sealed class GrainStoragePackageTests(BuiltPackages packages)
     private static async Task<int[]> VisitsAsync(string folder, Func<Task> inTheMiddle)
     {
         const string Begin = "visits: ";
-        using var process = Checkout.Start(folder, new Dictionary<string, string?>(), "dotnet", "bin/Debug/net10.0/Visits.dll");
+        using var process = new ChildProgram("dotnet", "bin/Debug/net10.0/Visits.dll") { Directory = folder }.Start();
         var error = process.StandardError.ReadToEndAsync();
         var (visits, other) = (new List<int>(), new List<string>());
         while (await process.StandardOutput.ReadLineAsync() is { } line)

@@ -12,7 +12,8 @@ public sealed class HelpTests
         {
             Assert.True(sections.Contains(command.Name), $"{command.Name} is missing.");
             var words = string.Join('\n', sections[command.Name]).Split([' ', '\n', '|']).ToHashSet();
-            Assert.All(command.Subcommands, step => Assert.True(words.Contains(step.Name), $"{command.Name} {step.Name} is missing."));
+            Assert.All(command.Subcommands.Where(static step => !step.Hidden),
+                step => Assert.True(words.Contains(step.Name), $"{command.Name} {step.Name} is missing."));
         });
     }
 

@@ -1,0 +1,56 @@
+using OrleansKv.Configuration;
+using OrleansKv.Pacing;
+
+namespace OrleansKv.AntiEntropy;
+
+/// <summary>Anti-entropy compares replicas by Merkle trees and repairs them. One comparison is an exchange.</summary>
+public sealed record AntiEntropyOptions
+{
+    /// <summary>Time between exchanges of a range with one peer. Each costs two messages. 100 ms to 30 days; default 60 s.</summary>
+    public TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(60);
+
+    /// <summary>The share of the interval by which an exchange may come early, at random. 0 to 0.9; default 0.25.</summary>
+    public double Jitter { get; init; } = 0.25;
+
+    /// <summary>Exchanges that a node begins and runs at once. 1 to 64; default 2.</summary>
+    public int MaxConcurrent { get; init; } = 2;
+
+    /// <summary>
+    /// Rate limit for a node's exchanges, both directions together. 1 KiB to 1 TiB; default 4 MiB per core, at least 8 MiB.
+    /// </summary>
+    public long BytesPerSecond { get; init; } = BackgroundPace.UsualBytesPerSecond;
+
+    /// <summary>Data in one message. A larger key travels alone. 1 KiB to 64 MiB; default 1 MiB.</summary>
+    public int MaxBatchBytes { get; init; } = 1024 * 1024;
+
+    /// <summary>Keys repaired by one message. Client requests wait behind it. 1 to 10,000; default 32.</summary>
+    public int MaxBatchKeys { get; init; } = 32;
+
+    /// <summary>Key digests in one message. The keys of a leaf stay together. 1 to 1,000,000; default 8,192.</summary>
+    public int MaxListedKeys { get; init; } = 8_192;
+
+    /// <summary>Timeout of each call. 1 ms to 10 s; default 5 s.</summary>
+    public TimeSpan CallTimeout { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>How often each Merkle tree is checked against the store. 1 s to 365 days; default 1 day.</summary>
+    public TimeSpan VerifyInterval { get; init; } = TimeSpan.FromDays(1);
+
+    /// <summary>The largest factor by which exchanges slow down while client latency is high. 1 to 1,000; default 16.</summary>
+    public double MaxSlowdown { get; init; } = 16;
+
+    /// <summary>Checks every value.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">A value is out of bounds; the message names it.</exception>
+    public void Validate()
+    {
+        OptionRange.Check(Interval, TimeSpan.FromMilliseconds(100), TimeSpan.FromDays(30));
+        OptionRange.Check(Jitter, 0, 0.9);
+        OptionRange.Check(MaxConcurrent, 1, 64);
+        OptionRange.Check(BytesPerSecond, 1024, 1L << 40);
+        OptionRange.Check(MaxBatchBytes, 1024, 64 * 1024 * 1024);
+        OptionRange.Check(MaxBatchKeys, 1, 10_000);
+        OptionRange.Check(MaxListedKeys, 1, 1_000_000);
+        OptionRange.Check(CallTimeout, TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(10));
+        OptionRange.Check(VerifyInterval, TimeSpan.FromSeconds(1), TimeSpan.FromDays(365));
+        OptionRange.Check(MaxSlowdown, 1, 1_000);
+    }
+}

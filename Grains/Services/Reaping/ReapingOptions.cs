@@ -1,0 +1,45 @@
+using OrleansKv.Configuration;
+
+namespace OrleansKv.Reaping;
+
+/// <summary>When tombstones and expired keys are removed for good.</summary>
+public sealed record ReapingOptions
+{
+    /// <summary>
+    /// The least time that a deleted or expired key is kept. Must exceed <c>Handoff:MaxAge</c> and the clock skew between nodes. 1 s to 365
+    /// days; default 1 day.
+    /// </summary>
+    public TimeSpan Grace { get; init; } = TimeSpan.FromDays(1);
+
+    /// <summary>
+    /// Time between the two confirmations that no node holds another version. Must exceed the longest message delay. 1 s to 1 day; default
+    /// 1 min.
+    /// </summary>
+    public TimeSpan ConfirmedFor { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>How often a node looks for keys to forget. 100 ms to 1 day; default 1 minute.</summary>
+    public TimeSpan Interval { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>
+    /// Keys of a range that one round checks. Doubles after each full round, up to <see cref="MaxConfirmed"/>. 1 to 100,000; default 1,000.
+    /// </summary>
+    public int MaxKeysPerRange { get; init; } = 1_000;
+
+    /// <summary>Keys per node that may wait for their second confirmation. 1 to 1,000,000; default 20,000.</summary>
+    public int MaxConfirmed { get; init; } = 20_000;
+
+    /// <summary>Timeout of each call. 1 ms to 10 s; default 5 s.</summary>
+    public TimeSpan CallTimeout { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>Checks every value.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">A value is out of bounds; the message names it.</exception>
+    public void Validate()
+    {
+        OptionRange.Check(Grace, TimeSpan.FromSeconds(1), TimeSpan.FromDays(365));
+        OptionRange.Check(ConfirmedFor, TimeSpan.FromSeconds(1), TimeSpan.FromDays(1));
+        OptionRange.Check(Interval, TimeSpan.FromMilliseconds(100), TimeSpan.FromDays(1));
+        OptionRange.Check(MaxKeysPerRange, 1, 100_000);
+        OptionRange.Check(MaxConfirmed, 1, 1_000_000);
+        OptionRange.Check(CallTimeout, TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(10));
+    }
+}

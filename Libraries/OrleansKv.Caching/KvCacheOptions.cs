@@ -1,0 +1,45 @@
+using OrleansKv.Client;
+using OrleansKv.Client.Requests;
+
+namespace OrleansKv.Caching;
+
+/// <summary>The settings of a cache. They are checked when it is added.</summary>
+public sealed record KvCacheOptions
+{
+    private static readonly TimeSpan LeastTimeout = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan MostTimeout = TimeSpan.FromMinutes(1);
+
+    /// <summary>
+    /// The bucket of the entries, which the cache sets to last-write-wins. Output caching uses <c>output-cache</c> instead. 1 to 64 of
+    /// <c>A-Z a-z 0-9 . _ -</c>; default <c>cache</c>.
+    /// </summary>
+    public string Bucket { get; init; } = "cache";
+
+    /// <summary>
+    /// A prefix of all keys, so that applications can share a bucket. At most 256 printable ASCII characters; default none.
+    /// </summary>
+    public string KeyPrefix { get; init; } = "";
+
+    /// <summary>How long a call waits. Leave room for a front door's failover after 2 s. 10 ms to 1 min; default 3 s.</summary>
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(3);
+
+    /// <summary>
+    /// Whether a failure of the cluster throws. If false, reads miss, writes are skipped, and a warning is logged once a minute. Set it for
+    /// sessions: ASP.NET replaces a session that it does not find. Default false.
+    /// </summary>
+    public bool ThrowOnFailure { get; init; }
+
+    /// <summary>The service key of the <see cref="IKvClient"/> to use. Default the unnamed client.</summary>
+    public string? Client { get; init; }
+
+    /// <exception cref="ArgumentException">A setting is out of its bounds; the message names it.</exception>
+    internal void Validate()
+    {
+        if (!RequestCheck.IsBucket(Bucket))
+            throw new ArgumentException($"{nameof(Bucket)} must be 1 to 64 of A-Z a-z 0-9 . _ -; it is '{Bucket}'.");
+        if (KeyPrefix is not { Length: <= 256 } || KeyPrefix.AsSpan().ContainsAnyExceptInRange(' ', '~'))
+            throw new ArgumentException($"{nameof(KeyPrefix)} must be at most 256 characters from space to ~; it is '{KeyPrefix}'.");
+        if (Timeout < LeastTimeout || Timeout > MostTimeout)
+            throw new ArgumentException($"{nameof(Timeout)} must be {LeastTimeout} to {MostTimeout}; it is {Timeout}.");
+    }
+}

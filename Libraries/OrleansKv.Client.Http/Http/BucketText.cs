@@ -1,0 +1,60 @@
+using System.Globalization;
+using System.Text.Json;
+using OrleansKv.Client.Http.Documents;
+using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Client.Http;
+
+/// <summary>Bucket properties as the HTTP API spells them.</summary>
+internal static class BucketText
+{
+    private static readonly (string Name, long Ticks)[] Units =
+    [
+        ("d", TimeSpan.TicksPerDay), ("h", TimeSpan.TicksPerHour), ("ms", TimeSpan.TicksPerMillisecond), ("m", TimeSpan.TicksPerMinute), ("s", TimeSpan.TicksPerSecond),
+    ];
+
+    /// <summary>The document of a put: every property is named, so that none takes the cluster's default.</summary>
+    public static byte[] Write(BucketProperties properties) => JsonSerializer.SerializeToUtf8Bytes(
+        new BucketDocument(
+            properties.N, Quorum(properties.R), Quorum(properties.W),
+            EnumText.Of(properties.Conflict), EnumText.Of(properties.Consistency),
+            properties.Ttl is { } ttl ? TargetWriter.TtlOf(ttl) : null,
+            properties.Type is { } type ? EnumText.Of(type) : null),
+        ClientJson.Default.BucketDocument);
+
+    /// <exception cref="JsonException">The document is not one of a bucket.</exception>
+    public static BucketProperties Read(BucketDocument document) => new(
+        document.N,
+        Quorum(document.R),
+        Quorum(document.W),
+        EnumText.Find<ConflictPolicy>(document.Conflict) ?? throw Unknown("conflict", document.Conflict),
+        EnumText.Find<Consistency>(document.Consistency) ?? throw Unknown("consistency", document.Consistency),
+        document.Ttl is { } ttl ? Ttl(ttl) : null)
+    {
+        Type = document.Type is { } type ? EnumText.Find<DataType>(type) ?? throw Unknown("type", type) : null,
+    };
+
+    private static JsonElement Quorum(QuorumSize size) => size.Kind == QuorumKind.Count
+        ? JsonSerializer.SerializeToElement(size.Count, ClientJson.Default.Int32)
+        : JsonSerializer.SerializeToElement(size.ToString(), ClientJson.Default.String);
+
+    private static QuorumSize Quorum(JsonElement element)
+    {
+        var text = element.ValueKind == JsonValueKind.String ? element.GetString()! : element.GetRawText();
+        return QuorumSize.TryParse(text, out var size) ? size : throw Unknown("quorum", text);
+    }
+
+    private static TimeSpan Ttl(string text)
+    {
+        foreach (var (name, ticks) in Units)
+        {
+            if (text.EndsWith(name, StringComparison.Ordinal) && long.TryParse(text.AsSpan()[..^name.Length], NumberStyles.None, CultureInfo.InvariantCulture, out var number))
+                return TimeSpan.FromTicks(checked(number * ticks));
+        }
+        throw Unknown("ttl", text);
+    }
+
+    private static JsonException Unknown(string what, string text) => new($"The {what} '{text}' of a bucket is not known to this client.");
+}

@@ -1,0 +1,90 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using OrleansKv.Backup;
+using OrleansKv.Silo.Data;
+
+namespace OrleansKv.Silo.Backup;
+
+/// <summary>What a backup says of itself, in a file that is written last: without it, a backup is not whole.</summary>
+/// <param name="Format">The form of the backup.</param>
+/// <param name="Program">The version of the program that made it.</param>
+/// <param name="Began">When it began: it has all that was acknowledged before.</param>
+/// <param name="Ended">When it was whole.</param>
+/// <param name="Nodes">The copies that it has.</param>
+/// <param name="Cluster">What the cluster said of itself: its name, members, key ranges. Null when it did not run or answer.</param>
+internal sealed record BackupManifest(
+    int Format, string Program, DateTimeOffset Began, DateTimeOffset Ended, ImmutableArray<BackupNode> Nodes, JsonElement? Cluster)
+{
+    /// <summary>The name of the file.</summary>
+    public const string FileName = "backup.json";
+
+    /// <summary>The form that this program writes, and the only one that it reads.</summary>
+    public const int CurrentFormat = 1;
+
+    private const int LimitMiB = 16;
+
+    /// <summary>Reads the manifest of a backup.</summary>
+    /// <exception cref="CommandException">There is none, it is of another format, or files are missing; the message says which.</exception>
+    public static BackupManifest Read(DirectoryInfo directory)
+    {
+        var file = Path.Combine(directory.FullName, FileName);
+        if (!File.Exists(file))
+            throw new CommandException($"{directory.FullName} is no whole backup: it has no {FileName}, which 'kv backup' writes last.");
+        var manifest = Parse(file);
+        if (manifest.Format != CurrentFormat)
+        {
+            throw new CommandException(
+                $"{file} has format {manifest.Format}; this program reads {CurrentFormat}. Use the version that made it, or a later one.");
+        }
+
+        foreach (var node in manifest.Nodes)
+        {
+            var files = StoreCopy.FilesIn(node.PathIn(directory));
+            if (files == node.Files) continue;
+            throw new CommandException(
+                $"{directory.FullName} is no whole backup: of node {node.Node} it has {files} files, and should have {node.Files}.");
+        }
+
+        return manifest;
+    }
+
+    /// <summary>Writes it, once all else is durable.</summary>
+    public void Write(DirectoryInfo directory)
+    {
+        using var file = new OutputFile(Path.Combine(directory.FullName, FileName), isPrivate: true);
+        JsonSerializer.Serialize(file.Stream, this, BackupJson.Default.BackupManifest);
+        file.Commit();
+    }
+
+    private static BackupManifest Parse(string file)
+    {
+        try
+        {
+            var manifest = JsonSerializer.Deserialize(LimitedInput.ReadFile(file, LimitMiB), BackupJson.Default.BackupManifest);
+            return manifest is { Nodes.IsDefault: false } && manifest.Nodes.All(static node => node is { Directory: not null })
+                ? manifest : throw new JsonException("it names no nodes, or one without a directory.");
+        }
+        catch (JsonException exception)
+        {
+            throw new CommandException($"{file} is not readable: {exception.Message}");
+        }
+    }
+}
+
+/// <summary>A node's part of a backup.</summary>
+/// <param name="Node">The node's name.</param>
+/// <param name="Directory">The directory below that of the backup.</param>
+/// <param name="Files">How many files it has.</param>
+/// <param name="Bytes">Their bytes.</param>
+/// <param name="Tail">See <see cref="StoreCopy.TailOf"/>. Older backups have none.</param>
+internal sealed record BackupNode(string Node, string Directory, int Files, long Bytes, string? Tail = null)
+{
+    /// <summary>Where it is in a backup.</summary>
+    public string PathIn(DirectoryInfo backup) => Path.Combine(backup.FullName, Directory);
+}
+
+/// <summary>The serializer of manifests, made at build time.</summary>
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, WriteIndented = true)]
+[JsonSerializable(typeof(BackupManifest))]
+internal sealed partial class BackupJson : JsonSerializerContext;

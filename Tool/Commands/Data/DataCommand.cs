@@ -1,0 +1,73 @@
+using System.CommandLine;
+using System.Text.Json;
+using OrleansKv.Client;
+using OrleansKv.Silo.Data.Screen;
+
+namespace OrleansKv.Silo.Data;
+
+/// <summary>What the data commands have in common: the cluster, and how a failure is told.</summary>
+internal static class DataCommand
+{
+    /// <summary>What Linux and macOS say of a pipe that nobody reads any more.</summary>
+    private const int BrokenPipe = 32;
+
+    /// <summary>Makes a command that talks to a cluster.</summary>
+    /// <param name="name">Its name.</param>
+    /// <param name="description">A sentence for the help text.</param>
+    /// <param name="symbols">Its arguments and options.</param>
+    /// <param name="console">Where it reads and writes.</param>
+    /// <param name="run">Runs it; returns what it ends with.</param>
+    public static Command Create(
+        string name, string description, IEnumerable<Symbol> symbols, DataConsole console,
+        Func<ParseResult, Cluster, CancellationToken, Task<int>> run)
+    {
+        var command = Symbols.Command(name, description, symbols);
+        // What follows a flag is an argument, also when it is the word true or false.
+        foreach (var flag in command.Options.OfType<Option<bool>>()) flag.Arity = ArgumentArity.Zero;
+        var door = DoorOptions.OfCluster(command);
+        command.SetAction(async (parsed, cancellationToken) =>
+        {
+            await using var cluster = new Cluster(door.Read(parsed));
+            return await RunAsync(() => run(parsed, cluster, cancellationToken), cluster.Url, console, cancellationToken);
+        });
+        return command;
+    }
+
+    /// <summary>The argument that names a bucket.</summary>
+    public static Argument<string> Bucket() => new("BUCKET") { Description = "The bucket." };
+
+    /// <summary>The argument that names a key.</summary>
+    public static Argument<string> Key() => new("KEY") { Description = "The key, as it is: nothing in it is encoded." };
+
+    /// <summary>The option for programs that read the answer.</summary>
+    public static Option<bool> Json() => new("--json") { Description = "Answers in JSON." };
+
+    private static async Task<int> RunAsync(Func<Task<int>> run, Uri url, DataConsole console, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await run();
+        }
+        catch (IOException exception) when (exception.HResult == BrokenPipe)
+        {
+            // Whoever reads the output has enough.
+            return ExitCode.Failed;
+        }
+        catch (Exception exception) when (FailureOf(exception) is var (message, exitCode))
+        {
+            await console.SayAsync($"kv: {message}");
+            return exitCode;
+        }
+
+        (string, int)? FailureOf(Exception exception) => exception switch
+        {
+            CommandException failed => (failed.Message, failed.ExitCode),
+            KvException refused => (Failures.TextOf(refused, url), Failures.ExitCodeOf(refused)),
+            HttpRequestException => (Failures.Unreachable(url, Failures.ReasonOf(exception)), ExitCode.Unavailable),
+            OperationCanceledException when !cancellationToken.IsCancellationRequested =>
+                (Failures.Unreachable(url, "the request was accepted, but not answered in time."), ExitCode.Unavailable),
+            IOException or UnauthorizedAccessException or JsonException => (exception.Message, ExitCode.Failed),
+            _ => null,
+        };
+    }
+}

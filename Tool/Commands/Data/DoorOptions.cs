@@ -1,0 +1,113 @@
+using System.CommandLine;
+using OrleansKv.Security;
+using OrleansKv.Silo.Data.Access;
+
+namespace OrleansKv.Silo.Data;
+
+/// <summary>
+/// The options with which each command names a front door, the authority that it trusts, and the access key. Some look for it on this
+/// machine first.
+/// </summary>
+internal sealed class DoorOptions
+{
+    private readonly Option<int>? _port;
+    private readonly Option<Uri?> _url;
+    private readonly Option<string?> _authority = AuthorityOption.Create();
+    private readonly Option<FileInfo?> _keyFile = ToolKey.FileOption();
+
+    private DoorOptions(Command command, Option<Uri?> url, Option<int>? port)
+    {
+        (_url, _port) = (url, port);
+        if (port is not null) command.Options.Add(port);
+        command.Options.Add(url);
+        command.Options.Add(_authority);
+        command.Options.Add(_keyFile);
+    }
+
+    /// <summary>For a command that talks to any cluster: the one that <c>KV_URL</c> names, if none is given.</summary>
+    public static DoorOptions OfCluster(Command command) => new(command, ClusterUrl.Option(), null);
+
+    /// <summary>For a command and its steps that look on this machine, at a port, unless an address is given.</summary>
+    public static DoorOptions OfMachine(Command command)
+    {
+        var port = Symbols.Number("--port", "The front door's port on this machine.", Door.UsualPort, 1, 65535);
+        port.Recursive = true;
+        var url = new Option<Uri?>("--url")
+        {
+            Description = "The front door's address, where it has https or is on another machine. Goes before --port.",
+            HelpName = "URL",
+            CustomParser = static result => ClusterUrl.Read(result.Tokens[0].Value, "--url", result.AddError),
+            Recursive = true,
+        };
+        return new DoorOptions(command, url, port);
+    }
+
+    /// <summary>What they say.</summary>
+    /// <exception cref="CommandException">There is something else in the place of the access key.</exception>
+    public Door Read(ParseResult parsed) => new(
+        parsed.GetValue(_url) ?? Door.OnPort(_port is null ? Door.UsualPort : parsed.GetValue(_port)).Url,
+        parsed.GetValue(_authority),
+        ToolKey.Read(parsed.GetValue(_keyFile)));
+}
+
+/// <summary>The option that names the cluster: the address of a front door.</summary>
+internal static class ClusterUrl
+{
+    /// <summary>The variable that names the cluster where the option is left out.</summary>
+    public const string Variable = "KV_URL";
+
+    private const string Usual = "http://127.0.0.1:8080";
+
+    /// <summary>Makes the option.</summary>
+    public static Option<Uri?> Option() => new("--url")
+    {
+        Description = $"The cluster's address; when left out that of the variable {Variable}, or {Usual}.",
+        HelpName = "URL",
+        DefaultValueFactory = static result =>
+            Read(Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } text ? text : Usual, Variable, result.AddError),
+        CustomParser = static result => Read(result.Tokens[0].Value, "--url", result.AddError),
+    };
+
+    /// <summary>Reads an address as people type it.</summary>
+    public static Uri? Read(string text, string name, Action<string> fail)
+    {
+        var whole = text.Contains("://", StringComparison.Ordinal) ? text : $"http://{text}";
+        if (Uri.TryCreate(whole, UriKind.Absolute, out var url)
+            && url is { Scheme: "http" or "https", Query: "", Fragment: "", UserInfo: "" }) return url;
+        fail($"{name} must be an address such as {Usual}; it is '{text}'.");
+        return null;
+    }
+}
+
+/// <summary>The option that names the authority whose certificates are taken of a front door with https.</summary>
+internal static class AuthorityOption
+{
+    /// <summary>The variable that names it where the option is left out.</summary>
+    public const string Variable = "KV_CA";
+
+    /// <summary>Makes the option.</summary>
+    public static Option<string?> Create() => new("--ca")
+    {
+        Description = "The file with the certificate of the authority to trust with https; "
+            + $"when left out that of the variable {Variable}, or those that this machine trusts.",
+        HelpName = "FILE",
+        Recursive = true,
+        DefaultValueFactory = static result =>
+            Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } file ? Check(file, Variable, result.AddError) : null,
+        CustomParser = static result => Check(result.Tokens[0].Value, "--ca", result.AddError),
+    };
+
+    private static string? Check(string file, string name, Action<string> fail)
+    {
+        try
+        {
+            AuthorityFile.Read(file, name);
+            return file;
+        }
+        catch (ArgumentException exception)
+        {
+            fail(exception.Message);
+            return null;
+        }
+    }
+}

@@ -1,0 +1,110 @@
+using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
+using OrleansKv.Hosting;
+using OrleansKv.Pacing;
+using OrleansKv.Ring;
+using OrleansKv.Silo.Nodes;
+using OrleansKv.Silo.Seeds;
+using OrleansKv.Storage.Files;
+
+namespace OrleansKv.Silo.Up;
+
+/// <summary>A node in this process. It can be killed alone: it is cut off from everything that others could see of its end, and then thrown away.</summary>
+internal sealed class LocalNode : IRunningNode
+{
+    private readonly TaskCompletionSource<NodeEnding> _ending = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly BreakableConnections _connections = new();
+    private readonly KillableDirectory _directory;
+    private readonly IHost _host;
+    private readonly CancellationTokenSource _killed = new();
+    private volatile bool _isSilent;
+
+    private LocalNode(UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds, MemoryLinks links, ProcessLoad load)
+    {
+        _directory = new KillableDirectory(new SystemStoreDirectory(store.DirectoryOf(node.Name)));
+        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        // Of a node that was killed nothing is heard, as of a process.
+        UpLogging.Configure(builder.Logging, () => _isSilent);
+        builder.Services.AddSingleton<IHostLifetime, LedLifetime>();
+        builder.Services.AddSingleton(load);
+        builder.UseOrleans(silo =>
+        {
+            NodeSilo.Configure(
+                silo, (UpCluster.ClusterName, UpCluster.ClusterName), node.Name, endpoints => NodeSilo.OnLoopback(endpoints, node.Ports.Silo, node.Ports.Gateway),
+                reason => _ending.TrySetResult(new NodeEnding(reason, ComesBack: true)));
+            _connections.AddTo(silo);
+            links.AddTo(silo);
+            SeedClustering.AddTo(silo, _ => seeds, reason => _ending.TrySetResult(new NodeEnding(reason, ComesBack: false)));
+            silo.AddOrleansKv(options with { Joining = node.Joining });
+            store.Use(silo, _directory);
+        });
+        _host = builder.Build();
+        Grains = _host.Services.GetRequiredService<IGrainFactory>();
+        Coordinator = _host.Services.GetRequiredService<ICoordinatorGrain>();
+        Data = Grains.GetGrain<IDataGrain>(0);
+        Ring = _host.Services.GetRequiredService<CurrentRing>();
+    }
+
+    /// <summary>The services of its silo.</summary>
+    public IServiceProvider Services => _host.Services;
+
+    /// <summary>Makes references to grains that this node calls.</summary>
+    public IGrainFactory Grains { get; }
+
+    /// <summary>Runs client requests on this node.</summary>
+    public ICoordinatorGrain Coordinator { get; }
+
+    /// <summary>Runs operations of clients on this node.</summary>
+    public IDataGrain Data { get; }
+
+    /// <summary>Is cancelled when it is killed.</summary>
+    public CancellationToken Killed => _killed.Token;
+
+    public Task<NodeEnding> Ending => _ending.Task;
+
+    public CurrentRing Ring { get; }
+
+    /// <summary>Starts it.</summary>
+    public static async Task<IRunningNode> StartAsync(
+        UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds, MemoryLinks links, ProcessLoad load,
+        CancellationToken cancellationToken)
+    {
+        var started = new LocalNode(node, options, store, seeds, links, load);
+        try
+        {
+            await started._host.StartAsync(cancellationToken);
+        }
+        catch
+        {
+            // Orleans does not stop a silo that has not started, and waits for ever when one is disposed of that was stopped without it. So what has begun ends here, its ports and files too, and the rest is
+            // left to the garbage collector.
+            started._isSilent = true;
+            await started._host.Services.GetRequiredService<ISiloLifecycleSubject>().OnStop(CancellationToken.None);
+            if (RemovedNode.Find(started.Ring.Snapshot, node.Name) is { } removed) throw new NodeRemovedException(removed);
+            throw;
+        }
+        // Its store has failed, or it was removed from the cluster: it has logged that.
+        var lifetime = started._host.Services.GetRequiredService<IHostApplicationLifetime>();
+        lifetime.ApplicationStopping.Register(() => started._ending.TrySetResult(new NodeEnding("It has asked for its end.", ComesBack: false)));
+        return started;
+    }
+
+    public Task AwaitReadyAsync() => NodeReadiness.WaitAsync(_host.Services, CancellationToken.None);
+
+    public async Task StopAsync(CancellationToken cancellationToken)
+    {
+        // What is broken off warns of all that it leaves undone; nothing of that is lost.
+        await using (cancellationToken.Register(() => _isSilent = true)) await _host.StopAsync(cancellationToken);
+        _host.Dispose();
+    }
+
+    public Task KillAsync()
+    {
+        _isSilent = true;
+        // Not on this thread: the requests that go on elsewhere must not hold up the kill.
+        _ = _killed.CancelAsync();
+        _directory.Kill();
+        _connections.Break();
+        return StopAsync(new CancellationToken(canceled: true));
+    }
+}

@@ -1,0 +1,100 @@
+using System.CommandLine;
+using OrleansKv.Client.Api;
+using OrleansKv.Client.Api.Export;
+
+namespace OrleansKv.Silo.Up;
+
+/// <summary><c>kv up</c>: a whole cluster and its front door in this process.</summary>
+internal static class UpCommand
+{
+    /// <summary>Makes the command; what it says goes to <paramref name="output"/> and <paramref name="error"/>.</summary>
+    public static Command Create(TextWriter output, TextWriter error)
+    {
+        var nodes = Symbols.Number("--nodes", $"How many nodes, 1 to {UpSettings.MaxNodes}.", 5, 1, UpSettings.MaxNodes);
+        var port = Symbols.Number("--port", "The front door's port on loopback; 0 takes any free one.", 8080, 0, 65535);
+        var data = new Option<DirectoryInfo>("--data") { Description = "The directory for the nodes' data, each in one of its own; it is made when it is not there.", DefaultValueFactory = _ => new DirectoryInfo("data") };
+        var store = new Option<StoreKind>("--store") { Description = "Where nodes keep their data: log, postgres (needs the connection string in KV_POSTGRES), or memory.", DefaultValueFactory = _ => StoreKind.Log };
+        var fsync = new Option<string>("--fsync") { Description = $"When the log store syncs: {FsyncText.Forms}.", DefaultValueFactory = _ => "always" };
+        fsync.Refusing(static text => FsyncText.Parse(text) is null, FsyncText.Forms);
+        var faults = new Option<bool>("--faults") { Description = "Lets `kv node` pause and cut off running nodes too, and wipe the disks of killed ones. Each node is a process of its own then." };
+        var keys = new Option<bool>("--keys") { Description = "Has everybody need an access key, and makes the first one." };
+        var https = new Option<bool>("--https")
+        {
+            Description =
+                "Has the front door take HTTPS, with .NET's development certificate unless Kestrel__Certificates__Default__Path names another one.",
+        };
+        var stopWithInput = new Option<bool>("--stop-with-input") { Description = "Stops when the standard input ends.", Hidden = true };
+
+        var command = new Command("up", "Starts a cluster of several nodes and the HTTP front door, on loopback.")
+        {
+            nodes, port, data, store, fsync, faults, https, keys, stopWithInput,
+        };
+        command.SetAction((parsed, cancellationToken) =>
+        {
+            var kept = new StoreSettings(parsed.GetValue(store))
+            {
+                Data = parsed.GetValue(data)!,
+                Fsync = FsyncText.Parse(parsed.GetValue(fsync)!)!,
+                ConnectionString = Environment.GetEnvironmentVariable(StoreSettings.ConnectionVariable),
+            };
+            var settings = new UpSettings(parsed.GetValue(nodes), parsed.GetValue(port), kept)
+            {
+                HasFaults = parsed.GetValue(faults),
+                HasKeys = parsed.GetValue(keys),
+                IsHttps = parsed.GetValue(https),
+                StopsWithInput = parsed.GetValue(stopWithInput),
+            };
+            return RunAsync(settings, output, error, cancellationToken);
+        });
+        return command;
+    }
+
+    private static async Task<int> RunAsync(UpSettings settings, TextWriter output, TextWriter error, CancellationToken cancellationToken)
+    {
+        IDisposable? exporting;
+        try
+        {
+            settings = UpVariables.Apply(settings, new ConfigurationBuilder().AddEnvironmentVariables().Build());
+            exporting = OtlpExport.Start((settings.Api ?? new ApiOptions()).Meters);
+        }
+        catch (Exception exception) when (exception is ArgumentException or InvalidOperationException)
+        {
+            await error.WriteLineAsync(exception.Message);
+            return 2;
+        }
+
+        using var export = exporting;
+        try
+        {
+            await using var up = await UpApplication.StartAsync(settings, cancellationToken);
+            foreach (var reason in up.LeftOut) await error.WriteLineAsync(reason);
+            await output.WriteLineAsync(StartMessage.For(up));
+            using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            if (settings.StopsWithInput) _ = StopWithInputAsync(stop);
+            await up.WaitForShutdownAsync(stop.Token);
+            await output.WriteLineAsync("Stopped.");
+            return 0;
+        }
+        catch (Exception exception) when (StartFailure.ReasonOf(exception) is { } reason)
+        {
+            await error.WriteLineAsync($"Could not start: {reason.Message}");
+            return 1;
+        }
+    }
+
+    private static async Task StopWithInputAsync(CancellationTokenSource stop)
+    {
+        try
+        {
+            // A read of the console blocks its thread, even an asynchronous one. The pool has too few threads for that.
+            await Task.Factory.StartNew(
+                static () => Console.OpenStandardInput().CopyTo(Stream.Null), CancellationToken.None, TaskCreationOptions.LongRunning,
+                TaskScheduler.Default);
+            await stop.CancelAsync();
+        }
+        catch (ObjectDisposedException)
+        {
+            // It has stopped already.
+        }
+    }
+}

@@ -1,0 +1,66 @@
+using System.Net;
+using OrleansKv.Ring;
+
+namespace OrleansKv.Silo.Up;
+
+/// <summary>A node of <c>kv up</c>, running or not.</summary>
+/// <param name="name">Its name.</param>
+/// <param name="ports">Its ports.</param>
+/// <param name="joining">What it is configured with when the cluster did not begin with it.</param>
+internal sealed class UpNode(string name, NodePorts ports, RingMember? joining)
+{
+    public string Name => name;
+
+    public NodePorts Ports => ports;
+
+    public RingMember? Joining => joining;
+
+    /// <summary>The node while it runs; null when it does not.</summary>
+    public IRunningNode? Running { get; set; }
+
+    public bool IsRunning => Running is not null;
+
+    public bool IsPaused { get; set; }
+
+    /// <summary>Whether it is cut off, also while it does not run.</summary>
+    public bool IsCut { get; set; }
+
+    /// <summary>Whether client requests may enter through it.</summary>
+    public bool IsEntry { get; set; }
+
+    /// <summary>Where the front door reaches it.</summary>
+    public IPEndPoint Gateway => new(IPAddress.Loopback, ports.Gateway);
+
+    /// <summary>Makes it one that does not run; what ran is the caller's to end.</summary>
+    public IRunningNode Take()
+    {
+        var running = Running ?? throw new InvalidOperationException($"Node '{name}' is not running.");
+        (Running, IsEntry, IsPaused) = (null, false, false);
+        return running;
+    }
+}
+
+/// <summary>A node of <c>kv up</c> from its start to its end: in this process, or in one of its own.</summary>
+internal interface IRunningNode
+{
+    /// <summary>Completes when it has ended, or has to, without being told to: with the reason.</summary>
+    Task<NodeEnding> Ending { get; }
+
+    /// <summary>The ring that it goes by; null where this process cannot see it.</summary>
+    CurrentRing? Ring { get; }
+
+    /// <summary>Returns when client requests may enter through it.</summary>
+    Task AwaitReadyAsync();
+
+    /// <summary>Ends it in order.</summary>
+    /// <param name="cancellationToken">Ends the patience with it.</param>
+    Task StopAsync(CancellationToken cancellationToken);
+
+    /// <summary>Ends it as a crash would: nothing is handed over, closed or flushed, and nobody is told. Returns when it has let its ports and its directory go.</summary>
+    Task KillAsync();
+}
+
+/// <summary>Why a node has ended by itself.</summary>
+/// <param name="Reason">For people.</param>
+/// <param name="ComesBack">Whether a new start may help.</param>
+internal sealed record NodeEnding(string Reason, bool ComesBack);
