@@ -17,7 +17,7 @@ public sealed record GossipOptions
     /// <summary>The share of a round by which it comes early or late, at random. 0 to 0.5; default 0.1.</summary>
     public double Jitter { get; init; } = 0.1;
 
-    /// <summary>Names of initial members to contact whatever their status, so that partitions heal. Can be set only in C#.</summary>
+    /// <summary>Names of initial members to contact whatever their status, so that partitions heal.</summary>
     public ImmutableArray<string> Seeds { get; init; } = [];
 
     /// <summary>The probability that a round also contacts a seed. 0 to 1; default 0.05.</summary>

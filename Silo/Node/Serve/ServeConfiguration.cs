@@ -24,7 +24,7 @@ internal static class ServeConfiguration
     public static ServeSettings Read(IConfiguration configuration)
     {
         FrontDoorConfiguration.CheckSeedsAreOneText(configuration);
-        var settings = configuration.GetSection(Section).Get<ServeSettings>(static binder => binder.ErrorOnUnknownConfiguration = true) ?? new ServeSettings();
+        var settings = Bind(configuration.GetSection(Section));
         settings = settings with { Api = FrontDoorConfiguration.ReadApi(configuration) };
         if (settings.Clustering is { Kind: SiloClustering.Localhost, Seeds: not null })
             settings = settings with { Clustering = settings.Clustering with { Kind = SiloClustering.Seeds } };
@@ -36,6 +36,19 @@ internal static class ServeConfiguration
         settings.Api.Validate();
         NodeOptions(settings).Validate();
         return settings;
+    }
+
+    /// <summary>Reads the settings of a section without checking their values.</summary>
+    /// <exception cref="InvalidOperationException">A setting is not known, or not of its type; the message names it.</exception>
+    public static ServeSettings Bind(IConfiguration section)
+    {
+        // The binder throws when it adds to an immutable array, so it must not see the gossip seeds.
+        var seeds = section.GetSection("Gossip:Seeds").GetChildren().Select(static seed => seed.Value ?? "").ToList();
+        var others = section.AsEnumerable(makePathsRelative: true)
+            .Where(static each => each.Value is not null && !each.Key.StartsWith("Gossip:Seeds:", StringComparison.OrdinalIgnoreCase));
+        var source = seeds.Count == 0 ? section : new ConfigurationBuilder().AddInMemoryCollection(others).Build();
+        var settings = source.Get<ServeSettings>(static binder => binder.ErrorOnUnknownConfiguration = true) ?? new ServeSettings();
+        return seeds.Count == 0 ? settings : settings with { Gossip = settings.Gossip with { Seeds = [.. seeds] } };
     }
 
     /// <summary>The grains' settings.</summary>

@@ -31,7 +31,7 @@ internal static class UpVariables
         }
 
         if (!section.GetChildren().Any()) return settings;
-        var read = section.Get<ServeSettings>(static binder => binder.ErrorOnUnknownConfiguration = true)!;
+        var read = ServeConfiguration.Bind(section);
         var api = FrontDoorConfiguration.ReadApi(variables);
         if (section["Api:MaxValueBytes"] is null) api = api with { MaxValueBytes = read.Coordination.MaxValueBytes };
         read.ApplyTo(new KvNodeOptions { Members = UpCluster.Members(settings.Nodes) }).Validate();

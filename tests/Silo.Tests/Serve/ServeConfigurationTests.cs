@@ -22,6 +22,16 @@ public sealed class ServeConfigurationTests
     }
 
     [Fact]
+    public void Gossip_seeds_are_read_as_a_list_beside_the_other_settings()
+    {
+        var settings = ReadWith(("Gossip:Seeds:0", "node-3"), ("GOSSIP:seeds:1", "node-1"), ("Gossip:FanOut", "3"));
+        var gossip = ServeConfiguration.NodeOptions(settings).Gossip;
+        Assert.Equal(("node-3 node-1", 3), (string.Join(' ', gossip.Seeds), gossip.FanOut));
+        Assert.Contains("'node-9' is not a member", Refusal(("Gossip:Seeds:0", "node-9")));
+        Assert.Contains("Mistyped", Refusal(("Gossip:Seeds:0", "node-1"), ("Gossip:Mistyped", "1")));
+    }
+
+    [Fact]
     public void Seeds_select_their_kind_of_clustering()
     {
         var clustering = ReadWith(("Clustering:Seeds", "kv-1, 10.0.0.2:7,")).Clustering;

@@ -14,6 +14,13 @@ public sealed class UpVariablesTests
         Assert.Equal(2_000_000, larger.Configure!(new KvNodeOptions { Members = UpCluster.Members(3) }).Coordination.MaxValueBytes);
     }
 
+    [Fact]
+    public void Gossip_seeds_reach_the_nodes()
+    {
+        var options = Apply("Kv:Gossip:Seeds:0=node-2").Configure!(new KvNodeOptions { Members = UpCluster.Members(3) });
+        Assert.Equal("node-2", Assert.Single(options.Gossip.Seeds));
+    }
+
     [Theory]
     [InlineData("Kv:Store:Directory=s3cret", "Kv__Store__Directory")]
     [InlineData("Kv:Access:AdminKey=s3cret", "Kv__Access__AdminKey")]
