@@ -35,19 +35,7 @@ internal static class HealthCommand
             Description =
                 "The file with the certificate of the authority to trust with https; when left out, those that this machine trusts.",
             HelpName = "FILE",
-            CustomParser = static result =>
-            {
-                try
-                {
-                    AuthorityFile.Read(result.Tokens[0].Value, "--ca");
-                    return result.Tokens[0].Value;
-                }
-                catch (ArgumentException exception)
-                {
-                    result.AddError(exception.Message);
-                    return null;
-                }
-            },
+            CustomParser = static result => CheckAuthority(result.Tokens[0].Value, "--ca", result.AddError),
         };
         var command =
             new Command(Name, "Asks a health check of a running process. Ends with 0 when it passes, with 1 when not.") { url, authority };
@@ -55,5 +43,20 @@ internal static class HealthCommand
             (parsed, cancellationToken) =>
             HealthProbe.RunAsync(parsed.GetValue(url)!, Timeout, error, cancellationToken, parsed.GetValue(authority)));
         return command;
+    }
+
+    /// <summary>Checks the value of an option that names an authority's file. Returns null after a failure.</summary>
+    public static string? CheckAuthority(string file, string name, Action<string> fail)
+    {
+        try
+        {
+            AuthorityFile.Read(file, name);
+            return file;
+        }
+        catch (ArgumentException exception)
+        {
+            fail(exception.Message);
+            return null;
+        }
     }
 }

@@ -18,7 +18,7 @@ internal sealed class HealthEndpoints(
     private volatile bool _started;
 
     /// <summary>Passes from the cluster's first answer on.</summary>
-    public Task StartupAsync(HttpContext context) => _started ? AnswerOkAsync(context) : ReadyAsync(context);
+    public Task StartupAsync(HttpContext context) => _started ? AnswerAsync(context, Ok) : ReadyAsync(context);
 
     /// <summary>Passes while the cluster answers in time and the process is not stopping; without the clustering database it is degraded, and goes on.</summary>
     public async Task ReadyAsync(HttpContext context)
@@ -36,7 +36,7 @@ internal sealed class HealthEndpoints(
     }
 
     /// <summary>Passes while the process answers at all.</summary>
-    public Task LiveAsync(HttpContext context) => AnswerOkAsync(context);
+    public Task LiveAsync(HttpContext context) => AnswerAsync(context, Ok);
 
     /// <summary>Null when the cluster answers in time, else why it is not ready. One gateway that fails does not make a front door unready.</summary>
     private async Task<string?> AskClusterAsync(CancellationToken cancellationToken)
@@ -67,8 +67,6 @@ internal sealed class HealthEndpoints(
             return exception;
         }
     }
-
-    private static Task AnswerOkAsync(HttpContext context) => AnswerAsync(context, Ok);
 
     private static Task AnswerAsync(HttpContext context, HealthDocument document) => JsonText.WriteAsync(context, document, ApiJson.Default.HealthDocument);
 }

@@ -60,7 +60,7 @@ public static class KvApiEndpointRouteBuilderExtensions
         Map(AccessNeed.Nothing, "/health/ready", Get, health.ReadyAsync);
         Map(AccessNeed.Nothing, "/health/live", Get, health.LiveAsync);
 
-        Map(AccessNeed.AdministerCluster, "/metrics", Get, routes.ServiceProvider.GetRequiredService<MetricsEndpoint>().GetAsync);
+        Map(AccessNeed.AdministerCluster, "/metrics", Get, routes.ServiceProvider.GetRequiredService<MetricsCollector>().GetAsync);
 
         var keys = routes.ServiceProvider.GetRequiredService<KeyEndpoints>();
         MapAdmin("/v1/keys", Get, keys.ListAsync);

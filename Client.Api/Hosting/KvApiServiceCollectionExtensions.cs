@@ -94,7 +94,6 @@ public static class KvApiServiceCollectionExtensions
         services.AddHostedService<OpenDoorWarning>();
         services.TryAddSingleton<ClusteringState>();
         services.AddSingleton<HealthEndpoints>();
-        services.AddSingleton<MetricsEndpoint>();
         services.AddSingleton<MetricsCollector>();
         services.AddHostedService(provider => provider.GetRequiredService<MetricsCollector>());
         services.AddSingleton<KvDocument>();

@@ -10,9 +10,6 @@ internal sealed class ExpositionWriter(IBufferWriter<byte> output)
     /// <summary>The media type of the format.</summary>
     public const string MediaType = "text/plain; version=0.0.4; charset=utf-8";
 
-    /// <summary>No double is longer in decimal.</summary>
-    private const int MaxNumberLength = 32;
-
     /// <summary>Writes all instruments, which are in the order of their names; those of one name have one <c>TYPE</c>.</summary>
     public void Write(IEnumerable<InstrumentSeries> instruments)
     {
@@ -37,19 +34,9 @@ internal sealed class ExpositionWriter(IBufferWriter<byte> output)
 
     private void WriteHead(string name, string help, string type)
     {
-        if (help.Length > 0)
-        {
-            Write("# HELP ");
-            Write(name);
-            Write(" ");
-            Write(help.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal));
-            Write("\n");
-        }
-        Write("# TYPE ");
-        Write(name);
-        Write(" ");
-        Write(type);
-        Write("\n");
+        var escaped = help.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
+        if (help.Length > 0) Write($"# HELP {name} {escaped}\n");
+        Write($"# TYPE {name} {type}\n");
     }
 
     /// <summary>The count is that of the buckets, so that the two agree while measurements go on.</summary>
@@ -68,35 +55,12 @@ internal sealed class ExpositionWriter(IBufferWriter<byte> output)
 
     private void WriteSample(string name, string suffix, string labels, double? upperBound, double value)
     {
-        Write(name);
-        Write(suffix);
-        if (labels.Length > 0 || upperBound is not null)
-        {
-            Write("{");
-            Write(labels);
-            if (upperBound is { } bound)
-            {
-                Write(labels.Length > 0 ? ",le=\"" : "le=\"");
-                Write(bound);
-                Write("\"");
-            }
-            Write("}");
-        }
-        Write(" ");
-        Write(value);
-        Write("\n");
+        if (upperBound is { } bound) labels += $"{(labels.Length > 0 ? "," : "")}le=\"{TextOf(bound)}\"";
+        Write($"{name}{suffix}{(labels.Length > 0 ? $"{{{labels}}}" : "")} {TextOf(value)}\n");
     }
 
     private void Write(string text) => Encoding.UTF8.GetBytes(text, output);
 
-    private void Write(double number)
-    {
-        if (!double.IsFinite(number))
-        {
-            Write(double.IsNaN(number) ? "NaN" : number > 0 ? "+Inf" : "-Inf");
-            return;
-        }
-        number.TryFormat(output.GetSpan(MaxNumberLength), out var written, default, CultureInfo.InvariantCulture);
-        output.Advance(written);
-    }
+    private static string TextOf(double number) =>
+        !double.IsInfinity(number) ? number.ToString(CultureInfo.InvariantCulture) : number > 0 ? "+Inf" : "-Inf";
 }

@@ -24,19 +24,12 @@ internal readonly record struct Label(string Name, string Key, string Value)
     /// </summary>
     public static string Join(IEnumerable<Label> labels)
     {
-        var text = new StringBuilder();
         var groups = labels.Where(label => label.Value.Length > 0).Distinct()
             .OrderBy(label => label.Name, StringComparer.Ordinal)
             .ThenBy(label => label.Key, StringComparer.Ordinal)
             .ThenBy(label => label.Value, StringComparer.Ordinal)
             .GroupBy(label => label.Name);
-        foreach (var group in groups)
-        {
-            if (text.Length > 0)
-                text.Append(',');
-            text.Append(group.Key).Append("=\"").Append(Escape(string.Join(';', group.Select(label => label.Value)))).Append('"');
-        }
-        return text.ToString();
+        return string.Join(',', groups.Select(group => $"{group.Key}=\"{Escape(string.Join(';', group.Select(label => label.Value)))}\""));
     }
 
     private static string Escape(string value) => value
@@ -46,10 +39,7 @@ internal readonly record struct Label(string Name, string Key, string Value)
 
     private static string TextOf(object? value) => value switch
     {
-        null => "",
-        string text => text,
         bool isTrue => isTrue ? "true" : "false",
-        IFormattable formattable => formattable.ToString(null, CultureInfo.InvariantCulture),
-        _ => value.ToString() ?? "",
+        _ => Convert.ToString(value, CultureInfo.InvariantCulture) ?? "",
     };
 }

@@ -50,6 +50,16 @@ internal sealed class MetricsCollector : IHostedService, IDisposable
     /// <inheritdoc/>
     public void Dispose() => _listener.Dispose();
 
+    /// <summary>All metrics, in Prometheus' text exposition format.</summary>
+    public async Task GetAsync(HttpContext context)
+    {
+        var body = await CollectAsync(context.RequestAborted);
+        context.Response.Headers.ContentType = ExpositionWriter.MediaType;
+        context.Response.Headers.CacheControl = "no-store";
+        context.Response.ContentLength = body.Length;
+        await context.Response.BodyWriter.WriteAsync(body, CancellationToken.None);
+    }
+
     /// <summary>All metrics as of now, in Prometheus' text exposition format; one scrape at a time.</summary>
     public async Task<ReadOnlyMemory<byte>> CollectAsync(CancellationToken cancellationToken)
     {

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 
 namespace OrleansKv.Client.Api.Metrics;
 
@@ -72,7 +73,8 @@ internal static class PrometheusNames
     /// <summary>A UCUM unit in words, without its annotations: <c>By/s</c> is <c>bytes_per_second</c>, <c>{request}</c> nothing.</summary>
     private static string OfUnit(string unit)
     {
-        var bare = WithoutAnnotations(unit);
+        // What stands in braces is an annotation, not a unit.
+        var bare = Regex.Replace(unit, "{[^}]*}", "");
         var slash = bare.IndexOf('/', StringComparison.Ordinal);
         if (slash < 0)
             return Word(bare, Units);
@@ -85,27 +87,10 @@ internal static class PrometheusNames
     private static string Word(string unit, Dictionary<string, string> words) =>
         words.TryGetValue(unit, out var word) ? word : Sanitize(unit, allowColon: false).Trim('_');
 
-    private static string WithoutAnnotations(string unit)
-    {
-        while (unit.IndexOf('{', StringComparison.Ordinal) is >= 0 and var open && unit.IndexOf('}', open) is >= 0 and var close)
-            unit = unit.Remove(open, close - open + 1);
-        return unit;
-    }
-
     /// <summary>What a name may not hold becomes an underscore, runs of which become one; one is put before a leading digit.</summary>
     private static string Sanitize(string name, bool allowColon)
     {
-        var text = new StringBuilder(name.Length + 1);
-        foreach (var character in name)
-        {
-            var isValid = char.IsAsciiLetterOrDigit(character) || (allowColon && character == ':');
-            if (text.Length == 0 && char.IsAsciiDigit(character))
-                text.Append('_');
-            if (isValid)
-                text.Append(character);
-            else if (text.Length == 0 || text[^1] != '_')
-                text.Append('_');
-        }
-        return text.Length == 0 ? "_" : text.ToString();
+        var text = Regex.Replace(name, allowColon ? "[^A-Za-z0-9:]+" : "[^A-Za-z0-9]+", "_");
+        return text.Length == 0 || char.IsAsciiDigit(text[0]) ? $"_{text}" : text;
     }
 }

@@ -2,20 +2,19 @@ using Microsoft.OpenApi;
 using OrleansKv.Client.Api.Access.Keys;
 using OrleansKv.Client.Api.Problems;
 using static OrleansKv.Client.Api.OpenApi.DocumentSchemas;
+using static OrleansKv.Client.Api.OpenApi.OperationBuilder;
 
 namespace OrleansKv.Client.Api.OpenApi;
 
 /// <summary>Describes the routes of access keys, and of the keys that are requested most.</summary>
 internal static class AccessPaths
 {
-    private static readonly ProblemKind[] Always =
-        [ProblemKind.InvalidArgument, ProblemKind.Internal, ProblemKind.Overloaded, ProblemKind.ClusterUnavailable];
     private static readonly ProblemKind[] Quorum = [.. Always, ProblemKind.QuorumNotMet, ProblemKind.DeadlineExceeded];
 
     /// <summary>The paths.</summary>
     public static IEnumerable<(string Path, OpenApiPathItem Item)> All(OperationBuilder operations, ApiOptions options) =>
     [
-        ("/v1/keys", OperationBuilder.Path(
+        ("/v1/keys", Path(
             (HttpMethod.Get, operations.Operation(
                 "getAccessKeys",
                 "The access keys that were not withdrawn.",
@@ -23,18 +22,18 @@ internal static class AccessPaths
                 [(200, operations.Json("The keys.", "AccessKeys"))],
                 Quorum)),
             (HttpMethod.Post, Add(operations, options)))),
-        ("/v1/keys/{id}", OperationBuilder.Path((HttpMethod.Delete, operations.Operation(
+        ("/v1/keys/{id}", Path((HttpMethod.Delete, operations.Operation(
             "withdrawAccessKey",
             "Withdraws an access key for good.",
-            [OperationBuilder.InPath("id", "The key's id.", maxLength: 64)],
-            [(204, OperationBuilder.Bare("It is not taken any more."))],
+            [InPath("id", "The key's id.", maxLength: 64)],
+            [(204, Bare("It is not taken any more."))],
             [.. Quorum, ProblemKind.StoreFull, ProblemKind.AccessKeyNotFound, ProblemKind.AccessKeyRefused])))),
-        ("/v1/cluster/hot", OperationBuilder.Path((HttpMethod.Get, operations.Operation(
+        ("/v1/cluster/hot", Path((HttpMethod.Get, operations.Operation(
             "getHotKeys",
             "Counts for some seconds which keys are requested most at this front door.",
             [
-                OperationBuilder.InQuery("seconds", Whole("How long is counted: 1 to 60; 10 when left out.")),
-                OperationBuilder.InQuery("limit", Whole("The most keys: 1 to 100; 20 when left out.")),
+                InQuery("seconds", Whole("How long is counted: 1 to 60; 10 when left out.")),
+                InQuery("limit", Whole("The most keys: 1 to 100; 20 when left out.")),
             ],
             [(200, operations.Json("The keys.", "HotKeys"))],
             ProblemKind.InvalidArgument, ProblemKind.Overloaded)))),
@@ -61,7 +60,7 @@ internal static class AccessPaths
     private static OpenApiOperation Add(OperationBuilder operations, ApiOptions options)
     {
         var created = operations.Json("The key, with its text, which is shown this once.", "AccessKey");
-        created.Headers = OperationBuilder.Bare("", ("Location", "The key's path.")).Headers;
+        created.Headers = Bare("", ("Location", "The key's path.")).Headers;
         var add = operations.Operation(
             "addAccessKey",
             "Makes an access key. Since the first one, everybody needs a key.",
@@ -71,12 +70,7 @@ internal static class AccessPaths
                 .. Quorum, ProblemKind.RequestTimeout, ProblemKind.AccessKeyRefused, ProblemKind.ValueTooLarge,
                 ProblemKind.UnsupportedMediaType, ProblemKind.StoreFull,
             ]);
-        add.RequestBody = new OpenApiRequestBody
-        {
-            Required = true,
-            Description = $"At most {options.MaxDocumentBytes} bytes.",
-            Content = new Dictionary<string, OpenApiMediaType> { ["application/json"] = operations.MediaType("NewAccessKey") },
-        };
+        add.RequestBody = operations.JsonBody("NewAccessKey", options.MaxDocumentBytes);
         return add;
     }
 

@@ -76,9 +76,7 @@ internal static class ObjectPaths
             "Writes a value.",
             [
                 .. Key(),
-                OperationBuilder.InQuery("w", DocumentSchemas.Quorum("Replicas to wait for; the bucket's when left out.")),
-                Timeout(),
-                Sloppy(),
+                .. WriteQuery(),
                 OperationBuilder.InQuery("ttl", DocumentSchemas.Ttl("How long the value lives; the bucket's ttl when left out; none: for ever.", pattern: "^(none|[0-9]{1,9}(ms|s|m|h|d))$")),
                 OperationBuilder.InHeader(HeaderNames.Context,
                     "The context of the read whose versions this write replaces; without it the write is concurrent with all."),
@@ -109,9 +107,7 @@ internal static class ObjectPaths
             "Carries out an operation on a value that merges by itself: a counter, a register, a set or a map.",
             [
                 .. Key(),
-                OperationBuilder.InQuery("w", DocumentSchemas.Quorum("Replicas to wait for; the bucket's when left out.")),
-                Timeout(),
-                Sloppy(),
+                .. WriteQuery(),
                 OperationBuilder.InQuery(
                     "value", DocumentSchemas.Choice("Whether to answer with the value that it led to.", "true", "false")),
                 OperationBuilder.InHeader(
@@ -121,12 +117,7 @@ internal static class ObjectPaths
             ProblemKind.InvalidArgument, ProblemKind.RequestTimeout, ProblemKind.ValueTooLarge, ProblemKind.UnsupportedMediaType,
             ProblemKind.Internal, ProblemKind.PartlyDone, ProblemKind.QuorumNotMet, ProblemKind.Overloaded, ProblemKind.ClusterUnavailable,
             ProblemKind.DeadlineExceeded, ProblemKind.StoreFull);
-        update.RequestBody = new OpenApiRequestBody
-        {
-            Required = true,
-            Description = string.Create(CultureInfo.InvariantCulture, $"At most {options.MaxValueBytes} bytes."),
-            Content = new Dictionary<string, OpenApiMediaType> { ["application/json"] = operations.MediaType("Operation") },
-        };
+        update.RequestBody = operations.JsonBody("Operation", options.MaxValueBytes);
         return update;
     }
 
@@ -135,9 +126,7 @@ internal static class ObjectPaths
         "Deletes a key.",
         [
             .. Key(),
-            OperationBuilder.InQuery("w", DocumentSchemas.Quorum("Replicas to wait for; the bucket's when left out.")),
-            Timeout(),
-            Sloppy(),
+            .. WriteQuery(),
             OperationBuilder.InHeader(HeaderNames.Context, "The context of the read whose versions are to go; without it, all that a quorum knows."),
             OperationBuilder.InHeader("If-Match", "Entity tags, or *: delete when one of them is the present one."),
         ],
@@ -151,9 +140,7 @@ internal static class ObjectPaths
         [
             .. Key(),
             OperationBuilder.InQuery("ttl", DocumentSchemas.Ttl("How long the value is to live from now on, at least; none: for ever. It must be given.", pattern: "^(none|[0-9]{1,9}(ms|s|m|h|d))$")),
-            OperationBuilder.InQuery("w", DocumentSchemas.Quorum("Replicas to wait for; the bucket's when left out.")),
-            Timeout(),
-            Sloppy(),
+            .. WriteQuery(),
         ],
         [(204, OperationBuilder.Bare("The value lives so long.", Context, ETag, RingVersion))],
         ProblemKind.InvalidArgument, ProblemKind.KeyNotFound,
@@ -167,4 +154,7 @@ internal static class ObjectPaths
     });
 
     private static OpenApiParameter Sloppy() => OperationBuilder.InQuery("sloppy", DocumentSchemas.Choice("Whether fallbacks may take the place of home replicas that cannot be reached; true unless the bucket is strong.", "true", "false"));
+
+    private static OpenApiParameter[] WriteQuery() =>
+        [OperationBuilder.InQuery("w", DocumentSchemas.Quorum("Replicas to wait for; the bucket's when left out.")), Timeout(), Sloppy()];
 }

@@ -7,6 +7,10 @@ namespace OrleansKv.Client.Api.OpenApi;
 /// <summary>Makes the parts that operations have in common.</summary>
 internal sealed class OperationBuilder(OpenApiDocument document)
 {
+    /// <summary>The problems that every request to the cluster can have.</summary>
+    public static readonly ProblemKind[] Always =
+        [ProblemKind.InvalidArgument, ProblemKind.Internal, ProblemKind.Overloaded, ProblemKind.ClusterUnavailable];
+
     /// <summary>An operation with the problems that it may answer; those of one status share a response.</summary>
     public OpenApiOperation Operation(
         string id,
@@ -30,13 +34,8 @@ internal sealed class OperationBuilder(OpenApiDocument document)
     }
 
     /// <summary>A path with its operations.</summary>
-    public static OpenApiPathItem Path(params (HttpMethod Method, OpenApiOperation Operation)[] operations)
-    {
-        var item = new OpenApiPathItem();
-        foreach (var (method, operation) in operations)
-            item.AddOperation(method, operation);
-        return item;
-    }
+    public static OpenApiPathItem Path(params (HttpMethod Method, OpenApiOperation Operation)[] operations) =>
+        new() { Operations = operations.ToDictionary() };
 
     /// <summary>A part of the path.</summary>
     public static OpenApiParameter InPath(string name, string description, int maxLength) => new()
@@ -72,6 +71,14 @@ internal sealed class OperationBuilder(OpenApiDocument document)
     public OpenApiResponse Json(string description, string schema) => new()
     {
         Description = description,
+        Content = new Dictionary<string, OpenApiMediaType> { ["application/json"] = MediaType(schema) },
+    };
+
+    /// <summary>A request body with a JSON document.</summary>
+    public OpenApiRequestBody JsonBody(string schema, int maxBytes) => new()
+    {
+        Required = true,
+        Description = $"At most {maxBytes} bytes.",
         Content = new Dictionary<string, OpenApiMediaType> { ["application/json"] = MediaType(schema) },
     };
 

@@ -28,7 +28,7 @@ internal static class PlanSchemas
         {
             Type = JsonSchemaType.Integer,
             Minimum = "1",
-            Maximum = Digits(PlanReader.MaxWeight),
+            Maximum = $"{PlanReader.MaxWeight}",
             Description = "With weight, which demands it, join and replace: the node's weight. Left out: the one that it is configured with, or the replaced node's.",
         };
         schema.Properties["zone"] = Name("With join and replace: the zone of the node that comes. Left out: the one that it is configured with.");
@@ -84,6 +84,4 @@ internal static class PlanSchemas
         (schema.MinLength, schema.MaxLength) = (1, PlanReader.MaxNameLength);
         return schema;
     }
-
-    private static string Digits(int number) => number.ToString(System.Globalization.CultureInfo.InvariantCulture);
 }

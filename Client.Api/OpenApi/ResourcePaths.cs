@@ -22,8 +22,10 @@ internal static class ResourcePaths
         ("/health/startup", Health(operations, "getStartup", "Passes from the cluster's first answer on.", ProblemKind.Internal, ProblemKind.ClusterUnavailable)),
         ("/health/ready", Health(operations, "getReadiness", "Passes while the cluster answers.", ProblemKind.Internal, ProblemKind.ClusterUnavailable)),
         ("/health/live", Health(operations, "getLiveness", "Passes while the process answers.")),
-        ("/metrics", Metrics()),
-        ("/openapi/v1.json", Document()),
+        ("/metrics", Plain(
+            "getMetrics", "The process's metrics.", "Prometheus' text exposition format, version 0.0.4.", "text/plain",
+            JsonSchemaType.String)),
+        ("/openapi/v1.json", Plain("getDocument", "This document.", "This document.", "application/json", JsonSchemaType.Object)),
     ];
 
     private static OpenApiPathItem Get(OperationBuilder operations, string id, string summary, string schema) =>
@@ -49,46 +51,14 @@ internal static class ResourcePaths
             [(200, operations.Json("The properties now in force.", "Bucket"))],
             ProblemKind.InvalidArgument, ProblemKind.RequestTimeout, ProblemKind.BucketInUse, ProblemKind.ValueTooLarge, ProblemKind.UnsupportedMediaType,
             ProblemKind.QuorumNotMet, ProblemKind.Overloaded, ProblemKind.Internal, ProblemKind.ClusterUnavailable, ProblemKind.DeadlineExceeded, ProblemKind.StoreFull);
-        put.RequestBody = new OpenApiRequestBody
-        {
-            Required = true,
-            Description = $"At most {options.MaxDocumentBytes} bytes.",
-            Content = new Dictionary<string, OpenApiMediaType> { ["application/json"] = operations.MediaType("BucketChange") },
-        };
+        put.RequestBody = operations.JsonBody("BucketChange", options.MaxDocumentBytes);
         return put;
     }
 
-    private static OpenApiPathItem Metrics() => OperationBuilder.Path((HttpMethod.Get, new OpenApiOperation
+    private static OpenApiPathItem Plain(string id, string summary, string answer, string mediaType, JsonSchemaType type)
     {
-        OperationId = "getMetrics",
-        Summary = "The process's metrics.",
-        Responses = new OpenApiResponses
-        {
-            ["200"] = new OpenApiResponse
-            {
-                Description = "Prometheus' text exposition format, version 0.0.4.",
-                Content = new Dictionary<string, OpenApiMediaType>
-                {
-                    ["text/plain"] = new OpenApiMediaType { Schema = new OpenApiSchema { Type = JsonSchemaType.String } },
-                },
-            },
-        },
-    }));
-
-    private static OpenApiPathItem Document() => OperationBuilder.Path((HttpMethod.Get, new OpenApiOperation
-    {
-        OperationId = "getDocument",
-        Summary = "This document.",
-        Responses = new OpenApiResponses
-        {
-            ["200"] = new OpenApiResponse
-            {
-                Description = "This document.",
-                Content = new Dictionary<string, OpenApiMediaType>
-                {
-                    ["application/json"] = new OpenApiMediaType { Schema = new OpenApiSchema { Type = JsonSchemaType.Object } },
-                },
-            },
-        },
-    }));
+        var content = new Dictionary<string, OpenApiMediaType> { [mediaType] = new() { Schema = new OpenApiSchema { Type = type } } };
+        var responses = new OpenApiResponses { ["200"] = new OpenApiResponse { Description = answer, Content = content } };
+        return OperationBuilder.Path((HttpMethod.Get, new OpenApiOperation { OperationId = id, Summary = summary, Responses = responses }));
+    }
 }

@@ -3,17 +3,11 @@ namespace OrleansKv.Client.Api.Routing;
 /// <summary>The endpoints that are chosen by the raw request target, found once among the mapped ones.</summary>
 internal sealed class RawEndpoints
 {
-    private readonly Dictionary<string, Endpoint>[] _byMethod;
-    private readonly string[] _allowed;
+    private readonly Dictionary<string, Endpoint>[] _byMethod =
+        Array.ConvertAll(Enum.GetValues<RawRoute>(), static _ => new Dictionary<string, Endpoint>(StringComparer.Ordinal));
 
     public RawEndpoints(IEnumerable<Endpoint> endpoints)
     {
-        var routes = Enum.GetValues<RawRoute>().Length;
-        _byMethod = new Dictionary<string, Endpoint>[routes];
-        _allowed = new string[routes];
-        for (var route = 0; route < routes; route++)
-            _byMethod[route] = new(StringComparer.Ordinal);
-
         foreach (var endpoint in endpoints)
         {
             if (endpoint.Metadata.GetMetadata<RawRouteMetadata>() is not { } raw)
@@ -21,9 +15,6 @@ internal sealed class RawEndpoints
             foreach (var method in endpoint.Metadata.GetRequiredMetadata<HttpMethodMetadata>().HttpMethods)
                 _byMethod[(int)raw.Route][method] = endpoint;
         }
-
-        for (var route = 0; route < routes; route++)
-            _allowed[route] = string.Join(", ", _byMethod[route].Keys.Order(StringComparer.Ordinal));
     }
 
     /// <summary>False when no endpoint of the route is mapped.</summary>
@@ -33,7 +24,7 @@ internal sealed class RawEndpoints
     public Endpoint? Find(RawRoute route, string method) => _byMethod[(int)route].GetValueOrDefault(method);
 
     /// <summary>What <c>Allow</c> says for a route.</summary>
-    public string Allowed(RawRoute route) => _allowed[(int)route];
+    public string Allowed(RawRoute route) => string.Join(", ", _byMethod[(int)route].Keys.Order(StringComparer.Ordinal));
 }
 
 /// <summary>The routes whose names of buckets and keys are read from the request target as it was sent.</summary>

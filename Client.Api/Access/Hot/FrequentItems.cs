@@ -24,7 +24,7 @@ internal sealed class FrequentItems<T>(int capacity) where T : notnull
                 place = _places.Count;
                 if (place == capacity)
                 {
-                    place = Least();
+                    place = Array.IndexOf(_counts, _counts.Min());
                     _places.Remove(_items[place]);
                     _errors[place] = _counts[place];
                 }
@@ -43,16 +43,5 @@ internal sealed class FrequentItems<T>(int capacity) where T : notnull
             return [.. _places.Values.Select(place => (_items[place], Most: _counts[place], _counts[place] - _errors[place]))
                 .OrderByDescending(static entry => entry.Most).Take(count)];
         }
-    }
-
-    private int Least()
-    {
-        var least = 0;
-        for (var place = 1; place < capacity; place++)
-        {
-            if (_counts[place] < _counts[least])
-                least = place;
-        }
-        return least;
     }
 }

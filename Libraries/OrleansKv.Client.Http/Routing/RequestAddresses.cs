@@ -9,7 +9,7 @@ namespace OrleansKv.Client.Routing;
 /// </summary>
 internal sealed class RequestAddresses
 {
-    private readonly List<string> _addresses = [];
+    private readonly List<string> _addresses;
     private int _next;
 
     /// <param name="transport">The way to the cluster.</param>
@@ -18,25 +18,9 @@ internal sealed class RequestAddresses
     /// <param name="unreachable">What did not answer lately.</param>
     public RequestAddresses(IKvTransport transport, ImmutableArray<string> homes, uint turn, UnreachableAddresses unreachable)
     {
-        foreach (var node in homes)
-        {
-            if (transport.AddressOf(node) is { } address && !_addresses.Contains(address))
-                _addresses.Add(address);
-        }
         var endpoints = transport.Endpoints;
-        for (var i = 0; i < endpoints.Length; i++)
-        {
-            var address = endpoints[(int)((turn + i) % endpoints.Length)];
-            if (!_addresses.Contains(address))
-                _addresses.Add(address);
-        }
-
-        // A stable order, and mostly nothing to do.
-        var silent = _addresses.FindAll(unreachable.Contains);
-        if (silent.Count == 0)
-            return;
-        _addresses.RemoveAll(silent.Contains);
-        _addresses.AddRange(silent);
+        var inTurn = Enumerable.Range(0, endpoints.Length).Select(i => endpoints[(int)((turn + i) % endpoints.Length)]);
+        _addresses = [.. homes.Select(transport.AddressOf).OfType<string>().Union(inTurn).OrderBy(unreachable.Contains)];
     }
 
     /// <summary>True while there is an address that this call has not tried.</summary>

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using OrleansKv.Security;
 using OrleansKv.Silo.Data.Access;
+using static OrleansKv.Client.Api.Health.HealthCommand;
 
 namespace OrleansKv.Silo.Data;
 
@@ -93,21 +94,7 @@ internal static class AuthorityOption
         HelpName = "FILE",
         Recursive = true,
         DefaultValueFactory = static result =>
-            Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } file ? Check(file, Variable, result.AddError) : null,
-        CustomParser = static result => Check(result.Tokens[0].Value, "--ca", result.AddError),
+            Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } file ? CheckAuthority(file, Variable, result.AddError) : null,
+        CustomParser = static result => CheckAuthority(result.Tokens[0].Value, "--ca", result.AddError),
     };
-
-    private static string? Check(string file, string name, Action<string> fail)
-    {
-        try
-        {
-            AuthorityFile.Read(file, name);
-            return file;
-        }
-        catch (ArgumentException exception)
-        {
-            fail(exception.Message);
-            return null;
-        }
-    }
 }
