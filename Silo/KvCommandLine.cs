@@ -34,9 +34,9 @@ internal static class KvCommandLine
         root.Subcommands.Add(BackupCommand.Create(output, error));
         root.Subcommands.Add(RestoreCommand.Create(output, error));
         root.Subcommands.Add(PlanCommand.Create(output));
-        root.Subcommands.Add(CertsCommand.Create(output, error));
+        root.Subcommands.Add(CertsCommand.Create(output));
         root.Subcommands.Add(HealthCommand.Create(error));
-        foreach (var command in DataCommands.Create(console ?? DataConsole.OfProcess())) root.Subcommands.Add(command);
+        foreach (var command in DataCommand.All(console ?? DataConsole.OfProcess())) root.Subcommands.Add(command);
         return root;
     }
 

@@ -127,7 +127,7 @@ internal sealed class AddressWire
             (_stream, _request, _overdue) = (new NetworkStream(socket, ownsSocket: true), request, overdue);
             (LocalEndPoint, RemoteEndPoint) = (socket.LocalEndPoint, socket.RemoteEndPoint);
             Items[ClusterTls.GivenUp] = overdue;
-            Transport = new Ends(PipeReader.Create(_stream), PipeWriter.Create(_stream));
+            Transport = new DuplexPipe(PipeReader.Create(_stream), PipeWriter.Create(_stream));
         }
 
         public AddressMessage? Reply { get; private set; }
@@ -140,6 +140,4 @@ internal sealed class AddressWire
 
         public override void Abort(ConnectionAbortedException abortReason) => _stream.Dispose();
     }
-
-    private sealed record Ends(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }

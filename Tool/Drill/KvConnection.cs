@@ -66,11 +66,8 @@ internal sealed class KvConnection(HttpClient http, bool isStrict = false)
         }
     }
 
-    private static List<string> Siblings(string body)
-    {
-        using var document = JsonDocument.Parse(body);
-        return [.. document.RootElement.GetProperty("siblings").EnumerateArray().Select(static sibling => Encoding.UTF8.GetString(sibling.GetProperty("value").GetBytesFromBase64()))];
-    }
+    private static List<string> Siblings(string body) => [.. JsonElement.Parse(body).GetProperty("siblings").EnumerateArray()
+        .Select(static sibling => Encoding.UTF8.GetString(sibling.GetProperty("value").GetBytesFromBase64()))];
 }
 
 /// <summary>The answer to a put or a get.</summary>

@@ -7,11 +7,10 @@ internal sealed class LatencyHistogram
     private static readonly TimeSpan Least = TimeSpan.FromMicroseconds(10);
 
     private readonly long[] _counts = new long[800];
-    private long _count;
     private long _maxTicks;
 
     /// <summary>How many were recorded.</summary>
-    public long Count => Interlocked.Read(ref _count);
+    public long Count => _counts.Sum();
 
     /// <summary>The longest.</summary>
     public TimeSpan Max => new(Interlocked.Read(ref _maxTicks));
@@ -21,7 +20,6 @@ internal sealed class LatencyHistogram
     {
         var bucket = latency <= Least ? 0 : Math.Min(_counts.Length - 1, (int)Math.Ceiling(Math.Log(latency / Least, Growth)));
         Interlocked.Increment(ref _counts[bucket]);
-        Interlocked.Increment(ref _count);
         var max = Interlocked.Read(ref _maxTicks);
         while (latency.Ticks > max && Interlocked.CompareExchange(ref _maxTicks, latency.Ticks, max) is var seen && seen != max) max = seen;
     }
@@ -34,10 +32,8 @@ internal sealed class LatencyHistogram
         for (var bucket = 0; bucket < _counts.Length; bucket++)
         {
             rank -= Interlocked.Read(ref _counts[bucket]);
-            if (rank <= 0) return Min(Least * Math.Pow(Growth, bucket), Max);
+            if (rank <= 0) return TimeSpan.FromTicks(Math.Min((Least * Math.Pow(Growth, bucket)).Ticks, Max.Ticks));
         }
         return Max;
     }
-
-    private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
 }

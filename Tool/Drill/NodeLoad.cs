@@ -27,10 +27,7 @@ internal static class LoadsReader
 
     /// <summary>Reads the members of an answer of <c>/v1/cluster/ring</c>.</summary>
     public static IReadOnlyList<NodeLoad> Read(JsonElement ring) =>
-    [
-        .. ring.GetProperty("members").EnumerateArray().Select(static member => new NodeLoad(
-            member.GetProperty("node").GetString()!, member.GetProperty("homeReplicas").GetInt32(), member.GetProperty("fairShare").GetDouble())),
-    ];
+        ring.GetProperty("members").Deserialize<NodeLoad[]>(JsonSerializerOptions.Web)!;
 
     /// <summary>Reads the bytes that exchanges have moved so far from an answer of <c>/metrics</c>; 0 when there was none yet.</summary>
     public static long MovedBytes(string metrics) =>

@@ -11,7 +11,6 @@ internal sealed class StepFigures(string name)
     private readonly ConcurrentDictionary<string, (long Count, string Example)> _errors = new(StringComparer.Ordinal);
     private long _sentAgain;
     private long _staleReads;
-    private long _errorCount;
 
     public string Name => name;
 
@@ -20,7 +19,7 @@ internal sealed class StepFigures(string name)
     /// <summary>Latencies of all requests, failed ones too, from the first attempt to the answer.</summary>
     public LatencyHistogram Latencies { get; } = new();
 
-    public long ErrorCount => Interlocked.Read(ref _errorCount);
+    public long ErrorCount => _errors.Values.Sum(static error => error.Count);
 
     /// <summary>Requests that entered through a node that went away, and were sent again.</summary>
     public long SentAgain => Interlocked.Read(ref _sentAgain);
@@ -44,11 +43,8 @@ internal sealed class StepFigures(string name)
         if (answer.Error is { } error) Record(error);
     }
 
-    public void Record(KvError error)
-    {
-        Interlocked.Increment(ref _errorCount);
-        _errors.AddOrUpdate(error.Kind, static (_, detail) => (1, detail), static (_, known, _) => (known.Count + 1, known.Example), error.Detail);
-    }
+    public void Record(KvError error) =>
+        _errors.AddOrUpdate(error.Kind, (1, error.Detail), static (_, known) => (known.Count + 1, known.Example));
 
     public void RecordStaleRead() => Interlocked.Increment(ref _staleReads);
 }

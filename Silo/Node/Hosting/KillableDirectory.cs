@@ -28,16 +28,9 @@ internal sealed class KillableDirectory(IStoreDirectory directory) : IStoreDirec
 
     public ValueTask RunAsync(Func<ValueTask> work) => directory.RunAsync(work);
 
-    private IStoreDirectory Alive()
-    {
-        ThrowIfKilled();
-        return directory;
-    }
+    private IStoreDirectory Alive() => Alive(directory);
 
-    private void ThrowIfKilled()
-    {
-        if (_isKilled) throw new IOException("The node was killed.");
-    }
+    private T Alive<T>(T target) => _isKilled ? throw new IOException("The node was killed.") : target;
 
     private sealed class KillableFile(KillableDirectory owner, IStoreFile file) : IStoreFile
     {
@@ -59,10 +52,6 @@ internal sealed class KillableDirectory(IStoreDirectory directory) : IStoreDirec
 
         public ValueTask DisposeAsync() => file.DisposeAsync();
 
-        private IStoreFile Alive()
-        {
-            owner.ThrowIfKilled();
-            return file;
-        }
+        private IStoreFile Alive() => owner.Alive(file);
     }
 }

@@ -19,15 +19,8 @@ internal static class NodeReadiness
         var (ring, states) = (services.GetRequiredService<CurrentRing>(), services.GetRequiredService<IMemberStates>());
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         patience.CancelAfter(Patience);
-        using var check = new PeriodicTimer(CheckInterval);
-        try
-        {
-            while (!SeesMajority()) await check.WaitForNextTickAsync(patience.Token);
-        }
-        catch (OperationCanceledException)
-        {
-            // Let in all the same.
-        }
+        while (!SeesMajority() && !patience.IsCancellationRequested)
+            await Task.Delay(CheckInterval, patience.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         bool SeesMajority()
         {

@@ -33,7 +33,7 @@ internal sealed class SeverableNetwork
     {
         var outside = connection.Transport;
         var (incoming, outgoing) = (new Pipe(), new Pipe());
-        connection.Transport = new Ends(incoming.Reader, outgoing.Writer);
+        connection.Transport = new DuplexPipe(incoming.Reader, outgoing.Writer);
         _ = CopyAsync(outside.Input, incoming.Writer);
         _ = CopyAsync(outgoing.Reader, outside.Output);
         return next(connection);
@@ -62,6 +62,4 @@ internal sealed class SeverableNetwork
             await from.CompleteAsync();
         }
     }
-
-    private sealed record Ends(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }

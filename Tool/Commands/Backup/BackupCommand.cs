@@ -116,7 +116,7 @@ internal static class BackupCommand
         manifest.Write(target);
 
         var bytes = PlanText.Bytes(manifest.Nodes.Sum(static node => node.Bytes));
-        progress.End($"Backed up {copies.Count} nodes, {bytes}, in {Seconds(watch.Elapsed)} to {target.FullName}");
+        progress.Say($"Backed up {copies.Count} nodes, {bytes}, in {Seconds(watch.Elapsed)} to {target.FullName}");
         if (cluster is null)
             await output.WriteLineAsync($"No cluster that uses this data answers on {door.Place}: its settings are not in the backup.");
         if (apart < MostApart) return;

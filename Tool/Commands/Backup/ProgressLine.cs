@@ -47,8 +47,5 @@ internal sealed class ProgressLine(TextWriter output, bool isTerminal, TimeProvi
         }
     }
 
-    /// <summary>Says how it ended.</summary>
-    public void End(string text) => Say(text);
-
     private bool IsDue() => (isTerminal && _width == 0) || _time.GetElapsedTime(Volatile.Read(ref _since)) >= (isTerminal ? Interval : PlainInterval);
 }

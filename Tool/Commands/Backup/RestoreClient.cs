@@ -9,12 +9,6 @@ namespace OrleansKv.Silo.Backup;
 /// <summary>Sends records to a cluster, no faster than it takes them.</summary>
 internal sealed class RestoreClient(Door door) : IDisposable
 {
-    private static readonly TimeSpan FirstWait = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(5);
-
-    /// <summary>So long the same records are sent again before it gives up: a node that was restarted is back by then.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
-
     private readonly HttpClient _http = door.Connect();
 
     /// <summary>Sees whether there is a cluster.</summary>
@@ -32,16 +26,16 @@ internal sealed class RestoreClient(Door door) : IDisposable
     public async Task SendAsync(byte[] records, CancellationToken cancellationToken)
     {
         var since = Stopwatch.StartNew();
-        for (var wait = FirstWait; ; wait = TimeSpan.FromTicks(Math.Min(2 * wait.Ticks, LongestWait.Ticks)))
+        for (var wait = Patience.FirstWait; ; wait = Patience.After(wait))
         {
             if (await TryAsync(HttpMethod.Post, "v1/cluster/restore", records, cancellationToken) is not { } failure) return;
             if (!failure.IsPassing) throw new CommandException($"The cluster refuses what the backup has: {failure.Reason}");
             // A cluster that limits its clients is slow, not broken.
             if (failure.IsRateLimit) since.Restart();
-            if (since.Elapsed > Patience)
+            if (since.Elapsed > Patience.Longest)
             {
                 throw new CommandException(
-                    $"The cluster has not taken some records for {Patience.TotalMinutes:0} minutes: {failure.Reason} "
+                    $"The cluster has not taken some records for {Patience.Longest.TotalMinutes:0} minutes: {failure.Reason} "
                     + "Run the command again when that is mended: what is stored already does no harm.");
             }
 

@@ -50,7 +50,7 @@ internal static class RestoreCommand
 
             var (keys, buckets, bytes) = await SendAsync(copies, client, progress, cancellationToken);
             var time = BackupCommand.Seconds(watch.Elapsed);
-            progress.End($"Restored {keys} keys and the properties of {buckets} buckets, {PlanText.Bytes(bytes)}, in {time}");
+            progress.Say($"Restored {keys} keys and the properties of {buckets} buckets, {PlanText.Bytes(bytes)}, in {time}");
             foreach (var ((name, path, _), copy) in nodes.Zip(copies).Where(static pair => pair.Second.Damaged > 0))
             {
                 await error.WriteLineAsync(

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Security.Cryptography;
 using System.Text.RegularExpressions;
+using OrleansKv.Silo.Data;
 
 namespace OrleansKv.Silo.Certificates;
 
@@ -9,8 +10,8 @@ internal static partial class CertsCommand
 {
     private const string Form = "NAME[/ADDRESS...],... such as node-1/10.0.0.1,node-2/10.0.0.2/kv.example.org";
 
-    /// <summary>Makes the command; what it says goes to <paramref name="output"/> and <paramref name="error"/>.</summary>
-    public static Command Create(TextWriter output, TextWriter error)
+    /// <summary>Makes the command; what it says goes to <paramref name="output"/>.</summary>
+    public static Command Create(TextWriter output)
     {
         var directory = new Argument<DirectoryInfo>("DIR")
         {
@@ -38,13 +39,11 @@ internal static partial class CertsCommand
             {
                 var lifetime = TimeSpan.FromDays(parsed.GetValue(days));
                 Make(parsed.GetValue(directory)!, NodesIn(parsed.GetValue(nodes)!), lifetime, parsed.GetValue(newAuthority), output);
-                return 0;
             }
             catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException
                 or CryptographicException)
             {
-                error.WriteLine($"kv: {exception.Message}");
-                return 1;
+                throw new CommandException(exception.Message);
             }
         });
         return command;

@@ -1,7 +1,13 @@
 using System.CommandLine;
 using System.Text.Json;
 using OrleansKv.Client;
+using OrleansKv.Silo.Data.Access;
+using OrleansKv.Silo.Data.Buckets;
+using OrleansKv.Silo.Data.Export;
+using OrleansKv.Silo.Data.Import;
+using OrleansKv.Silo.Data.Objects;
 using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Silo.Data.Status;
 
 namespace OrleansKv.Silo.Data;
 
@@ -10,6 +16,16 @@ internal static class DataCommand
 {
     /// <summary>What Linux and macOS say of a pipe that nobody reads any more.</summary>
     private const int BrokenPipe = 32;
+
+    /// <summary>Makes all data commands; docs/develop/command-line.md describes them.</summary>
+    public static IEnumerable<Command> All(DataConsole console) =>
+    [
+        GetCommand.Create(console), PutCommand.Create(console), DeleteCommand.Create(console), TouchCommand.Create(console),
+        .. OperationCommands.Create(console),
+        BucketCommand.Create(console), StatusCommand.Create(console),
+        ListCommand.Create(console), ExportCommand.Create(console), ImportCommand.Create(console),
+        KeysCommand.Create(console), HotCommand.Create(console),
+    ];
 
     /// <summary>Makes a command that talks to a cluster.</summary>
     /// <param name="name">Its name.</param>
@@ -62,7 +78,7 @@ internal static class DataCommand
         (string, int)? FailureOf(Exception exception) => exception switch
         {
             CommandException failed => (failed.Message, failed.ExitCode),
-            KvException refused => (Failures.TextOf(refused, url), Failures.ExitCodeOf(refused)),
+            KvException refused => (Failures.TextOf(refused, url), Failures.ExitCodeOf(refused.Status)),
             HttpRequestException => (Failures.Unreachable(url, Failures.ReasonOf(exception)), ExitCode.Unavailable),
             OperationCanceledException when !cancellationToken.IsCancellationRequested =>
                 (Failures.Unreachable(url, "the request was accepted, but not answered in time."), ExitCode.Unavailable),

@@ -7,10 +7,7 @@ namespace OrleansKv.Silo.Data;
 /// <summary>Tells people why the cluster did not do something, and what to do next.</summary>
 internal static class Failures
 {
-    /// <summary>What a command ends with.</summary>
-    public static int ExitCodeOf(KvException exception) => ExitCodeOf(exception.Status);
-
-    /// <summary>The same for an answer of the HTTP API.</summary>
+    /// <summary>The exit code for a status of the HTTP API.</summary>
     public static int ExitCodeOf(int status) => status switch
     {
         408 or 429 or 502 or 503 or 504 => ExitCode.Unavailable,

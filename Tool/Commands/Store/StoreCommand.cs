@@ -13,26 +13,29 @@ internal static class StoreCommand
         new("store", "Looks into the log stores of nodes that are not running; nothing is changed.")
         {
             Create("check", "Verifies every record. Ends with 0 when all are whole, with 1 when something is damaged or cannot be read.",
-                error, directory => CheckAsync(directory, output)),
-            Create("stats", "Counts keys, records and bytes.", error, directory => StatsAsync(directory, output)),
+                output, error),
+            Create("stats", "Counts keys, records and bytes.", output, error),
         };
 
-    private static Command Create(string name, string description, TextWriter error, Func<string, Task<bool>> run)
+    private static Command Create(string name, string description, TextWriter output, TextWriter error)
     {
         var directory = new Argument<DirectoryInfo>("DIR") { Description = "A node's directory, or the one of `kv up --data` with those of all its nodes." };
         var command = new Command(name, description) { directory };
-        command.SetAction((parsed, _) => RunAsync(parsed.GetValue(directory)!, run, error));
+        command.SetAction((parsed, _) => RunAsync(parsed.GetValue(directory)!, isCheck: name == "check", output, error));
         return command;
     }
 
-    private static async Task<int> RunAsync(DirectoryInfo directory, Func<string, Task<bool>> run, TextWriter error)
+    private static async Task<int> RunAsync(DirectoryInfo directory, bool isCheck, TextWriter output, TextWriter error)
     {
         var isWell = true;
         foreach (var store in StoresIn(directory))
         {
             try
             {
-                isWell &= await run(store);
+                var report = await LogStoreCheck.RunAsync(new SystemStoreDirectory(store));
+                if (isCheck) await StoreReportText.WriteCheckAsync(store, report, output);
+                else await StoreReportText.WriteStatsAsync(store, report, output);
+                isWell &= !(isCheck && report.IsDamaged);
             }
             catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
             {
@@ -51,18 +54,5 @@ internal static class StoreCommand
         var nodes = directory.EnumerateDirectories().Select(static node => node.FullName)
             .Where(StoreCopy.IsStore).Order(StringComparer.Ordinal).ToList();
         return nodes.Count > 0 ? nodes : [directory.FullName];
-    }
-
-    private static async Task<bool> CheckAsync(string directory, TextWriter output)
-    {
-        var report = await LogStoreCheck.RunAsync(new SystemStoreDirectory(directory));
-        await StoreReportText.WriteCheckAsync(directory, report, output);
-        return !report.IsDamaged;
-    }
-
-    private static async Task<bool> StatsAsync(string directory, TextWriter output)
-    {
-        await StoreReportText.WriteStatsAsync(directory, await LogStoreCheck.RunAsync(new SystemStoreDirectory(directory)), output);
-        return true;
     }
 }

@@ -10,7 +10,7 @@ internal static class StoreReportText
     public static async Task WriteCheckAsync(string directory, LogStoreReport report, TextWriter output)
     {
         await WriteHeadAsync(directory, report, output);
-        await LineAsync(output, "records", Total(report));
+        await LineAsync(output, "records", report.Records.Values.Sum());
         await LineAsync(output, "keys", report.Keys);
         await LineAsync(output, "grain states", report.States);
         await LineAsync(output, "damaged stretches", report.Damage.Length);
@@ -46,8 +46,6 @@ internal static class StoreReportText
         await output.WriteLineAsync($"{directory} (node {report.Node})");
         await LineAsync(output, "segments", report.Recovery.Segments);
     }
-
-    private static long Total(LogStoreReport report) => report.Records.Values.Sum();
 
     private static Task LineAsync(TextWriter output, string name, object figure) => output.WriteLineAsync(Invariant($"  {name,-18} {figure}"));
 }

@@ -31,7 +31,7 @@ internal sealed class MemoryLinks
         var (own, other) = (connection.LocalEndPoint, connection.RemoteEndPoint);
         var addresses = isCaller ? (own, other) : (other, own);
         var link = _links.GetOrAdd(addresses, static _ => (new Pipe(Options), new Pipe(Options)));
-        var ends = isCaller ? new Ends(link.Back.Reader, link.There.Writer) : new Ends(link.There.Reader, link.Back.Writer);
+        var ends = isCaller ? new DuplexPipe(link.Back.Reader, link.There.Writer) : new DuplexPipe(link.There.Reader, link.Back.Writer);
         _ = WatchAsync(connection.Transport, ends.Input);
         connection.Transport = ends;
         try
@@ -62,6 +62,4 @@ internal sealed class MemoryLinks
             await socket.Output.CompleteAsync();
         }
     }
-
-    private sealed record Ends(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }

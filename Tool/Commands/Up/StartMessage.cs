@@ -14,7 +14,7 @@ internal static class StartMessage
         var key = up.Key is not null ? KeyText(up) : up.NeedsKey ? OldKeyText : "";
         return $"""
             OrleansKv is up.
-              engine   {up.Engine}
+              engine   {up.Cluster.Engine}
               nodes    {string.Join(", ", up.Nodes)}
               store    {up.Store}
               API      {up.Url}/v1/cluster   (documented in {up.Url}/openapi/v1.json)

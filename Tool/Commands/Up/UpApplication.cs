@@ -26,23 +26,20 @@ internal sealed class UpApplication : IAsyncDisposable
     /// <summary>Then the nodes stop, and in the end there is nobody left to hand anything over to: what Orleans still does for that is broken off.</summary>
     private static readonly TimeSpan HandOverTime = TimeSpan.FromSeconds(3);
 
-    private readonly UpCluster _cluster;
     private readonly WebApplication _frontDoor;
 
     private UpApplication(UpCluster cluster, WebApplication frontDoor, string store)
     {
         Store = store;
-        _cluster = cluster;
+        Cluster = cluster;
         _frontDoor = frontDoor;
     }
-
-    public string Engine => _cluster.Engine;
 
     /// <summary>The nodes' stores, for people.</summary>
     public string Store { get; }
 
     /// <summary>The nodes.</summary>
-    public UpCluster Cluster => _cluster;
+    public UpCluster Cluster { get; }
 
     /// <summary>The administrator's access key; null where everybody may do everything.</summary>
     public string? Key { get; private init; }
@@ -54,10 +51,7 @@ internal sealed class UpApplication : IAsyncDisposable
     public bool NeedsKey { get; private set; }
 
     /// <summary>The nodes that run.</summary>
-    public ImmutableArray<string> Nodes => _cluster.Running;
-
-    /// <summary>Nodes that were not started because they were removed from the cluster, and why, for people.</summary>
-    public IReadOnlyList<string> LeftOut => _cluster.LeftOut;
+    public ImmutableArray<string> Nodes => Cluster.Running;
 
     /// <summary>What a person has to know of its certificate; null where there is nothing to know.</summary>
     public string? CertificateNote { get; private set; }
@@ -119,8 +113,8 @@ internal sealed class UpApplication : IAsyncDisposable
     {
         await _frontDoor.DisposeAsync();
         using var patience = new CancellationTokenSource(HandOverTime);
-        await _cluster.StopAsync(patience.Token);
-        await _cluster.DisposeAsync();
+        await Cluster.StopAsync(patience.Token);
+        await Cluster.DisposeAsync();
     }
 
     private static IOException Taken(int port) => new($"Port {port} is taken. Choose another one with --port, or 0 for any free one.");

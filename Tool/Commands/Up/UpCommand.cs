@@ -67,7 +67,7 @@ internal static class UpCommand
         try
         {
             await using var up = await UpApplication.StartAsync(settings, cancellationToken);
-            foreach (var reason in up.LeftOut) await error.WriteLineAsync(reason);
+            foreach (var reason in up.Cluster.LeftOut) await error.WriteLineAsync(reason);
             await output.WriteLineAsync(StartMessage.For(up));
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             if (settings.StopsWithInput) _ = StopWithInputAsync(stop);

@@ -18,7 +18,7 @@ public sealed class ProgressLineTests
         _time.Advance(TimeSpan.FromMilliseconds(200));
         line.Show(static () => "2nd");
         line.Say("a problem");
-        line.End("done");
+        line.Say("done");
         Assert.Equal("\rfirst\r2nd  \r   \ra problem\ndone\n", _output.ToString());
     }
 
@@ -32,7 +32,7 @@ public sealed class ProgressLineTests
             _time.Advance(TimeSpan.FromSeconds(1));
         }
 
-        line.End("done");
+        line.Say("done");
         Assert.Equal("60\n120\ndone\n", _output.ToString());
     }
 

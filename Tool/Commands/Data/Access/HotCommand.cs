@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
+using OrleansKv.Client.Api;
+using OrleansKv.Client.Api.Access.Hot;
 using OrleansKv.Silo.Data.Screen;
 using Spectre.Console;
 
@@ -32,13 +34,13 @@ internal static class HotCommand
                 return ExitCode.Done;
             }
 
-            var hot = JsonSerializer.Deserialize(body, KeysJson.Default.HotKeyList)!;
+            var hot = JsonSerializer.Deserialize(body, ApiJson.Default.HotKeysDocument)!;
             await console.ShowAsync(screen => screen.Write(TableOf(hot)), cancellationToken);
             return ExitCode.Done;
         });
     }
 
-    private static Table TableOf(HotKeyList hot)
+    private static Table TableOf(HotKeysDocument hot)
     {
         var table = DataConsole.TableOf("requests/s", "bucket", "key");
         table.Columns[0].RightAligned();
@@ -47,13 +49,7 @@ internal static class HotCommand
         return table;
     }
 
-    private static string RateOf(HotKey key) => key.AtLeast == key.PerSecond
+    private static string RateOf(HotKeyDocument key) => key.AtLeast == key.PerSecond
         ? string.Create(CultureInfo.InvariantCulture, $"{key.PerSecond:0.0}")
         : string.Create(CultureInfo.InvariantCulture, $"{key.AtLeast:0.0} to {key.PerSecond:0.0}");
 }
-
-/// <summary>The keys that were requested most.</summary>
-internal sealed record HotKeyList(ImmutableArray<HotKey> Keys);
-
-/// <summary>One of them, with its requests a second at most and at least.</summary>
-internal sealed record HotKey(string Bucket, string Key, double PerSecond, double AtLeast);

@@ -3,6 +3,8 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using OrleansKv.Client.Api;
+using OrleansKv.Client.Api.Access.Keys;
 using OrleansKv.Coordination;
 using OrleansKv.Silo.Data.Screen;
 using Spectre.Console;
@@ -50,12 +52,12 @@ internal static class KeysCommand
                 var rights = Rights
                     .SelectMany((right, i) => (parsed.GetValue(grants[i]) ?? []).Select(buckets => (Buckets: buckets, right.Right)))
                     .GroupBy(static grant => grant.Buckets, static grant => grant.Right)
-                    .Select(static same => new Grant(same.Key, [.. same.Distinct()]));
-                if (parsed.GetValue(admin)) rights = rights.Append(new Grant(null, ["administer"]));
+                    .Select(static same => new AccessGrantDocument(same.Key, [.. same.Distinct()]));
+                if (parsed.GetValue(admin)) rights = rights.Append(new AccessGrantDocument(null, ["administer"]));
                 var wanted = new NewKey(parsed.GetValue(name)!, parsed.GetValue(expires), [.. rights]);
                 using var content = JsonContent.Create(wanted, KeysJson.Default.NewKey);
                 var made = JsonSerializer.Deserialize(
-                    await SendAsync(cluster.Http, HttpMethod.Post, Path, content, cancellationToken), KeysJson.Default.Key);
+                    await SendAsync(cluster.Http, HttpMethod.Post, Path, content, cancellationToken), ApiJson.Default.AccessKeyDocument);
                 await ShowOrWithdrawAsync(made!, cluster.Http, console, cancellationToken);
                 await console.SayAsync("kv: keep it in a safe place: nobody can show it again.");
                 return ExitCode.Done;
@@ -63,18 +65,19 @@ internal static class KeysCommand
     }
 
     /// <summary>A key that nobody has seen must not stay in force.</summary>
-    private static async Task ShowOrWithdrawAsync(Key made, HttpClient http, DataConsole console, CancellationToken cancellationToken)
+    private static async Task ShowOrWithdrawAsync(
+        AccessKeyDocument made, HttpClient http, DataConsole console, CancellationToken cancellationToken)
     {
         try
         {
-            await console.WriteLineAsync(made.Text!, cancellationToken);
+            await console.WriteLineAsync(made.Key!, cancellationToken);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             await console.SayAsync($"kv: the key {made.Id} cannot be written to the output: {exception.Message}");
             // The first key cannot be withdrawn, and without it everybody would be locked out.
             if (http.DefaultRequestHeaders.Authorization is null)
-                throw new CommandException($"It is the cluster's first key, and stays in force. Keep it in a safe place: {made.Text}");
+                throw new CommandException($"It is the cluster's first key, and stays in force. Keep it in a safe place: {made.Key}");
             await SendAsync(http, HttpMethod.Delete, $"{Path}/{Uri.EscapeDataString(made.Id)}", null, cancellationToken);
             throw new CommandException("It was withdrawn.");
         }
@@ -93,7 +96,7 @@ internal static class KeysCommand
                 return ExitCode.Done;
             }
 
-            var keys = JsonSerializer.Deserialize(body, KeysJson.Default.KeyList)!.Keys;
+            var keys = JsonSerializer.Deserialize(body, ApiJson.Default.AccessKeysDocument)!.Keys;
             if (keys.IsEmpty) await console.SayAsync("kv: there are no access keys: everybody may do everything.");
             else await console.ShowAsync(screen => screen.Write(TableOf(keys)), cancellationToken);
             return ExitCode.Done;
@@ -107,7 +110,7 @@ internal static class KeysCommand
         {
             var wanted = parsed.GetValue(name)!;
             var keys = JsonSerializer.Deserialize(
-                await SendAsync(cluster.Http, HttpMethod.Get, Path, null, cancellationToken), KeysJson.Default.KeyList)!.Keys;
+                await SendAsync(cluster.Http, HttpMethod.Get, Path, null, cancellationToken), ApiJson.Default.AccessKeysDocument)!.Keys;
             var found = keys.Where(key => key.Id == wanted || key.Name == wanted).ToList();
             if (found.Count == 0) throw new CommandException($"There is no access key '{wanted}'.", ExitCode.NotFound);
             if (found.Count > 1)
@@ -124,7 +127,7 @@ internal static class KeysCommand
         http.CallAsync(new(method, path) { Content = content }, token, static status =>
             ($"The cluster answers {status}: does its release know access keys?", Failures.ExitCodeOf(status)));
 
-    private static Table TableOf(ImmutableArray<Key> keys)
+    private static Table TableOf(ImmutableArray<AccessKeyDocument> keys)
     {
         var table = DataConsole.TableOf("name", "id", "expires", "may");
         foreach (var key in keys)
@@ -142,21 +145,9 @@ internal static class KeysCommand
 }
 
 /// <summary>A key to be made.</summary>
-internal sealed record NewKey(string Name, string? Expires, ImmutableArray<Grant> Grants);
+internal sealed record NewKey(string Name, string? Expires, ImmutableArray<AccessGrantDocument> Grants);
 
-/// <summary>Some rights, as the API has them.</summary>
-internal sealed record Grant(string? Buckets, ImmutableArray<string> Rights);
-
-/// <summary>An access key, as the API shows it; its text only when it was made.</summary>
-internal sealed record Key(
-    string Id, string Name, DateTimeOffset? ExpiresAt, ImmutableArray<Grant> Grants, [property: JsonPropertyName("key")] string? Text);
-
-/// <summary>All access keys.</summary>
-internal sealed record KeyList(ImmutableArray<Key> Keys);
-
-/// <summary>The API's documents about access keys and hot keys, with serializers made at build time.</summary>
+/// <summary>The serializer of new keys, made at build time.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(NewKey))]
-[JsonSerializable(typeof(KeyList))]
-[JsonSerializable(typeof(HotKeyList))]
 internal sealed partial class KeysJson : JsonSerializerContext;

@@ -54,7 +54,7 @@ internal static class ExportCommand
             // The old file may have the last good copy of an unread value.
             var keepsOld = unread.Count > 0 && target is { HasOldFile: true };
             if (!keepsOld) target?.Commit();
-            progress.End(keepsOld
+            progress.Say(keepsOld
                 ? "Some values could not be read, so the file stays as it was. To export the others, name a new file."
                 : string.Create(CultureInfo.InvariantCulture, $"{keys:N0} keys exported, in {BackupCommand.Seconds(watch.Elapsed)}"));
             foreach (var problem in unread) await console.SayAsync($"kv: not exported: {problem}");

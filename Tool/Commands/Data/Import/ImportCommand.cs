@@ -27,11 +27,8 @@ internal static class ImportCommand
         var bucket = Symbols.Value<string?>("--bucket", "BUCKET", "The bucket of all keys; when left out the files say it.");
         var format = Symbols.Value<FileFormat?>("--format", "FORMAT", "jsonl (any JSON) or csv; when left out the first character tells.");
         var keyColumn = Symbols.Value<string?>("--key-column", "NAME", "The column or field with the keys; 'key' or 'id' when left out.");
-        var valueColumn = new Option<string?>("--value-column")
-        {
-            Description = "The column or field with the values; 'value' when left out, or else the whole row as a JSON object.",
-            HelpName = "NAME",
-        };
+        var valueColumn = Symbols.Value<string?>(
+            "--value-column", "NAME", "The column or field with the values; 'value' when left out, or else the whole row as a JSON object.");
         var encoding = new Option<Encoding?>("--encoding")
         {
             Description = "The code page of old files, such as windows-1252. UTF-8 and UTF-16 need none.",
@@ -104,7 +101,7 @@ internal static class ImportCommand
             read += LengthOf(file);
         }
 
-        progress.End(string.Create(CultureInfo.InvariantCulture, $"{importer.Counts}, in {BackupCommand.Seconds(watch.Elapsed)}"));
+        progress.Say(string.Create(CultureInfo.InvariantCulture, $"{importer.Counts}, in {BackupCommand.Seconds(watch.Elapsed)}"));
         if (isWhole && importer.Counts.Problems == 0) return ExitCode.Done;
         if (!keepsGoing)
             await console.SayAsync(

@@ -26,17 +26,15 @@ internal sealed class ImportCounts
     /// <summary>As a sentence.</summary>
     public override string ToString()
     {
-        var parts = new List<string> { Text(Of(ImportOutcome.Written), "written") };
-        foreach (var (outcome, name) in new[]
-        {
-            (ImportOutcome.Unchanged, "the same already"), (ImportOutcome.Kept, "kept as they were"), (ImportOutcome.Expired, "expired"),
-            (ImportOutcome.Configured, "bucket(s) configured"),
-        }) if (Of(outcome) > 0) parts.Add(Text(Of(outcome), name));
-        if (Problems > 0) parts.Add(Text(Problems, "not imported"));
+        (long Count, string Name)[] counts =
+        [
+            (Of(ImportOutcome.Written), "written"), (Of(ImportOutcome.Unchanged), "the same already"),
+            (Of(ImportOutcome.Kept), "kept as they were"), (Of(ImportOutcome.Expired), "expired"),
+            (Of(ImportOutcome.Configured), "bucket(s) configured"), (Problems, "not imported"),
+        ];
+        var parts = counts.Where(static (part, i) => i == 0 || part.Count > 0).Select(static part => $"{part.Count:N0} {part.Name}");
         return string.Join(", ", parts);
     }
-
-    private static string Text(long count, string name) => string.Create(CultureInfo.InvariantCulture, $"{count:N0} {name}");
 }
 
 /// <summary>What became of a key that was imported.</summary>

@@ -33,23 +33,16 @@ internal sealed class Importer(KeyImporter keys, Action<long, string> report, bo
         {
             await foreach (var row in rows.WithCancellation(stop.Token))
             {
-                if (row.Entry is not { } entry)
+                if (row.Entry is not { } entry) await FailAsync(row.Line, row.Problem!, stop);
+                // The keys that follow depend on the properties.
+                else if (entry.IsProperties) await ImportAsync(row, stop, cancellationToken);
+                else
                 {
-                    await FailAsync(row.Line, row.Problem!, stop);
-                    stop.Token.ThrowIfCancellationRequested();
-                    continue;
+                    for (var units = UnitsOf(entry); units > 0; units--) await _room.WaitAsync(stop.Token);
+                    await lanes[(uint)HashCode.Combine(entry.Bucket, entry.Key) % Lanes].Writer.WriteAsync(row, stop.Token);
                 }
 
-                if (entry.IsProperties)
-                {
-                    // The keys that follow depend on them.
-                    await ImportAsync(row, stop, cancellationToken);
-                    stop.Token.ThrowIfCancellationRequested();
-                    continue;
-                }
-
-                for (var units = UnitsOf(entry); units > 0; units--) await _room.WaitAsync(stop.Token);
-                await lanes[(uint)HashCode.Combine(entry.Bucket, entry.Key) % Lanes].Writer.WriteAsync(row, stop.Token);
+                stop.Token.ThrowIfCancellationRequested();
             }
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)

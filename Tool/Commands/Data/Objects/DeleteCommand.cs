@@ -19,7 +19,7 @@ internal static class DeleteCommand
             var options = new KvDeleteOptions { Context = parsed.GetValue(context) };
             var deleted = await cluster.Client.DeleteAsync(from, name, options, cancellationToken);
             if (parsed.GetValue(json))
-                await console.WriteJsonAsync(writer => ObjectJson.Write(writer, from, name, deleted), cancellationToken);
+                await console.WriteJsonAsync(ObjectJson.Of(from, name, deleted), cancellationToken);
             return ExitCode.Done;
         });
     }

@@ -22,7 +22,7 @@ internal static class GetCommand
             if (id is not null) read = read with { Siblings = [Siblings.Find(read.Siblings, id)] };
             if (parsed.GetValue(json))
             {
-                await console.WriteJsonAsync(writer => ObjectJson.Write(writer, parsed.GetValue(bucket)!, name, read), cancellationToken);
+                await console.WriteJsonAsync(ObjectJson.Of(parsed.GetValue(bucket)!, name, read), cancellationToken);
                 return read.HasSiblings ? ExitCode.Siblings : read.IsFound ? ExitCode.Done : ExitCode.NotFound;
             }
 

@@ -8,11 +8,8 @@ namespace OrleansKv.Silo.Data.Objects;
 internal static class ObjectJson
 {
     /// <summary>Writes what a read found.</summary>
-    public static void Write(Utf8JsonWriter json, string bucket, string key, KvGetResult read)
+    public static Action<Utf8JsonWriter> Of(string bucket, string key, KvGetResult read) => Of(bucket, key, json =>
     {
-        json.WriteStartObject();
-        json.WriteString("bucket", bucket);
-        json.WriteString("key", key);
         json.WriteString("context", read.Context);
         json.WriteStartArray("values");
         foreach (var value in read.Siblings)
@@ -27,30 +24,19 @@ internal static class ObjectJson
         }
 
         json.WriteEndArray();
-        json.WriteEndObject();
-    }
+    });
 
     /// <summary>Writes what a write led to.</summary>
-    public static void Write(Utf8JsonWriter json, string bucket, string key, KvWriteResult written)
-    {
-        json.WriteStartObject();
-        json.WriteString("bucket", bucket);
-        json.WriteString("key", key);
-        json.WriteString("context", written.Context);
-        json.WriteEndObject();
-    }
+    public static Action<Utf8JsonWriter> Of(string bucket, string key, KvWriteResult written) =>
+        Of(bucket, key, json => json.WriteString("context", written.Context));
 
     /// <summary>Writes what an operation led to: the value is JSON itself.</summary>
-    public static void Write(Utf8JsonWriter json, string bucket, string key, KvUpdateResult changed)
+    public static Action<Utf8JsonWriter> Of(string bucket, string key, KvUpdateResult changed) => Of(bucket, key, json =>
     {
-        json.WriteStartObject();
-        json.WriteString("bucket", bucket);
-        json.WriteString("key", key);
         json.WritePropertyName("value");
         if (changed.Json is { } value) json.WriteRawValue(value.Span);
         else json.WriteNullValue();
-        json.WriteEndObject();
-    }
+    });
 
     /// <summary>Writes a value: as text where it is text, and else in base64.</summary>
     public static void WriteValue(Utf8JsonWriter json, ReadOnlyMemory<byte> value)
@@ -58,4 +44,13 @@ internal static class ObjectJson
         if (ValueText.Of(value) is { } text) json.WriteString("value", text);
         else json.WriteBase64String("base64", value.Span);
     }
+
+    private static Action<Utf8JsonWriter> Of(string bucket, string key, Action<Utf8JsonWriter> writeFields) => json =>
+    {
+        json.WriteStartObject();
+        json.WriteString("bucket", bucket);
+        json.WriteString("key", key);
+        writeFields(json);
+        json.WriteEndObject();
+    };
 }

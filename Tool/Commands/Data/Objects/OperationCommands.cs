@@ -84,7 +84,7 @@ internal static class OperationCommands
             var (into, named, isJson) = (parsed.GetValue(bucket)!, parsed.GetValue(key)!, parsed.GetValue(json));
             var options = new KvUpdateOptions { Id = parsed.GetValue(id), ReturnValue = isShown || isJson };
             var result = await cluster.Client.UpdateAsync(into, named, await read(parsed, cancellationToken), options, cancellationToken);
-            if (isJson) await console.WriteJsonAsync(writer => ObjectJson.Write(writer, into, named, result), cancellationToken);
+            if (isJson) await console.WriteJsonAsync(ObjectJson.Of(into, named, result), cancellationToken);
             else if (isShown && result.Json is { } value) await console.WriteLineAsync(ValueText.Of(value)!, cancellationToken);
             return ExitCode.Done;
         });

@@ -52,7 +52,7 @@ internal static class PutCommand
                     options = options with { Context = await ReplacedAsync(cluster.Client, into, name, console, cancellationToken) };
                 var written = await WriteAsync(cluster.Client, into, name, bytes, options, cancellationToken);
                 if (parsed.GetValue(json))
-                    await console.WriteJsonAsync(writer => ObjectJson.Write(writer, into, name, written), cancellationToken);
+                    await console.WriteJsonAsync(ObjectJson.Of(into, name, written), cancellationToken);
                 return ExitCode.Done;
             });
         command.Validators.Add(result =>
@@ -72,11 +72,8 @@ internal static class PutCommand
     }
 
     /// <summary>The option for what was read before.</summary>
-    public static Option<string?> ContextOption() => new("--context")
-    {
-        Description = $"What '{TypedCommand.Name} get' showed: its values are replaced, and no others.",
-        HelpName = "CONTEXT",
-    };
+    public static Option<string?> ContextOption() =>
+        Symbols.Value<string?>("--context", "CONTEXT", $"What '{TypedCommand.Name} get' showed: its values are replaced, and no others.");
 
     /// <summary>The option for how long a value lives; none is zero.</summary>
     public static Option<TimeSpan?> TtlOption(string description) => new("--ttl")
@@ -124,11 +121,9 @@ internal static class PutCommand
 
     /// <summary>What stands on the command line, or else on standard input.</summary>
     public static async Task<ReadOnlyMemory<byte>> ReadTextAsync(
-        string? text, int limitMiB, DataConsole console, CancellationToken cancellationToken) =>
-        text is null ? await ReadInputAsync(limitMiB, console, cancellationToken) : Encoding.UTF8.GetBytes(text);
-
-    private static async Task<ReadOnlyMemory<byte>> ReadInputAsync(int limitMiB, DataConsole console, CancellationToken cancellationToken)
+        string? text, int limitMiB, DataConsole console, CancellationToken cancellationToken)
     {
+        if (text is not null) return Encoding.UTF8.GetBytes(text);
         if (console.IsInputTerminal) await console.SayAsync("kv: type the value, and end it with Ctrl-D on a line of its own.");
         return await Task.Run(() => LimitedInput.Read(console.Input, "Standard input", limitMiB), cancellationToken);
     }

@@ -20,7 +20,7 @@ internal static class TouchCommand
             var touched = await cluster.Client.TouchAsync(from, name, parsed.GetValue(ttl)!.Value, null, cancellationToken)
                 ?? throw new CommandException($"{from}/{TerminalText.OneLine(name)} has no value.", ExitCode.NotFound);
             if (parsed.GetValue(json))
-                await console.WriteJsonAsync(writer => ObjectJson.Write(writer, from, name, touched), cancellationToken);
+                await console.WriteJsonAsync(ObjectJson.Of(from, name, touched), cancellationToken);
             return ExitCode.Done;
         });
     }

@@ -33,24 +33,16 @@ internal static class TerminalText
 
     private static string Escape(string text, Func<Rune, string?> escape)
     {
-        StringBuilder? escaped = null;
-        var done = 0;
-        for (var at = 0; at < text.Length;)
+        var escaped = new StringBuilder(text.Length);
+        for (var rest = text.AsSpan(); !rest.IsEmpty;)
         {
             // A half of a surrogate pair alone is no character.
-            var isWhole = Rune.TryGetRuneAt(text, at, out var rune);
-            if (!isWhole) rune = Rune.ReplacementChar;
-            var length = isWhole ? rune.Utf16SequenceLength : 1;
-            if ((!isWhole || IsSteering(rune)) && escape(rune) is { } shown)
-            {
-                (escaped ??= new StringBuilder()).Append(text, done, at - done).Append(shown);
-                done = at + length;
-            }
-
-            at += length;
+            var isWhole = Rune.DecodeFromUtf16(rest, out var rune, out var length) == OperationStatus.Done;
+            escaped.Append((!isWhole || IsSteering(rune)) && escape(rune) is { } shown ? shown : rest[..length]);
+            rest = rest[length..];
         }
 
-        return escaped?.Append(text, done, text.Length - done).ToString() ?? text;
+        return escaped.ToString();
     }
 
     private static string Named(Rune rune) => rune.Value < 0x100

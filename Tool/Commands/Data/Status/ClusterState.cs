@@ -1,18 +1,14 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using OrleansKv.Client.Api.Cluster;
 
 namespace OrleansKv.Silo.Data.Status;
 
 /// <summary>What <c>kv status</c> needs of the cluster that the API shows.</summary>
-internal sealed record ClusterState(string Name, string AnsweredBy, string Version, int KeyRanges, ClusterFigures Summary);
+internal sealed record ClusterState(string Name, string AnsweredBy, string Version, int KeyRanges, ClusterSummary Summary);
 
 /// <summary>Its nodes, with what they say of themselves.</summary>
 internal sealed record NodeStates(ImmutableArray<NodeState> Nodes);
-
-/// <summary>The cluster in a few numbers.</summary>
-internal sealed record ClusterFigures(
-    int Up, int Suspected, int Down, ImmutableArray<string> Unanswered, int RangesOutOfDate, long Hints, long HintBytes, long Tombstones,
-    double? OldestExchangeSeconds);
 
 /// <summary>A node.</summary>
 internal sealed record NodeState(string Node, string Zone, string Role, string Status)

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Plans;
 using Spectre.Console;
@@ -44,7 +45,7 @@ internal static class StatusCommand
         var nodes = await GetAsync(http, "v1/cluster/nodes", cancellationToken).ReadAsync(StatusJson.Default.NodeStates);
         var ring = await GetAsync(http, "v1/cluster/ring", cancellationToken).ReadAsync(StatusJson.Default.RingShares);
         var plans = await GetAsync(http, "v1/cluster/plans", cancellationToken).ReadAsync(PlanJson.Default.PlanList);
-        var loads = NodeLoads.Read(await GetAsync(http, "metrics", cancellationToken));
+        var loads = new NodeLoads(await GetAsync(http, "metrics", cancellationToken));
         await console.ShowAsync(
             screen =>
             {
@@ -57,22 +58,10 @@ internal static class StatusCommand
 
     private static async Task WriteJsonAsync(HttpClient http, DataConsole console, CancellationToken cancellationToken)
     {
-        using var cluster = JsonDocument.Parse(await GetAsync(http, "v1/cluster", cancellationToken));
-        using var nodes = JsonDocument.Parse(await GetAsync(http, "v1/cluster/nodes", cancellationToken));
-        using var plans = JsonDocument.Parse(await GetAsync(http, "v1/cluster/plans", cancellationToken));
-        await console.WriteJsonAsync(
-            json =>
-            {
-                json.WriteStartObject();
-                foreach (var field in cluster.RootElement.EnumerateObject())
-                    if (!field.NameEquals("nodes")) field.WriteTo(json);
-                json.WritePropertyName("nodes");
-                nodes.RootElement.GetProperty("nodes").WriteTo(json);
-                json.WritePropertyName("plans");
-                plans.RootElement.GetProperty("plans").WriteTo(json);
-                json.WriteEndObject();
-            },
-            cancellationToken);
+        var cluster = JsonNode.Parse(await GetAsync(http, "v1/cluster", cancellationToken))!;
+        foreach (var part in new[] { "nodes", "plans" })
+            cluster[part] = JsonNode.Parse(await GetAsync(http, $"v1/cluster/{part}", cancellationToken))![part]!.DeepClone();
+        await console.WriteJsonAsync(json => cluster.WriteTo(json), cancellationToken);
     }
 
     private static Task<string> GetAsync(HttpClient http, string path, CancellationToken cancellationToken) => http.CallAsync(
