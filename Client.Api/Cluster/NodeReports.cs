@@ -19,6 +19,9 @@ internal sealed class NodeReports(ImmutableArray<NodeView> nodes)
     public ImmutableSortedDictionary<string, MemberStatus> SeenBy(string node) =>
         ImmutableSortedDictionary.Create<string, MemberStatus>(StringComparer.Ordinal).SetItems(_seenBy[node]);
 
+    /// <summary>How many replicas of a node are not known to hold what the other home replicas hold.</summary>
+    public int ReplicasOutOfDate(string node) => _outOfDate[node].Distinct().Count();
+
     /// <summary>The sums.</summary>
     public ClusterSummary Summarize()
     {
@@ -31,11 +34,5 @@ internal sealed class NodeReports(ImmutableArray<NodeView> nodes)
             reports.Sum(static report => report.Hints.Sum(static hints => hints.Count)), reports.Sum(static report => report.Hints.Sum(static hints => hints.Bytes)),
             reports.Sum(static report => report.Reaping.Pending),
             reports.Count == 0 ? null : Math.Round(reports.Max(static report => report.AntiEntropy.Oldest).TotalSeconds, 3));
-    }
-
-    private HashSet<int> OutOfDateOf(string node)
-    {
-        if (!_outOfDate.TryGetValue(node, out var ranges)) _outOfDate.Add(node, ranges = []);
-        return ranges;
     }
 }

@@ -31,7 +31,7 @@ public sealed class KvTestCluster : IAsyncDisposable
     private readonly Dictionary<string, InProcessSiloHandle> _running = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, FrontDoor> _doors = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, int> _ports = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, INodeStore> _memory = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, INodeStore> _memory = new(StringComparer.Ordinal);
     private readonly DirectoryInfo? _directory;
     private KvClient? _client;
     private bool _isDisposed;
@@ -207,19 +207,9 @@ public sealed class KvTestCluster : IAsyncDisposable
         if (_directory is not null)
             silo.UseLogStore(Path.Combine(_directory.FullName, node));
         else
-            silo.Services.AddSingleton(StoreOf(node));
+            silo.Services.AddSingleton(_memory.GetOrAdd(node, NewStore));
         silo.AddOrleansKv(_nodeOptions);
         _options.ConfigureSilo?.Invoke(node, silo);
-    }
-
-    private INodeStore StoreOf(string node)
-    {
-        lock (_memory)
-        {
-            if (!_memory.TryGetValue(node, out var store))
-                _memory[node] = store = new MemoryNodeStore(new Actor(node, StoreEpoch.Create(TimeProvider.System, Random.Shared)));
-            return store;
-        }
     }
 
     private void ConfigureLogging(ILoggingBuilder logging)
@@ -240,4 +230,7 @@ public sealed class KvTestCluster : IAsyncDisposable
 
     private InProcessSiloHandle Running(string node) =>
         _running.TryGetValue(Known(node), out var silo) ? silo : throw new InvalidOperationException($"{node} is not running.");
+
+    private static INodeStore NewStore(string node) =>
+        new MemoryNodeStore(new Actor(node, StoreEpoch.Create(TimeProvider.System, Random.Shared)));
 }

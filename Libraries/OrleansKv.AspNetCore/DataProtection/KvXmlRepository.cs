@@ -78,8 +78,7 @@ internal sealed partial class KvXmlRepository(IKvClient client, string bucket, I
     private async Task<List<KeptElement>> ReadAllAsync()
     {
         await PrepareAsync();
-        var keys = new List<ObjectKey>();
-        await foreach (var key in client.ListKeysAsync(bucket)) keys.Add(new ObjectKey(bucket, key));
+        var keys = await client.ListKeysAsync(bucket).Select(key => new ObjectKey(bucket, key)).ToListAsync();
         var all = new List<KeptElement>();
         foreach (var (key, outcome) in keys.Zip(await client.GetManyAsync(keys, Strict)))
         {

@@ -122,9 +122,7 @@ internal sealed class NodeClientHosts(KvOrleansOptions options, ILogger logger) 
     /// <summary>A node's client, connected or not yet.</summary>
     private sealed class NodeClient
     {
-        private volatile IGrainFactory? _grains;
-
-        public IGrainFactory? Grains { get => _grains; set => _grains = value; }
+        public IGrainFactory? Grains { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
         public IHost? Host { get; set; }
 

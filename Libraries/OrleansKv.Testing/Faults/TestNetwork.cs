@@ -52,11 +52,8 @@ internal sealed class TestNetwork
     /// </summary>
     public void Cut(ImmutableHashSet<string> nodes)
     {
-        foreach (var ((one, other), link) in Links())
-        {
-            if (nodes.Contains(one) != nodes.Contains(other))
-                link.Cut();
-        }
+        foreach (var other in _nodes.Values.Except(nodes))
+            foreach (var node in nodes) LinkOf(node, other).Cut();
         _cutOff = _cutOff.Union(nodes);
         foreach (var (connection, node) in _clients)
         {
@@ -68,11 +65,7 @@ internal sealed class TestNetwork
     /// <summary>Delays all that a node and the others send each other.</summary>
     public void Slow(string node, TimeSpan delay)
     {
-        foreach (var ((one, other), link) in Links())
-        {
-            if (one == node || other == node)
-                link.Delay = delay;
-        }
+        foreach (var other in _nodes.Values.Except([node])) LinkOf(node, other).Delay = delay;
     }
 
     /// <summary>Ends all of that.</summary>
@@ -81,17 +74,6 @@ internal sealed class TestNetwork
         _cutOff = [];
         foreach (var (_, link) in _links)
             link.Heal();
-    }
-
-    private ConcurrentDictionary<(string, string), NetworkLink> Links()
-    {
-        var nodes = _nodes.Values.Distinct().Order(StringComparer.Ordinal).ToArray();
-        for (var i = 0; i < nodes.Length; i++)
-        {
-            foreach (var other in nodes[(i + 1)..])
-                LinkOf(nodes[i], other);
-        }
-        return _links;
     }
 
     private NetworkLink LinkOf(string one, string other) =>

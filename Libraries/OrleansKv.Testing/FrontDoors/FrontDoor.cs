@@ -10,13 +10,9 @@ using OrleansKv.Client.Api.Hosting;
 namespace OrleansKv.Testing.FrontDoors;
 
 /// <summary>The HTTP API of a node, at a free port of this machine.</summary>
-internal sealed class FrontDoor : IAsyncDisposable
+internal sealed class FrontDoor(WebApplication app) : IAsyncDisposable
 {
-    private readonly WebApplication _app;
-
-    private FrontDoor(WebApplication app, Uri url) => (_app, Url) = (app, url);
-
-    public Uri Url { get; }
+    public Uri Url { get; } = new(app.Urls.Single());
 
     /// <param name="grains">Where the node's requests come in.</param>
     /// <param name="port">The port; 0 for a free one.</param>
@@ -31,14 +27,13 @@ internal sealed class FrontDoor : IAsyncDisposable
         var app = builder.Build();
         app.MapKvApi();
         await app.StartAsync();
-        var addresses = app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses;
-        return new FrontDoor(app, new Uri(addresses.Single()));
+        return new FrontDoor(app);
     }
 
     /// <summary>Breaks off what is under way.</summary>
     public async ValueTask DisposeAsync()
     {
-        await _app.StopAsync(new CancellationToken(canceled: true));
-        await _app.DisposeAsync();
+        await app.StopAsync(new CancellationToken(canceled: true));
+        await app.DisposeAsync();
     }
 }

@@ -57,7 +57,7 @@ internal sealed class UpApplication : IAsyncDisposable
     public string? CertificateNote { get; private set; }
 
     /// <summary>Its addresses.</summary>
-    public string[] Urls => [.. _frontDoor.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses];
+    public string[] Urls => [.. _frontDoor.Urls];
 
     /// <summary>The first one, by the name that certificates of one's own machine have.</summary>
     public string Url => Urls[0].Replace("https://127.0.0.1:", "https://localhost:", StringComparison.Ordinal);

@@ -51,7 +51,7 @@ internal static partial class BackgroundBenchmark
         // Each connection sends a request every so often; what it waits for the answer is part of that.
         var pause = TimeSpan.FromSeconds(2 * Connections / peak.RequestsPerSecond) - (peak.P50 / 2);
         var script = (Get with { Pause = pause }).Script(ReadKeys, ValueBytes);
-        Console.WriteLine($"background: 5 nodes on {up.Engine}, n=3, r=2, {Connections} connections, {ValueBytes}-byte values, {Rounds} interleaved rounds of {RoundTime.TotalSeconds:0} s at half of the peak");
+        Console.WriteLine($"background: 5 nodes on {up.Cluster.Engine}, n=3, r=2, {Connections} connections, {ValueBytes}-byte values, {Rounds} interleaved rounds of {RoundTime.TotalSeconds:0} s at half of the peak");
         Console.WriteLine();
 
         List<WrkRun> quiet = [], busy = [];

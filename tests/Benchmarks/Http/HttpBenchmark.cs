@@ -51,7 +51,7 @@ internal static class HttpBenchmark
         await using var up = await UpApplication.StartAsync(new UpSettings(Nodes: 5, Port: 0, store), CancellationToken.None, MapConstant);
         await FillAsync(up.Url);
         using (var http = new HttpClient { BaseAddress = new Uri(up.Url) }) await PutAsync(http, "large", new byte[LargeBytes]);
-        Console.WriteLine($"http: 5 nodes on {up.Engine}, n=3, r=2, w=2, log store with fsync always, {Connections} connections, {ValueBytes}-byte values, {Rounds} interleaved rounds of {RoundTime.TotalSeconds:0} s");
+        Console.WriteLine($"http: 5 nodes on {up.Cluster.Engine}, n=3, r=2, w=2, log store with fsync always, {Connections} connections, {ValueBytes}-byte values, {Rounds} interleaved rounds of {RoundTime.TotalSeconds:0} s");
         Console.WriteLine();
 
         Load[] loads = [Constant, Get, Put, LargeConstant, LargeGet];

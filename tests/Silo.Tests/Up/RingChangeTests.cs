@@ -84,10 +84,10 @@ public sealed class RingChangeTests : IDisposable
         }
 
         // The first one may learn of it from the others; the next ones know it, and do not start it at all.
-        await using (var next = await StartAsync(3)) Assert.Contains("'node-1' was removed", Assert.Single(next.LeftOut));
+        await using (var next = await StartAsync(3)) Assert.Contains("'node-1' was removed", Assert.Single(next.Cluster.LeftOut));
         await using var up = await StartAsync(3);
         Assert.Equal(["node-2", "node-3", "node-8", "node-9"], up.Nodes.AsEnumerable());
-        Assert.Contains("'node-1' was removed", Assert.Single(up.LeftOut));
+        Assert.Contains("'node-1' was removed", Assert.Single(up.Cluster.LeftOut));
         var members = (await JsonAsync("/v1/cluster/ring")).GetProperty("members").EnumerateArray().Select(static member => $"{member.GetProperty("node")} {member.GetProperty("zone")}");
         Assert.Equal(["node-2 zone-2", "node-3 zone-3", "node-8 west"], members);
         await ForEachKeyAsync(50, async key => Assert.Equal(key, await _http.GetStringAsync($"/v1/buckets/b/keys/{key}?r=all", _patience.Token)));
@@ -112,7 +112,7 @@ public sealed class RingChangeTests : IDisposable
         }
 
         await using var next = await StartAsync(3, hasFaults: true);
-        Assert.Contains("'node-1' was removed", Assert.Single(next.LeftOut));
+        Assert.Contains("'node-1' was removed", Assert.Single(next.Cluster.LeftOut));
         Assert.Equal("node-1", Assert.Single(_data.Settings.Removed).Node);
     }
 

@@ -14,7 +14,6 @@ internal sealed class CsvEntryReader
     /// <summary>The parser copies the whole row for each cell with a stray quotation mark.</summary>
     public const int MaxStrays = 64;
 
-    private readonly ArrayBufferWriter<byte> _object = new();
     private readonly CsvLayout _layout;
     private readonly string? _bucket;
     private readonly int _bucketColumn;
@@ -160,7 +159,9 @@ internal sealed class CsvEntryReader
         var bytes = new byte[base64.Length];
         if (!Convert.TryFromBase64String(base64, bytes, out var length)) return Failed(_base64Column, "this is no base64.");
         var number = CellOf(cells, _siblingColumn).Trim();
-        if (number.Length > 0 && !TryReadNumber(number, out sibling))
+        // Spreadsheets may write 2 as 2.0.
+        const NumberStyles styles = NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;
+        if (number.Length > 0 && (!int.TryParse(number, styles, CultureInfo.InvariantCulture, out sibling) || sibling == 0))
             return Failed(_siblingColumn, $"'{FieldText.Short(number)}' is no number of a sibling: it is 1, 2 and so on, or empty.");
         var type = TextOf(CellOf(cells, _typeColumn));
         var value = new EntryValue(
@@ -177,30 +178,15 @@ internal sealed class CsvEntryReader
         }
     }
 
-    /// <summary>A whole number, also as spreadsheets write it: 2.0 or 2E+00.</summary>
-    private static bool TryReadNumber(string text, out int number)
-    {
-        var isNumber = decimal.TryParse(
-            text, NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent, CultureInfo.InvariantCulture, out var exact);
-        number = isNumber && exact is >= 1 and <= int.MaxValue && exact == decimal.Truncate(exact) ? (int)exact : 0;
-        return number > 0;
-    }
-
     /// <summary>A row's other columns, by their names; each is text, as the file has it.</summary>
-    private byte[] ObjectOf(string[] cells)
+    private byte[] ObjectOf(string[] cells) => DataConsole.JsonOf(json =>
     {
-        _object.ResetWrittenCount();
-        using (var json = new Utf8JsonWriter(_object, DataConsole.JsonOptions))
-        {
-            json.WriteStartObject();
-            for (var i = 0; i < _layout.Columns.Length; i++)
-                if (i != _layout.KeyColumn && _layout.Columns[i].Length > 0)
-                    json.WriteString(_layout.Columns[i], TextOf(CellOf(cells, i)));
-            json.WriteEndObject();
-        }
-
-        return _object.WrittenSpan.ToArray();
-    }
+        json.WriteStartObject();
+        for (var i = 0; i < _layout.Columns.Length; i++)
+            if (i != _layout.KeyColumn && _layout.Columns[i].Length > 0)
+                json.WriteString(_layout.Columns[i], TextOf(CellOf(cells, i)));
+        json.WriteEndObject();
+    });
 
     private string KeyOf(string[] cells) => TextOf(CellOf(cells, _layout.KeyColumn));
 

@@ -56,12 +56,7 @@ internal sealed record CsvLayout(string Separator, int HeaderRow, ImmutableArray
     }
 
     /// <summary>The index of a column; -1 when there is none.</summary>
-    public int IndexOf(string name)
-    {
-        for (var i = 0; i < Columns.Length; i++)
-            if (IsSame(Columns[i], name)) return i;
-        return -1;
-    }
+    public int IndexOf(string name) => Array.FindIndex([.. Columns], column => IsSame(column, name));
 
     /// <summary>People write contentType as Content Type or content_type.</summary>
     private static bool IsSame(string cell, string name) => Plain(cell).Equals(Plain(name), StringComparison.OrdinalIgnoreCase);

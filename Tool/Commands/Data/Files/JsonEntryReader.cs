@@ -89,12 +89,12 @@ internal static class JsonEntryReader
         var (value, key, own, siblings) = (default(ValueFields), default(string), default(string), default(ImmutableArray<EntryValue>?));
         while (json.Read() && json.TokenType != JsonTokenType.EndObject)
         {
-            if (Is(ref json, "key"u8)) key = ReadText(ref json, "key");
-            else if (Is(ref json, "bucket"u8)) own = ReadText(ref json, "bucket");
-            else if (Is(ref json, "siblings"u8)) (siblings, isLiteral) = (ReadSiblings(ref json, isStream: false), true);
-            else if (Is(ref json, "properties"u8)) properties = ReadProperties(ref json, text);
-            else if (Is(ref json, "versions"u8)) siblings = ReadSiblings(ref json, isStream: true);
-            else if (Is(ref json, "problem"u8)) failure = ReadFailure(ref json);
+            if (json.ValueTextEquals("key"u8)) key = ReadText(ref json, "key");
+            else if (json.ValueTextEquals("bucket"u8)) own = ReadText(ref json, "bucket");
+            else if (json.ValueTextEquals("siblings"u8)) (siblings, isLiteral) = (ReadSiblings(ref json, isStream: false), true);
+            else if (json.ValueTextEquals("properties"u8)) properties = ReadProperties(ref json, text);
+            else if (json.ValueTextEquals("versions"u8)) siblings = ReadSiblings(ref json, isStream: true);
+            else if (json.ValueTextEquals("problem"u8)) failure = ReadFailure(ref json);
             else if (!value.TryRead(ref json, isStream: false)) throw Unknown(ref json);
         }
 
@@ -152,8 +152,6 @@ internal static class JsonEntryReader
                 : throw new JsonException("the field 'problem' is not known.");
     }
 
-    private static bool Is(ref Utf8JsonReader json, ReadOnlySpan<byte> name) => json.ValueTextEquals(name);
-
     private static string ReadText(ref Utf8JsonReader json, string name)
     {
         json.Read();
@@ -182,10 +180,10 @@ internal static class JsonEntryReader
         /// <summary>Reads the field that the reader stands on; false when it is none of a value.</summary>
         public bool TryRead(ref Utf8JsonReader json, bool isStream)
         {
-            if (Is(ref json, "value"u8)) ReadBytes(ref json, isBase64: isStream);
-            else if (Is(ref json, "base64"u8)) ReadBytes(ref json, isBase64: true);
-            else if (Is(ref json, "contentType"u8)) _contentType = ReadText(ref json, "media type");
-            else if (Is(ref json, "expires"u8)) ReadExpiry(ref json);
+            if (json.ValueTextEquals("value"u8)) ReadBytes(ref json, isBase64: isStream);
+            else if (json.ValueTextEquals("base64"u8)) ReadBytes(ref json, isBase64: true);
+            else if (json.ValueTextEquals("contentType"u8)) _contentType = ReadText(ref json, "media type");
+            else if (json.ValueTextEquals("expires"u8)) ReadExpiry(ref json);
             else return false;
             return true;
         }

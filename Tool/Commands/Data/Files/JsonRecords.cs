@@ -84,7 +84,7 @@ internal sealed class JsonRecords(EntryFile how)
         }
 
         var item = _source == JsonSource.DynamoExport ? Require(record, "Item") : record;
-        using var plain = JsonDocument.Parse(Write(json => DynamoJson.WriteItem(json, item)));
+        using var plain = JsonDocument.Parse(DataConsole.JsonOf(json => DynamoJson.WriteItem(json, item)));
         var entry = PlainEntryOf(bucket, plain.RootElement);
         // A table has each key once. Items that share a partition key are close together.
         if (_recentKeys.Count == MaxRecentKeys) _recentKeys.Clear();
@@ -99,7 +99,7 @@ internal sealed class JsonRecords(EntryFile how)
         var value = how.ValueColumn is { } column ? Require(record, column) : record;
         return new Entry(bucket, key, [value.ValueKind == JsonValueKind.String
             ? new EntryValue(Encoding.UTF8.GetBytes(value.GetString()!), null, null)
-            : new EntryValue(Write(value.WriteTo), "application/json", null)]);
+            : new EntryValue(DataConsole.JsonOf(value.WriteTo), "application/json", null)]);
     }
 
     private string[] KeyFieldsOf(JsonElement record)
@@ -134,11 +134,4 @@ internal sealed class JsonRecords(EntryFile how)
     }
 
     private static string NamesOf(JsonElement record) => FieldText.Names(record.EnumerateObject().Select(static field => field.Name));
-
-    private static byte[] Write(Action<Utf8JsonWriter> write)
-    {
-        var bytes = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(bytes, DataConsole.JsonOptions)) write(json);
-        return bytes.WrittenSpan.ToArray();
-    }
 }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -69,10 +70,16 @@ internal sealed class DataConsole
     /// <summary>Writes a JSON document in a line.</summary>
     public async Task WriteJsonAsync(Action<Utf8JsonWriter> write, CancellationToken cancellationToken)
     {
-        using var buffer = new MemoryStream();
-        await using (var json = new Utf8JsonWriter(buffer, JsonOptions)) write(json);
-        var text = Encoding.UTF8.GetString(buffer.GetBuffer().AsSpan(0, (int)buffer.Length));
+        var text = Encoding.UTF8.GetString(JsonOf(write));
         await WriteLineAsync(IsOutputTerminal ? TerminalText.Json(text) : text, cancellationToken);
+    }
+
+    /// <summary>A JSON document in UTF-8.</summary>
+    public static byte[] JsonOf(Action<Utf8JsonWriter> write)
+    {
+        var bytes = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(bytes, JsonOptions)) write(json);
+        return bytes.WrittenSpan.ToArray();
     }
 
     /// <summary>Says something that is no result.</summary>
