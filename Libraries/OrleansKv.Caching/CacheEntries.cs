@@ -1,3 +1,7 @@
+using System.Buffers;
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using System.Text.Unicode;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Client;
 using OrleansKv.Client.Buckets;
@@ -101,4 +105,57 @@ internal sealed class CacheEntries(IKvClient client, KvCacheOptions options, ILo
         await _bucket.PrepareAsync(token);
         return await client.PutAsync(options.Bucket, name, value, put, token);
     }
+}
+
+/// <summary>
+/// Names of entries in the store. A cache takes any text as a key; one that the store does not take, being too long for it or no valid
+/// text, is named by its hash. No other key is named like that.
+/// </summary>
+internal sealed class EntryNames(string prefix)
+{
+    private const int MaxNameBytes = 1_024;
+    private const string Hashed = "#sha256:";
+
+    public string Of(string key)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        var name = prefix + key;
+        return IsTaken(name) && !key.StartsWith(Hashed, StringComparison.Ordinal)
+            ? name
+            : $"{prefix}{Hashed}{Convert.ToHexStringLower(SHA256.HashData(MemoryMarshal.AsBytes(key.AsSpan())))}";
+    }
+
+    /// <summary>HTTP carries no U+0000, and a lone surrogate has no UTF-8 form.</summary>
+    private static bool IsTaken(string name) => name.Length > 0
+        && !name.Contains('\0')
+        && Utf8.FromUtf16(name, stackalloc byte[MaxNameBytes], out _, out _, replaceInvalidSequences: false) == OperationStatus.Done;
+}
+
+/// <summary>
+/// Logs failures that the application does not see: the first one, and from then on once a minute how many there were. Event ids 6100 to
+/// 6199.
+/// </summary>
+internal sealed partial class CacheFailures(ILogger logger, TimeProvider time)
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
+
+    private readonly Lock _lock = new();
+    private long? _logged;
+    private int _count;
+
+    public void Note(string operation, Exception exception)
+    {
+        int count;
+        lock (_lock)
+        {
+            _count++;
+            if (_logged is { } last && time.GetElapsedTime(last) < Interval)
+                return;
+            (count, _count, _logged) = (_count, 0, time.GetTimestamp());
+        }
+        Failed(logger, operation, count, exception);
+    }
+
+    [LoggerMessage(6100, LogLevel.Warning, "The application goes on without its cache: {Operation} failed. Such calls since the last message: {Count}")]
+    private static partial void Failed(ILogger logger, string operation, int count, Exception exception);
 }

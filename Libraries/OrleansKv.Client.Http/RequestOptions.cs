@@ -1,5 +1,7 @@
+using System.Collections.Immutable;
 using OrleansKv.Coordination;
 using OrleansKv.Listing;
+using OrleansKv.Replicas;
 
 namespace OrleansKv.Client;
 
@@ -103,3 +105,79 @@ public sealed record KvListOptions
     /// <summary>How many keys the client asks for at once, 1 to 10,000; 1,000 by default.</summary>
     public int PageSize { get; init; } = ListLimits.DefaultPage;
 }
+
+/// <summary>How to carry out an operation.</summary>
+public sealed record KvUpdateOptions
+{
+    /// <summary>
+    /// The operation's name, 1 to 64 printable ASCII characters: sent again under the same name, it counts once. Null: the client makes one
+    /// for each call, so that its own retries count once. Give one to go on safely after the call has failed, or the process has ended.
+    /// </summary>
+    public string? Id { get; init; }
+
+    /// <summary>Whether the result has the value as it is after the operation.</summary>
+    public bool ReturnValue { get; init; }
+
+    /// <summary>Replicas to wait for; null: as many as the bucket says.</summary>
+    public QuorumSize? W { get; init; }
+
+    /// <summary>
+    /// Whether fallbacks may take the place of home replicas that cannot be reached; null: unless the bucket is strong, which refuses true.
+    /// </summary>
+    public bool? Sloppy { get; init; }
+
+    /// <summary>
+    /// How long the cluster may take for it, from 1 ms up to the cluster's bound; rounded up to a whole millisecond. Null: the cluster's
+    /// default. It holds for each try.
+    /// </summary>
+    public TimeSpan? Timeout { get; init; }
+}
+
+/// <summary>What must hold of a key for a write to be made. It is checked against what a quorum knows, at the replica that makes the version: no lock across a partition.</summary>
+public sealed class KvCondition
+{
+    private KvCondition(bool mustBeAbsent, ImmutableArray<string> etags) => (MustBeAbsent, ETags) = (mustBeAbsent, etags);
+
+    /// <summary>The key has no value: <c>If-None-Match: *</c>.</summary>
+    public static KvCondition Absent { get; } = new(true, []);
+
+    /// <summary>The key has a value, whichever: <c>If-Match: *</c>.</summary>
+    public static KvCondition Present { get; } = new(false, ["*"]);
+
+    /// <summary>True when the key must have no value.</summary>
+    internal bool MustBeAbsent { get; }
+
+    /// <summary>The entity tags of which one must be the key's, <c>*</c> for any; none when the key must have no value.</summary>
+    internal ImmutableArray<string> ETags { get; }
+
+    /// <summary>True when a write that was made makes the condition false: a second try cannot write again.</summary>
+    internal bool EndsWithWrite => this != Present;
+
+    /// <summary>The key's entity tag is one of these: <c>If-Match</c>.</summary>
+    /// <param name="etags">Entity tags without quotes, as results have them.</param>
+    /// <exception cref="ArgumentException">There is none, or one is empty or no entity tag.</exception>
+    public static KvCondition Matches(params ReadOnlySpan<string> etags)
+    {
+        if (etags.IsEmpty)
+            throw new ArgumentException("At least one entity tag is needed.", nameof(etags));
+        foreach (var etag in etags)
+        {
+            if (string.IsNullOrEmpty(etag) || etag == "*" || etag.Contains('"') || etag.AsSpan().ContainsAnyExceptInRange('!', '~'))
+                throw new ArgumentException("An entity tag is one or more printable ASCII characters without quotes, as results have it.", nameof(etags));
+        }
+        return new(false, ImmutableArray.Create(etags));
+    }
+}
+
+/// <summary>Makes one value of siblings. It should be commutative and lose nothing: two readers may resolve at once, and their answers are siblings then.</summary>
+/// <param name="key">The key.</param>
+/// <param name="read">What was read: two siblings at least.</param>
+/// <param name="cancellationToken">Ends with the read.</param>
+/// <returns>The value that stands for all of them; null: leave them as they are.</returns>
+public delegate ValueTask<KvResolution?> KvResolver(ObjectKey key, KvGetResult read, CancellationToken cancellationToken);
+
+/// <summary>What a resolver makes of siblings.</summary>
+/// <param name="Bytes">The bytes; at most <see cref="KvClientOptions.MaxValueBytes"/>.</param>
+/// <param name="ContentType">Their media type, as <see cref="KvPutOptions.ContentType"/>; null: none.</param>
+/// <param name="Ttl">How long it lives when it is written back, as <see cref="KvPutOptions.Ttl"/>; null: as long as the longest-lived of its siblings.</param>
+public sealed record KvResolution(ReadOnlyMemory<byte> Bytes, string? ContentType = null, TimeSpan? Ttl = null);

@@ -1,7 +1,11 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Serialization;
 using OrleansKv.Access;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
+using OrleansKv.Coordination;
 
 namespace OrleansKv.Client.Api.Access.Keys;
 
@@ -56,4 +60,96 @@ internal sealed class KeyEndpoints(ClusterGrains grains, AccessAnswers answers, 
             await problems.WriteAsync(context, ProblemKind.AccessKeyRefused, refusal);
         return reply is not { Error: null, IsUnknown: false, Refusal: null };
     }
+}
+
+/// <summary>What a new access key is to be like.</summary>
+/// <param name="Name">Its name.</param>
+/// <param name="Life">How long it is to be taken; null: for ever.</param>
+/// <param name="Grants">What it may do.</param>
+internal sealed record NewKey(string Name, TimeSpan? Life, ImmutableArray<AccessGrant> Grants);
+
+/// <summary>
+/// Reads a new access key from JSON, strictly: a misspelt field that were passed over would make another key than its owner believes.
+/// </summary>
+internal static class NewKeyReader
+{
+    /// <summary>Who wants more wants a key that does not expire.</summary>
+    private static readonly TimeSpan MaxLife = TimeSpan.FromDays(36_500);
+
+    /// <summary>Reads a document.</summary>
+    public static NewKey Read(ReadOnlyMemory<byte> json) =>
+        JsonInput.ReadObject(json).EnumerateObject().Aggregate(new NewKey("", null, []), With);
+
+    private static NewKey With(NewKey key, JsonProperty field) => (field.Name, field.Value.ValueKind) switch
+    {
+        ("name", _) => key with { Name = JsonInput.TextOf(field.Value) ?? throw new BadInputException("name must be a text.") },
+        ("expires", JsonValueKind.Null) => key with { Life = null },
+        ("expires", _) when TtlText.TryParse(JsonInput.TextOf(field.Value), out var life) && life <= MaxLife => key with { Life = life },
+        ("expires", _) => throw new BadInputException($"expires must be null, or {TtlText.Rule}; and no more than {TtlText.Of(MaxLife)}."),
+        ("grants", JsonValueKind.Array) => key with { Grants = [.. field.Value.EnumerateArray().Select(ReadGrant)] },
+        ("grants", _) => throw new BadInputException("grants must be a list."),
+        _ => throw new BadInputException($"The field '{field.Name}' is not known; known are: name, expires, grants."),
+    };
+
+    private static AccessGrant ReadGrant(JsonElement element) => element.ValueKind == JsonValueKind.Object
+        ? element.EnumerateObject().Aggregate(new AccessGrant(null, AccessRights.None), With)
+        : throw BadGrant();
+
+    private static AccessGrant With(AccessGrant grant, JsonProperty field) => (field.Name, field.Value.ValueKind) switch
+    {
+        ("buckets", JsonValueKind.Null or JsonValueKind.String) => grant with { Buckets = field.Value.GetString() },
+        ("rights", JsonValueKind.Array) => grant with { Rights = field.Value.EnumerateArray().Aggregate(AccessRights.None, With) },
+        _ => throw BadGrant(),
+    };
+
+    private static AccessRights With(AccessRights rights, JsonElement name) => RightNames.Find(JsonInput.TextOf(name)) is { } right
+        ? rights | right
+        : throw new BadInputException($"rights must be a list of {string.Join(", ", RightNames.Names)}.");
+
+    private static BadInputException BadGrant() => new("Each grant must be an object with buckets and rights.");
+}
+
+/// <summary>The access keys of the cluster.</summary>
+/// <param name="Keys">Those that were not withdrawn, by their names.</param>
+internal sealed record AccessKeysDocument(ImmutableArray<AccessKeyDocument> Keys);
+
+/// <summary>An access key, as the API shows it.</summary>
+/// <param name="Id">Its id.</param>
+/// <param name="Name">Its name.</param>
+/// <param name="MadeAt">When it was made; null of one from the configuration.</param>
+/// <param name="ExpiresAt">From when on it is not taken any more; null: never.</param>
+/// <param name="Grants">What it may do.</param>
+/// <param name="Key">The key itself, which is shown once: when it is made.</param>
+internal sealed record AccessKeyDocument(
+    string Id, string Name, DateTimeOffset? MadeAt, DateTimeOffset? ExpiresAt, ImmutableArray<AccessGrantDocument> Grants,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Key = null)
+{
+    public static AccessKeyDocument Of(AccessKey key) => new(
+        key.Id,
+        key.Name,
+        key.MadeAt == DateTimeOffset.UnixEpoch ? null : key.MadeAt,
+        key.ExpiresAt,
+        [.. key.Grants.Select(AccessGrantDocument.Of)]);
+}
+
+/// <summary>Some rights of a key.</summary>
+/// <param name="Buckets">A bucket's name, or what names begin with and a <c>*</c>; null: the cluster.</param>
+/// <param name="Rights">The rights.</param>
+internal sealed record AccessGrantDocument(string? Buckets, ImmutableArray<string> Rights)
+{
+    public static AccessGrantDocument Of(AccessGrant grant) => new(grant.Buckets, RightNames.Of(grant.Rights));
+}
+
+/// <summary>How the API spells rights.</summary>
+internal static class RightNames
+{
+    private static readonly AccessRights[] All = [.. Enum.GetValues<AccessRights>().Except([AccessRights.None])];
+
+    public static IEnumerable<string> Names => All.Select(EnumText.Of);
+
+    public static ImmutableArray<string> Of(AccessRights rights) => [.. All.Where(right => rights.HasFlag(right)).Select(EnumText.Of)];
+
+    /// <summary>The right of a name, in any case; null for any other text.</summary>
+    public static AccessRights? Find(string? name) =>
+        EnumText.Find<AccessRights>(name?.ToLowerInvariant()) is { } right and not AccessRights.None ? right : null;
 }

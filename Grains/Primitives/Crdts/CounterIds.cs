@@ -1,4 +1,6 @@
+using System.Buffers;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.DataTypes;
 
@@ -24,4 +26,59 @@ internal sealed class CounterIds
     public ulong Digest { get; }
 
     public bool Has(ulong id) => _ids.Contains(id);
+}
+
+/// <summary>
+/// The id of an operation whose effect is over, and since when, in Unix seconds: sent again, it does nothing. One that is to be kept for
+/// longer has a later time.
+/// </summary>
+internal readonly record struct PastId(ulong Id, long At);
+
+/// <summary>Lists of such ids, in their order.</summary>
+internal static class PastIds
+{
+    private const int LeastBytes = sizeof(ulong) + 1;
+
+    /// <summary>Both lists; an id is as young as the younger of the two.</summary>
+    public static ImmutableArray<PastId> Union(ImmutableArray<PastId> left, ImmutableArray<PastId> right) =>
+        SortedUnion.Of(
+            left, right, static (one, other) => one.Id.CompareTo(other.Id), static (one, other) => one.At >= other.At ? one : other);
+
+    /// <summary>A list of ids that are over since now.</summary>
+    public static ImmutableArray<PastId> Of(IEnumerable<ulong> ids, long now) =>
+        [.. ids.Distinct().Order().Select(id => new PastId(id, now))];
+
+    public static bool Has(ImmutableArray<PastId> past, ulong id) => past.AsSpan().BinarySearch(new Place(id)) >= 0;
+
+    public static void Write(ArrayBufferWriter<byte> to, ImmutableArray<PastId> past)
+    {
+        to.Number((ulong)past.Length);
+        var at = 0L;
+        foreach (var id in past)
+        {
+            to.Fixed(id.Id);
+            to.Signed(id.At - at);
+            at = id.At;
+        }
+    }
+
+    /// <exception cref="InvalidDataException">It is no such list.</exception>
+    public static ImmutableArray<PastId> Read(ref ReadOnlySpan<byte> from)
+    {
+        var past = ImmutableArray.CreateBuilder<PastId>(CellBytes.Count(ref from, LeastBytes));
+        while (past.Count < past.Capacity)
+        {
+            var id = CellBytes.Fixed(ref from);
+            var at = CellBytes.Signed(ref from) + (past.Count == 0 ? 0 : past[^1].At);
+            if (past.Count > 0 && id <= past[^1].Id) throw CellBytes.Damaged();
+            past.Add(new PastId(id, at));
+        }
+
+        return past.MoveToImmutable();
+    }
+
+    private readonly struct Place(ulong id) : IComparable<PastId>
+    {
+        public int CompareTo(PastId other) => id.CompareTo(other.Id);
+    }
 }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Runtime.CompilerServices;
 
@@ -20,4 +21,34 @@ public static class KvMetrics
 
     /// <summary>The tag of a node's figure.</summary>
     internal static KeyValuePair<string, object?> Of(string node) => new("kv.node", node);
+}
+
+/// <summary>What the nodes of this process show of one kind, by node, for gauges that ask when they are read.</summary>
+/// <typeparam name="T">Has the figures of a node.</typeparam>
+internal sealed class NodeSources<T> where T : class
+{
+    /// <summary>Weak: a node that was killed must not stay for its figures.</summary>
+    private readonly ConcurrentDictionary<string, WeakReference<T>> _sources = new(StringComparer.Ordinal);
+
+    /// <summary>Adds a node, in the place of its earlier life, and returns its source.</summary>
+    public T Add(string node, T source)
+    {
+        _sources[node] = new WeakReference<T>(source);
+        return source;
+    }
+
+    /// <summary>Takes away what has no figures any more.</summary>
+    public void Remove(T source)
+    {
+        foreach (var entry in _sources)
+            if (!entry.Value.TryGetTarget(out var target) || target == source) _sources.TryRemove(entry);
+    }
+
+    /// <summary>One figure of each node that is left.</summary>
+    public List<Measurement<long>> Measure(Func<T, long> figure) =>
+        Measure<long>((node, source) => [new Measurement<long>(figure(source), KvMetrics.Of(node))]);
+
+    /// <summary>The figures of all nodes that are left.</summary>
+    public List<Measurement<TValue>> Measure<TValue>(Func<string, T, IEnumerable<Measurement<TValue>>> figures) where TValue : struct =>
+        [.. _sources.SelectMany(entry => entry.Value.TryGetTarget(out var source) ? figures(entry.Key, source) : [])];
 }

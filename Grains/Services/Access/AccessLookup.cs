@@ -1,3 +1,6 @@
+using System.Runtime.InteropServices;
+using System.Text.Json;
+using System.Text.Json.Serialization;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
@@ -213,4 +216,36 @@ internal sealed class AccessLookup(
         _hasRead = true;
         return null;
     }
+}
+
+/// <summary>The stored form of the access keys: a list in JSON.</summary>
+internal static partial class AccessDocument
+{
+    public static ImmutableArray<byte> Write(ImmutableArray<AccessKey> keys) =>
+        ImmutableCollectionsMarshal.AsImmutableArray(JsonSerializer.SerializeToUtf8Bytes([.. keys], AccessJson.Default.AccessKeyArray));
+
+    /// <exception cref="JsonException">The bytes are not such a list.</exception>
+    public static AccessKey[] Read(ReadOnlySpan<byte> bytes) =>
+        JsonSerializer.Deserialize(bytes, AccessJson.Default.AccessKeyArray)
+        ?? throw new JsonException("The stored access keys are not readable.");
+
+    [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
+    [JsonSerializable(typeof(AccessKey[]))]
+    private sealed partial class AccessJson : JsonSerializerContext;
+}
+
+/// <summary>Log messages about access keys: event ids 1800 to 1849. No text of a key is ever logged.</summary>
+internal static partial class AccessLog
+{
+    [LoggerMessage(1800, LogLevel.Warning, "The access keys could not be read again: {Reason}; the known ones stay in force")]
+    public static partial void AccessNotRead(this ILogger logger, string reason);
+
+    [LoggerMessage(
+        1801,
+        LogLevel.Warning,
+        "The configured administrator's key, {Id}, was withdrawn, and is not taken any more. Configure another one, or none")]
+    public static partial void ConfiguredKeyWithdrawn(this ILogger logger, string id);
+
+    [LoggerMessage(1802, LogLevel.Warning, "An Orleans client was cut off: it called a grain '{Type}', which is for the nodes alone")]
+    public static partial void ClientCutOff(this ILogger logger, string type);
 }

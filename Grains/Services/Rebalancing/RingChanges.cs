@@ -128,3 +128,61 @@ internal sealed record RingCandidates(Func<string, bool> IsUp, Func<string, (Nod
 
 /// <summary>A change of the ring cannot be made; the message says why.</summary>
 internal sealed class RingChangeRefusedException(string message) : Exception(message);
+
+/// <summary>Whether a node that is down is removed without anybody's command. Pure.</summary>
+internal static class AutomaticRemoval
+{
+    /// <summary>The member to remove next; null when there is none, or too many are down for it to be machines.</summary>
+    /// <param name="state">The state of the ring. While it changes nobody is removed: one at a time.</param>
+    /// <param name="members">What gossip says.</param>
+    /// <param name="options">How many may be.</param>
+    /// <param name="before">Those are meant that went down before.</param>
+    public static string? Choose(RingState state, MemberSnapshot members, HandoffOptions options, DateTimeOffset before)
+    {
+        if (state.IsChanging()) return null;
+        var current = state.Target().Members;
+        var down = current.Select(member => members.Find(member.Node)).OfType<MemberState>().Where(static member => member.Status == MemberStatus.Down).ToList();
+        var removed = state.Plans.Count(plan => plan.CommittedAt >= before && plan.Changes.Any(static change => change.Kind == RingChangeKind.Remove));
+        var most = Math.Max(1, (int)((current.Length + removed) * options.MaxRemovedShare));
+        if (removed + down.Count > most) return null;
+        return down.Where(member => members.At - member.StatusAge <= before).Select(static member => member.Record.Node).Order(StringComparer.Ordinal).FirstOrDefault();
+    }
+}
+
+/// <summary>Whether a node fits into the cluster. Pure.</summary>
+internal static class NodeAdmission
+{
+    /// <summary>Why a node that says so of itself cannot be taken in; null when it can.</summary>
+    /// <param name="name">The node.</param>
+    /// <param name="introduction">What it says.</param>
+    /// <param name="cluster">The cluster's name.</param>
+    /// <param name="parameters">The ring's parameters.</param>
+    /// <param name="asked">Between which times it said so.</param>
+    /// <param name="maxClockDrift">By how much its clock may be off.</param>
+    /// <param name="formerIdentity">What told the data directory from others that a member of that name had; null for none.</param>
+    public static string? Refusal(
+        string name, NodeIntroduction introduction, string cluster, RingParameters parameters, (DateTimeOffset From, DateTimeOffset To) asked, TimeSpan maxClockDrift, string? formerIdentity)
+    {
+        if (introduction.Cluster != cluster) return $"Node '{name}' is configured for the cluster '{introduction.Cluster}'; this is '{cluster}'.";
+        if (introduction.KeyRanges != parameters.KeyRanges) return $"Node '{name}' is configured for {introduction.KeyRanges} key ranges; this cluster has {parameters.KeyRanges}, fixed when it was made.";
+        if (introduction.TokensPerWeight != parameters.TokensPerWeight || introduction.LoadBound != parameters.LoadBound)
+            return FormattableString.Invariant($"Node '{name}' computes the ring with {introduction.TokensPerWeight} tokens per weight and a load bound of {introduction.LoadBound}; this cluster with {parameters.TokensPerWeight} and {parameters.LoadBound}.");
+        if (introduction.StoreFormat != NodeFormat.Version) return $"Node '{name}' keeps its data in format {introduction.StoreFormat}; this cluster's nodes in format {NodeFormat.Version}. Run the same release on all.";
+        // Its clock was read between the question and the answer.
+        var skew = introduction.Now < asked.From ? asked.From - introduction.Now : introduction.Now > asked.To ? introduction.Now - asked.To : TimeSpan.Zero;
+        if (skew > maxClockDrift) return FormattableString.Invariant($"The clock of node '{name}' is off by {skew.TotalSeconds:0.#} s; {maxClockDrift.TotalSeconds:0.#} s is the limit. Set it right first.");
+        return introduction.HoldsKeys && formerIdentity != introduction.Identity
+            ? $"Node '{name}' holds keys already, and was no member of this cluster with them. Start it with an empty data directory."
+            : null;
+    }
+}
+
+/// <summary>What nodes of one cluster must have in common to work together.</summary>
+public static class NodeFormat
+{
+    /// <summary>
+    /// The version of what nodes store and send. It changes when nodes of an earlier release could not read it. What a node says of itself,
+    /// <see cref="NodeIntroduction"/>, stays as it is then too: that is how two nodes find out.
+    /// </summary>
+    public const int Version = 1;
+}

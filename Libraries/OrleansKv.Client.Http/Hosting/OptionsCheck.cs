@@ -1,3 +1,6 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+
 namespace OrleansKv.Client.Hosting;
 
 /// <summary>The bounds of <see cref="KvClientOptions"/>.</summary>
@@ -58,5 +61,17 @@ internal static class OptionsCheck
     {
         if (!holds)
             throw new ArgumentException($"KvClientOptions.{name} is {value}; it must be {bounds}.", name);
+    }
+}
+
+/// <summary>Reads <c>host:port</c>.</summary>
+internal static class Gateway
+{
+    public static bool TryParse(string text, [NotNullWhen(true)] out string? host, out int port)
+    {
+        var colon = text.LastIndexOf(':');
+        host = colon > 0 ? text[..colon].Trim('[', ']') : null;
+        port = ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
+        return !string.IsNullOrEmpty(host) && port > 0;
     }
 }

@@ -147,3 +147,16 @@ internal sealed class RequestRunner(
 /// <param name="IsWrite">True when it changes something, so that a failure may leave it done.</param>
 /// <param name="MayRepeat">True when it may be tried again after a failure that may have left it done: a read, or a write of which a second one changes nothing.</param>
 internal sealed record Call(string Operation, ObjectKey? Key, TimeSpan? Timeout, bool IsWrite, bool MayRepeat);
+
+/// <summary>The pauses before retries: they double, and are shortened at random by up to half, so that clients that failed together do not come back together.</summary>
+internal sealed class Backoff(KvClientOptions options, Func<double> random)
+{
+    /// <param name="retries">How many retries there were.</param>
+    /// <param name="retryAfter">What the server asks for; a client that comes sooner is only turned away again.</param>
+    public TimeSpan Pause(int retries, TimeSpan? retryAfter)
+    {
+        var full = Math.Min(options.MaxRetryDelay.Ticks, options.RetryDelay.Ticks * Math.Pow(2, retries));
+        var pause = TimeSpan.FromTicks((long)(full * (0.5 + (random() / 2))));
+        return retryAfter > pause ? retryAfter.Value : pause;
+    }
+}

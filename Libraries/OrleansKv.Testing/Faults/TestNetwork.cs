@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.IO.Pipelines;
 using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Orleans.Configuration;
@@ -78,4 +79,93 @@ internal sealed class TestNetwork
 
     private NetworkLink LinkOf(string one, string other) =>
         _links.GetOrAdd(string.CompareOrdinal(one, other) < 0 ? (one, other) : (other, one), static _ => new NetworkLink());
+}
+
+/// <summary>
+/// The way between two nodes. As in a network that loses every packet, nobody is told of a cut: what was sent arrives when it is mended.
+/// </summary>
+internal sealed class NetworkLink
+{
+    private volatile TaskCompletionSource? _cut;
+    private long _delay;
+
+    /// <summary>How much later everything arrives.</summary>
+    public TimeSpan Delay
+    {
+        get => new(Interlocked.Read(ref _delay));
+        set => Interlocked.Exchange(ref _delay, value.Ticks);
+    }
+
+    /// <summary>Lets nothing through any more.</summary>
+    public void Cut() => _cut ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Lets everything through at once again.</summary>
+    public void Heal()
+    {
+        Delay = TimeSpan.Zero;
+        Interlocked.Exchange(ref _cut, null)?.SetResult();
+    }
+
+    /// <summary>Completes when what is sent now arrives, or its connection has ended.</summary>
+    public ValueTask PassAsync(CancellationToken connectionClosed) =>
+        _cut is null && Delay == TimeSpan.Zero ? ValueTask.CompletedTask : new ValueTask(WaitAsync(connectionClosed));
+
+    private async Task WaitAsync(CancellationToken connectionClosed)
+    {
+        await Task.Delay(Delay, connectionClosed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        while (_cut is { } cut && !connectionClosed.IsCancellationRequested)
+            await cut.Task.WaitAsync(connectionClosed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+}
+
+/// <summary>Both ends of a connection, whose bytes are held as long as the way between its nodes says. Nothing is copied.</summary>
+internal sealed class HeldPipe(IDuplexPipe pipe, NetworkLink link, CancellationToken connectionClosed) : IDuplexPipe
+{
+    public PipeReader Input { get; } = new HeldReader(pipe.Input, link, connectionClosed);
+
+    public PipeWriter Output { get; } = new HeldWriter(pipe.Output, link, connectionClosed);
+
+    private sealed class HeldReader(PipeReader reader, NetworkLink link, CancellationToken connectionClosed) : PipeReader
+    {
+        public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
+        {
+            var result = await reader.ReadAsync(cancellationToken);
+            await link.PassAsync(connectionClosed);
+            return result;
+        }
+
+        /// <summary>Whoever gets nothing here waits for it with <see cref="ReadAsync"/>.</summary>
+        public override bool TryRead(out ReadResult result)
+        {
+            result = default;
+            return false;
+        }
+
+        public override void AdvanceTo(SequencePosition consumed) => reader.AdvanceTo(consumed);
+
+        public override void AdvanceTo(SequencePosition consumed, SequencePosition examined) => reader.AdvanceTo(consumed, examined);
+
+        public override void CancelPendingRead() => reader.CancelPendingRead();
+
+        public override void Complete(Exception? exception = null) => reader.Complete(exception);
+    }
+
+    private sealed class HeldWriter(PipeWriter writer, NetworkLink link, CancellationToken connectionClosed) : PipeWriter
+    {
+        public override async ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
+        {
+            await link.PassAsync(connectionClosed);
+            return await writer.FlushAsync(cancellationToken);
+        }
+
+        public override void Advance(int bytes) => writer.Advance(bytes);
+
+        public override Memory<byte> GetMemory(int sizeHint = 0) => writer.GetMemory(sizeHint);
+
+        public override Span<byte> GetSpan(int sizeHint = 0) => writer.GetSpan(sizeHint);
+
+        public override void CancelPendingFlush() => writer.CancelPendingFlush();
+
+        public override void Complete(Exception? exception = null) => writer.Complete(exception);
+    }
 }

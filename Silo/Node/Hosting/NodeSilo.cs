@@ -1,5 +1,7 @@
 using System.Net;
 using Orleans.Configuration;
+using OrleansKv.Membership;
+using OrleansKv.Ring;
 
 namespace OrleansKv.Silo.Nodes;
 
@@ -32,5 +34,40 @@ internal static class NodeSilo
         public void OnFatalException(object? sender, string? context, Exception? exception) => end(exception is null
             ? "The other nodes had declared it dead, as they do with one that stood still or was cut off for long."
             : $"Its silo failed: {exception.GetType().Name}: {exception.Message}");
+    }
+}
+
+/// <summary>The life of a node that somebody else starts and stops: signals such as Ctrl-C, which reach all that run in a terminal, are for that one alone.</summary>
+internal sealed class LedLifetime : IHostLifetime
+{
+    public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+}
+
+/// <summary>Tells when a node that was away may get requests again: it takes the place of a load balancer's health check.</summary>
+internal static class NodeReadiness
+{
+    /// <summary>A node that is not ready after so long is let in all the same: its answers then tell what is wrong.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(15);
+
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Waits until a node sees a majority of the members, or the patience is at its end.</summary>
+    /// <param name="services">The node's.</param>
+    /// <param name="cancellationToken">Ends the wait, too.</param>
+    public static async Task WaitAsync(IServiceProvider services, CancellationToken cancellationToken)
+    {
+        var (ring, states) = (services.GetRequiredService<CurrentRing>(), services.GetRequiredService<IMemberStates>());
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        patience.CancelAfter(Patience);
+        while (!SeesMajority() && !patience.IsCancellationRequested)
+            await Task.Delay(CheckInterval, patience.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        bool SeesMajority()
+        {
+            var members = ring.Snapshot.Ring.Members;
+            return members.Count(member => states.IsReachable(member.Node)) * 2 > members.Length;
+        }
     }
 }

@@ -1,4 +1,7 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
 using OrleansKv.Seeds;
+using OrleansKv.Storage.Files;
 using OrleansKv.Storage.States;
 
 namespace OrleansKv.Silo.Seeds;
@@ -56,4 +59,130 @@ internal sealed class StoredSeeds(IReadOnlyList<Seed> seeds, NodeStates states, 
         /// <summary>The node's own comes first.</summary>
         public NodeAddress[] Addresses { get; init; } = [];
     }
+}
+
+/// <summary>
+/// The seeds of nodes on one machine that are given none: each node lists itself in a file of a shared directory. Release c601a0c keeps
+/// Orleans' membership table in that file. The format is the same, so its nodes can be upgraded one at a time.
+/// </summary>
+internal sealed class DirectorySeeds : ISeedSource
+{
+    private const string FileName = "silos.json";
+
+    /// <summary>The role in the row of a node that answers address exchanges.</summary>
+    private const string SeedRole = "seed";
+
+    /// <summary>A change takes about a millisecond. A process that holds the lock for so long is frozen.</summary>
+    private static readonly TimeSpan LockTimeout = TimeSpan.FromSeconds(10);
+
+    private static readonly JsonSerializerOptions Json = new() { Converters = { new JsonStringEnumConverter() } };
+
+    private readonly string _directory;
+    private NodeAddress? _listed;
+
+    /// <exception cref="IOException">The directory cannot be used.</exception>
+    public DirectorySeeds(string directory)
+    {
+        _directory = Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory));
+        try
+        {
+            DurableFiles.CreateDirectory(directory, isPrivate: true);
+            File.Create(PathOf(Path.GetRandomFileName()), bufferSize: 1, FileOptions.DeleteOnClose).Dispose();
+        }
+        catch (UnauthorizedAccessException exception)
+        {
+            throw new IOException($"The directory {directory} for this machine's nodes cannot be used: {exception.Message}", exception);
+        }
+    }
+
+    public IReadOnlyList<Seed> Seeds => [];
+
+    public string Scope => _directory;
+
+    /// <summary>The directory of a cluster that names none. It is this user's own.</summary>
+    public static string DefaultDirectory(string clusterId, int port) => Path.Combine(
+        Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify),
+        "orleanskv", AddressBook.HashOf([$"{clusterId}:{port}"]));
+
+    public Task<NodeAddress[]> RecallAsync(ClusterIdentity cluster) => Task.FromResult<NodeAddress[]>([.. Read().Silos.Select(AddressOf)]);
+
+    public async Task RememberAsync(ClusterIdentity cluster, AddressBook book)
+    {
+        var own = book.Own;
+        // Somebody may have cleaned the directory.
+        if (own == _listed && Read().Silos.Any(row => row.Name == own.Node)) return;
+        using var locked = await LockAsync();
+        var table = Read();
+        var status = own.State switch
+        {
+            ProcessState.Running => SiloStatus.Active,
+            ProcessState.Stopping => SiloStatus.ShuttingDown,
+            _ => SiloStatus.Dead,
+        };
+        var (address, at) = (SiloAddress.New(own.Silo, own.Generation), DateTime.UnixEpoch.AddMilliseconds(own.Version));
+        var row = new Row(
+            address.ToParsableString(), table.Version + 1, own.Node, own.Node, SeedRole, status, own.GatewayPort, at, at, [], own.Rival);
+        Write(new Table(row.Changed, [.. table.Silos.Where(other => other.Name != own.Node), row]));
+        _listed = own;
+    }
+
+    private static NodeAddress AddressOf(Row row)
+    {
+        var silo = SiloAddress.FromParsableString(row.Address);
+        var state = row.Status switch
+        {
+            < SiloStatus.Active => ProcessState.Starting,
+            SiloStatus.Active => ProcessState.Running,
+            SiloStatus.Dead => ProcessState.Stopped,
+            _ => ProcessState.Stopping,
+        };
+        // The row of a seed has its version as the time. An earlier release keeps one time for all states of a process.
+        var version = new DateTimeOffset(row.Started).ToUnixTimeMilliseconds() + (row.Role == SeedRole ? 0 : (int)state);
+        return new NodeAddress(row.Name, silo.Endpoint.ToString(), silo.Generation, row.ProxyPort, version, state, row.Rival);
+    }
+
+    private Table Read()
+    {
+        try
+        {
+            return JsonSerializer.Deserialize<Table>(File.ReadAllBytes(PathOf(FileName)), Json) ?? new Table(0, []);
+        }
+        catch (Exception exception) when (exception is FileNotFoundException or JsonException)
+        {
+            // A crash of the machine can leave a damaged file. No process of that time is alive.
+            return new Table(0, []);
+        }
+    }
+
+    /// <summary>Replaces the whole file, so that readers need no lock.</summary>
+    private void Write(Table table)
+    {
+        using (var file = OwnFile.Open(PathOf($"{FileName}.new"), FileMode.Create)) JsonSerializer.Serialize(file, table, Json);
+        File.Move(PathOf($"{FileName}.new"), PathOf(FileName), overwrite: true);
+    }
+
+    private async Task<FileStream> LockAsync()
+    {
+        using var overdue = new CancellationTokenSource(LockTimeout);
+        while (true)
+        {
+            try
+            {
+                return OwnFile.Open(PathOf("lock"), FileMode.OpenOrCreate);
+            }
+            catch (IOException exception) when (exception.GetType() == typeof(IOException) && !overdue.IsCancellationRequested)
+            {
+                // Another node has it.
+                await Task.Delay(1, CancellationToken.None);
+            }
+        }
+    }
+
+    private string PathOf(string name) => Path.Combine(_directory, name);
+
+    private sealed record Table(int Version, Row[] Silos);
+
+    private sealed record Row(
+        string Address, int Changed, string Name, string? Host, string? Role, SiloStatus Status, int ProxyPort, DateTime Started,
+        DateTime Alive, JsonElement[] Suspicions, string? Rival = null);
 }

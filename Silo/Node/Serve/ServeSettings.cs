@@ -1,3 +1,5 @@
+using Orleans.Configuration;
+using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Client.Api;
 using OrleansKv.Coordination;
@@ -8,6 +10,8 @@ using OrleansKv.Membership;
 using OrleansKv.Reaping;
 using OrleansKv.Ring;
 using OrleansKv.Security;
+using OrleansKv.Seeds;
+using OrleansKv.Silo.Up;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Silo.Serve;
@@ -78,4 +82,124 @@ internal sealed record ServeSettings
         Reaping = Reaping,
         DataTypes = DataTypes,
     };
+}
+
+/// <summary>A node's name and addresses.</summary>
+internal sealed record NodeSettings
+{
+    /// <summary>The node's name, the same after every restart. 1 to 128 characters; required.</summary>
+    public string Name { get; init; } = "";
+
+    /// <summary>The zone of a node that is not in <c>Kv:Members</c>. 1 to 128 characters; default from the number in its name.</summary>
+    public string? Zone { get; init; }
+
+    /// <summary>The relative share of data for a node that is not in <c>Kv:Members</c>. 1 to 128; default 1.</summary>
+    public int? Weight { get; init; }
+
+    /// <summary>The address, or the host name, at which other nodes and clients reach this one. Default 127.0.0.1.</summary>
+    public string AdvertisedAddress { get; init; } = "127.0.0.1";
+
+    /// <summary>The address to listen at; <c>0.0.0.0</c> or <c>::</c>: all of the machine. Default 127.0.0.1.</summary>
+    public string BindAddress { get; init; } = "127.0.0.1";
+
+    /// <summary>The port for other nodes. 1 to 65535; default 11111.</summary>
+    public int SiloPort { get; init; } = 11_111;
+
+    /// <summary>The port for front doors and Orleans clients. 1 to 65535; default 30000.</summary>
+    public int GatewayPort { get; init; } = 30_000;
+
+    /// <summary>Time for a graceful shutdown. Keep it below the orchestrator's grace period. 1 s to 10 min; default 25 s.</summary>
+    public TimeSpan StopTimeout { get; init; } = TimeSpan.FromSeconds(25);
+
+    /// <summary>Uses SCHED_BATCH on Linux: fewer context switches, but slower single writes on a busy host. Default false.</summary>
+    public bool BatchScheduling { get; init; }
+}
+
+/// <summary>
+/// How nodes discover each other: on one machine (<c>Localhost</c>), through seed nodes, or in PostgreSQL (<c>AdoNet</c>).
+/// </summary>
+internal sealed record ServeClusteringSettings
+{
+    /// <summary>The discovery method. Default <c>Seeds</c> if seeds are set, else <c>Localhost</c>.</summary>
+    public SiloClustering Kind { get; init; } = SiloClustering.Localhost;
+
+    /// <summary>Seed nodes with their silo ports, as one text: <c>host[:port],...</c>. 1 to 64 seeds; default none.</summary>
+    public string? Seeds { get; init; }
+
+    /// <summary>Tells <c>Localhost</c> clusters apart. The same on all nodes of one. 1 to 65535; default 11111.</summary>
+    public int PrimaryPort { get; init; } = 11_111;
+
+    /// <summary>Where <c>Localhost</c> nodes list their addresses. Default chosen by user, cluster id and primary port.</summary>
+    public string? Directory { get; init; }
+
+    /// <summary>The Npgsql connection string that <c>AdoNet</c> requires. A secret.</summary>
+    public string? ConnectionString { get; init; }
+
+    /// <exception cref="ArgumentException"><see cref="Seeds"/> is not of its form.</exception>
+    public IReadOnlyList<Seed> ReadSeeds() => Seed.ParseAll(Seeds, EndpointOptions.DEFAULT_SILO_PORT, "Kv:Clustering:Seeds");
+
+    /// <summary>The settings without the connection string.</summary>
+    public override string ToString() => $"{nameof(ServeClusteringSettings)} {{ {nameof(Kind)} = {Kind}, {nameof(PrimaryPort)} = {PrimaryPort}, {nameof(Directory)} = {Directory} }}";
+}
+
+/// <summary>How silos find each other.</summary>
+internal enum SiloClustering
+{
+    /// <summary>On one machine: the seeds are the nodes that have listed themselves in a directory.</summary>
+    Localhost,
+
+    /// <summary>Through tables in PostgreSQL.</summary>
+    AdoNet,
+
+    /// <summary>Through seed nodes.</summary>
+    Seeds,
+}
+
+/// <summary>Where a node keeps its data.</summary>
+internal sealed record ServeStoreSettings
+{
+    /// <summary>The storage engine. Default <c>Log</c>.</summary>
+    public StoreKind Kind { get; init; } = StoreKind.Log;
+
+    /// <summary>The log store's directory, of which the node has sole use. Default <c>data</c>.</summary>
+    public string Directory { get; init; } = "data";
+
+    /// <summary>When the log store syncs: <c>always</c>, <c>never</c>, or <c>interval:250ms</c> (up to 1 hour). Default always.</summary>
+    public string Fsync { get; init; } = "always";
+
+    /// <summary>The Npgsql connection string that <c>Postgres</c> requires. A secret.</summary>
+    public string? ConnectionString { get; init; }
+
+    /// <summary>The settings without the connection string.</summary>
+    public override string ToString() => $"{nameof(ServeStoreSettings)} {{ {nameof(Kind)} = {Kind}, {nameof(Directory)} = {Directory}, {nameof(Fsync)} = {Fsync} }}";
+}
+
+/// <summary>The access key that the cluster begins with; the same on all nodes.</summary>
+internal sealed record AccessSettings
+{
+    /// <summary>A secret key with all rights. 32 to 256 printable ASCII characters, no spaces; default none.</summary>
+    public string? AdminKey { get; init; }
+
+    /// <summary>A file that holds that key. Set only one of the two.</summary>
+    public string? AdminKeyFile { get; init; }
+
+    /// <summary>Reads it.</summary>
+    /// <exception cref="ArgumentException">There are two, or the file cannot be read; the message has no key.</exception>
+    public AccessOptions Read()
+    {
+        if (string.IsNullOrEmpty(AdminKeyFile)) return new AccessOptions { AdminKey = string.IsNullOrEmpty(AdminKey) ? null : AdminKey };
+        if (!string.IsNullOrEmpty(AdminKey))
+            throw new ArgumentException("Kv:Access:AdminKey and Kv:Access:AdminKeyFile exclude each other.");
+        try
+        {
+            return new AccessOptions { AdminKey = LimitedInput.ReadText(AdminKeyFile).Trim() };
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            throw new ArgumentException($"Kv:Access:AdminKeyFile cannot be read: {exception.Message}", exception);
+        }
+    }
+
+    /// <summary>The settings without the key.</summary>
+    public override string ToString() => $"{nameof(AccessSettings)} {{ {nameof(AdminKeyFile)} = {AdminKeyFile} }}";
 }

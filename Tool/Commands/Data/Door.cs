@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Net.Http.Headers;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using OrleansKv.Client;
 using OrleansKv.Security;
 
 namespace OrleansKv.Silo.Data;
@@ -62,4 +64,82 @@ internal sealed record Door(Uri Url, string? Authority = null, string? Key = nul
 
     /// <summary>Without the key.</summary>
     public override string ToString() => Place;
+}
+
+/// <summary>The cluster that a command talks to.</summary>
+internal sealed class Cluster(Door door) : IAsyncDisposable
+{
+    /// <summary>The cluster has a limit of its own, and says so.</summary>
+    public const int MostValueMiB = 64;
+
+    /// <summary>Its address.</summary>
+    public Uri Url => door.Url;
+
+    /// <summary>For buckets and keys. Whoever types a command would rather hear soon that nobody answers.</summary>
+    public KvClient Client { get; } = new(new KvClientOptions
+    {
+        Endpoints = [door.Url],
+        AuthorityFile = door.Authority,
+        AccessKey = door.Key,
+        MaxValueBytes = MostValueMiB << 20,
+        MaxRetries = 3,
+    });
+
+    /// <summary>For everything else.</summary>
+    public HttpClient Http { get; } = door.Connect();
+
+    /// <summary>Makes a client for a long row of requests, which waits out a rate limit.</summary>
+    public KvClient CreateWaitingClient() => new(new KvClientOptions
+    {
+        Endpoints = [door.Url],
+        AccessKey = door.Key,
+        CreateHttpHandler = door.CreateHandler,
+        Timeout = RateLimitHandler.LongestWait + TimeSpan.FromSeconds(10),
+        AttemptTimeout = RateLimitHandler.LongestWait + TimeSpan.FromSeconds(10),
+        MaxRetries = 3,
+    });
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        Http.Dispose();
+        await Client.DisposeAsync();
+    }
+}
+
+/// <summary>Requests to the HTTP API. A refusal becomes a <see cref="CommandException"/> with the cluster's own words.</summary>
+internal static class ApiRequests
+{
+    /// <summary>Returns the body of a successful answer.</summary>
+    /// <param name="http">The client.</param>
+    /// <param name="request">The request, which this disposes of.</param>
+    /// <param name="cancellationToken">Ends the request.</param>
+    /// <param name="refusal">By the status: the message for an answer that is no problem document, and the exit code.</param>
+    public static async Task<string> CallAsync(
+        this HttpClient http, HttpRequestMessage request, CancellationToken cancellationToken, Func<int, (string, int)>? refusal = null)
+    {
+        using var sent = request;
+        using var response = await http.SendAsync(sent, cancellationToken);
+        var (status, body) = ((int)response.StatusCode, await response.Content.ReadAsStringAsync(cancellationToken));
+        if (response.IsSuccessStatusCode) return body;
+        var (message, exitCode) = refusal?.Invoke(status) ?? ($"{status} {body}", ExitCode.Failed);
+        throw new CommandException(FieldOf(body, "detail") ?? message, exitCode);
+    }
+
+    /// <summary>Parses a body.</summary>
+    public static async Task<T> ReadAsync<T>(this Task<string> body, JsonTypeInfo<T> type) =>
+        JsonSerializer.Deserialize(await body, type) ?? throw new JsonException("the answer is null.");
+
+    /// <summary>A field of a problem document; null if the body is none.</summary>
+    public static string? FieldOf(string body, string name)
+    {
+        try
+        {
+            return JsonElement.Parse(body).TryGetProperty(name, out var field) ? field.GetString() : null;
+        }
+        catch (Exception exception) when (exception is JsonException or InvalidOperationException)
+        {
+            return null;
+        }
+    }
 }

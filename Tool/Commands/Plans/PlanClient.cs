@@ -1,3 +1,6 @@
+using System.Collections.Immutable;
+using System.Text.Json.Serialization;
+using OrleansKv.Ring;
 using OrleansKv.Silo.Data;
 
 namespace OrleansKv.Silo.Plans;
@@ -27,3 +30,66 @@ internal sealed class PlanClient(HttpClient http)
     private Task<Plan> SendAsync(HttpRequestMessage request, CancellationToken token) =>
         http.CallAsync(request, token).ReadAsync(PlanJson.Default.Plan);
 }
+
+/// <summary>What the command needs of a plan that the API shows.</summary>
+internal sealed record Plan(
+    string Id,
+    string Status,
+    ImmutableArray<NodeChange> Changes,
+    DateTimeOffset CreatedAt,
+    DateTimeOffset? CommittedAt,
+    DateTimeOffset? EndedAt,
+    ImmutableArray<NodeGain> Nodes,
+    double BalanceBefore,
+    double BalanceAfter,
+    double SpreadBefore,
+    double SpreadAfter,
+    int MovedReplicas,
+    int LeastReplicas,
+    long MovedBytes,
+    double ExpectedSeconds,
+    int SettledRanges,
+    ImmutableArray<MovingRange> Moving)
+{
+    /// <summary>How long it takes while clients are busy all the time; 0 where that is not known.</summary>
+    public double LongestSeconds { get; init; }
+}
+
+/// <summary>A key range that moves, as the API shows it.</summary>
+internal sealed record MovingRange(int Range, string Phase, double AgeSeconds, int Copies, long Keys, string? WaitsFor);
+
+/// <summary>A change of the ring, as the API spells it.</summary>
+/// <param name="Change">What kind of change.</param>
+/// <param name="Node">The node that it is about.</param>
+internal sealed record NodeChange(string Change, string Node)
+{
+    public string? By { get; init; }
+
+    public int? Weight { get; init; }
+
+    public string? Zone { get; init; }
+
+    /// <summary>As a person says it.</summary>
+    public override string ToString() => Change switch
+    {
+        "replace" => $"replace {Node} by {By}{WeightText}{ZoneText}",
+        "weight" => $"weight of {Node}: {Weight}",
+        _ => $"{Change} {Node}{WeightText}{ZoneText}",
+    };
+
+    private string WeightText => Weight is { } weight ? $", weight {weight}" : "";
+
+    private string ZoneText => Zone is { } zone ? $", zone {zone}" : "";
+}
+
+/// <summary>A plan to be made.</summary>
+internal sealed record NewPlan(ImmutableArray<NodeChange> Changes);
+
+/// <summary>The plans that the API shows, the oldest first.</summary>
+internal sealed record PlanList(long RingVersion, ImmutableArray<Plan> Plans);
+
+/// <summary>The API's documents about plans, with serializers made at build time.</summary>
+[JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
+[JsonSerializable(typeof(PlanList))]
+[JsonSerializable(typeof(NewPlan))]
+internal sealed partial class PlanJson : JsonSerializerContext;

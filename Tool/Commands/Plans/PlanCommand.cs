@@ -55,3 +55,79 @@ internal static class PlanCommand
         }
     }
 }
+
+/// <summary>One step of an operator, and what is said of it.</summary>
+internal sealed class PlanSession(PlanClient client, Door door, TextWriter output)
+{
+    private const string Staged = "staged";
+    private const string Committed = "committed";
+    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
+    private const int LooksToSay = 5;
+
+    /// <summary>Makes a plan with a change and those of the newest staged plan, whose place it takes; one that was made for an earlier ring is left alone, it cannot be committed any more.</summary>
+    /// <exception cref="CommandException">It was refused: what was staged before is still there.</exception>
+    public async Task StageAsync(NodeChange change, CancellationToken cancellationToken)
+    {
+        var plans = (await client.ListAsync(cancellationToken)).Plans;
+        var ringSince = plans.Where(static plan => plan.CommittedAt is not null).Max(static plan => plan.Status == "cancelled" ? plan.EndedAt : plan.CommittedAt) ?? DateTimeOffset.MinValue;
+        var open = plans.LastOrDefault(plan => plan.Status == Staged && plan.CreatedAt > ringSince);
+        var plan = await client.StageAsync(new NewPlan(open is null ? [change] : open.Changes.Add(change)), cancellationToken);
+        if (open is not null) await client.CancelAsync(open.Id, cancellationToken);
+        await PlanText.WriteAsync(plan, output);
+        await output.WriteLineAsync($"  '{Command("commit")}' carries it out, '{Command("cancel")}' throws it away.");
+    }
+
+    /// <summary>
+    /// Makes a plan of one change, carries it out, and says how far it is until it is done. Goes on with a plan that does so already: whoever asked for it may have gone away.
+    /// </summary>
+    /// <exception cref="CommandException">It was refused, or somebody cancelled it.</exception>
+    public async Task CarryOutAsync(NodeChange change, CancellationToken cancellationToken)
+    {
+        var plan = (await client.ListAsync(cancellationToken)).Plans
+            .LastOrDefault(plan => plan.Status == Committed && plan.Changes.Any(known => known.Node == change.Node));
+        if (plan?.Changes.Contains(change) != true)
+            plan = await client.CommitAsync((await client.StageAsync(new NewPlan([change]), cancellationToken)).Id, cancellationToken);
+        await output.WriteLineAsync($"{plan.Id}: {change}. It goes on if this command is ended: '{Command("status")}' shows how far it is.");
+        for (var look = 0; plan.Status == Committed; plan = await client.GetAsync(plan.Id, cancellationToken))
+        {
+            // At first the nodes have not said yet how far they are, and seem to be away.
+            if (look % LooksToSay == 0) await output.WriteLineAsync(PlanText.Progress(plan) + (look > 0 ? PlanText.Obstacle(plan) : ""));
+            look++;
+            await Task.Delay(LookInterval, cancellationToken);
+        }
+
+        if (plan.Status != "done") throw new CommandException($"{plan.Id} is {plan.Status}.");
+        await output.WriteLineAsync(FormattableString.Invariant($"{change}: done after {(plan.EndedAt - plan.CommittedAt)?.TotalSeconds:0} s"));
+    }
+
+    /// <summary>Shows a plan, or the newest one.</summary>
+    /// <exception cref="CommandException">There is none.</exception>
+    public async Task ShowAsync(string? id, CancellationToken cancellationToken) =>
+        await PlanText.WriteAsync(await client.GetAsync(id ?? await NewestAsync([], "There is no plan.", cancellationToken), cancellationToken), output);
+
+    /// <summary>Commits a plan, or the newest staged one.</summary>
+    /// <exception cref="CommandException">It was refused.</exception>
+    public async Task CommitAsync(string? id, CancellationToken cancellationToken)
+    {
+        var plan = await client.CommitAsync(id ?? await NewestAsync([Staged], "There is no staged plan.", cancellationToken), cancellationToken);
+        await output.WriteLineAsync($"{plan.Id} is {plan.Status}: '{Command("status")}' shows how far it is.");
+    }
+
+    /// <summary>Cancels a plan, or the newest one that is not over.</summary>
+    /// <exception cref="CommandException">It was refused.</exception>
+    public async Task CancelAsync(string? id, CancellationToken cancellationToken)
+    {
+        var plan = await client.CancelAsync(id ?? await NewestAsync([Staged, Committed], "There is no plan that is staged or under way.", cancellationToken), cancellationToken);
+        await output.WriteLineAsync(plan.Moving.Length == 0
+            ? $"{plan.Id} is {plan.Status}."
+            : $"{plan.Id} is {plan.Status}; {plan.Moving.Length} key ranges move back: '{Command("status")}' shows how far they are.");
+    }
+
+    /// <summary>Shows what is under way.</summary>
+    public async Task StatusAsync(CancellationToken cancellationToken) => await PlanText.WriteStatusAsync(await client.ListAsync(cancellationToken), output);
+
+    private string Command(string step) => $"{TypedCommand.Plans} {step}{door.Arguments}";
+
+    private async Task<string> NewestAsync(string[] statuses, string otherwise, CancellationToken cancellationToken) =>
+        (await client.ListAsync(cancellationToken)).Plans.LastOrDefault(plan => statuses.Length == 0 || statuses.Contains(plan.Status))?.Id ?? throw new CommandException(otherwise);
+}

@@ -1,4 +1,6 @@
 using System.Net;
+using System.Net.Sockets;
+using Orleans.Messaging;
 using OrleansKv.Ring;
 
 namespace OrleansKv.Silo.Up;
@@ -64,3 +66,51 @@ internal interface IRunningNode
 /// <param name="Reason">For people.</param>
 /// <param name="ComesBack">Whether a new start may help.</param>
 internal sealed record NodeEnding(string Reason, bool ComesBack);
+
+/// <summary>A node's ports on loopback, which stay the same when it is started again.</summary>
+/// <param name="Silo">For other nodes.</param>
+/// <param name="Gateway">For the front door.</param>
+internal sealed record NodePorts(int Silo, int Gateway)
+{
+    /// <summary>Below those that systems take for outgoing connections: one of these could have a node's port while the node is away.</summary>
+    private const int First = 15_000, End = 32_000;
+
+    /// <summary>Finds ports for some nodes.</summary>
+    public static NodePorts[] Find(int nodes)
+    {
+        var ports = new HashSet<int>();
+        while (ports.Count < 2 * nodes)
+            if (Random.Shared.Next(First, End) is var port && IsFree(port)) ports.Add(port);
+        return [.. ports.Chunk(2).Select(static pair => new NodePorts(pair[0], pair[1]))];
+    }
+
+    /// <summary>Whether a port of loopback can be listened at.</summary>
+    public static bool IsFree(int port)
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, port);
+        try
+        {
+            listener.Start();
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
+    }
+}
+
+/// <summary>The gateways of the nodes through which client requests enter: what a load balancer would know from its health checks.</summary>
+internal sealed class UpGateways(Func<IEnumerable<UpNode>> nodes) : IGatewayListProvider
+{
+    /// <summary>How soon the front door follows.</summary>
+    public static readonly TimeSpan RefreshPeriod = TimeSpan.FromMilliseconds(500);
+
+    public TimeSpan MaxStaleness => RefreshPeriod;
+
+    public bool IsUpdatable => true;
+
+    public Task InitializeGatewayListProvider() => Task.CompletedTask;
+
+    public Task<IList<Uri>> GetGateways() => Task.FromResult<IList<Uri>>([.. nodes().Where(static node => node.IsEntry).Select(static node => node.Gateway.ToGatewayUri())]);
+}

@@ -1,8 +1,11 @@
 using System.Collections.Concurrent;
 using System.Reflection;
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Configuration;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Listing;
+using OrleansKv.Logging;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.Access.Clients;
@@ -108,4 +111,18 @@ internal sealed class ClientCallCheck(AccessLookup access) : IAccessCheck
     };
 
     private static AccessNeed? NeedOf(MethodInfo method) => method.GetCustomAttribute<AllowClientsAttribute>()?.Need;
+}
+
+/// <summary>Has a silo check the calls of clients.</summary>
+internal static class ClientCalls
+{
+    public static void AddTo(ISiloBuilder silo)
+    {
+        silo.Services.AddSingleton<ClientCallCheck>();
+        silo.Services.AddSingleton<ClientCallFilter>(static services => services.GetRequiredService<ClientCallCheck>().InvokeAsync);
+        silo.Services.AddSingleton<ClosedGrains>().LogSparingly<ClosedGrains>();
+        silo.Services.AddSingleton<Coordination.IAccessCheck>(static services => services.GetRequiredService<ClientCallCheck>());
+        // Behind whatever else is there for connections: what encrypts them has its turn first.
+        silo.Services.PostConfigure<SiloConnectionOptions>(static options => options.ConfigureGatewayInboundConnection(GatewayGuard.AddTo));
+    }
 }

@@ -1,9 +1,12 @@
+using System.Collections.Immutable;
 using System.CommandLine;
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Plans;
 using Spectre.Console;
+using static System.FormattableString;
 
 namespace OrleansKv.Silo.Data.Status;
 
@@ -67,4 +70,75 @@ internal static class StatusCommand
     private static Task<string> GetAsync(HttpClient http, string path, CancellationToken cancellationToken) => http.CallAsync(
         new(HttpMethod.Get, path), cancellationToken, status => ($"{http.BaseAddress}{path} answers {status}: is it an OrleansKv cluster?",
             status is 401 or 403 ? ExitCode.Failed : ExitCode.Unavailable));
+}
+
+/// <summary>A cluster's state for people, on one screen.</summary>
+internal static class StatusText
+{
+    private const string Unknown = "-";
+
+    /// <summary>More nodes than this do not fit on a screen: then only those are listed that need a look.</summary>
+    private const int MostNodes = 20;
+
+    /// <summary>Writes it.</summary>
+    public static void Write(
+        IAnsiConsole screen, ClusterState cluster, ImmutableArray<NodeState> nodes, RingShares ring, NodeLoads loads, PlanList plans)
+    {
+        var summary = cluster.Summary;
+        // Behind a plus there is the commit, which is longer than the line.
+        screen.WriteLine(TerminalText.OneLine($"{cluster.Name}, release {cluster.Version.Split('+')[0]}, as {cluster.AnsweredBy} sees it"));
+        screen.WriteLine(Invariant($"nodes: {summary.Up} up, {summary.Suspected} suspected, {summary.Down} down"));
+        screen.WriteLine();
+        var isLarge = nodes.Length > MostNodes;
+        var shown = isLarge ? [.. nodes.Where(IsOfNote).Take(MostNodes)] : nodes;
+        if (shown.Length > 0) screen.Write(TableOf(shown, ring, loads));
+        if (isLarge) screen.WriteLine(Invariant($"{shown.Length} of {nodes.Length} nodes are shown: those that are not up, or keep hints"));
+        if (shown.Length > 0 || isLarge) screen.WriteLine();
+
+        screen.WriteLine(
+            summary.Hints == 0 ? "hints:   none"
+            : Invariant($"hints:   {summary.Hints} writes, {PlanText.Bytes(summary.HintBytes)}, are kept for nodes that were away"));
+        var oldest = summary.OldestExchangeSeconds is { } age ? Invariant($", all compared within {age:0} s") : "";
+        var paused = nodes.Any(static node => node.AntiEntropy?.Paused == true) ? ", paused" : "";
+        screen.WriteLine(Invariant($"repair:  {summary.RangesOutOfDate} of {cluster.KeyRanges} key ranges may differ{oldest}{paused}"));
+        screen.WriteLine(Invariant($"deletes: {summary.Tombstones} deleted keys wait to be forgotten"));
+        var open = plans.Plans.Where(
+            static plan => plan.Status is "staged" or "committed" || (plan.Status == "cancelled" && plan.Moving.Length > 0)).ToList();
+        screen.WriteLine(open.Count == 0 ? "plans:   nothing is under way" : "plans:");
+        foreach (var plan in open)
+            screen.WriteLine(TerminalText.OneLine(
+                $"  {plan.Id} {plan.Status}: {string.Join("; ", plan.Changes)}{(plan.Status == "staged" ? "" : PlanText.Progress(plan))}"));
+        if (!summary.Unanswered.IsEmpty)
+            screen.WriteLine(TerminalText.OneLine(
+                $"These nodes did not answer, and are missing in the numbers: {string.Join(", ", summary.Unanswered)}"));
+    }
+
+    private static Table TableOf(IReadOnlyList<NodeState> nodes, RingShares ring, NodeLoads loads)
+    {
+        var all = Math.Max(1, ring.Members.Sum(static member => member.HomeReplicas));
+        var table = DataConsole.TableOf("node", "zone", "status", "share", "requests", "data", "hints", "may differ");
+        foreach (var column in table.Columns.Skip(3)) column.RightAligned();
+        foreach (var node in nodes)
+        {
+            var share = ring.Members.FirstOrDefault(member => member.Node == node.Node)?.HomeReplicas;
+            table.AddRow(
+                new Text(TerminalText.OneLine(node.Node)),
+                new Text(TerminalText.OneLine(node.Zone)),
+                new Text(TerminalText.OneLine(StatusOf(node)), new Style(IsUp(node) ? null : Color.Red)),
+                new Text(share is { } ranges ? Invariant($"{100.0 * ranges / all:0} %") : Unknown),
+                new Text(loads.RequestsOf(node.Node)?.ToString(CultureInfo.InvariantCulture) ?? Unknown),
+                new Text(loads.BytesOf(node.Node) is { } bytes ? PlanText.Bytes(bytes) : Unknown),
+                new Text(node.Hints?.Sum(static hints => hints.Count).ToString(CultureInfo.InvariantCulture) ?? Unknown),
+                new Text(node.AntiEntropy?.RangesOutOfDate.ToString(CultureInfo.InvariantCulture) ?? Unknown));
+        }
+
+        return table;
+    }
+
+    private static bool IsUp(NodeState node) => node is { Status: "up", Belief: null or { Status: "alive" } };
+
+    private static bool IsOfNote(NodeState node) => !IsUp(node) || node.Hints?.Any(static hints => hints.Count > 0) == true;
+
+    private static string StatusOf(NodeState node) =>
+        (node.Status == "up" && !IsUp(node) ? node.Belief!.Status : node.Status) + (node.Role == "member" ? "" : $", {node.Role}");
 }

@@ -1,0 +1,31 @@
+using System.Diagnostics.Metrics;
+using OrleansKv.Replicas;
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.Reaping;
+
+/// <summary>Log messages of reaping: event ids 1700 to 1799.</summary>
+internal static partial class ReapLog
+{
+    [LoggerMessage(1700, LogLevel.Information, "Range {Range}: {Keys} keys that were deleted or have expired are forgotten by all home replicas; {Kept} copies were kept, as they had changed or did not answer")]
+    public static partial void Reaped(this ILogger logger, int range, int keys, int kept);
+
+    [LoggerMessage(1701, LogLevel.Warning, "A round of reaping ended early: {Reason}; the next one takes it up")]
+    public static partial void RoundFailed(this ILogger logger, string reason);
+
+    [LoggerMessage(1702, LogLevel.Warning, "Node {Node} could not be told to forget keys of range {Range}: {Reason}; it keeps them until a later round")]
+    public static partial void NotReaped(this ILogger logger, int range, string node, string reason);
+
+    [LoggerMessage(1703, LogLevel.Error, "Replica {Replica}: the store could not be read for the keys that have ended: {Reason}")]
+    public static partial void EndedKeysNotRead(this ILogger logger, KeyRangeId replica, string reason);
+}
+
+internal static class ReapMetrics
+{
+    public static readonly KnownCounter ReapedKeys = new(
+        KvMetrics.Meter, "kv.reaped", "{key}", "Keys that were deleted or have expired, and that all home replicas have forgotten.");
+
+    public static readonly Gauge<long> Tombstones = KvMetrics.Meter.CreateGauge<long>(
+        "kv.tombstones", "{key}",
+        "Keys that hold nothing but tombstones and values that expire, by the node that is their first home replica.");
+}

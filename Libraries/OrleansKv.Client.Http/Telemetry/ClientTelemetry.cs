@@ -1,0 +1,49 @@
+using System.Diagnostics;
+using System.Diagnostics.Metrics;
+using Microsoft.Extensions.Logging;
+
+namespace OrleansKv.Client.Telemetry;
+
+/// <summary>Log messages of the client: event ids 6000 to 6099. Keys and values are never logged.</summary>
+internal static partial class ClientLog
+{
+    [LoggerMessage(6000, LogLevel.Warning, "'{Address}' did not answer a request and is asked last for {Duration}.")]
+    public static partial void Unreachable(this ILogger logger, Exception exception, string address, TimeSpan duration);
+
+    [LoggerMessage(6001, LogLevel.Debug, "A {Operation} failed with {Code} and is tried again after {Pause}.")]
+    public static partial void Retrying(this ILogger logger, string operation, string code, TimeSpan pause);
+
+    [LoggerMessage(6002, LogLevel.Warning, "The ring could not be read from '{Address}'.")]
+    public static partial void RingNotRead(this ILogger logger, Exception exception, string address);
+
+    [LoggerMessage(6003, LogLevel.Information, "Requests are routed by the ring of version {Version}.")]
+    public static partial void RingRead(this ILogger logger, long version);
+
+    [LoggerMessage(6004, LogLevel.Warning, "The client of node {Node} could not be connected; it is tried again after {Pause}.")]
+    public static partial void NodeNotConnected(this ILogger logger, Exception exception, string node, TimeSpan pause);
+}
+
+/// <summary>The client's meter and activity source, both named <see cref="Name"/>. No tag ever holds a key, a bucket or a value.</summary>
+internal static class ClientMetrics
+{
+    public const string Name = "OrleansKv.Client";
+
+    private static readonly Meter Meter = new(Name);
+    private static readonly ActivitySource Source = new(Name);
+
+    private static readonly Histogram<double> Durations = Meter.CreateHistogram<double>(
+        "kv.client.call.duration", "s", "Time that a call of the client took with its retries, by operation and outcome.");
+
+    private static readonly Counter<long> Retries = Meter.CreateCounter<long>("kv.client.retries", "{retry}", "Requests that were tried again, by operation and the code of the failure.");
+
+    private static readonly Counter<long> RingReads = Meter.CreateCounter<long>("kv.client.ring.reads", "{read}", "How often the ring was read.");
+
+    public static Activity? Start(string operation) => Source.StartActivity("kv.client." + operation, ActivityKind.Client);
+
+    public static void CallEnded(string operation, string outcome, TimeSpan duration) =>
+        Durations.Record(duration.TotalSeconds, new("kv.operation", operation), new KeyValuePair<string, object?>("kv.outcome", outcome));
+
+    public static void Retried(string operation, string code) => Retries.Add(1, new("kv.operation", operation), new KeyValuePair<string, object?>("kv.code", code));
+
+    public static void RingRead() => RingReads.Add(1);
+}

@@ -1,0 +1,109 @@
+using System.Collections.Concurrent;
+using System.IO.Pipelines;
+using Microsoft.AspNetCore.Connections;
+using Orleans.Configuration;
+
+namespace OrleansKv.Silo.Nodes;
+
+/// <summary>All connections of a silo, so that they can break at once as they do when a process is killed.</summary>
+internal sealed class BreakableConnections
+{
+    private readonly ConcurrentDictionary<ConnectionContext, bool> _open = new();
+    private volatile bool _areBroken;
+
+    /// <summary>Takes in the connections of a silo.</summary>
+    public void AddTo(ISiloBuilder silo) => silo.Configure<SiloConnectionOptions>(options =>
+    {
+        options.ConfigureSiloInboundConnection(Add);
+        options.ConfigureSiloOutboundConnection(Add);
+        options.ConfigureGatewayInboundConnection(Add);
+    });
+
+    /// <summary>Breaks them, and each that is opened later.</summary>
+    public void Break()
+    {
+        _areBroken = true;
+        foreach (var connection in _open.Keys) Break(connection);
+    }
+
+    /// <summary>A connection through memory would hear of its socket's end only a moment later.</summary>
+    private static void Break(ConnectionContext connection)
+    {
+        connection.Abort();
+        connection.Transport.Input.CancelPendingRead();
+    }
+
+    private void Add(IConnectionBuilder builder) => builder.Use(next => async connection =>
+    {
+        _open[connection] = true;
+        try
+        {
+            if (_areBroken) Break(connection);
+            await next(connection);
+        }
+        finally
+        {
+            _open.TryRemove(connection, out _);
+        }
+    });
+}
+
+/// <summary>
+/// All connections of a silo, through a place where they can be cut. As in a network that loses every packet, nobody is told: what is sent arrives when the cut is mended, unless the connection was
+/// given up by then.
+/// </summary>
+internal sealed class SeverableNetwork
+{
+    private volatile TaskCompletionSource? _cut;
+
+    /// <summary>Completes when there is no cut.</summary>
+    public Task Whole => _cut?.Task ?? Task.CompletedTask;
+
+    /// <summary>Takes in the connections of a silo.</summary>
+    public void AddTo(ISiloBuilder silo) => silo.Configure<SiloConnectionOptions>(options =>
+    {
+        options.ConfigureSiloInboundConnection(Add);
+        options.ConfigureSiloOutboundConnection(Add);
+        options.ConfigureGatewayInboundConnection(Add);
+    });
+
+    /// <summary>Lets nothing through any more.</summary>
+    public void Cut() => _cut ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Mends the cut.</summary>
+    public void Heal() => Interlocked.Exchange(ref _cut, null)?.SetResult();
+
+    private void Add(IConnectionBuilder builder) => builder.Use(next => connection =>
+    {
+        var outside = connection.Transport;
+        var (incoming, outgoing) = (new Pipe(), new Pipe());
+        connection.Transport = new DuplexPipe(incoming.Reader, outgoing.Writer);
+        _ = CopyAsync(outside.Input, incoming.Writer);
+        _ = CopyAsync(outgoing.Reader, outside.Output);
+        return next(connection);
+    });
+
+    private async Task CopyAsync(PipeReader from, PipeWriter to)
+    {
+        try
+        {
+            while (true)
+            {
+                var read = await from.ReadAsync();
+                await Whole;
+                foreach (var part in read.Buffer) await to.WriteAsync(part);
+                from.AdvanceTo(read.Buffer.End);
+                if (read.IsCompleted || read.IsCanceled) break;
+            }
+        }
+        catch (Exception exception) when (exception is IOException or InvalidOperationException or OperationCanceledException)
+        {
+            // The connection broke, or was closed on this side: who uses it sees its end.
+        }
+        finally
+        {
+            await to.CompleteAsync();
+            await from.CompleteAsync();
+        }
+    }
+}

@@ -1,0 +1,119 @@
+using System.CommandLine;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using OrleansKv.Client;
+using OrleansKv.Client.Api;
+using OrleansKv.Client.Api.Buckets;
+using OrleansKv.Coordination;
+using OrleansKv.Silo.Data.Screen;
+using Spectre.Console;
+using BucketDocument = OrleansKv.Client.Api.Buckets.BucketDocument;
+
+namespace OrleansKv.Silo.Data.Buckets;
+
+/// <summary><c>kv bucket</c>: shows a bucket's properties, or changes some.</summary>
+internal static class BucketCommand
+{
+    private const string None = "none";
+
+    /// <summary>Makes the command.</summary>
+    public static Command Create(DataConsole console)
+    {
+        var (bucket, json) = (DataCommand.Bucket(), DataCommand.Json());
+        var changes = new Argument<string[]>("PROPERTY=VALUE")
+        {
+            Description = "What to change: n, r, w, conflict, type, consistency or ttl. All others stay.",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
+        return DataCommand.Create(
+            "bucket", "Shows a bucket's properties, or changes some.", [bucket, changes, json], console,
+            async (parsed, cluster, cancellationToken) =>
+        {
+            var name = parsed.GetValue(bucket)!;
+            var properties = await cluster.Client.GetBucketAsync(name, cancellationToken);
+            if (parsed.GetValue(changes) is { Length: > 0 } wanted)
+                properties = await cluster.Client.PutBucketAsync(name, Change(properties, wanted), cancellationToken);
+            var document = BucketDocument.Of(properties);
+            if (parsed.GetValue(json))
+                await console.WriteJsonAsync(
+                    writer => JsonSerializer.Serialize(writer, document, ApiJson.Default.BucketDocument), cancellationToken);
+            else await console.ShowAsync(screen => screen.Write(TableOf(properties)), cancellationToken);
+            return ExitCode.Done;
+        });
+    }
+
+    /// <summary>The properties with changes as they are typed: <c>n=3</c>.</summary>
+    /// <exception cref="CommandException">One is not well-formed, or not known.</exception>
+    public static BucketProperties Change(BucketProperties properties, IEnumerable<string> changes)
+    {
+        var document = new JsonObject();
+        foreach (var change in changes)
+        {
+            if (change.Split('=', 2) is not [var name, var value] || name.Trim().Length == 0)
+                throw new CommandException($"'{change}' is no property: write it as in conflict=lww or ttl=1h.", ExitCode.WrongCommandLine);
+            if (!document.TryAdd(
+                name.Trim(), value.Trim().Equals(None, StringComparison.OrdinalIgnoreCase) ? null : JsonValue.Create(value)))
+                throw new CommandException($"'{name.Trim()}' is given twice.", ExitCode.WrongCommandLine);
+        }
+
+        return BucketReader.TryRead(JsonSerializer.SerializeToUtf8Bytes(document), properties, out var changed, out var problem)
+            ? changed : throw new CommandException(problem, ExitCode.WrongCommandLine);
+    }
+
+    private static Table TableOf(BucketProperties properties)
+    {
+        var table = DataConsole.TableOf("property", "value", "what it is");
+        table.AddRow("n", $"{properties.N}", "replicas of each key");
+        table.AddRow("r", $"{properties.R}", "replicas that a read waits for");
+        table.AddRow("w", $"{properties.W}", "replicas that a write waits for");
+        table.AddRow("conflict", EnumText.Of(properties.Conflict), "concurrent writes: siblings (all), lww (the last) or merge");
+        if (properties.Type is { } type)
+            table.AddRow("type", EnumText.Of(type), "what the values are, which merge by themselves");
+        table.AddRow("consistency", EnumText.Of(properties.Consistency), "strong: reads see the last write, or fail");
+        table.AddRow("ttl", properties.Ttl is { } ttl ? TtlText.Of(ttl) : None, "how long values live whose put does not say");
+        return table;
+    }
+}
+
+/// <summary><c>kv ls</c>: lists buckets, or the keys of one.</summary>
+internal static class ListCommand
+{
+    private const int BufferLength = 64 * 1024;
+
+    /// <summary>Makes the command.</summary>
+    public static Command Create(DataConsole console)
+    {
+        var bucket = Symbols.Optional("BUCKET", "The bucket whose keys are listed; all buckets when left out.");
+        var prefix = Symbols.Value<string?>("--prefix", "TEXT", "Lists only keys that begin with this.");
+        var json = new Option<bool>("--json") { Description = "Writes JSON lines." };
+        var command = DataCommand.Create(
+            "ls", "Lists buckets, or the keys of one.", [bucket, prefix, json], console, async (parsed, cluster, cancellationToken) =>
+        {
+            await using var client = cluster.CreateWaitingClient();
+            var names = parsed.GetValue(bucket) is { } from
+                ? client.ListKeysAsync(from, new KvListOptions { Prefix = parsed.GetValue(prefix) }, cancellationToken)
+                : client.ListBucketsAsync(cancellationToken);
+            var field = parsed.GetValue(bucket) is null ? "bucket" : "key";
+            await using var lines = new StreamWriter(console.Output, new UTF8Encoding(false), BufferLength, leaveOpen: true)
+            {
+                NewLine = "\n",
+            };
+            await foreach (var name in names.WithCancellation(cancellationToken))
+            {
+                var text = parsed.GetValue(json) ? $$"""{"{{field}}":"{{JsonEncodedText.Encode(name, DataConsole.JsonOptions.Encoder)}}"}"""
+                    : name;
+                await lines.WriteLineAsync(
+                    !console.IsOutputTerminal ? text : parsed.GetValue(json) ? TerminalText.Json(text) : TerminalText.OneLine(text));
+            }
+
+            return ExitCode.Done;
+        });
+        command.Validators.Add(result =>
+        {
+            if (result.GetResult(prefix) is not null && result.GetResult(bucket) is not { Tokens.Count: > 0 })
+                result.AddError("--prefix is for the keys of a bucket: name it too.");
+        });
+        return command;
+    }
+}
