@@ -60,7 +60,6 @@ internal static partial class ApiLog
 /// <summary>The front door's meter, and what it counts. The meter has the name of the nodes' own, so that one name shows the metrics of both.</summary>
 internal static class ApiMeter
 {
-    /// <summary>The one meter.</summary>
     internal static readonly Meter Meter = new("OrleansKv");
 
     internal static readonly KnownCounter Refusals = new(

@@ -17,10 +17,7 @@ namespace OrleansKv.Silo;
 internal static class KvCommandLine
 {
     /// <summary>Runs a command: 0 when it ended well, 1 when it failed, 2 when the command line was wrong, with the usage on <paramref name="error"/>.</summary>
-    /// <param name="args">The command line.</param>
-    /// <param name="output">Where results go.</param>
-    /// <param name="error">Where errors go.</param>
-    /// <param name="console">What the commands for data read and write; null: the process's own.</param>
+    /// <remarks><paramref name="console"/>: what the commands for data read and write; null: the process's own.</remarks>
     public static Task<int> RunAsync(string[] args, TextWriter output, TextWriter error, DataConsole? console = null) =>
         RunAsync(Create(output, error, console), args, output, error);
 

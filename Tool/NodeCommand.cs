@@ -24,7 +24,6 @@ internal static partial class NodeCommand
         ("start", "Starts one more node, which `join` then makes a member."),
     ];
 
-    /// <summary>Makes the command; what it says goes to <paramref name="output"/>.</summary>
     public static Command Create(TextWriter output)
     {
         var command = new Command("node", "Ends, starts and disturbs nodes of a cluster that `up` runs, and changes which nodes are members.");

@@ -20,7 +20,6 @@ internal static class ToolCommandLine
         return 2;
     }
 
-    /// <summary>Makes the whole command line.</summary>
     public static RootCommand Create(TextWriter output, TextWriter error)
     {
         var root = KvCommandLine.Create(output, error);

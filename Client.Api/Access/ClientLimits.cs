@@ -18,7 +18,6 @@ internal sealed class ClientLimits(ApiOptions options, TimeProvider time)
     private readonly ClientBudget _others = new();
     private long _clearedAt;
 
-    /// <summary>Whether there is a limit.</summary>
     public bool AreOn => options.ClientRequestsPerSecond > 0 || options.ClientBytesPerSecond > 0;
 
     /// <summary>A client's budget.</summary>

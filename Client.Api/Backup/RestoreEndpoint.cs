@@ -16,7 +16,6 @@ internal sealed class RestoreEndpoint(ClusterGrains grains, FrontDoorAdmission a
     /// <summary>The largest body: a record may be as large in a store, with all siblings of a key.</summary>
     internal const int MaxBytes = 128 * 1024 * 1024;
 
-    /// <summary>POST.</summary>
     public async Task PostAsync(HttpContext context)
     {
         if (context.Request.GetTypedHeaders().ContentType?.MediaType.Equals(MediaType, StringComparison.OrdinalIgnoreCase) != true)

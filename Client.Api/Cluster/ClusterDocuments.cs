@@ -22,7 +22,6 @@ internal sealed record ClusterDocument(
     ClusterSummary Summary,
     ImmutableArray<NodeDocument> Nodes)
 {
-    /// <summary>Makes the document of a view.</summary>
     public static ClusterDocument Of(ClusterView view) => new(
         view.Name, view.AnsweredBy, view.Version, view.KeyRanges, view.RingVersion, BucketDocument.Of(view.Defaults), view.MaxValueBytes,
         new NodeReports(view.Nodes).Summarize(), [.. view.Nodes.Select(NodeDocument.Of)]);
@@ -46,7 +45,6 @@ internal sealed record ClusterSummary(
 /// <param name="Nodes">Every configured node.</param>
 internal sealed record NodesDocument(string AnsweredBy, ImmutableArray<NodeDocument> Nodes)
 {
-    /// <summary>Makes the document of a view.</summary>
     public static NodesDocument Of(ClusterView view)
     {
         var reports = new NodeReports(view.Nodes);
@@ -102,7 +100,6 @@ internal sealed record NodeDocument(string Node, string Zone, int Weight, NodeRo
 internal sealed record AntiEntropyDocument(
     bool Paused, int Running, int Ranges, int RangesOutOfDate, long KeysOutOfDate, double OldestExchangeSeconds, long Exchanges, long Failures, RepairRoundDocument? Round)
 {
-    /// <summary>Makes the document of a summary.</summary>
     public static AntiEntropyDocument Of(AntiEntropySummary summary) => new(
         summary.IsPaused, summary.Running, summary.Ranges, summary.OutOfDate.Select(static pair => pair.Range).Distinct().Count(), summary.KeysOutOfDate,
         Math.Round(summary.Oldest.TotalSeconds, 3), summary.Exchanges, summary.Failures, summary.Round is { } round ? RepairRoundDocument.Of([round]) : null);
@@ -111,7 +108,6 @@ internal sealed record AntiEntropyDocument(
 /// <summary>How a node gets on with forgetting what was deleted; see <see cref="ReapStatus"/>.</summary>
 internal sealed record ReapingDocument(long Tombstones, int Confirmed, long Reaped, double? LastRoundSeconds, string? WaitsFor)
 {
-    /// <summary>Makes the document of a status.</summary>
     public static ReapingDocument Of(ReapStatus status) => new(
         status.Pending, status.Confirmed, status.Reaped, status.LastRound is { } age ? Math.Round(age.TotalSeconds, 3) : null, status.WaitsFor);
 }
@@ -143,7 +139,6 @@ internal sealed class NodeReports(ImmutableArray<NodeView> nodes)
     /// <summary>How many replicas of a node are not known to hold what the other home replicas hold.</summary>
     public int ReplicasOutOfDate(string node) => _outOfDate[node].Distinct().Count();
 
-    /// <summary>The sums.</summary>
     public ClusterSummary Summarize()
     {
         var up = nodes.Count(static node => node is { Status: NodeStatus.Up, Belief: null or { Status: MemberStatus.Alive } });

@@ -136,7 +136,6 @@ internal sealed class ClusteringDatabase : IAsyncDisposable
             [.. parts.SelectMany(part => part.Queries.Keys.Where(key => queries.TryGetValue(key, out var text) && !part.Knows(key, text)))]);
     }
 
-    /// <inheritdoc/>
     public ValueTask DisposeAsync() => _source.DisposeAsync();
 
     private static IEnumerable<string> Missing(SchemaPart part, ILookup<string, string> columns, HashSet<string> functions, Dictionary<string, string> queries)

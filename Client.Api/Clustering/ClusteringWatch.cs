@@ -50,7 +50,6 @@ internal sealed class ClusteringWatch : BackgroundService
         }
     }
 
-    /// <inheritdoc/>
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         using var timer = new PeriodicTimer(Interval, _time);

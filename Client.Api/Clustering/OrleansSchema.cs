@@ -34,7 +34,6 @@ internal static class OrleansSchema
             ["CleanupDefunctSiloEntriesKey"] = ["5e69619e610461e3a2b5e45e6d972d124dc5f7a8596f893d8bfbc0df2f8933dd", "7f8c569ee0d373fc3318b55b00cc78e51266bc26e3df941512c32079c6d53ee2"],
         });
 
-    /// <summary>Reminders.</summary>
     public static SchemaPart Reminders { get; } = new(
         "Reminders",
         new Dictionary<string, string[]> { ["orleansreminderstable"] = ["serviceid", "grainid", "remindername", "starttime", "period", "grainhash", "version"] },

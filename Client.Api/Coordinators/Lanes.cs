@@ -13,7 +13,6 @@ internal sealed class Lanes(int count, TimeSpan suspicionTime, TimeProvider time
     private readonly long[] _lastAnswers = new long[count];
     private uint _turn;
 
-    /// <summary>How many there are.</summary>
     public int Count => count;
 
     /// <summary>The next one that is trusted; the next one where none is.</summary>
@@ -48,7 +47,6 @@ internal sealed class Lanes(int count, TimeSpan suspicionTime, TimeProvider time
         return best < 0 ? Turn() : best;
     }
 
-    /// <summary>Notes that one was answered.</summary>
     public void Answered(int lane)
     {
         if (count > 1) Volatile.Write(ref _lastAnswers[lane], time.GetTimestamp());

@@ -20,7 +20,6 @@ internal sealed class OperationReader
     /// <summary>The fields of the maps around the operation that is being read.</summary>
     private readonly Stack<string> _path = new();
 
-    /// <summary>Reads a document.</summary>
     public static DataOperation Read(ReadOnlyMemory<byte> json) => new OperationReader().Read(JsonInput.Parse(json));
 
     /// <summary>Reads a document, or says what is wrong with it.</summary>

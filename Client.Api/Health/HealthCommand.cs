@@ -7,7 +7,6 @@ namespace OrleansKv.Client.Api.Health;
 /// <summary>The command <c>health</c> of both programs: asks a health check of the process that runs beside it.</summary>
 internal static class HealthCommand
 {
-    /// <summary>The command's name.</summary>
     public const string Name = "health";
 
     private const string DefaultUrl = "http://127.0.0.1:8080/health/live";

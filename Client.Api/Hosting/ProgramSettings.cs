@@ -9,8 +9,6 @@ namespace OrleansKv.Client.Api.Hosting;
 internal static class ProgramSettings
 {
     /// <summary>Makes the program's builder, with the settings of its files, its environment and its command line.</summary>
-    /// <param name="args">The command line.</param>
-    /// <param name="warnings">Where warnings about arguments go.</param>
     /// <exception cref="ArgumentException">An argument, a settings file, a log level or an address cannot be used.</exception>
     public static WebApplicationBuilder CreateBuilder(string[] args, TextWriter warnings)
     {

@@ -30,7 +30,6 @@ internal sealed class StopSignals : IDisposable
         ActivatorUtilities.CreateInstance<ConsoleLifetime>(
             provider, new StopByToken(provider.GetRequiredService<IHostApplicationLifetime>(), _stop)));
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         // The token's source stays usable, because a handler may still run. It holds nothing that has to be freed.

@@ -12,7 +12,6 @@ namespace OrleansKv.Client.Api.Listing;
 /// <summary>Lists buckets and keys: a page at a time, or all keys as a stream.</summary>
 internal sealed class ListEndpoints(ICoordinators coordinators, KeyStream stream, ProblemWriter problems)
 {
-    /// <summary>GET of the buckets.</summary>
     public async Task GetBucketsAsync(HttpContext context)
     {
         var query = ListQuery.Parse(context.Request.QueryString.Value, ListQuery.OfBuckets);
@@ -24,7 +23,6 @@ internal sealed class ListEndpoints(ICoordinators coordinators, KeyStream stream
             await JsonText.WriteAsync(context, new BucketsDocument(page.Names, page.Next), ApiJson.Default.BucketsDocument);
     }
 
-    /// <summary>GET of a bucket's keys.</summary>
     public async Task GetKeysAsync(HttpContext context)
     {
         var isStream = Negotiation.Prefers(context.Request.Headers.Accept, KeyStream.MediaType);
@@ -66,7 +64,6 @@ internal readonly record struct ListQuery(string? Prefix, string? After, int? Li
     /// <summary>What a stream of all keys may be asked with.</summary>
     public static readonly string[] OfStream = ["prefix", "values"];
 
-    /// <summary>Reads a query.</summary>
     public static ListQuery Parse(string? text, string[] known)
     {
         var query = default(ListQuery);
@@ -111,6 +108,4 @@ internal sealed record StreamPage(
 }
 
 /// <summary>A key whose value nobody can read: it is too large, or damaged.</summary>
-/// <param name="Key">The key.</param>
-/// <param name="Reason">Why.</param>
 internal readonly record struct UnreadKey(string Key, RequestError Reason);

@@ -7,7 +7,6 @@ namespace OrleansKv.Client.Api.Metrics;
 /// <summary>Writes Prometheus' text exposition format, version 0.0.4.</summary>
 internal sealed class ExpositionWriter(IBufferWriter<byte> output)
 {
-    /// <summary>The media type of the format.</summary>
     public const string MediaType = "text/plain; version=0.0.4; charset=utf-8";
 
     /// <summary>Writes all instruments, which are in the order of their names; those of one name have one <c>TYPE</c>.</summary>
@@ -71,7 +70,6 @@ internal sealed class ExpositionWriter(IBufferWriter<byte> output)
 /// <param name="Value">Not yet escaped. Empty is the same as no label.</param>
 internal readonly record struct Label(string Name, string Key, string Value)
 {
-    /// <summary>The label of a tag.</summary>
     public static Label Of(KeyValuePair<string, object?> tag, string prefix = "")
     {
         var name = PrometheusNames.OfLabel(prefix + tag.Key);

@@ -31,10 +31,7 @@ internal sealed class InstrumentSeries
 
     private bool _overflowLogged;
 
-    /// <param name="instrument">The instrument.</param>
-    /// <param name="kind">Its kind.</param>
-    /// <param name="limit">How many series it may have.</param>
-    /// <param name="logger">Told once when there would be more.</param>
+    /// <remarks><paramref name="limit"/>: how many series it may have.</remarks>
     public InstrumentSeries(Instrument instrument, InstrumentKind kind, int limit, ILogger logger)
     {
         Name = PrometheusNames.OfMetric(instrument.Name, instrument.Unit, kind);
@@ -48,13 +45,11 @@ internal sealed class InstrumentSeries
         _bySpan = _byTags.GetAlternateLookup<ReadOnlySpan<KeyValuePair<string, object?>>>();
     }
 
-    /// <summary>The metric's name.</summary>
     public string Name { get; }
 
     /// <summary>What it means; may be empty.</summary>
     public string Help { get; }
 
-    /// <summary>The instrument's kind.</summary>
     public InstrumentKind Kind { get; }
 
     /// <summary>The labels of every series, which say what meter the instrument is of.</summary>

@@ -33,21 +33,18 @@ internal sealed class MetricsCollector : IHostedService, IDisposable
         _listener.SetMeasurementEventCallback<byte>(static (_, value, tags, state) => ((InstrumentSeries)state!).Record(value, tags));
     }
 
-    /// <inheritdoc/>
     public Task StartAsync(CancellationToken cancellationToken)
     {
         _listener.Start();
         return Task.CompletedTask;
     }
 
-    /// <inheritdoc/>
     public Task StopAsync(CancellationToken cancellationToken)
     {
         Dispose();
         return Task.CompletedTask;
     }
 
-    /// <inheritdoc/>
     public void Dispose() => _listener.Dispose();
 
     /// <summary>All metrics, in Prometheus' text exposition format.</summary>

@@ -64,7 +64,6 @@ internal static class PrometheusNames
         return kind.IsMonotonic ? text + Total : text;
     }
 
-    /// <summary>The name of a tag's label.</summary>
     public static string OfLabel(string key) => Sanitize(key, allowColon: false);
 
     private static string WithSuffix(string name, string word) =>

@@ -95,16 +95,12 @@ internal sealed class TagSetComparer : IEqualityComparer<TagSet>, IAlternateEqua
 {
     public static readonly TagSetComparer Instance = new();
 
-    /// <inheritdoc/>
     public bool Equals(TagSet x, TagSet y) => Same(x.Tags, y.Tags);
 
-    /// <inheritdoc/>
     public bool Equals(ReadOnlySpan<KeyValuePair<string, object?>> alternate, TagSet other) => Same(alternate, other.Tags);
 
-    /// <inheritdoc/>
     public int GetHashCode([DisallowNull] TagSet tags) => GetHashCode(tags.Tags);
 
-    /// <inheritdoc/>
     public int GetHashCode(ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
         var sum = 0;
@@ -113,7 +109,6 @@ internal sealed class TagSetComparer : IEqualityComparer<TagSet>, IAlternateEqua
         return sum;
     }
 
-    /// <inheritdoc/>
     public TagSet Create(ReadOnlySpan<KeyValuePair<string, object?>> alternate) => new(alternate);
 
     private static bool Same(ReadOnlySpan<KeyValuePair<string, object?>> x, ReadOnlySpan<KeyValuePair<string, object?>> y)

@@ -11,7 +11,6 @@ internal static class AccessPaths
 {
     private static readonly ProblemKind[] Quorum = [.. Always, ProblemKind.QuorumNotMet, ProblemKind.DeadlineExceeded];
 
-    /// <summary>The paths.</summary>
     public static IEnumerable<(string Path, OpenApiPathItem Item)> All(OperationBuilder operations, ApiOptions options) =>
     [
         ("/v1/keys", Path(
@@ -39,7 +38,6 @@ internal static class AccessPaths
             ProblemKind.InvalidArgument, ProblemKind.Overloaded)))),
     ];
 
-    /// <summary>The schemas of the documents.</summary>
     public static IEnumerable<(string Name, OpenApiSchema Schema)> Schemas(OpenApiDocument document) =>
     [
         ("AccessGrant", Object(

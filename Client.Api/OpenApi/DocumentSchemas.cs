@@ -7,7 +7,6 @@ namespace OrleansKv.Client.Api.OpenApi;
 /// <summary>The schemas of the API's JSON documents.</summary>
 internal static class DocumentSchemas
 {
-    /// <summary>Every named schema.</summary>
     public static IEnumerable<(string Name, OpenApiSchema Schema)> All(OpenApiDocument document) =>
     [
         ("Problem", Problem()),
@@ -53,11 +52,9 @@ internal static class DocumentSchemas
         .. AccessPaths.Schemas(document),
     ];
 
-    /// <summary>Text, optionally of a format.</summary>
     public static OpenApiSchema Text(string description, string? format = null) =>
         new() { Type = JsonSchemaType.String, Description = description, Format = format };
 
-    /// <summary>A whole number.</summary>
     public static OpenApiSchema Whole(string description) => new() { Type = JsonSchemaType.Integer, Format = "int64", Description = description };
 
     /// <summary>A time to live.</summary>
@@ -83,16 +80,13 @@ internal static class DocumentSchemas
         ],
     };
 
-    /// <summary>A named schema.</summary>
     public static OpenApiSchemaReference Reference(string name, OpenApiDocument document) => new(name, document);
 
-    /// <summary>A number.</summary>
     public static OpenApiSchema Number(string description) => new() { Type = JsonSchemaType.Number, Format = "double", Description = description };
 
     /// <summary>True or false.</summary>
     public static OpenApiSchema Truth(string description) => new() { Type = JsonSchemaType.Boolean, Description = description };
 
-    /// <summary>A list.</summary>
     public static OpenApiSchema Array(IOpenApiSchema items) => new() { Type = JsonSchemaType.Array, Items = items };
 
     /// <summary>The same, or null.</summary>

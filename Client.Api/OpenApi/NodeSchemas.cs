@@ -8,7 +8,6 @@ internal static class NodeSchemas
 {
     private static readonly string[] Beliefs = ["alive", "suspect", "down", "left"];
 
-    /// <summary>Every named schema.</summary>
     public static IEnumerable<(string Name, OpenApiSchema Schema)> All(OpenApiDocument document) =>
     [
         ("Nodes", Object(("answeredBy", Text("The node that answers.")), ("nodes", Array(Reference("Node", document))))),

@@ -17,7 +17,6 @@ internal static class ObjectPaths
 
     private static readonly (string, string) RingVersion = (HeaderNames.RingVersion, "The version of the ring that the coordinator goes by.");
 
-    /// <summary>The paths.</summary>
     public static IEnumerable<(string Path, OpenApiPathItem Item)> All(OperationBuilder operations, ApiOptions options) =>
     [
         ("/v1/buckets/{bucket}/keys/{key}", OperationBuilder.Path(

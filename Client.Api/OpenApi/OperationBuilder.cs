@@ -33,7 +33,6 @@ internal sealed class OperationBuilder(OpenApiDocument document)
         return operation;
     }
 
-    /// <summary>A path with its operations.</summary>
     public static OpenApiPathItem Path(params (HttpMethod Method, OpenApiOperation Operation)[] operations) =>
         new() { Operations = operations.ToDictionary() };
 

@@ -9,7 +9,6 @@ namespace OrleansKv.Client.Api.OpenApi;
 /// <summary>Describes the routes of plans.</summary>
 internal static class PlanPaths
 {
-    /// <summary>The paths.</summary>
     public static IEnumerable<(string Path, OpenApiPathItem Item)> All(OperationBuilder operations, ApiOptions options) =>
     [
         ("/v1/cluster/plans", Path(
@@ -52,7 +51,6 @@ internal static class PlanPaths
 /// <summary>The schemas of the documents about plans.</summary>
 internal static class PlanSchemas
 {
-    /// <summary>Every named schema.</summary>
     public static IEnumerable<(string Name, OpenApiSchema Schema)> All(OpenApiDocument document) =>
     [
         ("RingChange", Change()),

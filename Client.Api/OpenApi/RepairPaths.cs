@@ -9,7 +9,6 @@ namespace OrleansKv.Client.Api.OpenApi;
 /// <summary>Describes the routes of repair, and of restoring a backup.</summary>
 internal static class RepairPaths
 {
-    /// <summary>The paths.</summary>
     public static IEnumerable<(string Path, OpenApiPathItem Item)> All(OperationBuilder operations) =>
     [
         ("/v1/cluster/repair", Path(
@@ -54,7 +53,6 @@ internal static class RepairPaths
 /// <summary>The schemas of the documents about repair.</summary>
 internal static class RepairSchemas
 {
-    /// <summary>Every named schema.</summary>
     public static IEnumerable<(string Name, OpenApiSchema Schema)> All(OpenApiDocument document) =>
     [
         ("RepairStarted", Object(

@@ -8,7 +8,6 @@ namespace OrleansKv.Client.Api.OpenApi;
 /// <summary>Describes the routes of buckets, the cluster, health, metrics and the document itself.</summary>
 internal static class ResourcePaths
 {
-    /// <summary>The paths.</summary>
     public static IEnumerable<(string Path, OpenApiPathItem Item)> All(OperationBuilder operations, ApiOptions options) =>
     [
         ("/v1/buckets/{bucket}", OperationBuilder.Path((HttpMethod.Get, GetBucket(operations)), (HttpMethod.Put, PutBucket(operations, options)))),
@@ -71,7 +70,6 @@ internal static class ListPaths
     private static readonly ProblemKind[] Problems =
         [ProblemKind.InvalidArgument, ProblemKind.QuorumNotMet, ProblemKind.Overloaded, ProblemKind.Internal, ProblemKind.ClusterUnavailable, ProblemKind.DeadlineExceeded];
 
-    /// <summary>The paths.</summary>
     public static IEnumerable<(string Path, OpenApiPathItem Item)> All(OperationBuilder operations) =>
     [
         ("/v1/buckets", OperationBuilder.Path((HttpMethod.Get, operations.Operation(

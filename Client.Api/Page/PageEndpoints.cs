@@ -63,9 +63,6 @@ internal static class PageEndpoints
 }
 
 /// <summary>A file of the live page, which this assembly carries.</summary>
-/// <param name="Name">Its name.</param>
-/// <param name="ContentType">Its media type.</param>
-/// <param name="Bytes">What is in it.</param>
 internal sealed record PageFile(string Name, string ContentType, byte[] Bytes)
 {
     /// <summary>What its resource's name begins with.</summary>
@@ -74,7 +71,6 @@ internal sealed record PageFile(string Name, string ContentType, byte[] Bytes)
     /// <summary>Names what is in it, so that browsers fetch it again only when it has changed.</summary>
     public EntityTagHeaderValue EntityTag { get; } = new($"\"{Convert.ToHexStringLower(SHA256.HashData(Bytes))[..16]}\"");
 
-    /// <summary>Reads all files.</summary>
     public static ImmutableArray<PageFile> ReadAll()
     {
         var assembly = typeof(PageFile).Assembly;

@@ -70,10 +70,8 @@ internal static class PlanReader
     /// <summary>Characters of a node's or zone's name.</summary>
     public const int MaxNameLength = 128;
 
-    /// <summary>The largest weight.</summary>
     public const int MaxWeight = 128;
 
-    /// <summary>Reads a document.</summary>
     public static ImmutableArray<RingChange> Read(ReadOnlyMemory<byte> json)
     {
         var root = JsonInput.ReadObject(json);
@@ -134,7 +132,6 @@ internal static class PlanReader
 /// <param name="Plans">Those that are not over, and the last ones that are, the oldest first.</param>
 internal sealed record PlansDocument(long RingVersion, ImmutableArray<PlanDocument> Plans)
 {
-    /// <summary>Makes the document of an answer.</summary>
     public static PlansDocument Of(RingPlanReply reply) => new(reply.RingVersion, [.. reply.Plans.Select(PlanDocument.Of)]);
 }
 
@@ -159,7 +156,6 @@ internal sealed record PlanDocument(
     int SettledRanges,
     ImmutableArray<RangeMoveView> Moving)
 {
-    /// <summary>Makes the document of a view.</summary>
     public static PlanDocument Of(RingPlanView view) => new(
         view.Plan.Id, view.Plan.Status, [.. view.Plan.Changes.Select(ChangeDocument.Of)], view.Plan.CreatedAt, view.Plan.CommittedAt, view.Plan.EndedAt, view.Nodes,
         view.BalanceBefore, view.BalanceAfter, view.SpreadBefore, view.SpreadAfter, view.MovedReplicas, view.LeastReplicas, view.MovedBytes, view.ExpectedSeconds, view.LongestSeconds,
@@ -178,6 +174,5 @@ internal sealed record ChangeDocument(RingChangeKind Change, string Node)
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? Zone { get; init; }
 
-    /// <summary>Makes the document of a change.</summary>
     public static ChangeDocument Of(RingChange change) => new(change.Kind, change.Node) { By = change.By, Weight = change.Weight, Zone = change.Zone };
 }

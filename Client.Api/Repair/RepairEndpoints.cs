@@ -56,7 +56,6 @@ internal sealed class RepairEndpoints(ClusterGrains grains, ICoordinators coordi
 /// <param name="Node">A node's ranges; null for those of all.</param>
 internal readonly record struct RepairQuery(int? Range, string? Node)
 {
-    /// <summary>Reads a query.</summary>
     public static RepairQuery Parse(string? text)
     {
         var query = default(RepairQuery);
@@ -109,7 +108,6 @@ internal sealed record NodeRepairDocument(
 /// <summary>How a range of a node stands with another home replica.</summary>
 internal sealed record RangeRepairDocument(int Range, string Peer, double? AgeSeconds, long OutOfDate, string? Failure)
 {
-    /// <summary>Makes the document of a status.</summary>
     public static RangeRepairDocument Of(RangeExchangeStatus status) => new(status.Range, status.Peer, status.Age?.TotalSeconds, status.OutOfDate, status.Failure);
 }
 
@@ -125,9 +123,7 @@ internal sealed record RepairRoundDocument(string Id, bool Ended, int Exchanges,
 }
 
 /// <summary>A repair round that began.</summary>
-/// <param name="Id">Its id.</param>
-/// <param name="Exchanges">The exchanges that belong to it.</param>
-/// <param name="Unreached">Nodes that take no part because they did not answer.</param>
+/// <remarks><paramref name="Unreached"/>: nodes that take no part because they did not answer.</remarks>
 internal sealed record RepairStartedDocument(string Id, int Exchanges, ImmutableArray<string> Unreached);
 
 /// <summary>What came of pausing or resuming.</summary>

@@ -26,10 +26,8 @@ internal sealed class EmbeddedRouting(IServiceProvider services, ProblemWriter p
             routes.MapOpen(root + "/{**kvPath}", RefuseMethodAsync).WithMetadata(new DataRoot(root.AsSpan().Count('/') + 1));
     }
 
-    /// <inheritdoc/>
     public bool AppliesToEndpoints(IReadOnlyList<Endpoint> endpoints) => endpoints.Any(IsOurs);
 
-    /// <inheritdoc/>
     public Task ApplyAsync(HttpContext httpContext, CandidateSet candidates)
     {
         for (var index = 0; index < candidates.Count; index++)

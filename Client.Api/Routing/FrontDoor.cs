@@ -19,9 +19,7 @@ internal sealed class FrontDoor(
     /// <summary>The client went away: nobody reads this status, it only shows in access logs.</summary>
     private const int ClientClosedRequest = 499;
 
-    /// <param name="context">The request.</param>
-    /// <param name="next">Handles it.</param>
-    /// <param name="isLimited">False for health and metrics, which must answer under any load.</param>
+    /// <remarks><paramref name="isLimited"/>: false for health and metrics, which must answer under any load.</remarks>
     public async Task RunAsync(HttpContext context, RequestDelegate next, bool isLimited)
     {
         if (isLimited && !admission.TryEnter())

@@ -32,7 +32,6 @@ internal sealed class RawEndpoints
 /// <summary>The routes whose names of buckets and keys are read from the request target as it was sent.</summary>
 internal enum RawRoute
 {
-    /// <summary>None of them.</summary>
     None,
 
     /// <summary><c>/v1/buckets/{bucket}/keys/{key}</c>.</summary>
@@ -63,7 +62,6 @@ internal sealed record RawRouteMetadata(RawRoute Route);
 /// </summary>
 internal sealed class ServerStartupFilter(FrontDoor door, ProblemWriter problems) : IStartupFilter
 {
-    /// <inheritdoc/>
     public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) => app =>
     {
         // The pipeline is built after the endpoints are mapped.

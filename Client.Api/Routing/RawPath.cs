@@ -18,7 +18,6 @@ internal readonly struct RawPath(RawRoute route, string rawTarget, Range bucketA
     private const string Touch = "/touch";
     private const string Locate = "/v1/cluster/locate/";
 
-    /// <summary>Which route the target names.</summary>
     public RawRoute Route => route;
 
     /// <summary>Reads a request's target.</summary>

@@ -96,7 +96,6 @@ internal sealed class ClusterTls : IDisposable
         else connections.UseClientTls(_options);
     }
 
-    /// <inheritdoc/>
     public void Dispose() => _certificate.Dispose();
 
     /// <summary>Around connections that others make: they speak first, and what they begin with tells whether it is TLS.</summary>

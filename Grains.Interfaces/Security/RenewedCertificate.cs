@@ -26,10 +26,7 @@ internal sealed class RenewedCertificate : IDisposable
     private volatile HeldCertificate _current;
     private string? _trouble;
 
-    /// <param name="use">What it is for: <c>https</c> or <c>cluster</c>.</param>
-    /// <param name="read">Reads it.</param>
-    /// <param name="logger">Where changes are logged.</param>
-    /// <param name="time">The time.</param>
+    /// <remarks><paramref name="use"/>: what it is for: <c>https</c> or <c>cluster</c>.</remarks>
     /// <exception cref="ArgumentException">It cannot be used; the message names the setting.</exception>
     public RenewedCertificate(string use, Func<HeldCertificate> read, ILogger logger, TimeProvider time)
     {
@@ -43,7 +40,6 @@ internal sealed class RenewedCertificate : IDisposable
     /// <summary>The one that new connections get.</summary>
     public HeldCertificate Current => _current;
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         _timer.Dispose();

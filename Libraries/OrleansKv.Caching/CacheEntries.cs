@@ -34,11 +34,7 @@ internal sealed class CacheEntries(IKvClient client, KvCacheOptions options, ILo
     }
 
     /// <summary>Writes an entry. The bytes may be used for something else when the task is done.</summary>
-    /// <param name="key">The entry's key.</param>
-    /// <param name="value">What to write.</param>
-    /// <param name="put">How to write it.</param>
-    /// <param name="token">Ends the wait.</param>
-    /// <param name="mustSucceed">Whether a failure is thrown also where the options do not ask for that.</param>
+    /// <remarks><paramref name="mustSucceed"/>: whether a failure is thrown also where the options do not ask for that.</remarks>
     public Task WriteAsync(string key, ReadOnlyMemory<byte> value, KvPutOptions put, CancellationToken token, bool mustSucceed = false)
     {
         var name = _names.Of(key);
@@ -67,7 +63,6 @@ internal sealed class CacheEntries(IKvClient client, KvCacheOptions options, ILo
         }
     }
 
-    /// <summary>Removes an entry.</summary>
     public Task RemoveAsync(string key, CancellationToken token)
     {
         var name = _names.Of(key);

@@ -17,7 +17,6 @@ internal static class ClusterCommand
     private const string NodeName = @"^(?!(postgres|front-door|supervisor|initdb)\z)[A-Za-z0-9][A-Za-z0-9-]{0,63}\z";
     private const string OwnSettings = "(?i)^Kv__(Members|Node__(Name|.*Port)|Store__(Directory|Fsync)|Clustering__.*|Api__Meters__[012])$";
 
-    /// <summary>Makes the command.</summary>
     public static Command Create(TextWriter output, TextWriter error)
     {
         var name = Symbols.Optional("NAME", "node-1 and so on, front-door, or postgres.");

@@ -124,7 +124,6 @@ internal static class ShellFiles
         }
     }
 
-    /// <summary>The last lines of a log.</summary>
     public static string Tail(string path, int lines) => File.Exists(path) ? string.Join('\n', File.ReadLines(path).TakeLast(lines)) : "";
 
     /// <summary>Replaces a file atomically, as the supervisor may be reading it. Only its owner can read it: it may hold secrets.</summary>

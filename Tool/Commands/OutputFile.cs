@@ -72,7 +72,6 @@ internal sealed class OutputFile : IDisposable
         }
     }
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         Stream.Dispose();

@@ -30,10 +30,7 @@ internal sealed class ChildCluster : IAsyncDisposable
     public Task Ended => _process.WaitForExitAsync();
 
     /// <summary>Starts it and waits until it serves.</summary>
-    /// <param name="nodes">How many nodes.</param>
-    /// <param name="hasFaults">Whether they can be paused, cut off and wiped: each is a process of its own then.</param>
-    /// <param name="directory">Where its data and its log go.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <remarks><paramref name="hasFaults"/>: whether they can be paused, cut off and wiped: each is a process of its own then.</remarks>
     /// <exception cref="CommandException">It did not start.</exception>
     public static async Task<ChildCluster> StartAsync(int nodes, bool hasFaults, DirectoryInfo directory, CancellationToken cancellationToken)
     {
@@ -56,7 +53,6 @@ internal sealed class ChildCluster : IAsyncDisposable
         }
     }
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         using var deadline = new CancellationTokenSource(StopTime);

@@ -18,7 +18,6 @@ internal static class DrillCommand
     /// <summary>A command may wait until a node is back.</summary>
     private static readonly TimeSpan ControlTime = TimeSpan.FromSeconds(60);
 
-    /// <summary>Makes the command; what it says goes to <paramref name="output"/> and <paramref name="error"/>.</summary>
     public static Command Create(TextWriter output, TextWriter error)
     {
         var defaults = new DrillSettings();

@@ -19,7 +19,6 @@ internal sealed record DrillReport(
     /// <summary>Whether no read may be stale.</summary>
     public bool IsStrict { get; init; }
 
-    /// <summary>The changes of the ring.</summary>
     public IReadOnlyList<ChangeFigures> Changes { get; init; } = [];
 
     /// <summary>Reads that did not show the last write that was acknowledged before they began.</summary>
@@ -87,7 +86,6 @@ internal static class DrillText
     /// <summary>The heading of <see cref="Line"/>.</summary>
     public static string Heading => $"{"step",-38} {"seconds",8} {"requests",9} {"ops/s",7} {"p50 ms",8} {"p99 ms",8} {"max ms",8} {"again",6} {"stale",6} {"errors",7}";
 
-    /// <summary>A step's figures in a line.</summary>
     public static string Line(StepFigures step) => string.Create(
         CultureInfo.InvariantCulture,
         $"{step.Name,-38} {step.Elapsed.TotalSeconds,8:0.0} {step.Latencies.Count,9} {step.Rate,7:0} {Milliseconds(step, 0.5),8:0.0} {Milliseconds(step, 0.99),8:0.0} {step.Latencies.Max.TotalMilliseconds,8:0.0} {step.SentAgain,6} {step.StaleReads,6} {step.ErrorCount,7}");
@@ -108,7 +106,6 @@ internal static class ChangeText
     /// <summary>The heading of <see cref="Line"/>.</summary>
     public static string Heading => $"{"change",-38} {"copied s",8} {"done s",7} {"moved",6} {"least",6} {"ratio",6} {"plan kB",8} {"moved kB",9}  fullest node, its home replicas, the bound";
 
-    /// <summary>A change's figures in a line.</summary>
     public static string Line(ChangeFigures change) => string.Create(
         CultureInfo.InvariantCulture,
         $"{change.Name,-38} {Seconds(change.Copied),8} {Seconds(change.Took),7} {change.Moved,6} {change.Least,6} {change.Ratio,6:0.00} {change.Plan.MovedBytes / 1_000.0,8:0} {Kilobytes(change.MovedBytes),9}  {change.Fullest.Node} {change.Fullest.HomeReplicas} of {change.Fullest.Bound}");

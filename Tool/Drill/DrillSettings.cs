@@ -19,7 +19,6 @@ internal sealed record DrillSettings
     /// <summary>Connections that make the load, 1 to <see cref="MaxConnections"/>; each has keys of its own.</summary>
     public int Connections { get; init; } = 64;
 
-    /// <summary>The most connections.</summary>
     public const int MaxConnections = 1_024;
 
     /// <summary>How many keys each connection goes on writing at a time.</summary>

@@ -55,7 +55,6 @@ internal static class ChangeStory
     /// <summary>See <see cref="DrillSettings.RequestsPerKey"/>. New keys come more seldom than in the story of failures: while clients wait, a node is filled with 64 keys a second, and each change would take longer than the one before.</summary>
     public const int RequestsPerKey = 100;
 
-    /// <summary>Makes the steps.</summary>
     public static IReadOnlyList<DrillStep> Of(DrillSettings settings)
     {
         string[] nodes = ["node-1", "node-2", "node-3", "node-4", "node-5"];

@@ -58,13 +58,10 @@ internal sealed class LatencyHistogram
     private readonly long[] _counts = new long[800];
     private long _maxTicks;
 
-    /// <summary>How many were recorded.</summary>
     public long Count => _counts.Sum();
 
-    /// <summary>The longest.</summary>
     public TimeSpan Max => new(Interlocked.Read(ref _maxTicks));
 
-    /// <summary>Records one.</summary>
     public void Record(TimeSpan latency)
     {
         var bucket = latency <= Least ? 0 : Math.Min(_counts.Length - 1, (int)Math.Ceiling(Math.Log(latency / Least, Growth)));

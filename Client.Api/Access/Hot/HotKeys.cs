@@ -108,7 +108,6 @@ internal sealed class FrequentItems<T>(int capacity) where T : notnull
     private readonly long[] _counts = new long[capacity];
     private readonly long[] _errors = new long[capacity];
 
-    /// <summary>Counts a thing.</summary>
     public void Add(T item)
     {
         lock (_lock)

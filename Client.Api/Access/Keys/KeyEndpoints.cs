@@ -63,9 +63,7 @@ internal sealed class KeyEndpoints(ClusterGrains grains, AccessAnswers answers, 
 }
 
 /// <summary>What a new access key is to be like.</summary>
-/// <param name="Name">Its name.</param>
-/// <param name="Life">How long it is to be taken; null: for ever.</param>
-/// <param name="Grants">What it may do.</param>
+/// <remarks><paramref name="Life"/>: how long it is to be taken; null: for ever.</remarks>
 internal sealed record NewKey(string Name, TimeSpan? Life, ImmutableArray<AccessGrant> Grants);
 
 /// <summary>
@@ -76,7 +74,6 @@ internal static class NewKeyReader
     /// <summary>Who wants more wants a key that does not expire.</summary>
     private static readonly TimeSpan MaxLife = TimeSpan.FromDays(36_500);
 
-    /// <summary>Reads a document.</summary>
     public static NewKey Read(ReadOnlyMemory<byte> json) =>
         JsonInput.ReadObject(json).EnumerateObject().Aggregate(new NewKey("", null, []), With);
 

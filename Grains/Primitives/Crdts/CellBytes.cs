@@ -78,7 +78,6 @@ internal readonly record struct ShownCell(string Path, uint Digest, ReadOnlyMemo
     /// <summary>What it takes in a message, roughly.</summary>
     public int Bytes => 8 + Path.Length + Shown.Length;
 
-    /// <summary>True for two that are the same.</summary>
     public bool IsSameAs(ShownCell other) => Digest != 0 && Digest == other.Digest && Shown.Span.SequenceEqual(other.Shown.Span);
 
     /// <summary>Writes cells in one piece.</summary>

@@ -16,9 +16,7 @@ internal static class Cells
     /// <summary>
     /// What readers see of a cell: 1 for an element, the JSON of a register, a number for a counter; nothing for what is not there.
     /// </summary>
-    /// <param name="name">The cell.</param>
-    /// <param name="set">Its version set.</param>
-    /// <param name="first">What the first cell of the counter knows, for a share.</param>
+    /// <remarks><paramref name="first"/>: what the first cell of the counter knows, for a share.</remarks>
     /// <exception cref="InvalidDataException">The content is not readable.</exception>
     public static ReadOnlyMemory<byte> Shown(ReadOnlySpan<char> name, VersionSet set, CounterIds? first)
     {

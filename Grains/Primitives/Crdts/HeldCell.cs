@@ -53,9 +53,7 @@ internal sealed record HeldCell(ImmutableArray<HeldWrite> Present, ImmutableArra
     }
 
     /// <summary>The cell after an operation, which does nothing when the cell knows it.</summary>
-    /// <param name="operation">The operation.</param>
-    /// <param name="now">The replica's time.</param>
-    /// <param name="remember">How long ids are kept.</param>
+    /// <remarks><paramref name="remember"/>: how long ids are kept.</remarks>
     public HeldCell After(CellOperation operation, HybridTimestamp now, TimeSpan remember)
     {
         var seconds = now.UnixMilliseconds / 1_000;

@@ -14,9 +14,7 @@ internal readonly record struct CellWrite(string Path, CellOperation Operation, 
 /// Takes a client's operation apart into operations on cells. What is wrong with it is refused before anything is written, with the place:
 /// <c>update.tags.add[0]</c> is the first text that is to be added to the field "tags".
 /// </summary>
-/// <param name="options">The limits.</param>
-/// <param name="maxJsonBytes">The largest value of a register.</param>
-/// <param name="id">The operation's id.</param>
+/// <remarks><paramref name="maxJsonBytes"/>: the largest value of a register.</remarks>
 internal sealed class OperationPlan(DataTypeOptions options, int maxJsonBytes, ulong id)
 {
     /// <summary>No setting allows more maps in each other.</summary>

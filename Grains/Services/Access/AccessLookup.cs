@@ -79,7 +79,6 @@ internal sealed class AccessLookup(
         }
     }
 
-    /// <summary>Makes a key.</summary>
     public async Task<AccessReply> AddAsync(AccessKey key)
     {
         if (Check(key) is { } problem) return Failed(RequestRules.Invalid(problem));

@@ -7,9 +7,7 @@ namespace OrleansKv.AntiEntropy;
 /// Which exchange a node begins next. Those of a repair round go first, then those that are due, the longest due first; a peer that is down is left out, and is
 /// overdue when it is back. All are due when the node starts.
 /// </summary>
-/// <param name="node">The node.</param>
-/// <param name="options">The settings.</param>
-/// <param name="random">Spreads exchanges over time.</param>
+/// <remarks><paramref name="random"/>: spreads exchanges over time.</remarks>
 internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, Random random)
 {
     private static readonly TimeSpan FirstRetry = TimeSpan.FromSeconds(1);
@@ -61,7 +59,6 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
         foreach (var pair in old.Values) Settle(pair, 0, 0, succeeded: false);
     }
 
-    /// <summary>Makes pairs due.</summary>
     public void MakeDue(Func<ExchangePair, bool> which, TimeSpan now)
     {
         foreach (var pair in _pairs.Where(which)) (pair.Due, pair.Failures) = (now < pair.Due ? now : pair.Due, 0);

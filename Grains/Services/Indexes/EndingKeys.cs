@@ -26,9 +26,7 @@ internal sealed class EndingKeys
     }
 
     /// <summary>Some keys that ended before an instant. Reads those of which it is not known, as many as are asked for, and may so return fewer.</summary>
-    /// <param name="read">Reads a key; null when it is damaged.</param>
-    /// <param name="endedBefore">The instant.</param>
-    /// <param name="maxKeys">The most keys.</param>
+    /// <remarks><paramref name="read"/>: reads a key; null when it is damaged.</remarks>
     /// <exception cref="IOException">The store cannot be read.</exception>
     public async ValueTask<List<(ObjectKey Key, uint Digest)>> ListAsync(
         Func<ObjectKey, ValueTask<VersionSet?>> read, DateTimeOffset endedBefore, int maxKeys)

@@ -19,8 +19,6 @@ internal readonly record struct ListToken(int Range, string? After)
     private const int Head = 1 + sizeof(uint) + sizeof(int);
 
     /// <summary>The token as clients get it, for one listing only: they cannot go on by it in another.</summary>
-    /// <param name="bucket">The bucket that is listed.</param>
-    /// <param name="prefix">What the keys begin with.</param>
     public string Write(string bucket, string prefix)
     {
         var bytes = new byte[Head + (After is null ? 0 : Encoding.UTF8.GetByteCount(After))];

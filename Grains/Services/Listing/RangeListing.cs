@@ -17,14 +17,7 @@ internal sealed record RangePage(IReadOnlyList<ListedKey> Keys, string? UpTo, bo
 /// Lists the keys of one bucket, a key range at a time. Replicas answer from their indexes. Keys are read only where the indexes do not
 /// tell whether there is a value: those that may have ended, and those of which replicas hold different versions.
 /// </summary>
-/// <param name="reader">Reads from quorums.</param>
-/// <param name="merges">The application's merges.</param>
-/// <param name="values">Reads values of data types.</param>
-/// <param name="bucket">The bucket.</param>
-/// <param name="properties">Its properties.</param>
-/// <param name="prefix">What the keys begin with.</param>
-/// <param name="withValues">Whether the values are wanted as well.</param>
-/// <param name="deadline">When to give up.</param>
+/// <remarks><paramref name="withValues"/>: whether the values are wanted as well.</remarks>
 internal sealed class RangeListing(
     QuorumReader reader, ValueMerges merges, DataValues values, string bucket, BucketProperties properties,
     string prefix, bool withValues, DateTimeOffset deadline)
@@ -44,9 +37,7 @@ internal sealed class RangeListing(
         : NeededReplicas.Of(properties.R, properties.N);
 
     /// <summary>Some keys of a range.</summary>
-    /// <param name="range">The range.</param>
-    /// <param name="after">The key after which to begin; null: at the first.</param>
-    /// <param name="max">The most keys.</param>
+    /// <remarks><paramref name="after"/>: the key after which to begin; null: at the first.</remarks>
     public async Task<RangePage> ListAsync(int range, string? after, int max)
     {
         for (var pause = FirstPause; ; pause *= 2)

@@ -7,9 +7,7 @@ namespace OrleansKv.Client.Buckets;
 /// The bucket in which a package keeps its data, such as the entries of a cache. Before it is first used it gets the properties that the
 /// package needs.
 /// </summary>
-/// <param name="client">The way to the cluster.</param>
-/// <param name="name">The bucket's name.</param>
-/// <param name="change">Changes the properties that would not do. Where all of them do, the bucket stays as it is.</param>
+/// <remarks><paramref name="change"/>: changes the properties that would not do. Where all of them do, the bucket stays as it is.</remarks>
 internal sealed class PackageBucket(IKvClient client, string name, Func<BucketProperties, BucketProperties> change)
 {
     private volatile bool _isPrepared;

@@ -19,10 +19,7 @@ internal sealed class RequestRunner(
 
     private uint _turn;
 
-    /// <param name="call">The call.</param>
-    /// <param name="attempt">Makes one try at an address.</param>
-    /// <param name="ringVersionOf">The ring's version that an answer tells of; 0 for none.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <remarks><paramref name="ringVersionOf"/>: the ring's version that an answer tells of; 0 for none.</remarks>
     public async Task<TResult> RunAsync<TResult>(
         Call call, Func<string, CancellationToken, Task<TResult>> attempt, Func<TResult, long> ringVersionOf, CancellationToken cancellationToken)
     {

@@ -13,10 +13,7 @@ internal sealed class RequestAddresses
     private readonly List<string> _addresses;
     private int _next;
 
-    /// <param name="transport">The way to the cluster.</param>
-    /// <param name="homes">The nodes of the key; none when they are not known.</param>
-    /// <param name="turn">The endpoint to begin with.</param>
-    /// <param name="unreachable">What did not answer lately.</param>
+    /// <remarks><paramref name="turn"/>: the endpoint to begin with.</remarks>
     public RequestAddresses(IKvTransport transport, ImmutableArray<string> homes, uint turn, UnreachableAddresses unreachable)
     {
         var endpoints = transport.Endpoints;
@@ -27,7 +24,6 @@ internal sealed class RequestAddresses
     /// <summary>True while there is an address that this call has not tried.</summary>
     public bool HasUntried => _next < _addresses.Count;
 
-    /// <summary>The next address to try.</summary>
     public string Next() => _addresses[_next++ % _addresses.Count];
 }
 

@@ -122,12 +122,9 @@ internal sealed class RingTable
 
     public long Version { get; }
 
-    /// <summary>All nodes of it.</summary>
     public IEnumerable<string> Nodes => _homes.SelectMany(static homes => homes).Distinct(StringComparer.Ordinal);
 
-    /// <param name="version">The ring's version.</param>
-    /// <param name="n">The default number of home replicas.</param>
-    /// <param name="preferenceLists">The preference list of each key range: home replicas first.</param>
+    /// <remarks><paramref name="preferenceLists"/>: the preference list of each key range: home replicas first.</remarks>
     /// <exception cref="KvException">No ring has that many key ranges.</exception>
     public static RingTable Of(long version, int n, ImmutableArray<ImmutableArray<string>> preferenceLists) =>
         preferenceLists.Length >= 2 && BitOperations.IsPow2(preferenceLists.Length)

@@ -189,7 +189,6 @@ internal sealed class OrleansTransport(IGrainFactory? grains, IKvNodeClients? no
 /// <summary>Makes the exceptions of what coordinators refuse or fail at: the same that the HTTP API leads to.</summary>
 internal static class CoordinatorErrors
 {
-    /// <summary>A coordinator's error.</summary>
     public static KvException Of(RequestError error, long ringVersion)
     {
         var code = Enum.IsDefined(error.Code) ? EnumText.Of(error.Code) : KvCodes.Internal;

@@ -50,11 +50,7 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
     /// <see cref="LostMark"/> proves that the newer state is based on it.</item>
     /// </list>
     /// </summary>
-    /// <param name="key">The key.</param>
-    /// <param name="held">What the activation knows.</param>
-    /// <param name="write">The write's name.</param>
-    /// <param name="bytes">The new state.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <remarks><paramref name="held"/>: what the activation knows.</remarks>
     /// <exception cref="InconsistentStateException">Somebody else has written the state.</exception>
     /// <exception cref="KvException">The store failed.</exception>
     public async Task<HeldState> ReplaceAsync(

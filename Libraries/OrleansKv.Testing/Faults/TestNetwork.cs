@@ -16,9 +16,6 @@ internal sealed class TestNetwork
     private volatile ImmutableHashSet<string> _cutOff = [];
 
     /// <summary>Takes in a silo.</summary>
-    /// <param name="silo">The silo.</param>
-    /// <param name="node">Its node's name.</param>
-    /// <param name="port">The port at which the others reach it.</param>
     public void Add(ISiloBuilder silo, string node, int port)
     {
         _nodes[port] = node;

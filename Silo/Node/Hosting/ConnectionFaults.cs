@@ -70,7 +70,6 @@ internal sealed class SeverableNetwork
     /// <summary>Lets nothing through any more.</summary>
     public void Cut() => _cut ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Mends the cut.</summary>
     public void Heal() => Interlocked.Exchange(ref _cut, null)?.SetResult();
 
     private void Add(IConnectionBuilder builder) => builder.Use(next => connection =>

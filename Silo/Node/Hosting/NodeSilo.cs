@@ -9,11 +9,7 @@ namespace OrleansKv.Silo.Nodes;
 internal static class NodeSilo
 {
     /// <summary>Sets a silo's names and ports, and what happens when Orleans gives the silo up.</summary>
-    /// <param name="silo">The silo.</param>
-    /// <param name="cluster">The cluster's name and the service's.</param>
-    /// <param name="name">The node's name.</param>
-    /// <param name="endpoints">Its addresses.</param>
-    /// <param name="end">Ends the node; it is given the reason.</param>
+    /// <remarks><paramref name="end"/>: ends the node; it is given the reason.</remarks>
     public static void Configure(ISiloBuilder silo, (string ClusterId, string ServiceId) cluster, string name, Action<EndpointOptions> endpoints, Action<string> end)
     {
         silo.Configure<ClusterOptions>(options => (options.ClusterId, options.ServiceId) = cluster);
@@ -54,8 +50,6 @@ internal static class NodeReadiness
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>Waits until a node sees a majority of the members, or the patience is at its end.</summary>
-    /// <param name="services">The node's.</param>
-    /// <param name="cancellationToken">Ends the wait, too.</param>
     public static async Task WaitAsync(IServiceProvider services, CancellationToken cancellationToken)
     {
         var (ring, states) = (services.GetRequiredService<CurrentRing>(), services.GetRequiredService<IMemberStates>());

@@ -15,9 +15,7 @@ namespace OrleansKv.Silo.Seeds;
 internal static class SeedClustering
 {
     /// <summary>Call it after TLS and other connection middleware were added: address exchanges run inside them.</summary>
-    /// <param name="silo">The silo.</param>
-    /// <param name="source">Makes the source of seeds.</param>
-    /// <param name="endDuplicate">Ends a node whose name turns out to be in use; it is given the reason.</param>
+    /// <remarks><paramref name="endDuplicate"/>: ends a node whose name turns out to be in use; it is given the reason.</remarks>
     public static void AddTo(ISiloBuilder silo, Func<IServiceProvider, ISeedSource> source, Action<string> endDuplicate)
     {
         silo.Configure<ClusterMembershipOptions>(static membership =>

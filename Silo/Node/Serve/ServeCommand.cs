@@ -9,7 +9,6 @@ namespace OrleansKv.Silo.Serve;
 /// <summary><c>serve</c>: one node in this process, with a front door of its own.</summary>
 internal static class ServeCommand
 {
-    /// <summary>The command's name.</summary>
     public const string Name = "serve";
 
     /// <summary>Has the node listen to the process that has started it: <see cref="ParentLink"/>.</summary>

@@ -74,7 +74,6 @@ internal static class ServeConfiguration
         });
     }
 
-    /// <summary>The node's store.</summary>
     public static StoreSettings Store(ServeStoreSettings store) => new(store.Kind)
     {
         Fsync = FsyncText.Parse(store.Fsync)!,
@@ -157,7 +156,6 @@ internal static class MembersText
         return [.. members.Select(ParseMember)];
     }
 
-    /// <summary>Writes it.</summary>
     public static string Write(IEnumerable<RingMember> members) =>
         string.Join(',', members.Select(static member => string.Create(CultureInfo.InvariantCulture, $"{member.Node}/{member.Zone}/{member.Weight}")));
 

@@ -31,8 +31,6 @@ internal sealed record StoreSettings(StoreKind Kind)
     public string DirectoryOf(string node) => Path.Combine(Data.FullName, node);
 
     /// <summary>Gives a silo its store.</summary>
-    /// <param name="silo">The silo.</param>
-    /// <param name="directory">Where a log store is.</param>
     public void Use(ISiloBuilder silo, IStoreDirectory directory)
     {
         if (Kind == StoreKind.Log) silo.UseLogStore(directory, new LogStoreOptions { Fsync = Fsync });
@@ -132,7 +130,6 @@ internal static class FsyncText
         _ => null,
     };
 
-    /// <summary>Writes it.</summary>
     public static string Write(FsyncPolicy policy) => policy.LeastInterval switch
     {
         var interval when interval == TimeSpan.Zero => "always",

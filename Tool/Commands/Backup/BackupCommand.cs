@@ -32,7 +32,6 @@ internal static class BackupCommand
     /// <summary>Where <c>kv up</c> and <c>kv cluster up</c> keep data unless they are told otherwise.</summary>
     private static readonly string[] UsualData = ["data", Path.Combine("data", "cluster")];
 
-    /// <summary>Makes the command; what it says goes to <paramref name="output"/> and <paramref name="error"/>.</summary>
     public static Command Create(TextWriter output, TextWriter error)
     {
         var target = new Argument<DirectoryInfo>("DIR") { Description = "The directory for the backup: an empty one, or none yet." };
@@ -67,12 +66,7 @@ internal static class BackupCommand
         }
     }
 
-    /// <param name="target">Where the backup goes.</param>
-    /// <param name="sources">The directories of the nodes.</param>
-    /// <param name="isNamed">Whether it was said that these are meant.</param>
-    /// <param name="door">The cluster's front door.</param>
-    /// <param name="output">Where progress is said.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <remarks><paramref name="isNamed"/>: whether it was said that these are meant.</remarks>
     private static async Task BackUpAsync(
         DirectoryInfo target, List<string> sources, bool isNamed, Door door, TextWriter output, CancellationToken cancellationToken)
     {

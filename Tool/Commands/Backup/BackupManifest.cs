@@ -17,7 +17,6 @@ namespace OrleansKv.Silo.Backup;
 internal sealed record BackupManifest(
     int Format, string Program, DateTimeOffset Began, DateTimeOffset Ended, ImmutableArray<BackupNode> Nodes, JsonElement? Cluster)
 {
-    /// <summary>The name of the file.</summary>
     public const string FileName = "backup.json";
 
     /// <summary>The form that this program writes, and the only one that it reads.</summary>
@@ -74,11 +73,7 @@ internal sealed record BackupManifest(
 }
 
 /// <summary>A node's part of a backup.</summary>
-/// <param name="Node">The node's name.</param>
-/// <param name="Directory">The directory below that of the backup.</param>
-/// <param name="Files">How many files it has.</param>
-/// <param name="Bytes">Their bytes.</param>
-/// <param name="Tail">See <see cref="StoreCopy.TailOf"/>. Older backups have none.</param>
+/// <remarks><paramref name="Tail"/>: see <see cref="StoreCopy.TailOf"/>. Older backups have none.</remarks>
 internal sealed record BackupNode(string Node, string Directory, int Files, long Bytes, string? Tail = null)
 {
     /// <summary>Where it is in a backup.</summary>
@@ -117,7 +112,6 @@ internal sealed class BackupDirectory : IDisposable
         return _copies[^1];
     }
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         File.Delete(_claim);

@@ -1,9 +1,6 @@
 namespace OrleansKv.Silo.Backup;
 
 /// <summary>Says how far something is: on a terminal in one line that changes, elsewhere in a line each minute.</summary>
-/// <param name="output">Where it says so.</param>
-/// <param name="isTerminal">Whether that is a terminal.</param>
-/// <param name="time">The clock; null: the system's.</param>
 internal sealed class ProgressLine(TextWriter output, bool isTerminal, TimeProvider? time = null)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);

@@ -16,7 +16,6 @@ internal static class RestoreCommand
     /// <summary>Pieces on their way at once: while some are stored, the next one is read.</summary>
     private const int AtOnce = 4;
 
-    /// <summary>Makes the command; what it says goes to <paramref name="output"/> and <paramref name="error"/>.</summary>
     public static Command Create(TextWriter output, TextWriter error)
     {
         var backups = new Argument<DirectoryInfo[]>("DIR")
@@ -143,7 +142,6 @@ internal sealed class RestoreClient(Door door) : IDisposable
         }
     }
 
-    /// <inheritdoc/>
     public void Dispose() => _http.Dispose();
 
     /// <summary>Null when it went well.</summary>

@@ -24,7 +24,6 @@ internal sealed class CertificateDirectory(DirectoryInfo directory, TimeProvider
     private readonly Stack<string> _newDirectories = [];
     private (string Certificates, string Key)? _authority;
 
-    /// <summary>Whether there is an authority.</summary>
     public bool HasAuthority => File.Exists(PathOf(Authority)) || File.Exists(PathOf(AuthorityKey));
 
     /// <summary>
@@ -65,7 +64,6 @@ internal sealed class CertificateDirectory(DirectoryInfo directory, TimeProvider
         foreach (var file in _files) file.Commit();
     }
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         foreach (var file in _files) file.Dispose();
@@ -120,7 +118,6 @@ internal sealed class CertificateAuthority(X509Certificate2 certificate) : IDisp
 
     public X509Certificate2 Certificate => certificate;
 
-    /// <summary>Makes one.</summary>
     public static CertificateAuthority Create(string name, DateTimeOffset now, TimeSpan lifetime)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -136,10 +133,7 @@ internal sealed class CertificateAuthority(X509Certificate2 certificate) : IDisp
     /// <summary>
     /// Signs a certificate for servers and clients, good for HTTPS and within the cluster. It ends with the authority at the latest.
     /// </summary>
-    /// <param name="name">Whom it is for.</param>
-    /// <param name="addresses">DNS names and IP addresses.</param>
-    /// <param name="now">When it begins.</param>
-    /// <param name="lifetime">How long it is valid.</param>
+    /// <remarks><paramref name="addresses"/>: DNS names and IP addresses.</remarks>
     public X509Certificate2 Issue(string name, IEnumerable<string> addresses, DateTimeOffset now, TimeSpan lifetime)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -167,7 +161,6 @@ internal sealed class CertificateAuthority(X509Certificate2 certificate) : IDisp
         return signed.CopyWithPrivateKey(key);
     }
 
-    /// <inheritdoc/>
     public void Dispose() => certificate.Dispose();
 
     private static CertificateRequest RequestFor(string name, ECDsa key)

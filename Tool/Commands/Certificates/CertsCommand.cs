@@ -10,7 +10,6 @@ internal static partial class CertsCommand
 {
     private const string Form = "NAME[/ADDRESS...],... such as node-1/10.0.0.1,node-2/10.0.0.2/kv.example.org";
 
-    /// <summary>Makes the command; what it says goes to <paramref name="output"/>.</summary>
     public static Command Create(TextWriter output)
     {
         var directory = new Argument<DirectoryInfo>("DIR")

@@ -29,11 +29,7 @@ internal static class DataCommand
     ];
 
     /// <summary>Makes a command that talks to a cluster.</summary>
-    /// <param name="name">Its name.</param>
-    /// <param name="description">A sentence for the help text.</param>
-    /// <param name="symbols">Its arguments and options.</param>
-    /// <param name="console">Where it reads and writes.</param>
-    /// <param name="run">Runs it; returns what it ends with.</param>
+    /// <remarks><paramref name="run"/>: runs it; returns what it ends with.</remarks>
     public static Command Create(
         string name, string description, IEnumerable<Symbol> symbols, DataConsole console,
         Func<ParseResult, Cluster, CancellationToken, Task<int>> run)
@@ -53,7 +49,6 @@ internal static class DataCommand
     /// <summary>The argument that names a bucket.</summary>
     public static Argument<string> Bucket() => new("BUCKET") { Description = "The bucket." };
 
-    /// <summary>The argument that names a key.</summary>
     public static Argument<string> Key() => new("KEY") { Description = "The key, as it is: nothing in it is encoded." };
 
     /// <summary>The option for programs that read the answer.</summary>
@@ -100,7 +95,6 @@ internal static class Failures
         _ => ExitCode.Failed,
     };
 
-    /// <summary>A message.</summary>
     public static string TextOf(KvException exception, Uri url) => exception.Code switch
     {
         KvCodes.ClusterUnavailable when exception.IsCertainlyUndone =>

@@ -72,7 +72,6 @@ internal sealed class Cluster(Door door) : IAsyncDisposable
     /// <summary>The cluster has a limit of its own, and says so.</summary>
     public const int MostValueMiB = 64;
 
-    /// <summary>Its address.</summary>
     public Uri Url => door.Url;
 
     /// <summary>For buckets and keys. Whoever types a command would rather hear soon that nobody answers.</summary>
@@ -99,7 +98,6 @@ internal sealed class Cluster(Door door) : IAsyncDisposable
         MaxRetries = 3,
     });
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         Http.Dispose();

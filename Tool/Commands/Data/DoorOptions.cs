@@ -59,7 +59,6 @@ internal static class ClusterUrl
 
     private const string Usual = "http://127.0.0.1:8080";
 
-    /// <summary>Makes the option.</summary>
     public static Option<Uri?> Option() => new("--url")
     {
         Description = $"The cluster's address; when left out that of the variable {Variable}, or {Usual}.",
@@ -86,7 +85,6 @@ internal static class AuthorityOption
     /// <summary>The variable that names it where the option is left out.</summary>
     public const string Variable = "KV_CA";
 
-    /// <summary>Makes the option.</summary>
     public static Option<string?> Create() => new("--ca")
     {
         Description = "The file with the certificate of the authority to trust with https; "

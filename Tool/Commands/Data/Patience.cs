@@ -68,7 +68,6 @@ internal sealed class RateLimitHandler(HttpMessageHandler inner) : DelegatingHan
         return TimeSpan.FromTicks(Math.Clamp(wait?.Ticks ?? 0, 0, LongestBelieved.Ticks));
     }
 
-    /// <inheritdoc/>
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         var since = Stopwatch.StartNew();

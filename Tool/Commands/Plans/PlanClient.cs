@@ -59,8 +59,6 @@ internal sealed record Plan(
 internal sealed record MovingRange(int Range, string Phase, double AgeSeconds, int Copies, long Keys, string? WaitsFor);
 
 /// <summary>A change of the ring, as the API spells it.</summary>
-/// <param name="Change">What kind of change.</param>
-/// <param name="Node">The node that it is about.</param>
 internal sealed record NodeChange(string Change, string Node)
 {
     public string? By { get; init; }

@@ -6,7 +6,6 @@ namespace OrleansKv.Silo.Plans;
 /// <summary><c>plan</c>, which the tool has as <c>kv node</c>: makes, shows, commits and cancels plans of changes of the ring, over the cluster's API.</summary>
 internal static class PlanCommand
 {
-    /// <summary>Makes the command; what it says goes to <paramref name="output"/>.</summary>
     public static Command Create(TextWriter output)
     {
         var command = new Command("plan", "Changes the ring of a running cluster.");
@@ -15,9 +14,7 @@ internal static class PlanCommand
     }
 
     /// <summary>Gives a command all steps of a change, and returns the options that name the front door.</summary>
-    /// <param name="command">The command.</param>
-    /// <param name="show">The name of the step that shows a plan.</param>
-    /// <param name="output">Where plans are written.</param>
+    /// <remarks><paramref name="show"/>: the name of the step that shows a plan.</remarks>
     public static DoorOptions AddSteps(Command command, string show, TextWriter output)
     {
         var door = DoorOptions.OfMachine(command);

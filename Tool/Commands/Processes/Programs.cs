@@ -118,7 +118,6 @@ internal sealed class FrozenProcess : IDisposable
         await _keeper.WaitForExitAsync();
     }
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         // Before its input ends: the process may be gone, and its number another one's.

@@ -10,7 +10,6 @@ namespace OrleansKv.Silo.Store;
 /// <summary><c>kv store</c>: looks into log stores that no process runs on.</summary>
 internal static class StoreCommand
 {
-    /// <summary>Makes the command; what it says goes to <paramref name="output"/> and <paramref name="error"/>.</summary>
     public static Command Create(TextWriter output, TextWriter error) =>
         new("store", "Looks into the log stores of nodes that are not running; nothing is changed.")
         {

@@ -45,7 +45,6 @@ internal sealed class LocalNode : IRunningNode
         Ring = _host.Services.GetRequiredService<CurrentRing>();
     }
 
-    /// <summary>The services of its silo.</summary>
     public IServiceProvider Services => _host.Services;
 
     /// <summary>Makes references to grains that this node calls.</summary>
@@ -64,7 +63,6 @@ internal sealed class LocalNode : IRunningNode
 
     public CurrentRing Ring { get; }
 
-    /// <summary>Starts it.</summary>
     public static async Task<IRunningNode> StartAsync(
         UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds, MemoryLinks links, ProcessLoad load,
         CancellationToken cancellationToken)

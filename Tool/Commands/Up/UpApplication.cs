@@ -38,7 +38,6 @@ internal sealed class UpApplication : IAsyncDisposable
     /// <summary>The nodes' stores, for people.</summary>
     public string Store { get; }
 
-    /// <summary>The nodes.</summary>
     public UpCluster Cluster { get; }
 
     /// <summary>The administrator's access key; null where everybody may do everything.</summary>
@@ -56,15 +55,12 @@ internal sealed class UpApplication : IAsyncDisposable
     /// <summary>What a person has to know of its certificate; null where there is nothing to know.</summary>
     public string? CertificateNote { get; private set; }
 
-    /// <summary>Its addresses.</summary>
     public string[] Urls => [.. _frontDoor.Urls];
 
     /// <summary>The first one, by the name that certificates of one's own machine have.</summary>
     public string Url => Urls[0].Replace("https://127.0.0.1:", "https://localhost:", StringComparison.Ordinal);
 
-    /// <param name="settings">What was asked for.</param>
-    /// <param name="cancellationToken">Ends the start.</param>
-    /// <param name="map">Endpoints to map beside the API's, on the same server.</param>
+    /// <remarks><paramref name="map"/>: endpoints to map beside the API's, on the same server.</remarks>
     public static async Task<UpApplication> StartAsync(UpSettings settings, CancellationToken cancellationToken, Action<WebApplication>? map = null)
     {
         // The pool begins with a thread for each core. One more keeps the cores busy while a thread reads or writes the silos' tables.
@@ -108,7 +104,6 @@ internal sealed class UpApplication : IAsyncDisposable
 
     public Task WaitForShutdownAsync(CancellationToken cancellationToken) => _frontDoor.WaitForShutdownAsync(cancellationToken);
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         await _frontDoor.DisposeAsync();

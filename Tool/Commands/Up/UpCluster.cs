@@ -64,7 +64,6 @@ internal sealed partial class UpCluster : IAsyncDisposable
     /// <summary>The names of the nodes, running or not.</summary>
     public ImmutableArray<string> Nodes => [.. _nodes.Select(node => node.Name)];
 
-    /// <summary>The names of the nodes that run.</summary>
     public ImmutableArray<string> Running => [.. _nodes.Where(static node => node.IsRunning).Select(node => node.Name)];
 
     /// <summary>Members of equal weight, <c>node-1</c> and so on, each in a zone of its own.</summary>
@@ -108,7 +107,6 @@ internal sealed partial class UpCluster : IAsyncDisposable
         return 0;
     }
 
-    /// <summary>Connects a client.</summary>
     public void Connect(IClientBuilder client)
     {
         client.Configure<ClusterOptions>(static cluster => (cluster.ClusterId, cluster.ServiceId) = (ClusterName, ClusterName));
@@ -127,7 +125,6 @@ internal sealed partial class UpCluster : IAsyncDisposable
     /// <summary>True when there is a node of that name.</summary>
     public bool Has(string name) => _nodes.Any(node => node.Name == name);
 
-    /// <summary>Stops every node.</summary>
     public async Task StopAsync(CancellationToken cancellationToken)
     {
         await _stopping.CancelAsync();
@@ -143,7 +140,6 @@ internal sealed partial class UpCluster : IAsyncDisposable
         }
     }
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         await StopAsync(new CancellationToken(canceled: true));

@@ -8,7 +8,6 @@ namespace OrleansKv.Silo.Up;
 /// <summary><c>kv up</c>: a whole cluster and its front door in this process.</summary>
 internal static class UpCommand
 {
-    /// <summary>Makes the command; what it says goes to <paramref name="output"/> and <paramref name="error"/>.</summary>
     public static Command Create(TextWriter output, TextWriter error)
     {
         var nodes = Symbols.Number("--nodes", $"How many nodes, 1 to {UpSettings.MaxNodes}.", 5, 1, UpSettings.MaxNodes);

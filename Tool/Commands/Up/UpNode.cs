@@ -6,9 +6,7 @@ using OrleansKv.Ring;
 namespace OrleansKv.Silo.Up;
 
 /// <summary>A node of <c>kv up</c>, running or not.</summary>
-/// <param name="name">Its name.</param>
-/// <param name="ports">Its ports.</param>
-/// <param name="joining">What it is configured with when the cluster did not begin with it.</param>
+/// <remarks><paramref name="joining"/>: what it is configured with when the cluster did not begin with it.</remarks>
 internal sealed class UpNode(string name, NodePorts ports, RingMember? joining)
 {
     public string Name => name;
@@ -75,7 +73,6 @@ internal sealed record NodePorts(int Silo, int Gateway)
     /// <summary>Below those that systems take for outgoing connections: one of these could have a node's port while the node is away.</summary>
     private const int First = 15_000, End = 32_000;
 
-    /// <summary>Finds ports for some nodes.</summary>
     public static NodePorts[] Find(int nodes)
     {
         var ports = new HashSet<int>();

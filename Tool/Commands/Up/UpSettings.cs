@@ -8,9 +8,7 @@ using OrleansKv.Storage.Files;
 namespace OrleansKv.Silo.Up;
 
 /// <summary>What <c>kv up</c> was asked for.</summary>
-/// <param name="Nodes">How many nodes.</param>
-/// <param name="Port">The front door's port on loopback; 0 takes any free one.</param>
-/// <param name="Store">Where the nodes keep their data.</param>
+/// <remarks><paramref name="Port"/>: the front door's port on loopback; 0 takes any free one.</remarks>
 internal sealed record UpSettings(int Nodes, int Port, StoreSettings Store)
 {
     /// <summary>Whether running nodes can be paused and cut off, and disks of stopped ones be wiped.</summary>

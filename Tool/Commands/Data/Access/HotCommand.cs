@@ -12,7 +12,6 @@ namespace OrleansKv.Silo.Data.Access;
 /// <summary><c>kv hot</c>: the keys that are requested most at a front door.</summary>
 internal static class HotCommand
 {
-    /// <summary>Makes the command.</summary>
     public static Command Create(DataConsole console)
     {
         var seconds = new Option<int>("--seconds")

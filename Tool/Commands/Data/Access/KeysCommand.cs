@@ -26,7 +26,6 @@ internal static class KeysCommand
         ("--administer", "administer", "Lets it change their properties."),
     ];
 
-    /// <summary>Makes the command.</summary>
     public static Command Create(DataConsole console) =>
         new("keys", "Makes, lists and withdraws access keys.") { Add(console), List(console), Remove(console) };
 

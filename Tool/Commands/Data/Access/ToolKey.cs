@@ -12,7 +12,6 @@ internal static class ToolKey
     /// <summary>The variable with the key.</summary>
     public const string Variable = "KV_KEY";
 
-    /// <summary>The option that names a file.</summary>
     public static Option<FileInfo?> FileOption() => new("--key-file")
     {
         Description = $"A file with the access key; when left out that of the variable {Variable}.",

@@ -17,7 +17,6 @@ internal static class BucketCommand
 {
     private const string None = "none";
 
-    /// <summary>Makes the command.</summary>
     public static Command Create(DataConsole console)
     {
         var (bucket, json) = (DataCommand.Bucket(), DataCommand.Json());
@@ -81,7 +80,6 @@ internal static class ListCommand
 {
     private const int BufferLength = 64 * 1024;
 
-    /// <summary>Makes the command.</summary>
     public static Command Create(DataConsole console)
     {
         var bucket = Symbols.Optional("BUCKET", "The bucket whose keys are listed; all buckets when left out.");

@@ -17,7 +17,6 @@ namespace OrleansKv.Silo.Data.Export;
 /// <summary><c>kv export</c>: writes the keys of a bucket, or of all, with their values.</summary>
 internal static class ExportCommand
 {
-    /// <summary>Makes the command.</summary>
     public static Command Create(DataConsole console)
     {
         var bucket = new Argument<string[]>("BUCKET") { Description = "The buckets; all when left out.", Arity = ArgumentArity.ZeroOrMore };
@@ -90,11 +89,7 @@ internal static class BucketExport
     }
 
     /// <summary>Reads them.</summary>
-    /// <param name="cluster">The cluster.</param>
-    /// <param name="bucket">The bucket.</param>
-    /// <param name="withProperties">Whether its properties are written before its keys.</param>
-    /// <param name="write">Takes each key.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <remarks><paramref name="withProperties"/>: whether its properties are written before its keys.</remarks>
     /// <returns>What the cluster says of values that it could not read.</returns>
     /// <exception cref="CommandException">The cluster refused it, or the stream is not whole.</exception>
     public static async Task<IReadOnlyList<string>> ReadAsync(

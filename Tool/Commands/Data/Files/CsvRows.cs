@@ -45,7 +45,6 @@ internal sealed class CsvRows : TextReader
         return hasRow;
     }
 
-    /// <inheritdoc/>
     public override async Task<int> ReadAsync(char[] buffer, int index, int count)
     {
         Check();
@@ -55,7 +54,6 @@ internal sealed class CsvRows : TextReader
         return read;
     }
 
-    /// <inheritdoc/>
     protected override void Dispose(bool disposing)
     {
         if (disposing) Parser.Dispose();

@@ -7,9 +7,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Silo.Data.Files;
 
 /// <summary>A key as a file has it.</summary>
-/// <param name="Bucket">Its bucket.</param>
-/// <param name="Key">The key.</param>
-/// <param name="Values">Its values: several where it has siblings.</param>
+/// <remarks><paramref name="Values"/>: its values: several where it has siblings.</remarks>
 internal sealed record Entry(string Bucket, string Key, ImmutableArray<EntryValue> Values)
 {
     /// <summary>Marks the properties of a bucket. They are the value of the empty key, which no bucket has.</summary>

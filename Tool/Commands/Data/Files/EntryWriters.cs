@@ -16,21 +16,18 @@ internal sealed class JsonLinesWriter(Stream output) : IEntryWriter
     private readonly ArrayBufferWriter<byte> _lines = new(2 * FlushLength);
     private readonly Utf8JsonWriter _json = new(Stream.Null, DataConsole.JsonOptions with { SkipValidation = true });
 
-    /// <inheritdoc/>
     public async ValueTask WriteAsync(Entry entry, CancellationToken cancellationToken)
     {
         Write(entry);
         if (_lines.WrittenCount >= FlushLength) await FlushAsync(cancellationToken);
     }
 
-    /// <inheritdoc/>
     public async Task FlushAsync(CancellationToken cancellationToken)
     {
         await output.WriteAsync(_lines.WrittenMemory, cancellationToken);
         _lines.ResetWrittenCount();
     }
 
-    /// <inheritdoc/>
     public ValueTask DisposeAsync() => _json.DisposeAsync();
 
     private void Write(Entry entry)
@@ -94,7 +91,6 @@ internal sealed class CsvEntryWriter : IEntryWriter
         _csv.NextRecord();
     }
 
-    /// <inheritdoc/>
     public async ValueTask WriteAsync(Entry entry, CancellationToken cancellationToken)
     {
         var isLarge = entry.IsLarge;
@@ -113,9 +109,7 @@ internal sealed class CsvEntryWriter : IEntryWriter
         }
     }
 
-    /// <inheritdoc/>
     public Task FlushAsync(CancellationToken cancellationToken) => _csv.FlushAsync();
 
-    /// <inheritdoc/>
     public ValueTask DisposeAsync() => _csv.DisposeAsync();
 }

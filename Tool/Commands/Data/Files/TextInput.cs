@@ -34,9 +34,7 @@ internal sealed record TextInput(PipeReader Reader, Encoding Encoding, string Sa
     private static readonly Encoding[] Marked = [.. new[] { "utf-32", "utf-32BE", "utf-8", "utf-16", "utf-16BE" }.Select(EncodingOf)];
 
     /// <summary>Opens a stream.</summary>
-    /// <param name="stream">The bytes.</param>
-    /// <param name="encoding">The encoding if the file does not say it; null: UTF-8.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <remarks><paramref name="encoding"/>: the encoding if the file does not say it; null: UTF-8.</remarks>
     public static async Task<TextInput> OpenAsync(Stream stream, Encoding? encoding, CancellationToken cancellationToken)
     {
         var reader = PipeReader.Create(stream, Options);
@@ -79,11 +77,9 @@ internal sealed record TextInput(PipeReader Reader, Encoding Encoding, string Sa
         }
     }
 
-    /// <summary>The file as UTF-8.</summary>
     public Stream ToUtf8() => Encoding.CodePage == Encoding.UTF8.CodePage ? Reader.AsStream()
         : Encoding.CreateTranscodingStream(Reader.AsStream(), Encoding, Encoding.UTF8);
 
-    /// <summary>The file as text.</summary>
     public TextReader ToText() =>
         new StreamReader(Reader.AsStream(), Encoding, detectEncodingFromByteOrderMarks: false, bufferSize: SampleLength / 8);
 

@@ -16,7 +16,6 @@ internal static class ImportCommand
     /// <summary>The rest is only counted.</summary>
     private const int MostProblems = 20;
 
-    /// <summary>Makes the command.</summary>
     public static Command Create(DataConsole console)
     {
         var files = new Argument<string[]>("FILE")

@@ -21,7 +21,6 @@ internal sealed class Importer(KeyImporter keys, Action<long, string> report, bo
 
     private readonly SemaphoreSlim _room = new(Room);
 
-    /// <summary>What was done.</summary>
     public ImportCounts Counts { get; } = new();
 
     /// <summary>Imports all rows; false when it stopped at a problem. What has been begun is brought to its end.</summary>
@@ -115,10 +114,8 @@ internal sealed class ImportCounts
     /// <summary>Keys and lines that were not imported.</summary>
     public long Problems => Volatile.Read(ref _problems);
 
-    /// <summary>Keys that are done.</summary>
     public long Done => _outcomes.Sum();
 
-    /// <summary>Counts a key.</summary>
     public void Add(ImportOutcome outcome) => Interlocked.Increment(ref _outcomes[(int)outcome]);
 
     /// <summary>Counts a problem, and returns how many there are.</summary>

@@ -11,7 +11,6 @@ namespace OrleansKv.Silo.Data.Objects;
 /// <summary><c>kv get</c>: reads a value.</summary>
 internal static class GetCommand
 {
-    /// <summary>Makes the command.</summary>
     public static Command Create(DataConsole console)
     {
         var (bucket, key, json) = (DataCommand.Bucket(), DataCommand.Key(), DataCommand.Json());

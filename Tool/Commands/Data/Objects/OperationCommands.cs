@@ -13,7 +13,6 @@ internal static class OperationCommands
     /// <summary>Less than for a value: parsed JSON takes many times the memory of its text.</summary>
     private const int MostOperationMiB = 16;
 
-    /// <summary>Makes the commands.</summary>
     public static IEnumerable<Command> Create(DataConsole console)
     {
         var amount = new Argument<long>("AMOUNT")
@@ -67,12 +66,7 @@ internal static class OperationCommands
         ? Of(operation)
         : throw new CommandException(problem, ExitCode.WrongCommandLine);
 
-    /// <param name="name">The command's name.</param>
-    /// <param name="description">A sentence for the help text.</param>
-    /// <param name="what">The argument that says what to do.</param>
-    /// <param name="console">Where it writes.</param>
-    /// <param name="isShown">Whether it writes the value that it leads to.</param>
-    /// <param name="read">Makes the operation of the command line.</param>
+    /// <remarks><paramref name="isShown"/>: whether it writes the value that it leads to.</remarks>
     private static Command Create(
         string name, string description, Argument what, DataConsole console, bool isShown,
         Func<ParseResult, CancellationToken, Task<KvOperation>> read)

@@ -11,7 +11,6 @@ internal static class PutCommand
 {
     private const string ForEver = "none";
 
-    /// <summary>Makes the command.</summary>
     public static Command Create(DataConsole console)
     {
         var (bucket, key, json) = (DataCommand.Bucket(), DataCommand.Key(), DataCommand.Json());
@@ -132,7 +131,6 @@ internal static class PutCommand
 /// <summary><c>kv delete</c>: deletes what a key has.</summary>
 internal static class DeleteCommand
 {
-    /// <summary>Makes the command.</summary>
     public static Command Create(DataConsole console)
     {
         var (bucket, key, context, json) = (DataCommand.Bucket(), DataCommand.Key(), PutCommand.ContextOption(), DataCommand.Json());
@@ -153,7 +151,6 @@ internal static class DeleteCommand
 /// <summary><c>kv touch</c>: renews how long a value lives.</summary>
 internal static class TouchCommand
 {
-    /// <summary>Makes the command.</summary>
     public static Command Create(DataConsole console)
     {
         var (bucket, key, json) = (DataCommand.Bucket(), DataCommand.Key(), DataCommand.Json());

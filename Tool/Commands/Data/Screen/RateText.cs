@@ -9,10 +9,7 @@ internal static class RateText
     private static readonly TimeSpan Settled = TimeSpan.FromSeconds(2);
 
     /// <summary>A count, its rate, and the time that is left.</summary>
-    /// <param name="count">How many are done.</param>
-    /// <param name="what">What is counted.</param>
-    /// <param name="time">Since when.</param>
-    /// <param name="part">Which part of the whole that is; null: nobody knows.</param>
+    /// <remarks><paramref name="part"/>: which part of the whole that is; null: nobody knows.</remarks>
     public static string Of(long count, string what, TimeSpan time, double? part)
     {
         var text = string.Create(

@@ -15,7 +15,6 @@ internal static class StatusCommand
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
-    /// <summary>Makes the command.</summary>
     public static Command Create(DataConsole console)
     {
         var json = DataCommand.Json();
@@ -80,7 +79,6 @@ internal static class StatusText
     /// <summary>More nodes than this do not fit on a screen: then only those are listed that need a look.</summary>
     private const int MostNodes = 20;
 
-    /// <summary>Writes it.</summary>
     public static void Write(
         IAnsiConsole screen, ClusterState cluster, ImmutableArray<NodeState> nodes, RingShares ring, NodeLoads loads, PlanList plans)
     {
