@@ -117,8 +117,14 @@ internal sealed class ClusteringWatch : BackgroundService
 /// <summary>Whether the clustering database answers, as far as this process knows. Read by health checks and metrics on any thread.</summary>
 internal sealed class ClusteringState
 {
+    private volatile string? _failure;
+
     /// <summary>Why it cannot be used, for people; null while it can.</summary>
-    public string? Failure { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+    public string? Failure
+    {
+        get => _failure;
+        set => _failure = value;
+    }
 }
 
 /// <summary>Adds the look at the clustering database to an application.</summary>

@@ -18,6 +18,7 @@ internal sealed class DrillLoad(HttpClient http, DrillSettings settings)
     private readonly KvConnection _connection = new(http, settings.IsStrict);
     private readonly List<KeyHistory>[] _keys = [.. Enumerable.Range(0, settings.Connections).Select(static _ => new List<KeyHistory>())];
 
+    private volatile StepFigures _figures = new("");
     private volatile bool _isStopping;
 
     /// <summary>To be told of every fault.</summary>
@@ -27,7 +28,11 @@ internal sealed class DrillLoad(HttpClient http, DrillSettings settings)
     public IEnumerable<KeyHistory> Keys => _keys.SelectMany(static keys => keys).Where(static key => key.LastBegun > 0);
 
     /// <summary>Where requests are recorded that end from now on.</summary>
-    public StepFigures Figures { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); } = new("");
+    public StepFigures Figures
+    {
+        get => _figures;
+        set => _figures = value;
+    }
 
     /// <summary>Runs until it is stopped.</summary>
     /// <param name="cancellationToken">Breaks it off, in the middle of requests.</param>

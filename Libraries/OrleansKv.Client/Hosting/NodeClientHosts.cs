@@ -122,7 +122,9 @@ internal sealed class NodeClientHosts(KvOrleansOptions options, ILogger logger) 
     /// <summary>A node's client, connected or not yet.</summary>
     private sealed class NodeClient
     {
-        public IGrainFactory? Grains { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+        private volatile IGrainFactory? _grains;
+
+        public IGrainFactory? Grains { get => _grains; set => _grains = value; }
 
         public IHost? Host { get; set; }
 

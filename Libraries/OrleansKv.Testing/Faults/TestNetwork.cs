@@ -122,11 +122,11 @@ internal sealed class HeldPipe(IDuplexPipe pipe, NetworkLink link, CancellationT
 
     public PipeWriter Output { get; } = new HeldWriter(pipe.Output, link, connectionClosed);
 
-    private sealed class HeldReader(PipeReader reader, NetworkLink link, CancellationToken connectionClosed) : PipeReader
+    private sealed class HeldReader(PipeReader reader, NetworkLink link, CancellationToken connectionClosed) : DelegatingPipeReader(reader)
     {
         public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
         {
-            var result = await reader.ReadAsync(cancellationToken);
+            var result = await base.ReadAsync(cancellationToken);
             await link.PassAsync(connectionClosed);
             return result;
         }
@@ -137,14 +137,6 @@ internal sealed class HeldPipe(IDuplexPipe pipe, NetworkLink link, CancellationT
             result = default;
             return false;
         }
-
-        public override void AdvanceTo(SequencePosition consumed) => reader.AdvanceTo(consumed);
-
-        public override void AdvanceTo(SequencePosition consumed, SequencePosition examined) => reader.AdvanceTo(consumed, examined);
-
-        public override void CancelPendingRead() => reader.CancelPendingRead();
-
-        public override void Complete(Exception? exception = null) => reader.Complete(exception);
     }
 
     private sealed class HeldWriter(PipeWriter writer, NetworkLink link, CancellationToken connectionClosed) : PipeWriter

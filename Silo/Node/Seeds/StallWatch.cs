@@ -74,26 +74,13 @@ internal sealed class StallWatch : IDuplexPipe
         }
     }
 
-    private sealed class Reader(PipeReader input, StallWatch watch) : PipeReader
+    private sealed class Reader(PipeReader input, StallWatch watch) : DelegatingPipeReader(input)
     {
-        public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
-            input.ReadAsync(cancellationToken);
-
-        public override bool TryRead(out ReadResult result) => input.TryRead(out result);
-
-        public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
-
         public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
         {
             watch._hasReceived = true;
-            input.AdvanceTo(consumed, examined);
+            base.AdvanceTo(consumed, examined);
         }
-
-        public override void CancelPendingRead() => input.CancelPendingRead();
-
-        public override void Complete(Exception? exception = null) => input.Complete(exception);
-
-        public override ValueTask CompleteAsync(Exception? exception = null) => input.CompleteAsync(exception);
     }
 
     private sealed class Writer(PipeWriter output, StallWatch watch) : PipeWriter

@@ -13,7 +13,7 @@ namespace OrleansKv.Access.Clients;
 /// Sees that every message through a gateway names a client as its sender, and goes where clients may. Orleans takes the sender's word: who
 /// speaks its protocol by himself could pass for a grain, whose calls need no key. It looks at the messages where they lie, and copies none.
 /// </summary>
-internal sealed class GatewayGuard(PipeReader messages, Func<ReadOnlySpan<byte>, bool> refuses) : PipeReader
+internal sealed class GatewayGuard(PipeReader messages, Func<ReadOnlySpan<byte>, bool> refuses) : DelegatingPipeReader(messages)
 {
     /// <summary>The lengths of a message's head and body.</summary>
     private const int Lengths = 2 * sizeof(int);
@@ -34,34 +34,26 @@ internal sealed class GatewayGuard(PipeReader messages, Func<ReadOnlySpan<byte>,
     public static void AddTo(IConnectionBuilder builder) => builder.Use(next => connection =>
     {
         var closed = builder.ApplicationServices.GetRequiredService<ClosedGrains>();
-        connection.Transport = new Ends(new GatewayGuard(connection.Transport.Input, closed.Refuses), connection.Transport.Output);
+        connection.Transport = new DuplexPipe(new GatewayGuard(connection.Transport.Input, closed.Refuses), connection.Transport.Output);
         return next(connection);
     });
 
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
-        Check(await messages.ReadAsync(cancellationToken));
+        Check(await base.ReadAsync(cancellationToken));
 
     public override bool TryRead(out ReadResult result)
     {
-        if (!messages.TryRead(out result)) return false;
+        if (!base.TryRead(out result)) return false;
         Check(result);
         return true;
     }
-
-    public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
 
     public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
     {
         _next -= _buffer.Slice(_buffer.Start, consumed).Length;
         _buffer = default;
-        messages.AdvanceTo(consumed, examined);
+        base.AdvanceTo(consumed, examined);
     }
-
-    public override void CancelPendingRead() => messages.CancelPendingRead();
-
-    public override void Complete(Exception? exception = null) => messages.Complete(exception);
-
-    public override ValueTask CompleteAsync(Exception? exception = null) => messages.CompleteAsync(exception);
 
     /// <exception cref="InvalidDataException">
     /// A message does not come from a client, or goes where none may. Orleans closes the connection then.
@@ -120,8 +112,6 @@ internal sealed class GatewayGuard(PipeReader messages, Func<ReadOnlySpan<byte>,
     }
 
     private static ReadOnlySpan<byte> SpanOf(in ReadOnlySequence<byte> text) => text.IsSingleSegment ? text.FirstSpan : text.ToArray();
-
-    private sealed record Ends(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }
 
 /// <summary>
