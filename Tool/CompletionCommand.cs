@@ -1,5 +1,3 @@
-using System.CommandLine;
-
 namespace OrleansKv.Tool;
 
 /// <summary><c>kv completion</c>: a script with which a shell completes commands. It asks <c>kv</c> itself what may follow.</summary>

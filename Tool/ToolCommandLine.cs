@@ -1,4 +1,3 @@
-using System.CommandLine;
 using OrleansKv.Drill;
 using OrleansKv.Silo;
 

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using OrleansKv.Client.Transport;
 using OrleansKv.Coordination;
 

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging;
 using OrleansKv.Client.Http;
 
 namespace OrleansKv.Client;

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using OrleansKv.Coordination;
 using OrleansKv.Listing;
 using OrleansKv.Replicas;

@@ -1,8 +1,6 @@
-using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.ComponentModel;
 using System.Runtime.InteropServices;
-using System.Text.RegularExpressions;
 using OrleansKv.Client.Api;
 using OrleansKv.Silo;
 using OrleansKv.Silo.Data;

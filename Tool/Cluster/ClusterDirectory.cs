@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using OrleansKv.Silo;
 using OrleansKv.Silo.Up;
 using static OrleansKv.Tool.ShellFiles;

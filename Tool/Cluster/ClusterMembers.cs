@@ -1,5 +1,4 @@
 using System.Net.Http.Json;
-using System.Text.Json;
 using OrleansKv.Silo;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Data.Access;

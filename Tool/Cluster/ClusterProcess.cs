@@ -1,6 +1,4 @@
-using System.Diagnostics;
 using System.Runtime.InteropServices;
-using System.Text.RegularExpressions;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Up;
 using static OrleansKv.Tool.ShellFiles;

@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using OrleansKv.Silo;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Up;

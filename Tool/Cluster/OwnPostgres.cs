@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Security.Cryptography;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Up;

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using System.Text;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Storage.Files;
 

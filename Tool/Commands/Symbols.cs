@@ -1,5 +1,3 @@
-using System.CommandLine;
-
 namespace OrleansKv.Silo;
 
 /// <summary>Builds parts of command lines.</summary>

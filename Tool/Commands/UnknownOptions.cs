@@ -1,4 +1,3 @@
-using System.CommandLine;
 using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Serve;

@@ -1,6 +1,3 @@
-using System.Diagnostics;
-using System.Globalization;
-using System.Text.Json;
 using OrleansKv.Ring;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Plans;

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Up;
 

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Data.Status;
 using OrleansKv.Silo.Up;

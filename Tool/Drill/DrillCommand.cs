@@ -1,4 +1,3 @@
-using System.CommandLine;
 using System.Runtime.InteropServices;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Up;

@@ -1,4 +1,3 @@
-using System.Globalization;
 using OrleansKv.Client.Api.Coordinators;
 
 namespace OrleansKv.Drill;

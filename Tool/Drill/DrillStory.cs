@@ -1,4 +1,3 @@
-using System.Globalization;
 using OrleansKv.Silo.Plans;
 
 namespace OrleansKv.Drill;

@@ -1,6 +1,4 @@
-using System.Diagnostics;
 using System.Text;
-using System.Text.Json;
 using OrleansKv.Silo.Data;
 
 namespace OrleansKv.Drill;

@@ -1,7 +1,4 @@
-using System.Collections.Immutable;
 using System.Text;
-using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using OrleansKv.Client.Http;
 using OrleansKv.Client.Http.Documents;
 using OrleansKv.DataTypes;

@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text.Json;
 using OrleansKv.Client.Http.Documents;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;

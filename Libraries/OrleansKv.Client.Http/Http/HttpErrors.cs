@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-using System.Text.Json;
 using OrleansKv.Client.Http.Documents;
 using OrleansKv.Client.Transport;
 using OrleansKv.Coordination;

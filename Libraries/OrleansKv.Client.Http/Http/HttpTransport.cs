@@ -1,10 +1,6 @@
-using System.Collections.Immutable;
 using System.Diagnostics;
-using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
-using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using OrleansKv.Client.Http.Documents;
 using OrleansKv.Client.Routing;
 using OrleansKv.Client.Transport;

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Microsoft.Extensions.Logging;
 using OrleansKv.Client.Routing;
 using OrleansKv.Client.Telemetry;
 using OrleansKv.Client.Transport;

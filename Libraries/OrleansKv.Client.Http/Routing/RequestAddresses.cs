@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Collections.Immutable;
 using OrleansKv.Client.Transport;
 
 namespace OrleansKv.Client.Routing;

@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using System.Numerics;
-using Microsoft.Extensions.Logging;
 using OrleansKv.Client.Telemetry;
 using OrleansKv.Client.Transport;
 using OrleansKv.Replicas;

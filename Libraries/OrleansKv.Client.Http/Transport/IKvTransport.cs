@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using OrleansKv.Client.Routing;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;

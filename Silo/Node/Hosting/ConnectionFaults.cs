@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
 using System.IO.Pipelines;
-using Microsoft.AspNetCore.Connections;
-using Orleans.Configuration;
 
 namespace OrleansKv.Silo.Nodes;
 

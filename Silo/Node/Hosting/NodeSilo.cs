@@ -1,5 +1,3 @@
-using System.Net;
-using Orleans.Configuration;
 using OrleansKv.Membership;
 using OrleansKv.Ring;
 

@@ -1,4 +1,3 @@
-using System.Net;
 using OrleansKv.Ring;
 using OrleansKv.Seeds;
 

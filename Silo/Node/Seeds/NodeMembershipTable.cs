@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Net;
 using OrleansKv.Seeds;
 
 namespace OrleansKv.Silo.Seeds;

@@ -1,7 +1,4 @@
-using System.Net;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Options;
-using Orleans.Configuration;
 using Orleans.Timers;
 using OrleansKv.Hosting;
 using OrleansKv.Logging;

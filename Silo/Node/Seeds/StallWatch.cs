@@ -1,6 +1,4 @@
 using System.IO.Pipelines;
-using Microsoft.AspNetCore.Connections;
-using Orleans.Configuration;
 using Orleans.Networking.Shared;
 using OrleansKv.Membership;
 

@@ -1,4 +1,3 @@
-using System.Globalization;
 using OrleansKv.Ring;
 using OrleansKv.Silo.Nodes;
 using OrleansKv.Silo.Up;

@@ -1,6 +1,4 @@
 using System.CommandLine;
-using System.Globalization;
-using System.Net;
 using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Seeds;
 

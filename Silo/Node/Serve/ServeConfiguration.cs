@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using System.Globalization;
-using System.Net;
 using System.Net.Sockets;
 using OrleansKv.Client.Api.Clustering;
 using OrleansKv.Client.Api.Hosting;

@@ -1,4 +1,3 @@
-using Orleans.Configuration;
 using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Client.Api;

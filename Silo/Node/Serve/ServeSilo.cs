@@ -1,5 +1,3 @@
-using System.Net;
-using Orleans.Configuration;
 using OrleansKv.Client.Api.Clustering;
 using OrleansKv.Hosting;
 using OrleansKv.Security;

@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-using System.Globalization;
 using OrleansKv.Hosting;
 using OrleansKv.Ring;
 using OrleansKv.Storage.Files;

@@ -1,7 +1,3 @@
-using System.CommandLine;
-using System.Diagnostics;
-using System.Globalization;
-using System.Text.Json;
 using OrleansKv.Backup;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Plans;

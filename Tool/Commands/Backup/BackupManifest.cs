@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using System.Text.Json;
-using System.Text.Json.Serialization;
 using OrleansKv.Backup;
 using OrleansKv.Silo.Data;
 using OrleansKv.Storage.Files;

@@ -1,6 +1,3 @@
-using System.CommandLine;
-using System.Diagnostics;
-using System.Net;
 using System.Net.Http.Headers;
 using OrleansKv.Backup;
 using OrleansKv.Client.Api.Backup;

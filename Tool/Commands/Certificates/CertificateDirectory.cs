@@ -1,7 +1,5 @@
-using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
 using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Silo.Certificates;

@@ -1,6 +1,4 @@
-using System.CommandLine;
 using System.Security.Cryptography;
-using System.Text.RegularExpressions;
 using OrleansKv.Silo.Data;
 
 namespace OrleansKv.Silo.Certificates;

@@ -1,6 +1,4 @@
-using System.CommandLine;
 using System.Security.Authentication;
-using System.Text.Json;
 using OrleansKv.Client;
 using OrleansKv.Silo.Data.Access;
 using OrleansKv.Silo.Data.Buckets;

@@ -1,5 +1,3 @@
-using System.CommandLine;
-using OrleansKv.Security;
 using OrleansKv.Silo.Data.Access;
 using static OrleansKv.Client.Api.Health.HealthCommand;
 

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-using System.Net;
 using OrleansKv.Client;
 
 namespace OrleansKv.Silo.Data;

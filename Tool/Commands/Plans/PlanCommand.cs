@@ -1,4 +1,3 @@
-using System.CommandLine;
 using OrleansKv.Silo.Data;
 
 namespace OrleansKv.Silo.Plans;

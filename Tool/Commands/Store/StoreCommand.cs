@@ -1,5 +1,3 @@
-using System.CommandLine;
-using System.Globalization;
 using OrleansKv.Backup;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;

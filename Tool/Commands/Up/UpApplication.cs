@@ -1,7 +1,4 @@
-using System.Collections.Immutable;
 using Microsoft.AspNetCore.Connections;
-using Microsoft.AspNetCore.Hosting.Server;
-using Microsoft.AspNetCore.Hosting.Server.Features;
 using OrleansKv.Access;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Access;

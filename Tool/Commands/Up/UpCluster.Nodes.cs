@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-using System.Text.RegularExpressions;
 using OrleansKv.Ring;
 using OrleansKv.Silo.Serve;
 

@@ -1,4 +1,3 @@
-using System.CommandLine;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Export;
 using OrleansKv.Silo.Data.Screen;

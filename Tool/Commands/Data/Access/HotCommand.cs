@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using System.CommandLine;
-using System.Globalization;
-using System.Text.Json;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Access.Hot;
 using OrleansKv.Silo.Data.Screen;

@@ -1,8 +1,3 @@
-using System.Collections.Immutable;
-using System.CommandLine;
-using System.Globalization;
-using System.Text.Json;
-using System.Text.Json.Serialization;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Access.Keys;
 using OrleansKv.Coordination;

@@ -1,4 +1,3 @@
-using System.CommandLine;
 using OrleansKv.Access;
 
 namespace OrleansKv.Silo.Data.Access;

@@ -1,6 +1,3 @@
-using System.CommandLine;
-using System.Text;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using OrleansKv.Client;
 using OrleansKv.Client.Api;

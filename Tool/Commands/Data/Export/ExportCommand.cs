@@ -1,8 +1,4 @@
-using System.CommandLine;
-using System.Diagnostics;
-using System.Globalization;
 using System.Net.Http.Headers;
-using System.Text.Json;
 using OrleansKv.Client;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Buckets;

@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using System.Globalization;
-using System.Text.RegularExpressions;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Versioning;
 

@@ -1,6 +1,3 @@
-using System.Text;
-using System.Text.RegularExpressions;
-
 namespace OrleansKv.Silo.Data.Files;
 
 /// <summary>How to read files of keys.</summary>

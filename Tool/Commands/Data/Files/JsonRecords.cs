@@ -1,7 +1,3 @@
-using System.Buffers;
-using System.Text;
-using System.Text.Json;
-using System.Text.RegularExpressions;
 using OrleansKv.Coordination;
 using OrleansKv.Silo.Data.Screen;
 

@@ -1,9 +1,5 @@
-using System.Buffers;
-using System.Globalization;
 using System.IO.Compression;
 using System.IO.Pipelines;
-using System.Text;
-using System.Text.RegularExpressions;
 
 namespace OrleansKv.Silo.Data.Files;
 

@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-using System.Text.Json;
 using OrleansKv.DataTypes;
 
 namespace OrleansKv.Silo.Data.Import;

@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-using System.Text.Json;
 using OrleansKv.Client;
 using OrleansKv.Client.Api.DataTypes;
 using OrleansKv.Client.Http;

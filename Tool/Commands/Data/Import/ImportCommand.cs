@@ -1,7 +1,3 @@
-using System.CommandLine;
-using System.Diagnostics;
-using System.Globalization;
-using System.Text;
 using OrleansKv.Silo.Backup;
 using OrleansKv.Silo.Data.Files;
 using OrleansKv.Silo.Data.Screen;

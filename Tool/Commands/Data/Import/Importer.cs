@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Threading.Channels;
 using OrleansKv.Client;
 using OrleansKv.Silo.Data.Files;

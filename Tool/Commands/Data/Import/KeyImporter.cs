@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using OrleansKv.Client;
 using OrleansKv.Client.Api.Buckets;
 using OrleansKv.DataTypes;

@@ -1,6 +1,3 @@
-using System.Collections.Immutable;
-using System.CommandLine;
-using System.Globalization;
 using System.Security.Cryptography;
 using OrleansKv.Client;
 using OrleansKv.Silo.Data.Screen;

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using OrleansKv.Client;
 using OrleansKv.Silo.Data.Screen;
 

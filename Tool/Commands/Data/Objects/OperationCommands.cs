@@ -1,5 +1,3 @@
-using System.CommandLine;
-using System.Globalization;
 using OrleansKv.Client;
 using OrleansKv.Client.Api.DataTypes;
 using OrleansKv.DataTypes;

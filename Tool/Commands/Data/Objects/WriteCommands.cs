@@ -1,5 +1,3 @@
-using System.CommandLine;
-using System.Text;
 using OrleansKv.Client;
 using OrleansKv.Coordination;
 using OrleansKv.Silo.Data.Screen;

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace OrleansKv.Silo.Data.Screen;
 
 /// <summary>How far something is, for people.</summary>

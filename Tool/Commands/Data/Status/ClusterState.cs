@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using System.Globalization;
-using System.Text.Json.Serialization;
-using System.Text.RegularExpressions;
 using OrleansKv.Client.Api.Cluster;
 
 namespace OrleansKv.Silo.Data.Status;

@@ -1,7 +1,3 @@
-using System.Collections.Immutable;
-using System.CommandLine;
-using System.Globalization;
-using System.Text.Json;
 using System.Text.Json.Nodes;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Plans;

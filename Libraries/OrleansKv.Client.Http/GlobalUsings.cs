@@ -1,0 +1,5 @@
+global using System.Collections.Immutable;
+global using System.Globalization;
+global using System.Text.Json;
+global using System.Text.Json.Serialization.Metadata;
+global using Microsoft.Extensions.Logging;

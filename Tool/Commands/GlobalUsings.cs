@@ -1,0 +1,10 @@
+global using System.Buffers;
+global using System.Collections.Immutable;
+global using System.CommandLine;
+global using System.Diagnostics;
+global using System.Globalization;
+global using System.Net;
+global using System.Text;
+global using System.Text.Json;
+global using System.Text.Json.Serialization;
+global using System.Text.RegularExpressions;
