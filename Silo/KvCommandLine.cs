@@ -28,7 +28,7 @@ internal static class KvCommandLine
         root.Subcommands.Add(UpCommand.Create(output, error));
         root.Subcommands.Add(ServeCommand.Create(error));
         root.Subcommands.Add(StoreCommand.Create(output, error));
-        root.Subcommands.Add(BackupCommand.Create(output, error));
+        root.Subcommands.Add(BackupCommand.Create(output));
         root.Subcommands.Add(RestoreCommand.Create(output, error));
         root.Subcommands.Add(PlanCommand.Create(output));
         root.Subcommands.Add(CertsCommand.Create(output));
@@ -57,10 +57,10 @@ internal static class KvCommandLine
                     ProcessTerminationTimeout = null,
                 });
             }
-            catch (CommandException exception)
+            catch (Exception exception) when (exception is CommandException or IOException or UnauthorizedAccessException)
             {
                 await error.WriteLineAsync($"kv: {exception.Message}");
-                return exception.ExitCode;
+                return (exception as CommandException)?.ExitCode ?? ExitCode.Failed;
             }
         }
 

@@ -53,14 +53,9 @@ internal sealed class ClusteringDatabase : IAsyncDisposable
         // Of several hosts, Npgsql would take the first that answers, also a standby. For one host it refuses this setting.
         if (settings.Host?.Contains(',') == true) settings.TargetSessionAttributes ??= "read-write";
         else settings.Remove("Target Session Attributes");
-        LeaveOutGss(settings);
-        return settings.ConnectionString;
-    }
-
-    /// <summary>Npgsql would try that encryption first, with a library that small images lack. Who wants it says so in the connection string.</summary>
-    private static void LeaveOutGss(NpgsqlConnectionStringBuilder settings)
-    {
+        // Npgsql would try that encryption first, with a library that small images lack. Who wants it says so in the connection string.
         if (!settings.ShouldSerialize(GssMode)) settings.GssEncryptionMode = GssEncryptionMode.Disable;
+        return settings.ConnectionString;
     }
 
     /// <summary>Refuses what is no connection string. The value is in no message: it has a password.</summary>

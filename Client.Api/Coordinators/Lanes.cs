@@ -28,12 +28,7 @@ internal sealed class Lanes(int count, TimeSpan suspicionTime, TimeProvider time
     }
 
     /// <summary>The first that is trusted, the same one as long as it is: what one node was told, another one may not have heard of yet.</summary>
-    public int First()
-    {
-        for (var lane = 0; lane < count; lane++)
-            if (IsTrusted(lane)) return lane;
-        return 0;
-    }
+    public int First() => Enumerable.Range(0, count).FirstOrDefault(IsTrusted);
 
     /// <summary>The trusted one that was answered last: while one gateway is silent, what others send to the rest of them goes on being answered.</summary>
     public int LastAnswered()

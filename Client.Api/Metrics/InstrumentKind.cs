@@ -9,23 +9,19 @@ namespace OrleansKv.Client.Api.Metrics;
 /// <param name="IsObservable">True when it is asked for its present values on each scrape.</param>
 internal sealed record InstrumentKind(string Type, bool Adds, bool IsObservable)
 {
-    public static readonly InstrumentKind Counter = new("counter", Adds: true, IsObservable: false);
-    public static readonly InstrumentKind UpDownCounter = new("gauge", Adds: true, IsObservable: false);
     public static readonly InstrumentKind Gauge = new("gauge", Adds: false, IsObservable: false);
     public static readonly InstrumentKind Histogram = new("histogram", Adds: true, IsObservable: false);
     public static readonly InstrumentKind ObservableCounter = new("counter", Adds: true, IsObservable: true);
-    public static readonly InstrumentKind ObservableUpDownCounter = new("gauge", Adds: true, IsObservable: true);
-    public static readonly InstrumentKind ObservableGauge = new("gauge", Adds: false, IsObservable: true);
 
     private static readonly Dictionary<Type, InstrumentKind> ByType = new()
     {
-        [typeof(Counter<>)] = Counter,
-        [typeof(UpDownCounter<>)] = UpDownCounter,
+        [typeof(Counter<>)] = new("counter", Adds: true, IsObservable: false),
+        [typeof(UpDownCounter<>)] = new("gauge", Adds: true, IsObservable: false),
         [typeof(Gauge<>)] = Gauge,
         [typeof(Histogram<>)] = Histogram,
         [typeof(ObservableCounter<>)] = ObservableCounter,
-        [typeof(ObservableUpDownCounter<>)] = ObservableUpDownCounter,
-        [typeof(ObservableGauge<>)] = ObservableGauge,
+        [typeof(ObservableUpDownCounter<>)] = new("gauge", Adds: true, IsObservable: true),
+        [typeof(ObservableGauge<>)] = new("gauge", Adds: false, IsObservable: true),
     };
 
     /// <summary>True for counters: they never sink.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
+using Tag = System.Collections.Generic.KeyValuePair<string, object?>;
 
 namespace OrleansKv.Client.Api.Metrics;
 
@@ -14,8 +15,8 @@ internal sealed class InstrumentSeries
     private readonly int _limit;
     private readonly ILogger _logger;
 
-    private readonly ConcurrentDictionary<TagSet, Series> _byTags = new(TagSetComparer.Instance);
-    private readonly ConcurrentDictionary<TagSet, Series>.AlternateLookup<ReadOnlySpan<KeyValuePair<string, object?>>> _bySpan;
+    private readonly ConcurrentDictionary<Tag[], Series> _byTags = new(TagSetComparer.Instance);
+    private readonly ConcurrentDictionary<Tag[], Series>.AlternateLookup<ReadOnlySpan<Tag>> _bySpan;
 
     /// <summary>Held to add series and to list them, never to record in one that is known.</summary>
     private readonly Lock _gate = new();
@@ -42,7 +43,7 @@ internal sealed class InstrumentSeries
         _boundaries = kind.HasBuckets ? HistogramBoundaries.Of(instrument) : [];
         _limit = limit;
         _logger = logger;
-        _bySpan = _byTags.GetAlternateLookup<ReadOnlySpan<KeyValuePair<string, object?>>>();
+        _bySpan = _byTags.GetAlternateLookup<ReadOnlySpan<Tag>>();
     }
 
     public string Name { get; }
@@ -59,7 +60,7 @@ internal sealed class InstrumentSeries
     public ReadOnlySpan<double> Boundaries => _boundaries;
 
     /// <summary>Takes a measurement. One that would spoil its series for ever, not finite or negative in a counter, is left out.</summary>
-    public void Record(double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    public void Record(double value, ReadOnlySpan<Tag> tags)
     {
         if (Kind.Adds && (!double.IsFinite(value) || (value < 0 && Kind.IsMonotonic)))
             return;
@@ -92,7 +93,7 @@ internal sealed class InstrumentSeries
             return _overflow is { } overflow ? [.. _byLabels.Values, overflow] : [.. _byLabels.Values];
     }
 
-    private Series Find(ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    private Series Find(ReadOnlySpan<Tag> tags)
     {
         if (_overflow is { } overflow)
             return overflow;
@@ -112,7 +113,7 @@ internal sealed class InstrumentSeries
         return overflow;
     }
 
-    private Series Add(ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    private Series Add(ReadOnlySpan<Tag> tags)
     {
         var labels = new List<Label>(_scope);
         foreach (var tag in tags)
@@ -120,7 +121,7 @@ internal sealed class InstrumentSeries
         var text = Label.Join(labels);
         if (!_byLabels.TryGetValue(text, out var series))
             _byLabels.Add(text, series = new Series(text, BucketCount));
-        _byTags[new TagSet(tags)] = series;
+        _byTags[tags.ToArray()] = series;
         _tagSets++;
         return series;
     }

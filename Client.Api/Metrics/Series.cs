@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Numerics;
+using Tag = System.Collections.Generic.KeyValuePair<string, object?>;
 
 namespace OrleansKv.Client.Api.Metrics;
 
@@ -81,27 +82,18 @@ internal sealed class Series
     private int OwnStripe() => LineLength + ((Thread.GetCurrentProcessorId() & (Stripes - 1)) * _stripeLength);
 }
 
-/// <summary>A copy of a measurement's tags, as a key; compared by <see cref="TagSetComparer"/>.</summary>
-internal readonly struct TagSet(ReadOnlySpan<KeyValuePair<string, object?>> tags)
-{
-    private readonly KeyValuePair<string, object?>[] _tags = tags.ToArray();
-
-    /// <summary>The tags, in the order of the first measurement that had them.</summary>
-    public ReadOnlySpan<KeyValuePair<string, object?>> Tags => _tags;
-}
-
-/// <summary>Compares tags without regard to their order, and finds a <see cref="TagSet"/> by tags that were not copied.</summary>
-internal sealed class TagSetComparer : IEqualityComparer<TagSet>, IAlternateEqualityComparer<ReadOnlySpan<KeyValuePair<string, object?>>, TagSet>
+/// <summary>Compares tags without regard to their order, and finds a stored set by tags that were not copied.</summary>
+internal sealed class TagSetComparer : IEqualityComparer<Tag[]>, IAlternateEqualityComparer<ReadOnlySpan<Tag>, Tag[]>
 {
     public static readonly TagSetComparer Instance = new();
 
-    public bool Equals(TagSet x, TagSet y) => Same(x.Tags, y.Tags);
+    public bool Equals(Tag[]? x, Tag[]? y) => Same(x, y);
 
-    public bool Equals(ReadOnlySpan<KeyValuePair<string, object?>> alternate, TagSet other) => Same(alternate, other.Tags);
+    public bool Equals(ReadOnlySpan<Tag> alternate, Tag[] other) => Same(alternate, other);
 
-    public int GetHashCode([DisallowNull] TagSet tags) => GetHashCode(tags.Tags);
+    public int GetHashCode(Tag[] tags) => GetHashCode(tags.AsSpan());
 
-    public int GetHashCode(ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    public int GetHashCode(ReadOnlySpan<Tag> tags)
     {
         var sum = 0;
         foreach (var (key, value) in tags)
@@ -109,9 +101,9 @@ internal sealed class TagSetComparer : IEqualityComparer<TagSet>, IAlternateEqua
         return sum;
     }
 
-    public TagSet Create(ReadOnlySpan<KeyValuePair<string, object?>> alternate) => new(alternate);
+    public Tag[] Create(ReadOnlySpan<Tag> alternate) => alternate.ToArray();
 
-    private static bool Same(ReadOnlySpan<KeyValuePair<string, object?>> x, ReadOnlySpan<KeyValuePair<string, object?>> y)
+    private static bool Same(ReadOnlySpan<Tag> x, ReadOnlySpan<Tag> y)
     {
         if (x.Length != y.Length)
             return false;
@@ -124,7 +116,7 @@ internal sealed class TagSetComparer : IEqualityComparer<TagSet>, IAlternateEqua
         return true;
     }
 
-    private static bool Covers(ReadOnlySpan<KeyValuePair<string, object?>> all, ReadOnlySpan<KeyValuePair<string, object?>> some)
+    private static bool Covers(ReadOnlySpan<Tag> all, ReadOnlySpan<Tag> some)
     {
         foreach (var tag in some)
         {
@@ -137,5 +129,5 @@ internal sealed class TagSetComparer : IEqualityComparer<TagSet>, IAlternateEqua
         return true;
     }
 
-    private static bool Same(in KeyValuePair<string, object?> x, in KeyValuePair<string, object?> y) => x.Key == y.Key && Equals(x.Value, y.Value);
+    private static bool Same(in Tag x, in Tag y) => x.Key == y.Key && Equals(x.Value, y.Value);
 }

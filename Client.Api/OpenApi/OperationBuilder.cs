@@ -27,9 +27,9 @@ internal sealed class OperationBuilder(OpenApiDocument document)
             Responses = [],
         };
         foreach (var (status, response) in successes)
-            operation.Responses[Text(status)] = response;
+            operation.Responses[$"{status}"] = response;
         foreach (var group in problems.GroupBy(kind => kind.Status).OrderBy(group => group.Key))
-            operation.Responses[Text(group.Key)] = Problem([.. group]);
+            operation.Responses[$"{group.Key}"] = Problem([.. group]);
         return operation;
     }
 
@@ -102,6 +102,4 @@ internal sealed class OperationBuilder(OpenApiDocument document)
     }
 
     private static OpenApiHeader Header(string description) => new() { Description = description, Schema = new OpenApiSchema { Type = JsonSchemaType.String } };
-
-    private static string Text(int status) => status.ToString(CultureInfo.InvariantCulture);
 }

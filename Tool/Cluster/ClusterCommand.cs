@@ -61,7 +61,7 @@ internal static class ClusterCommand
                 {
                     await RunAsync(action, parsed, symbols.Contains(name) ? parsed.GetValue(name) : null, output, error);
                 }
-                catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or Win32Exception)
+                catch (Win32Exception exception)
                 {
                     throw new CommandException(exception.Message);
                 }

@@ -19,11 +19,8 @@ public static class KvDataExtensions
     /// <exception cref="KvException">The operation was refused or failed.</exception>
     public static Task<KvUpdateResult> IncrementAsync(
         this IKvClient client, string bucket, string key, long amount = 1, KvUpdateOptions? options = null,
-        CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(client);
-        return client.UpdateAsync(bucket, key, KvOperation.Increment(amount), options, cancellationToken);
-    }
+        CancellationToken cancellationToken = default) =>
+        NotNull(client).UpdateAsync(bucket, key, KvOperation.Increment(amount), options, cancellationToken);
 
     /// <summary>Raises a counter and reads it, which takes about as long as both.</summary>
     /// <param name="client">The client.</param>
@@ -38,9 +35,8 @@ public static class KvDataExtensions
         this IKvClient client, string bucket, string key, long amount = 1, KvUpdateOptions? options = null,
         CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(client);
         var counting = (options ?? new KvUpdateOptions()) with { ReturnValue = true };
-        var counted = await client.UpdateAsync(bucket, key, KvOperation.Increment(amount), counting, cancellationToken);
+        var counted = await NotNull(client).UpdateAsync(bucket, key, KvOperation.Increment(amount), counting, cancellationToken);
         return counted.Read(ClientJson.Default.Int64);
     }
 
@@ -66,11 +62,8 @@ public static class KvDataExtensions
     /// <exception cref="KvException">The operation was refused or failed.</exception>
     public static Task<KvUpdateResult> AddAsync(
         this IKvClient client, string bucket, string key, IEnumerable<string> elements, KvUpdateOptions? options = null,
-        CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(client);
-        return client.UpdateAsync(bucket, key, KvOperation.Add(elements), options, cancellationToken);
-    }
+        CancellationToken cancellationToken = default) =>
+        NotNull(client).UpdateAsync(bucket, key, KvOperation.Add(elements), options, cancellationToken);
 
     /// <summary>Takes texts out of a set. What others add at the same moment stays.</summary>
     /// <param name="client">The client.</param>
@@ -82,11 +75,8 @@ public static class KvDataExtensions
     /// <exception cref="KvException">The operation was refused or failed.</exception>
     public static Task<KvUpdateResult> RemoveAsync(
         this IKvClient client, string bucket, string key, IEnumerable<string> elements, KvUpdateOptions? options = null,
-        CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(client);
-        return client.UpdateAsync(bucket, key, KvOperation.Remove(elements), options, cancellationToken);
-    }
+        CancellationToken cancellationToken = default) =>
+        NotNull(client).UpdateAsync(bucket, key, KvOperation.Remove(elements), options, cancellationToken);
 
     /// <summary>Reads a set; an empty one when there is none.</summary>
     /// <param name="client">The client.</param>
@@ -127,11 +117,8 @@ public static class KvDataExtensions
     /// <exception cref="KvException">The operation was refused or failed.</exception>
     public static Task<KvUpdateResult> AssignAsync<T>(
         this IKvClient client, string bucket, string key, T value, JsonTypeInfo<T> type, KvUpdateOptions? options = null,
-        CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(client);
-        return client.UpdateAsync(bucket, key, KvOperation.Assign(value, type), options, cancellationToken);
-    }
+        CancellationToken cancellationToken = default) =>
+        NotNull(client).UpdateAsync(bucket, key, KvOperation.Assign(value, type), options, cancellationToken);
 
     /// <summary>Changes fields of a map.</summary>
     /// <param name="client">The client.</param>
@@ -143,9 +130,8 @@ public static class KvDataExtensions
     /// <exception cref="KvException">The operation was refused or failed.</exception>
     public static Task<KvUpdateResult> UpdateMapAsync(
         this IKvClient client, string bucket, string key, Action<KvMapUpdate> change, KvUpdateOptions? options = null,
-        CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(client);
-        return client.UpdateAsync(bucket, key, KvOperation.UpdateMap(change), options, cancellationToken);
-    }
+        CancellationToken cancellationToken = default) =>
+        NotNull(client).UpdateAsync(bucket, key, KvOperation.UpdateMap(change), options, cancellationToken);
+
+    private static IKvClient NotNull(IKvClient client) => client ?? throw new ArgumentNullException(nameof(client));
 }

@@ -222,14 +222,13 @@ internal sealed class HttpTransport : IKvTransport
     {
         try
         {
-            if (JsonSerializer.Deserialize(await response.Content.ReadAsByteArrayAsync(cancellationToken), type) is { } document)
-                return document;
+            return JsonSerializer.Deserialize(await response.Content.ReadAsByteArrayAsync(cancellationToken), type)
+                ?? throw KvErrors.Internal("The server's answer has no document.", null);
         }
         catch (JsonException exception)
         {
             throw KvErrors.Internal($"The server's answer is not the document that it should be: {exception.Message}", exception);
         }
-        throw KvErrors.Internal("The server's answer has no document.", null);
     }
 
     private static async Task<KvValue> ValueOfAsync(HttpResponseMessage response, CancellationToken cancellationToken)

@@ -28,7 +28,7 @@ internal static class BackupCommand
     /// <summary>Where <c>kv up</c> and <c>kv cluster up</c> keep data unless they are told otherwise.</summary>
     private static readonly string[] UsualData = ["data", Path.Combine("data", "cluster")];
 
-    public static Command Create(TextWriter output, TextWriter error)
+    public static Command Create(TextWriter output)
     {
         var target = new Argument<DirectoryInfo>("DIR") { Description = "The directory for the backup: an empty one, or none yet." };
         var data = new Option<DirectoryInfo?>("--data")
@@ -37,29 +37,12 @@ internal static class BackupCommand
         };
         var command = new Command("backup", "Copies the data of all nodes, while they run or not.") { target, data };
         var door = DoorOptions.OfMachine(command);
-        command.SetAction((parsed, cancellationToken) => RunAsync(
-            async () =>
-            {
-                var (to, from) = (WithoutSlash(parsed.GetValue(target)!), parsed.GetValue(data) is { } named ? WithoutSlash(named) : null);
-                await BackUpAsync(to, Find(from), isNamed: from is not null, door.Read(parsed), output, cancellationToken);
-                return true;
-            },
-            error));
+        command.SetAction((parsed, cancellationToken) =>
+        {
+            var (to, from) = (WithoutSlash(parsed.GetValue(target)!), parsed.GetValue(data) is { } named ? WithoutSlash(named) : null);
+            return BackUpAsync(to, Find(from), isNamed: from is not null, door.Read(parsed), output, cancellationToken);
+        });
         return command;
-    }
-
-    /// <summary>Runs a command: 0 when it ended well, 1 when something was the matter, which is said.</summary>
-    public static async Task<int> RunAsync(Func<Task<bool>> run, TextWriter error)
-    {
-        try
-        {
-            return await run() ? 0 : 1;
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            await error.WriteLineAsync($"kv: {exception.Message}");
-            return 1;
-        }
     }
 
     /// <remarks><paramref name="isNamed"/>: whether it was said that these are meant.</remarks>

@@ -22,13 +22,13 @@ internal static class RestoreCommand
         };
         var command = new Command("restore", "Brings a backup into a new cluster, also one of another size.") { backups };
         var door = DoorOptions.OfMachine(command);
-        command.SetAction((parsed, cancellationToken) => BackupCommand.RunAsync(
-            () => RestoreAsync(parsed.GetValue(backups)!, door.Read(parsed), output, error, cancellationToken), error));
+        command.SetAction((parsed, cancellationToken) =>
+            RestoreAsync(parsed.GetValue(backups)!, door.Read(parsed), output, error, cancellationToken));
         return command;
     }
 
-    /// <summary>False when some of it was damaged.</summary>
-    private static async Task<bool> RestoreAsync(
+    /// <summary>Returns the exit code: a failure when some of it was damaged.</summary>
+    private static async Task<int> RestoreAsync(
         DirectoryInfo[] backups, Door door, TextWriter output, TextWriter error, CancellationToken cancellationToken)
     {
         var nodes = new List<(string Name, string Path, string? Tail)>();
@@ -65,7 +65,7 @@ internal static class RestoreCommand
                     + "Copies of other nodes may have the same keys.");
             }
 
-            return cut.Count == 0 && copies.TrueForAll(static copy => copy.Damaged == 0);
+            return cut.Count == 0 && copies.TrueForAll(static copy => copy.Damaged == 0) ? ExitCode.Done : ExitCode.Failed;
         }
         finally
         {

@@ -37,8 +37,7 @@ internal static partial class CertsCommand
                 var lifetime = TimeSpan.FromDays(parsed.GetValue(days));
                 Make(parsed.GetValue(directory)!, NodesIn(parsed.GetValue(nodes)!), lifetime, parsed.GetValue(newAuthority), output);
             }
-            catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException
-                or CryptographicException)
+            catch (Exception exception) when (exception is ArgumentException or CryptographicException)
             {
                 throw new CommandException(exception.Message);
             }

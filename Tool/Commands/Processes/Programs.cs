@@ -87,21 +87,19 @@ internal static class Programs
 /// <summary>
 /// A process that gets no time. Another one keeps it so and lets it go on: a frozen process cannot notice that this one has ended, and would stay for ever, with its ports and its directory. That other one then ends it.
 /// </summary>
-internal sealed class FrozenProcess : IDisposable
+internal sealed class FrozenProcess(Process keeper) : IDisposable
 {
     private const string Script = """kill -STOP "$0" && echo frozen && if read -r _; then kill -CONT "$0"; else kill -KILL "$0"; fi""";
 
     private const int StopSeconds = 5;
-    private readonly Process _keeper;
-
-    private FrozenProcess(Process keeper) => _keeper = keeper;
 
     /// <summary>Freezes a process, and returns when it stands still.</summary>
     /// <exception cref="IOException">It cannot be frozen.</exception>
     public static async Task<FrozenProcess> FreezeAsync(Process process)
     {
-        var frozen = new FrozenProcess(Process.Start(Programs.Piped("/bin/sh", "-c", Script, $"{process.Id}"))!);
-        var isSignalled = await frozen._keeper.StandardOutput.ReadLineAsync() is not null;
+        var keeper = Process.Start(Programs.Piped("/bin/sh", "-c", Script, $"{process.Id}"))!;
+        var frozen = new FrozenProcess(keeper);
+        var isSignalled = await keeper.StandardOutput.ReadLineAsync() is not null;
         if (isSignalled && await Programs.StandsStillAsync(process.Id, StopSeconds)) return frozen;
         if (isSignalled) await frozen.ThawAsync();
         frozen.Dispose();
@@ -113,14 +111,14 @@ internal sealed class FrozenProcess : IDisposable
     /// <summary>Lets it go on.</summary>
     public async Task ThawAsync()
     {
-        await _keeper.StandardInput.WriteLineAsync();
-        await _keeper.WaitForExitAsync();
+        await keeper.StandardInput.WriteLineAsync();
+        await keeper.WaitForExitAsync();
     }
 
     public void Dispose()
     {
         // Before its input ends: the process may be gone, and its number another one's.
-        if (!_keeper.HasExited) _keeper.Kill();
-        _keeper.Dispose();
+        if (!keeper.HasExited) keeper.Kill();
+        keeper.Dispose();
     }
 }

@@ -15,7 +15,7 @@ internal static class NodeControl
     /// <summary>Any value will do: a web page of another origin cannot send it.</summary>
     public const string Header = "X-Kv-Control";
 
-    private static readonly TimeSpan NoticeTime = TimeSpan.FromSeconds(15);
+    private const int NoticeSeconds = 15;
 
     /// <summary>The request that a client sends for an action.</summary>
     public static HttpRequestMessage Request(string node, string action) =>
@@ -65,17 +65,11 @@ internal static class NodeControl
     private static async Task<bool> KillAsync(UpCluster cluster, string name, ICoordinators coordinators)
     {
         if (!await cluster.KillAsync(name)) return false;
-        using var patience = new CancellationTokenSource(NoticeTime);
-        using var pause = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
-        try
-        {
-            while (!cluster.Running.IsEmpty && !cluster.Running.Contains(name) && await IsUpAsync(name, coordinators, patience.Token))
-                await pause.WaitForNextTickAsync(patience.Token);
-        }
-        catch (OperationCanceledException)
-        {
-            // It is dead all the same.
-        }
+        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(NoticeSeconds));
+        // If they take too long, it is dead all the same.
+        await Programs.UntilAsync(
+            async () => cluster.Running.IsEmpty || cluster.Running.Contains(name) || !await IsUpAsync(name, coordinators, patience.Token),
+            NoticeSeconds);
         return true;
     }
 
@@ -86,7 +80,8 @@ internal static class NodeControl
             var view = await coordinators.AskAsync((IClusterGrain cluster, CancellationToken _) => cluster.GetClusterAsync(), cancellationToken);
             return view.Nodes.Any(node => node.Node == name && node.Status == NodeStatus.Up);
         }
-        catch (Exception exception) when (exception is OrleansException or TimeoutException or ClusterUnavailableException)
+        catch (Exception exception) when (
+            exception is OrleansException or TimeoutException or ClusterUnavailableException or OperationCanceledException)
         {
             // Nobody answers now.
             return true;

@@ -13,7 +13,7 @@ using OrleansKv.Security;
 namespace OrleansKv.Silo.Up;
 
 /// <summary>A cluster and its front door, running.</summary>
-internal sealed class UpApplication : IAsyncDisposable
+internal sealed class UpApplication(UpCluster cluster, WebApplication frontDoor, string store) : IAsyncDisposable
 {
     private const int SpareThreads = 1;
 
@@ -23,19 +23,10 @@ internal sealed class UpApplication : IAsyncDisposable
     /// <summary>Then the nodes stop, and in the end there is nobody left to hand anything over to: what Orleans still does for that is broken off.</summary>
     private static readonly TimeSpan HandOverTime = TimeSpan.FromSeconds(3);
 
-    private readonly WebApplication _frontDoor;
-
-    private UpApplication(UpCluster cluster, WebApplication frontDoor, string store)
-    {
-        Store = store;
-        Cluster = cluster;
-        _frontDoor = frontDoor;
-    }
-
     /// <summary>The nodes' stores, for people.</summary>
-    public string Store { get; }
+    public string Store => store;
 
-    public UpCluster Cluster { get; }
+    public UpCluster Cluster => cluster;
 
     /// <summary>The administrator's access key; null where everybody may do everything.</summary>
     public string? Key { get; private init; }
@@ -52,7 +43,7 @@ internal sealed class UpApplication : IAsyncDisposable
     /// <summary>What a person has to know of its certificate; null where there is nothing to know.</summary>
     public string? CertificateNote { get; private set; }
 
-    public string[] Urls => [.. _frontDoor.Urls];
+    public string[] Urls => [.. frontDoor.Urls];
 
     /// <summary>The first one, by the name that certificates of one's own machine have.</summary>
     public string Url => Urls[0].Replace("https://127.0.0.1:", "https://localhost:", StringComparison.Ordinal);
@@ -99,11 +90,11 @@ internal sealed class UpApplication : IAsyncDisposable
         }
     }
 
-    public Task WaitForShutdownAsync(CancellationToken cancellationToken) => _frontDoor.WaitForShutdownAsync(cancellationToken);
+    public Task WaitForShutdownAsync(CancellationToken cancellationToken) => frontDoor.WaitForShutdownAsync(cancellationToken);
 
     public async ValueTask DisposeAsync()
     {
-        await _frontDoor.DisposeAsync();
+        await frontDoor.DisposeAsync();
         using var patience = new CancellationTokenSource(HandOverTime);
         await Cluster.StopAsync(patience.Token);
         await Cluster.DisposeAsync();
@@ -118,10 +109,10 @@ internal sealed class UpApplication : IAsyncDisposable
     /// </summary>
     private async Task WarmUpAsync(CancellationToken cancellationToken)
     {
-        var coordinators = _frontDoor.Services.GetRequiredService<ICoordinators>();
+        var coordinators = frontDoor.Services.GetRequiredService<ICoordinators>();
         if (Key is not null) RequestContext.Set(PresentedKey.ContextName, Key);
         foreach (var node in Nodes) await TryAsync(() => coordinators.GetBucketAsync(node, cancellationToken).AsTask());
-        var answers = _frontDoor.Services.GetRequiredService<AccessAnswers>();
+        var answers = frontDoor.Services.GetRequiredService<AccessAnswers>();
         await TryAsync(async () => NeedsKey = (await answers.FindAsync(null, cancellationToken)).State == AccessState.On);
 
         static async Task TryAsync(Func<Task> ask)

@@ -23,14 +23,9 @@ internal static class HotCommand
             var path = string.Create(
                 CultureInfo.InvariantCulture, $"v1/cluster/hot?seconds={parsed.GetValue(seconds)}&limit={parsed.GetValue(limit)}");
             var body = await KeysCommand.SendAsync(cluster.Http, HttpMethod.Get, path, null, cancellationToken);
-            if (parsed.GetValue(json))
-            {
-                await console.WriteLineAsync(console.IsOutputTerminal ? TerminalText.Json(body) : body, cancellationToken);
-                return ExitCode.Done;
-            }
-
             var hot = JsonSerializer.Deserialize(body, ApiJson.Default.HotKeysDocument)!;
-            await console.ShowAsync(screen => screen.Write(TableOf(hot)), cancellationToken);
+            if (parsed.GetValue(json)) await console.WriteJsonAsync(body, cancellationToken);
+            else await console.ShowAsync(screen => screen.Write(TableOf(hot)), cancellationToken);
             return ExitCode.Done;
         });
     }

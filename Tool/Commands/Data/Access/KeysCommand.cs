@@ -84,14 +84,9 @@ internal static class KeysCommand
         return DataCommand.Create("list", description, [json], console, async (parsed, cluster, cancellationToken) =>
         {
             var body = await SendAsync(cluster.Http, HttpMethod.Get, Path, null, cancellationToken);
-            if (parsed.GetValue(json))
-            {
-                await console.WriteLineAsync(console.IsOutputTerminal ? TerminalText.Json(body) : body, cancellationToken);
-                return ExitCode.Done;
-            }
-
             var keys = JsonSerializer.Deserialize(body, ApiJson.Default.AccessKeysDocument)!.Keys;
-            if (keys.IsEmpty) await console.SayAsync("kv: there are no access keys: everybody may do everything.");
+            if (parsed.GetValue(json)) await console.WriteJsonAsync(body, cancellationToken);
+            else if (keys.IsEmpty) await console.SayAsync("kv: there are no access keys: everybody may do everything.");
             else await console.ShowAsync(screen => screen.Write(TableOf(keys)), cancellationToken);
             return ExitCode.Done;
         });

@@ -80,16 +80,10 @@ internal sealed record TextInput(PipeReader Reader, Encoding Encoding, string Sa
         new StreamReader(Reader.AsStream(), Encoding, detectEncodingFromByteOrderMarks: false, bufferSize: SampleLength / 8);
 
     /// <summary>Text in UTF-16 is full of zero bytes, also where it lacks the mark; in UTF-8 and code pages there is none.</summary>
-    private static Encoding Unmarked(ReadOnlySpan<byte> head)
+    private static Encoding Unmarked(byte[] head)
     {
-        var (even, odd) = (0, 0);
-        for (var i = 0; i < head.Length; i++)
-        {
-            if (head[i] != 0) continue;
-            if (i % 2 == 0) even++;
-            else odd++;
-        }
-
+        var even = head.Where(static (value, i) => value == 0 && i % 2 == 0).Count();
+        var odd = head.AsSpan().Count((byte)0) - even;
         return EncodingOf(odd > even && odd > head.Length / 8 ? "utf-16" : even > odd && even > head.Length / 8 ? "utf-16BE" : "utf-8");
     }
 }

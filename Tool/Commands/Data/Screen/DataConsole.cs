@@ -65,11 +65,11 @@ internal sealed class DataConsole
         await Output.WriteAsync(Encoding.UTF8.GetBytes(text + '\n'), cancellationToken);
 
     /// <summary>Writes a JSON document in a line.</summary>
-    public async Task WriteJsonAsync(Action<Utf8JsonWriter> write, CancellationToken cancellationToken)
-    {
-        var text = Encoding.UTF8.GetString(JsonOf(write));
-        await WriteLineAsync(IsOutputTerminal ? TerminalText.Json(text) : text, cancellationToken);
-    }
+    public Task WriteJsonAsync(Action<Utf8JsonWriter> write, CancellationToken cancellationToken) =>
+        WriteJsonAsync(Encoding.UTF8.GetString(JsonOf(write)), cancellationToken);
+
+    public Task WriteJsonAsync(string json, CancellationToken cancellationToken) =>
+        WriteLineAsync(IsOutputTerminal ? TerminalText.Json(json) : json, cancellationToken);
 
     /// <summary>A JSON document in UTF-8.</summary>
     public static byte[] JsonOf(Action<Utf8JsonWriter> write)
