@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using OrleansKv.Configuration;
 
 namespace OrleansKv.Client.Api.Access;
 
@@ -101,4 +102,34 @@ internal sealed class ClientBudget
 {
     public long RequestsUntil;
     public long BytesUntil;
+}
+
+/// <summary>
+/// How many requests the front door has under way, and how many bytes of values it holds for them. What is over a bound is refused before its
+/// body is read: memory is taken for no more than that.
+/// </summary>
+internal sealed class FrontDoorAdmission(ApiOptions options)
+{
+    private readonly WorkUnderWay _requests = new(options.MaxConcurrentRequests, options.MaxValueBytesInFlight);
+
+    /// <summary>Lets a request in, which must <see cref="Leave"/>; false when as many as may be are under way.</summary>
+    public bool TryEnter() => _requests.TryBegin() || Refuse("requests");
+
+    /// <summary>Notes that a request has been answered.</summary>
+    public void Leave() => _requests.End();
+
+    /// <summary>Takes room for a value; null when there is none.</summary>
+    public Room? Reserve(long bytes) => _requests.TryHold(bytes) || Refuse("bytes") ? new Room(_requests, bytes) : null;
+
+    private static bool Refuse(string limit)
+    {
+        ApiMeter.Refusals.Add(1, limit);
+        return false;
+    }
+
+    /// <summary>Room for a value. To be disposed once, which gives it back.</summary>
+    public readonly struct Room(WorkUnderWay requests, long bytes) : IDisposable
+    {
+        public void Dispose() => requests.Release(bytes);
+    }
 }

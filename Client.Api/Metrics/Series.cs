@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Numerics;
 using Tag = System.Collections.Generic.KeyValuePair<string, object?>;
 

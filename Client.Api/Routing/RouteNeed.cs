@@ -63,3 +63,11 @@ internal sealed class RouteCheckStartupFilter : IStartupFilter
         RouteNeeds.Check(app.ApplicationServices.GetRequiredService<EndpointDataSource>().Endpoints);
     };
 }
+
+/// <summary>Builds links that keep the application's prefix.</summary>
+internal static class Links
+{
+    /// <summary>The path of a resource directly below the requested one.</summary>
+    public static string Below(HttpRequest request, string name) =>
+        $"{request.PathBase.Add(request.Path).ToUriComponent().TrimEnd('/')}/{name}";
+}

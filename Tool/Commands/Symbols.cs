@@ -1,3 +1,7 @@
+using OrleansKv.Client.Api.Hosting;
+using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Silo.Serve;
+
 namespace OrleansKv.Silo;
 
 /// <summary>Builds parts of command lines.</summary>
@@ -35,5 +39,62 @@ internal static class Symbols
                 result.AddError($"{option.Name} must be {rule}; it is {token.Value}.");
         });
         return option;
+    }
+}
+
+/// <summary>Finds a mistyped option. The parser would take it for a key, a value or a path.</summary>
+internal static class UnknownOptions
+{
+    /// <summary>The refusal of the first one before <c>--</c>; null if there is none. It never repeats an option's value.</summary>
+    public static string? Find(ParseResult parsed, string[] args)
+    {
+        var command = parsed.CommandResult.Command;
+        // A shell asks for completions, or the command itself is mistyped.
+        if (args is [['[', ..], ..] || (command.Subcommands.Count > 0 && parsed.UnmatchedTokens is [[not '-', ..], ..])) return null;
+        var options = OptionsOf(command).ToList();
+        for (var i = 0; i < args.Length && args[i] != "--"; i++)
+        {
+            if (args[i] is not ['-', '-', var first, ..] || !char.IsLetterOrDigit(first)) continue;
+            var name = args[i].Split(['=', ':'], 2)[0];
+            if (options.Find(option => option.Name == name || option.Aliases.Contains(name)) is { } known)
+            {
+                if (name != args[i] && known.Arity.MaximumNumberOfValues == 0) return $"{name} takes no value.";
+                if (name == args[i] && known.Arity.MinimumNumberOfValues > 0) i++;
+            }
+            else if (command.Name == ServeCommand.Name && ProgramArguments.MayBeSetting(args[i]))
+            {
+                if (!args[i].Contains('=')) i++;
+            }
+            else
+            {
+                var word = name.Split(' ')[0];
+                var nearest = options.Where(static option => !option.Hidden).Select(static option => option.Name)
+                    .MinBy(option => (!option.Contains(word[2..], StringComparison.OrdinalIgnoreCase), Distance(word, option)));
+                var takesWords = command is { Arguments.Count: > 0, TreatUnmatchedTokensAsErrors: true };
+                // Any argument of a node may hold a secret, and its errors go to a log.
+                var which = command.Name == ServeCommand.Name ? $"in argument {i}" : $"'{TerminalText.OneLine(word)}'";
+                return $"unknown option {which}. The nearest option is {nearest}."
+                    + (takesWords ? " If it is no option, put -- before it." : "");
+            }
+        }
+
+        return null;
+    }
+
+    private static IEnumerable<Option> OptionsOf(Command command) =>
+        command.Options.Concat(command.Parents.OfType<Command>().SelectMany(OptionsOf).Where(static option => option.Recursive));
+
+    /// <summary>How many characters must be added or removed to make one word of the other.</summary>
+    private static int Distance(string typed, string option)
+    {
+        var row = Enumerable.Range(0, option.Length + 1).ToArray();
+        foreach (var letter in typed.ToLowerInvariant())
+        {
+            var diagonal = row[0]++;
+            for (var i = 1; i < row.Length; i++)
+                (diagonal, row[i]) = (row[i], letter == option[i - 1] ? diagonal : 1 + Math.Min(row[i], row[i - 1]));
+        }
+
+        return row[^1];
     }
 }

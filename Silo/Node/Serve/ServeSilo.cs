@@ -1,5 +1,7 @@
 using OrleansKv.Client.Api.Clustering;
 using OrleansKv.Hosting;
+using OrleansKv.Membership;
+using OrleansKv.Ring;
 using OrleansKv.Security;
 using OrleansKv.Silo.Nodes;
 using OrleansKv.Silo.Seeds;
@@ -96,4 +98,97 @@ internal static class ServeSilo
         membership.IAmAliveTablePublishTimeout = TimeSpan.FromSeconds(2);
         membership.NumMissedTableIAmAliveLimit = 3;
     }
+}
+
+/// <summary>
+/// Ends the start of a node whose release cannot work together with that of the others, before they count on it. All nodes of a cluster
+/// have the same <see cref="NodeFormat"/>, so the first that answers speaks for the others.
+/// </summary>
+internal sealed partial class NodeFormatCheck(
+    ILocalSiloDetails silo, ActiveNodes nodes, IGrainFactory grains, ILogger<NodeFormatCheck> logger, int own = NodeFormat.Version)
+    : ILifecycleParticipant<ISiloLifecycle>
+{
+    /// <summary>A node that does not answer is not to hold up the start for long.</summary>
+    private static readonly TimeSpan AskTime = TimeSpan.FromSeconds(1);
+
+    public void Participate(ISiloLifecycle lifecycle) =>
+        lifecycle.Subscribe(nameof(NodeFormatCheck), ServiceLifecycleStage.BecomeActive - 1, CheckAsync);
+
+    private async Task CheckAsync(CancellationToken cancellationToken)
+    {
+        foreach (var other in nodes.Names.Where(name => name != silo.Name))
+        {
+            if (await AskAsync(other, cancellationToken) is not { } format) continue;
+            if (format == own) return;
+            throw new OrleansConfigurationException(
+                $"Node '{silo.Name}' stores and sends data in format {own}, and node '{other}' in format {format}. "
+                + $"Run a release with format {format}.");
+        }
+    }
+
+    /// <summary>The format of another node; null when it does not say.</summary>
+    private async Task<int?> AskAsync(string other, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var answer = grains.GetGrain<IRingAgreementGrain>(other).IntroduceAsync().AsTask();
+            return (await answer.WaitAsync(AskTime, cancellationToken)).StoreFormat;
+        }
+        catch (Exception exception) when (!cancellationToken.IsCancellationRequested)
+        {
+            LogUnknown(logger, exception, other);
+            return null;
+        }
+    }
+
+    [LoggerMessage(5102, LogLevel.Debug, "Node {Other} did not say which format it has")]
+    private static partial void LogUnknown(ILogger logger, Exception exception, string other);
+}
+
+/// <summary>
+/// Removes the reminders that earlier releases kept in Orleans' shared table. Orleans would send their ticks for ever, also to nodes that
+/// have left. The reminders of applications stay.
+/// </summary>
+internal sealed class RetiredReminders(IReminderTable table) : IReminderTable
+{
+    /// <summary>Wraps the silo's table of reminders.</summary>
+    public static void AddTo(ISiloBuilder silo)
+    {
+        var table = silo.Services.Last(static service => service.ServiceType == typeof(IReminderTable));
+        silo.Services.Remove(table);
+        silo.Services.AddSingleton<IReminderTable>(services => new RetiredReminders(Create(table, services)));
+    }
+
+    public Task StartAsync(CancellationToken cancellationToken = default) => table.StartAsync(cancellationToken);
+
+    public Task StopAsync(CancellationToken cancellationToken = default) => table.StopAsync(cancellationToken);
+
+    public Task<ReminderTableData> ReadRows(GrainId grainId) => table.ReadRows(grainId);
+
+    /// <summary>What the silo is to send reminders for.</summary>
+    public async Task<ReminderTableData> ReadRows(uint begin, uint end)
+    {
+        var due = new List<ReminderEntry>();
+        foreach (var entry in (await table.ReadRows(begin, end)).Reminders)
+        {
+            if ((entry.GrainId.Type.ToString(), entry.ReminderName) is ("hint", "hand-over") or ("antientropy", "anti-entropy"))
+                await table.RemoveRow(entry.GrainId, entry.ReminderName, entry.ETag!);
+            else
+                due.Add(entry);
+        }
+
+        return new ReminderTableData(due);
+    }
+
+    public Task<ReminderEntry?> ReadRow(GrainId grainId, string reminderName) => table.ReadRow(grainId, reminderName);
+
+    public Task<string?> UpsertRow(ReminderEntry entry) => table.UpsertRow(entry);
+
+    public Task<bool> RemoveRow(GrainId grainId, string reminderName, string eTag) => table.RemoveRow(grainId, reminderName, eTag);
+
+    public Task TestOnlyClearTable() => table.TestOnlyClearTable();
+
+    private static IReminderTable Create(ServiceDescriptor table, IServiceProvider services) => (IReminderTable)(
+        table.ImplementationInstance ?? table.ImplementationFactory?.Invoke(services)
+        ?? ActivatorUtilities.CreateInstance(services, table.ImplementationType!));
 }

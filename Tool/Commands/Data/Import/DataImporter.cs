@@ -113,3 +113,151 @@ internal sealed class DataImporter(IKvClient client, bool keepsExisting)
     private static JsonElement JsonOf(KvGetResult read) =>
         read.IsFound ? JsonElement.Parse(read.Value!.Bytes.Span, new JsonDocumentOptions { MaxDepth = 96 }) : default;
 }
+
+/// <summary>
+/// Works out the operations that turn a stored value into the one of a file. The stored value is plain JSON, which does not tell the types
+/// of a map's fields: a number may be a counter or a register. An undefined element stands for no value.
+/// </summary>
+internal static class DataChanges
+{
+    /// <summary>Writes all that is wanted. A field that may have another type is retyped.</summary>
+    public static DataOperation Writes(DataValue wanted, JsonElement stored)
+    {
+        if (wanted.Type == DataType.Counter) return DataOperation.Increment(unchecked(wanted.Number - NumberOf(stored)));
+        if (wanted.Type == DataType.Register) return DataOperation.Assign(wanted.Json!);
+        if (wanted.Type == DataType.Set) return DataOperation.ChangeSet(wanted.Elements, []);
+        var old = FieldsOf(stored);
+        var retyped = wanted.Fields.Where(field => old.TryGetValue(field.Name, out var value)
+            && (field.Value.Type != DataType.Register
+                || value.ValueKind is JsonValueKind.Number or JsonValueKind.Array or JsonValueKind.Object));
+        return DataOperation.ChangeMap(
+            [.. wanted.Fields.Select(field => new FieldOperation(field.Name, FieldWrites(field.Value, old.GetValueOrDefault(field.Name))))],
+            [.. retyped.Select(static field => field.Name)]);
+    }
+
+    /// <summary>Removes the stored elements and fields that are not wanted. Null: nothing to do.</summary>
+    public static DataOperation? Removals(DataValue wanted, JsonElement stored)
+    {
+        if (wanted.Type is DataType.Counter or DataType.Register) return null;
+        if (wanted.Type == DataType.Set) return DataOperation.ChangeSet([], [.. ElementsOf(stored).Except(wanted.Elements)]);
+        var old = FieldsOf(stored);
+        return DataOperation.ChangeMap(Within(wanted, old, Removals), [.. old.Keys.Except(NamesOf(wanted))]);
+    }
+
+    /// <summary>After the writes, corrects counters that took the place of a register. Null: nothing to do.</summary>
+    public static DataOperation? Corrections(DataValue wanted, JsonElement written) => wanted.Type switch
+    {
+        DataType.Counter when wanted.Number != NumberOf(written) => Writes(wanted, written),
+        DataType.Map => DataOperation.ChangeMap(Within(wanted, FieldsOf(written), Corrections), []),
+        _ => null,
+    };
+
+    /// <summary>Removes the elements and fields that the writes add. Null: nothing to do.</summary>
+    public static DataOperation? Undo(DataValue wanted, JsonElement stored)
+    {
+        if (wanted.Type == DataType.Set && stored.ValueKind is JsonValueKind.Array or JsonValueKind.Undefined)
+            return DataOperation.ChangeSet([], [.. wanted.Elements.Except(ElementsOf(stored))]);
+        if (wanted.Type != DataType.Map || stored.ValueKind is not (JsonValueKind.Object or JsonValueKind.Undefined)) return null;
+        var old = FieldsOf(stored);
+        return DataOperation.ChangeMap(Within(wanted, old, Undo), [.. NamesOf(wanted).Except(old.Keys)]);
+    }
+
+    /// <summary>If the stored number is a register, the new counter could not hold a huge difference. The corrections add it.</summary>
+    private static DataOperation FieldWrites(DataValue wanted, JsonElement stored) =>
+        Writes(wanted, stored) is var writes && Int128.Abs(writes.Amount) > CounterCell.MaxNumber ? DataOperation.Increment(0) : writes;
+
+    private static ImmutableArray<FieldOperation> Within(
+        DataValue map, Dictionary<string, JsonElement> old, Func<DataValue, JsonElement, DataOperation?> change)
+    {
+        var fields = ImmutableArray.CreateBuilder<FieldOperation>();
+        foreach (var field in map.Fields)
+            if (old.TryGetValue(field.Name, out var value) && change(field.Value, value) is { } inner) fields.Add(new(field.Name, inner));
+        return fields.DrainToImmutable();
+    }
+
+    private static IEnumerable<string> NamesOf(DataValue map) => map.Fields.Select(static field => field.Name);
+
+    private static long NumberOf(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Number && value.TryGetInt64(out var number) ? number : 0;
+
+    private static IEnumerable<string> ElementsOf(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Array ? value.EnumerateArray().Select(static element => element.ToString()) : [];
+
+    private static Dictionary<string, JsonElement> FieldsOf(JsonElement value) => value.ValueKind != JsonValueKind.Object ? []
+        : value.EnumerateObject().DistinctBy(static field => field.Name)
+            .ToDictionary(static field => field.Name, static field => field.Value);
+}
+
+/// <summary>
+/// Cuts the operation that makes a large value into such as a cluster takes at once: each has up to 1,000 changes, and about a megabyte.
+/// </summary>
+internal static class OperationPieces
+{
+    private const int MostSize = 1_000_000;
+    private const int SizeOfChange = 1_000;
+
+    /// <summary>A node looks for the cells of removed fields one field after the other, which takes longer than writes.</summary>
+    private const int SizeOfRemoval = 10 * SizeOfChange;
+
+    /// <summary>A large set leaves room for the maps around it.</summary>
+    private const int MostSetSize = 800_000;
+
+    /// <summary>The most bytes that a character takes in JSON.</summary>
+    private const int SizeOfCharacter = 6;
+
+    /// <summary>The pieces, in any order.</summary>
+    public static IEnumerable<DataOperation> Of(DataOperation operation) => Cut(operation).Select(static piece => piece.Operation);
+
+    private static IEnumerable<(DataOperation Operation, int Size)> Cut(DataOperation operation) => operation.Type switch
+    {
+        DataType.Set => CutSet(operation.Add, static some => DataOperation.ChangeSet(some, []))
+            .Concat(CutSet(operation.Remove, static some => DataOperation.ChangeSet([], some))),
+        DataType.Map => CutMap(operation),
+        _ => [(operation, SizeOf(operation.Json))],
+    };
+
+    private static IEnumerable<(DataOperation Operation, int Size)> CutSet(
+        ImmutableArray<string> elements, Func<ImmutableArray<string>, DataOperation> change)
+    {
+        for (var (from, to) = (0, 0); from < elements.Length; from = to)
+        {
+            var size = 0;
+            while (to < elements.Length && (to == from || size + SizeOf(elements[to]) <= MostSetSize)) size += SizeOf(elements[to++]);
+            yield return (change(elements[from..to]), size);
+        }
+    }
+
+    private static IEnumerable<(DataOperation Operation, int Size)> CutMap(DataOperation map)
+    {
+        var removed = map.Remove.ToHashSet();
+        var (piece, size) = (ImmutableArray.CreateBuilder<FieldOperation>(), 0);
+        foreach (var field in map.Fields)
+        {
+            foreach (var (part, length) in Cut(field.Operation))
+            {
+                var added = length + SizeOf(field.Name) + (removed.Contains(field.Name) ? SizeOfRemoval : 0);
+                // A field is named once in an operation.
+                if (piece.Count > 0 && (size + added > MostSize || piece[^1].Name == field.Name))
+                {
+                    yield return (Drain(), size);
+                    size = 0;
+                }
+
+                piece.Add(new FieldOperation(field.Name, part));
+                size += added;
+            }
+        }
+
+        if (piece.Count > 0) yield return (Drain(), size);
+        foreach (var names in map.Remove.Except(map.Fields.Select(static field => field.Name)).Chunk(MostSetSize / SizeOfRemoval))
+            yield return (DataOperation.ChangeMap([], [.. names]), names.Length * SizeOfRemoval);
+
+        DataOperation Drain()
+        {
+            var fields = piece.DrainToImmutable();
+            return DataOperation.ChangeMap(fields, [.. fields.Select(static field => field.Name).Where(removed.Contains)]);
+        }
+    }
+
+    private static int SizeOf(string? text) => (int)Math.Min(MostSize, SizeOfChange + ((long)SizeOfCharacter * (text?.Length ?? 0)));
+}
