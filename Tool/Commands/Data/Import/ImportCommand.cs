@@ -23,7 +23,8 @@ internal static class ImportCommand
         var format = Symbols.Value<FileFormat?>("--format", "FORMAT", "jsonl (any JSON) or csv; when left out the first character tells.");
         var keyColumn = Symbols.Value<string?>("--key-column", "NAME", "The column or field with the keys; 'key' or 'id' when left out.");
         var valueColumn = Symbols.Value<string?>(
-            "--value-column", "NAME", "The column or field with the values; 'value' when left out, or else the whole row as a JSON object.");
+            "--value-column", "NAME",
+            "The column or field with the values; 'value' when left out, or else the whole row as a JSON object.");
         var encoding = new Option<Encoding?>("--encoding")
         {
             Description = "The code page of old files, such as windows-1252. UTF-8 and UTF-16 need none.",
