@@ -22,6 +22,9 @@ internal static class BucketReader
     {
         var fields = JsonInput.ReadObject(json).EnumerateObject();
         var read = fields.Aggregate(defaults, With);
+        // The cluster's default quorums and conflict rule do not apply to consensus.
+        if (read.Consistency == Consistency.Linearizable)
+            read = fields.Aggregate(defaults with { R = default, W = default, Conflict = ConflictPolicy.LastWriteWins }, With);
         var saysType = fields.Any(static field => field.Name.Equals("type", StringComparison.OrdinalIgnoreCase));
         // Where values no longer merge, a default type has no meaning.
         return saysType || read.Conflict == ConflictPolicy.Merge ? read : read with { Type = null };
@@ -42,7 +45,7 @@ internal static class BucketReader
             "type" when EnumText.Find<DataType>(text) is { } type => read with { Type = type },
             "type" => throw new BadInputException("type must be null, \"counter\", \"register\", \"set\" or \"map\"."),
             "consistency" when EnumText.Find<Consistency>(text) is { } consistency => read with { Consistency = consistency },
-            "consistency" => throw new BadInputException("consistency must be \"eventual\" or \"strong\"."),
+            "consistency" => throw new BadInputException("consistency must be \"eventual\", \"strong\" or \"linearizable\"."),
             "ttl" when field.Value.ValueKind == JsonValueKind.Null => read with { Ttl = null },
             "ttl" when TtlText.TryParse(text?.Replace(" ", "", StringComparison.Ordinal), out var ttl) => read with { Ttl = ttl },
             "ttl" => throw new BadInputException($"ttl must be null, or {TtlText.Rule}."),

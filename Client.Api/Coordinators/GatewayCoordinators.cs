@@ -102,9 +102,11 @@ internal sealed class GatewayCoordinators(ClusterGrains grains, Lanes lanes, Fai
                 var bounds = new AttemptBounds(attempts.Count == 0 || timeout is null ? timeout : left, time.GetUtcNow() + wait);
                 attempts.Begin(async lane => await send(grains, lane, request, bounds, abandoned.Token), !isLast);
                 var answer = await attempts.FirstAnswerAsync(wait, cancellationToken);
-                if (answer is not null && (!isWrite || attempts.Count == 1 || IsDone(answer, errorOf))) return await answer;
+                if (answer is not null && (!isWrite || attempts.Count == 1 || IsDone(answer, errorOf)))
+                    return attempts.Count == 1 ? await answer : Repeats.AnswerOf(await answer);
                 if (isLast || answer is not null) throw Unanswered(attempts.Failure);
                 ApiMeter.Repeats.Add(1);
+                request = Repeats.Of(request);
             }
         }
         finally

@@ -9,6 +9,9 @@ internal static class HeaderNames
     /// <summary>The name of an operation, under which it counts once however often it is sent.</summary>
     public const string IdempotencyKey = "Idempotency-Key";
 
+    /// <summary>In a linearizable bucket: a number that rises with each write of the key.</summary>
+    public const string Revision = "X-Kv-Revision";
+
     /// <summary>When the value begins to read as deleted; absent for one that lives for ever.</summary>
     public const string Expires = "X-Kv-Expires";
 

@@ -26,7 +26,7 @@ internal sealed class ObjectEndpoints(
     {
         var (key, query) = TargetOf(context, ObjectQuery.OfRead);
         var result = await coordinators.GetAsync(new GetRequest(key, query.Quorum, query.Timeout, query.Sloppy, query.Sibling is { } sibling ? SiblingId.Read(sibling) : null), context.RequestAborted);
-        NoteRing(context, result.RingVersion);
+        NoteVersions(context, result.RingVersion, result.Revision);
         if (result.Error is not null)
             await problems.WriteAsync(context, result.Error);
         else
@@ -156,7 +156,10 @@ internal sealed class ObjectEndpoints(
         BodyDigests.Check(request.Headers, body ?? throw BodyReader.TooLarge("value", options.MaxValueBytes));
 
         var value = ImmutableCollectionsMarshal.AsImmutableArray(body);
-        var put = new PutRequest(key, value, contentType, causal, condition, query.Quorum, query.Timeout, query.Sloppy, query.Ttl);
+        var put = new PutRequest(key, value, contentType, causal, condition, query.Quorum, query.Timeout, query.Sloppy, query.Ttl)
+        {
+            IdempotencyKey = RequestHeaders.IdempotencyKeyOf(context.Request.Headers),
+        };
         await AnswerAsync(context, await coordinators.PutAsync(put, context.RequestAborted));
     }
 
@@ -167,7 +170,10 @@ internal sealed class ObjectEndpoints(
         var headers = context.Request.Headers;
         RequestHeaders.CheckWrite(headers);
         var (causal, condition) = (RequestHeaders.ContextOf(headers), EntityTags.ReadCondition(headers, isDelete: true));
-        var delete = new DeleteRequest(key, causal, condition, query.Quorum, query.Timeout, query.Sloppy);
+        var delete = new DeleteRequest(key, causal, condition, query.Quorum, query.Timeout, query.Sloppy)
+        {
+            IdempotencyKey = RequestHeaders.IdempotencyKeyOf(context.Request.Headers),
+        };
         await AnswerAsync(context, await coordinators.DeleteAsync(delete, context.RequestAborted));
     }
 
@@ -178,10 +184,14 @@ internal sealed class ObjectEndpoints(
         RequestHeaders.CheckTouch(context.Request.Headers);
         if (query.Ttl is not { } ttl)
             throw new BadInputException("ttl is missing: it says how long the value is to live from now on, such as 30m.");
-        var result = await coordinators.TouchAsync(new TouchRequest(key, ttl, query.Quorum, query.Timeout, query.Sloppy), context.RequestAborted);
+        var touch = new TouchRequest(key, ttl, query.Quorum, query.Timeout, query.Sloppy)
+        {
+            IdempotencyKey = RequestHeaders.IdempotencyKeyOf(context.Request.Headers),
+        };
+        var result = await coordinators.TouchAsync(touch, context.RequestAborted);
         if (result.Error is null && result.ETag is null)
         {
-            NoteRing(context, result.RingVersion);
+            NoteVersions(context, result.RingVersion, result.Revision);
             await problems.WriteAsync(context, ProblemKind.KeyNotFound, "The key has no value.");
             return;
         }
@@ -216,8 +226,10 @@ internal sealed class ObjectEndpoints(
         BodyDigests.Check(request.Headers, body);
 
         var update = new DataUpdate(key, OperationReader.Read(body), id, query.Quorum, query.Timeout, query.Sloppy, query.WithValue);
+        // It may be sent to several coordinators.
+        if (id is null) update = update with { Id = Guid.NewGuid().ToString("N"), IsIdGenerated = true };
         var result = await coordinators.UpdateAsync(update, context.RequestAborted);
-        NoteRing(context, result.RingVersion);
+        NoteVersions(context, result.RingVersion, result.Revision);
         if (result.Error is not null)
             await problems.WriteAsync(context, result.Error);
         else if (result.Value is null)
@@ -235,7 +247,7 @@ internal sealed class ObjectEndpoints(
 
     private Task AnswerAsync(HttpContext context, PutResult result)
     {
-        NoteRing(context, result.RingVersion);
+        NoteVersions(context, result.RingVersion, result.Revision);
         if (result.Error is not null)
             return problems.WriteAsync(context, result.Error);
         var response = context.Response;
@@ -247,9 +259,11 @@ internal sealed class ObjectEndpoints(
         return Task.CompletedTask;
     }
 
-    /// <summary>Says which ring the coordinator goes by; a node of an earlier release does not tell.</summary>
-    private static void NoteRing(HttpContext context, long version)
+    /// <summary>Says the key's revision, and which ring the coordinator goes by; a node of an earlier release does not tell.</summary>
+    private static void NoteVersions(HttpContext context, long version, long? revision)
     {
+        if (revision is { } number)
+            context.Response.Headers[HeaderNames.Revision] = number.ToString(CultureInfo.InvariantCulture);
         if (version > 0)
             context.Response.Headers[HeaderNames.RingVersion] = version.ToString(CultureInfo.InvariantCulture);
     }

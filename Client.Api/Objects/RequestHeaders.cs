@@ -30,10 +30,18 @@ internal static class RequestHeaders
         _ => throw new BadInputException("Content-Type is given more than once."),
     };
 
-    /// <summary>An operation's id; a new one if the client gives none, as it may be sent to several coordinators.</summary>
-    public static string OperationIdOf(IHeaderDictionary headers) => headers[HeaderNames.IdempotencyKey] switch
+    /// <summary>The idempotency key of a write. Only linearizable buckets check it, so several count as an empty one.</summary>
+    public static string? IdempotencyKeyOf(IHeaderDictionary headers) => headers[HeaderNames.IdempotencyKey] switch
     {
-        [] => Guid.NewGuid().ToString("N"),
+        [] => null,
+        [var id] => id,
+        _ => "",
+    };
+
+    /// <summary>An operation's id, if the client gives one.</summary>
+    public static string? OperationIdOf(IHeaderDictionary headers) => headers[HeaderNames.IdempotencyKey] switch
+    {
+        [] => null,
         [{ Length: > 0 and <= MaxIdLength } id] => id,
         _ => throw new BadInputException($"Idempotency-Key must be given once, with 1 to {MaxIdLength} characters."),
     };

@@ -54,6 +54,8 @@ internal sealed class ProblemWriter(ApiOptions options)
         json.WriteNumber("status", kind.Status);
         json.WriteString("code", kind.Code);
         json.WriteString("detail", detail);
+        if ((error is null ? OutcomeOf(context, kind) : error.Outcome) is { } outcome)
+            json.WriteString("outcome", EnumText.Of(outcome));
         if (InstanceOf(context) is { } instance)
             json.WriteString("instance", instance);
         json.WriteString("traceId", TraceIdOf(context));
@@ -61,6 +63,12 @@ internal sealed class ProblemWriter(ApiOptions options)
             WriteQuorum(json, error);
         json.WriteEndObject();
     }
+
+    /// <summary>What became of a write that the front door itself has refused or given up.</summary>
+    private static FailureOutcome? OutcomeOf(HttpContext context, ProblemKind kind) =>
+        HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method) || kind == ProblemKind.PlanRefused ? null
+        : kind.Status < StatusCodes.Status500InternalServerError || kind == ProblemKind.Overloaded ? FailureOutcome.NotDone
+        : FailureOutcome.Unknown;
 
     private static void WriteQuorum(Utf8JsonWriter json, RequestError error)
     {

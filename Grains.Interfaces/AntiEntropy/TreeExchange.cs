@@ -73,7 +73,12 @@ public enum ExchangeStatus
 public sealed record TreeReply(
     [property: Id(0)] ExchangeStatus Status,
     [property: Id(1)] ImmutableArray<TreeHash> Hashes,
-    [property: Id(2)] int WidestBucket);
+    [property: Id(2)] int WidestBucket)
+{
+    /// <summary>For <see cref="MergeCommand.RepairTicket"/>.</summary>
+    [Id(3)]
+    internal long RepairTicket { get; init; }
+}
 
 /// <summary>The hash of a node of a Merkle tree.</summary>
 /// <param name="Index">The node's place in its level.</param>

@@ -22,6 +22,10 @@ public sealed record KnownBuckets(
     /// <summary>The access keys that the node knows, where it was asked for all; null for none.</summary>
     [Id(2)]
     public ImmutableArray<AccessKey>? AccessKeys { get; init; }
+
+    /// <summary>The buckets that may be about to become linearizable; null from earlier releases.</summary>
+    [Id(3)]
+    internal ImmutableArray<BucketReservation>? Reservations { get; init; }
 }
 
 /// <summary>The properties that somebody has given a bucket.</summary>
@@ -33,3 +37,9 @@ public sealed record WrittenBucket(
     [property: Id(0)] string Bucket,
     [property: Id(1)] BucketProperties Properties,
     [property: Id(2)] HybridTimestamp Written);
+
+/// <summary>A node takes no plain writes to a bucket until an attempt to make it linearizable is decided.</summary>
+/// <param name="Bucket">The bucket.</param>
+/// <param name="Attempt">Rises with each attempt.</param>
+[GenerateSerializer, Immutable, Alias("kv.BucketReservation")]
+public sealed record BucketReservation([property: Id(0)] string Bucket, [property: Id(1)] long Attempt);

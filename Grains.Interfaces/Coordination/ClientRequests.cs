@@ -79,6 +79,10 @@ public sealed record GetResult(
     /// <summary>When the values were read, by the coordinator's clock, by which they expire; null where none of them does.</summary>
     [Id(5)]
     public DateTimeOffset? ReadAt { get; init; }
+
+    /// <summary>The revision that was read or written in a linearizable bucket; null if there is none.</summary>
+    [Id(6)]
+    public long? Revision { get; init; }
 }
 
 /// <summary>A write.</summary>
@@ -115,6 +119,14 @@ public sealed record PutRequest(
         get => ImmutableCollectionsMarshal.AsImmutableArray(_bytes);
         init => _bytes = ImmutableCollectionsMarshal.AsArray(value);
     }
+
+    /// <summary>In a linearizable bucket, a repeat with the same 1 to 64 characters gets the first answer. Others ignore it.</summary>
+    [Id(10)]
+    public string? IdempotencyKey { get; init; }
+
+    /// <summary>A front door has sent it to another coordinator before.</summary>
+    [Id(11)]
+    internal bool IsRepeat { get; init; }
 }
 
 /// <summary>A delete: a write of a tombstone.</summary>
@@ -136,7 +148,16 @@ public sealed record DeleteRequest(
     [property: Id(3)] QuorumSize? W,
     [property: Id(4)] TimeSpan? Timeout,
     [property: Id(5)] bool? Sloppy = null,
-    [property: Id(6)] DateTimeOffset? NotAfter = null);
+    [property: Id(6)] DateTimeOffset? NotAfter = null)
+{
+    /// <summary>In a linearizable bucket, a repeat with the same 1 to 64 characters gets the first answer. Others ignore it.</summary>
+    [Id(7)]
+    public string? IdempotencyKey { get; init; }
+
+    /// <summary>A front door has sent it to another coordinator before.</summary>
+    [Id(8)]
+    internal bool IsRepeat { get; init; }
+}
 
 /// <summary>
 /// A touch: the value is written again as it is, to live longer. It replaces that version only, and never one that was written or deleted
@@ -154,7 +175,16 @@ public sealed record TouchRequest(
     [property: Id(1)] TimeSpan Ttl,
     [property: Id(2)] QuorumSize? W = null,
     [property: Id(3)] TimeSpan? Timeout = null,
-    [property: Id(4)] bool? Sloppy = null);
+    [property: Id(4)] bool? Sloppy = null)
+{
+    /// <summary>In a linearizable bucket, a repeat with the same 1 to 64 characters gets the first answer. Others ignore it.</summary>
+    [Id(5)]
+    public string? IdempotencyKey { get; init; }
+
+    /// <summary>A front door has sent it to another coordinator before.</summary>
+    [Id(6)]
+    internal bool IsRepeat { get; init; }
+}
 
 /// <summary>The answer to a write, a delete or a touch.</summary>
 /// <param name="Error">Why it failed; null when it did not. A write that failed for want of a quorum may still exist on some replicas.</param>
@@ -169,4 +199,8 @@ public sealed record PutResult(
     /// <summary>The version of the ring that the coordinator goes by: a client that knows an older one is told so by it.</summary>
     [Id(3)]
     public long RingVersion { get; init; }
+
+    /// <summary>The revision that was read or written in a linearizable bucket; null if there is none.</summary>
+    [Id(4)]
+    public long? Revision { get; init; }
 }

@@ -19,6 +19,12 @@ public sealed record RequestError(
     {
     }
 
+    /// <summary>What became of the request. Writes to linearizable buckets always tell; in other buckets it may be null.</summary>
+    [Id(5)]
+    public FailureOutcome? Outcome { get; init; }
+
+    internal RequestError NotDone() => this with { Outcome = FailureOutcome.NotDone };
+
     /// <summary>True for a read that fails until somebody changes the value: replicas are not the reason.</summary>
     public bool IsOfValue() => Code is KvErrorCode.ValueTooLarge or KvErrorCode.ValueDamaged;
 }

@@ -46,7 +46,16 @@ public sealed record DataUpdate(
     [property: Id(3)] QuorumSize? W = null,
     [property: Id(4)] TimeSpan? Timeout = null,
     [property: Id(5)] bool? Sloppy = null,
-    [property: Id(6)] bool WithValue = false);
+    [property: Id(6)] bool WithValue = false)
+{
+    /// <summary>A front door made the id. A linearizable bucket does not remember it.</summary>
+    [Id(7)]
+    internal bool IsIdGenerated { get; init; }
+
+    /// <summary>A front door has sent it to another coordinator before.</summary>
+    [Id(8)]
+    internal bool IsRepeat { get; init; }
+}
 
 /// <summary>Asks for the removal of a value. There is no error when there is none.</summary>
 /// <param name="Key">The object.</param>
@@ -94,4 +103,8 @@ public sealed record DataResult(
     /// <summary>The version of the ring that the coordinator goes by: a client that knows an older one is told so by it.</summary>
     [Id(2)]
     public long RingVersion { get; init; }
+
+    /// <summary>The revision that was read or written in a linearizable bucket; null if there is none.</summary>
+    [Id(3)]
+    public long? Revision { get; init; }
 }

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using OrleansKv.Consensus;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
@@ -186,6 +187,11 @@ public enum WriteStatus
     /// Only a merge with <see cref="MergeCommand.IsNewWrite"/> gets this answer.
     /// </summary>
     StoredBesideDelete,
+
+    /// <summary>
+    /// The bucket is linearizable, or may be about to become so, and this write would bypass ballots. Nothing was written.
+    /// </summary>
+    NeedsConsensus,
 }
 
 /// <summary>
@@ -208,6 +214,13 @@ public sealed record MergeCommand(
     /// <summary>True for the spread of a client's write, whose coordinator has yet to answer the client.</summary>
     [Id(5)]
     public bool IsNewWrite { get; init; }
+
+    /// <summary>
+    /// What the receiver gave out before the set was read. A replica takes a copy of a linearizable key only if it has forgotten none
+    /// since.
+    /// </summary>
+    [Id(6)]
+    internal long RepairTicket { get; init; }
 }
 
 /// <summary>A replica's answer to a read.</summary>

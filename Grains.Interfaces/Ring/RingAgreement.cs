@@ -129,4 +129,9 @@ public sealed record NodeIntroduction(
     [property: Id(6)] string Identity,
     [property: Id(7)] int Weight,
     [property: Id(8)] string Zone,
-    [property: Id(9)] bool HoldsKeys);
+    [property: Id(9)] bool HoldsKeys)
+{
+    /// <summary>False from releases without linearizable buckets.</summary>
+    [Id(10)]
+    internal bool KnowsConsensus { get; init; }
+}

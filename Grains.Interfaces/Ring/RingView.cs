@@ -57,6 +57,16 @@ public interface IRingGrain : IGrainWithStringKey
     [Alias("Knows")]
     ValueTask<bool> KnowsAsync(BucketProperties properties);
 
+    /// <summary>
+    /// Reserves a bucket durably; attempt 0 only asks. False if the node has plain keys of it. Nodes of earlier releases fail the call.
+    /// </summary>
+    [Alias("ReserveBucket")]
+    ValueTask<bool> ReserveBucketAsync(BucketReservation reservation);
+
+    /// <summary>Ends the reservation of an attempt that has failed, or of an earlier one.</summary>
+    [Alias("ReleaseBucket")]
+    ValueTask ReleaseBucketAsync(BucketReservation reservation);
+
     /// <summary>Takes note of a bucket's new properties, and answers when they are durable on this node.</summary>
     [Alias("BucketChanged")]
     ValueTask BucketChangedAsync(string bucket, BucketProperties properties, HybridTimestamp written);

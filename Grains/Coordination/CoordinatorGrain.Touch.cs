@@ -24,10 +24,11 @@ public sealed partial class CoordinatorGrain
 
     private async Task<PutResult> TouchCoreAsync(TouchRequest request)
     {
-        if (RequestRules.CheckTtl(request.Ttl, _peers.Options) is { } badTtl) return Refused(badTtl);
+        if (RequestRules.CheckTtl(request.Ttl, _peers.Options) is { } badTtl) return Refused(badTtl.NotDone());
         var (refusal, target) = await _runner.PrepareAsync(request.Key, r: null, request.W, request.Timeout, request.Sloppy);
         if (refusal is not null) return Refused(refusal);
-        if (target!.Bucket.Conflict != ConflictPolicy.LastWriteWins) return Refused(RequestRules.Invalid(AmongSiblings));
+        if (target!.IsLinearizable) return await _linearizable.TouchAsync(target, request);
+        if (target.Bucket.Conflict != ConflictPolicy.LastWriteWins) return Refused(RequestRules.Invalid(AmongSiblings));
 
         while (true)
         {

@@ -3,6 +3,7 @@ using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using OrleansKv.Access.Clients;
 using OrleansKv.Configuration;
+using OrleansKv.Consensus;
 using OrleansKv.DataTypes;
 using OrleansKv.Pinning;
 using OrleansKv.Replicas;
@@ -28,6 +29,8 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     private readonly WorkUnderWay _requests = services.GetRequiredService<WorkUnderWay>();
     private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
     private readonly RequestRunner _runner = services.GetRequiredService<RequestRunner>();
+    private readonly LinearizableRequests _linearizable = services.GetRequiredService<LinearizableRequests>();
+    private readonly BucketDecisions _decisions = services.GetRequiredService<BucketDecisions>();
     private readonly DataValues _data = services.GetRequiredService<DataValues>();
     private readonly OwnCoordinators _own = services.GetRequiredService<OwnCoordinators>();
 
@@ -77,7 +80,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         var refusal = RequestRules.CheckBucket(bucket);
         if (BucketRules.Check(properties, _peers.Replicas.Ring.Ring.Members.Length, _peers.Options.MaxTtl) is { } reason)
             refusal ??= RequestRules.Invalid(reason);
-        return RunAsync(refusal, () => _buckets.WriteAsync(bucket, properties, _runner.DeadlineOf(null)), cancellationToken);
+        return RunAsync(refusal, () => _decisions.WriteAsync(bucket, properties, _runner.DeadlineOf(null)), cancellationToken);
     }
 
     private async ValueTask<BucketResult> RunAsync(RequestError? refusal, Func<Task<BucketResult>> run, CancellationToken cancellationToken)
@@ -99,6 +102,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         var (refusal, target) = await _runner.PrepareAsync(request.Key, request.R, w: null, request.Timeout, request.Sloppy);
         if (refusal is not null) return Failed(refusal);
         var bucket = target!.Bucket;
+        if (target.IsLinearizable) return await _linearizable.GetAsync(target);
         if (bucket.Type is not null) return await GetDataAsync(request, target);
 
         var started = _peers.Time.GetTimestamp();
@@ -125,13 +129,14 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     }
 
     private Task<PutResult> PutCoreAsync(PutRequest request) => RequestRules.CheckContent(request, _peers.Options) is { } badContent
-        ? Task.FromResult(Refused(badContent))
+        ? Task.FromResult(Refused(badContent.NotDone()))
         : WriteAsync(request, isDelete: false);
 
     private Task<PutResult> DeleteCoreAsync(DeleteRequest request)
     {
         var (key, context, precondition, w, timeout, sloppy, notAfter) = request;
-        return WriteAsync(new PutRequest(key, [], null, context, precondition, w, timeout, sloppy, Ttl: null, notAfter), isDelete: true);
+        var put = new PutRequest(key, [], null, context, precondition, w, timeout, sloppy, Ttl: null, notAfter);
+        return WriteAsync(put with { IdempotencyKey = request.IdempotencyKey, IsRepeat = request.IsRepeat }, isDelete: true);
     }
 
     private async Task<PutResult> WriteAsync(PutRequest request, bool isDelete)
@@ -140,6 +145,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         var (refusal, target) = await _runner.PrepareAsync(key, r: null, request.W, request.Timeout, request.Sloppy, request.NotAfter);
         if (refusal is not null) return Refused(refusal);
         var bucket = target!.Bucket;
+        if (target.IsLinearizable) return await _linearizable.WriteAsync(target, request, isDelete);
         if (bucket.Type is not null)
             return await WriteDataAsync(target, isPut: !isDelete, isConditional: token is not null || precondition is not null);
         var context = CausalContext.Empty;

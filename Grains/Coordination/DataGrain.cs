@@ -2,10 +2,12 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using OrleansKv.Access.Clients;
+using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.DataTypes;
 
@@ -13,10 +15,9 @@ namespace OrleansKv.DataTypes;
 [StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
 public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IOpenToClients
 {
-    private const int MaxIdLength = 64;
-
     private readonly Peers _peers = services.GetRequiredService<Peers>();
     private readonly RequestRunner _runner = services.GetRequiredService<RequestRunner>();
+    private readonly LinearizableRequests _linearizable = services.GetRequiredService<LinearizableRequests>();
     private readonly DataValues _values = services.GetRequiredService<DataValues>();
 
     /// <inheritdoc/>
@@ -48,10 +49,11 @@ public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IO
     private async Task<DataResult> UpdateCoreAsync(DataUpdate request)
     {
         if (request.Operation is not { } operation) return Answer(RequestRules.Invalid("There is no operation."));
-        if (CheckId(request.Id) is { } badId) return Answer(badId);
+        if (RequestRules.CheckId(request.Id) is { } badId) return Answer(badId.NotDone());
         var (refusal, target) = await FindAsync(request.Key, null, request.W, request.Timeout, request.Sloppy);
         if (refusal is not null) return Answer(refusal);
-        if (target!.Bucket.Type != operation.Type)
+        if (target!.IsLinearizable) return await _linearizable.IncrementAsync(target, request);
+        if (target.Bucket.Type != operation.Type)
         {
             var type = OperationPlan.NameOf(target.Bucket.Type!.Value);
             return Answer(RequestRules.Invalid(
@@ -64,8 +66,9 @@ public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IO
 
     private async Task<DataResult> DeleteCoreAsync(DataDelete request)
     {
-        if (CheckId(request.Id) is { } badId) return Answer(badId);
+        if (RequestRules.CheckId(request.Id) is { } badId) return Answer(badId.NotDone());
         var (refusal, target) = await FindAsync(request.Key, null, request.W, request.Timeout, request.Sloppy);
+        if (target is { IsLinearizable: true }) return await _linearizable.DeleteCounterAsync(target, request.Id);
         return Answer(refusal ?? await _values.DeleteAsync(target!, request.Id));
     }
 
@@ -73,7 +76,8 @@ public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IO
     {
         var (refusal, target) = await FindAsync(request.Key, request.R, null, request.Timeout, request.Sloppy);
         if (refusal is not null) return Answer(refusal);
-        var (error, value) = await _values.ReadAsync(target!);
+        if (target!.IsLinearizable) return await _linearizable.ReadCounterAsync(target);
+        var (error, value) = await _values.ReadAsync(target);
         return Answer(error, value);
     }
 
@@ -82,16 +86,12 @@ public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IO
     {
         if (CheckKey(key) is { } badKey) return (badKey, null);
         var (refusal, target) = await _runner.PrepareAsync(key, r, w, timeout, sloppy);
-        return refusal is null && target!.Bucket.Type is null
+        return target is { Bucket.Type: null, IsLinearizable: false }
             ? (RequestRules.Invalid(
                 "The bucket has no type: its values are bytes. One with 'conflict' \"merge\" and a 'type' has counters, registers, sets or "
                 + "maps."), null)
             : (refusal, target);
     }
-
-    private static RequestError? CheckId(string? id) => id is null or { Length: > 0 and <= MaxIdLength }
-        ? null
-        : RequestRules.Invalid($"The operation's id has {id.Length} characters; it must have 1 to {MaxIdLength}.");
 
     private DataResult Answer(RequestError? error, DataValue? value = null) =>
         new(error, error is null ? value : null) { RingVersion = _peers.Replicas.Ring.Version };

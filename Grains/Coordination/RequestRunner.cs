@@ -78,24 +78,29 @@ internal sealed class RequestRunner(
     public async ValueTask<(RequestError? Refusal, DataTarget? Target)> PrepareAsync(
         ObjectKey key, QuorumSize? r, QuorumSize? w, TimeSpan? timeout, bool? sloppy, DateTimeOffset? notAfter = null)
     {
-        if ((RequestRules.Check(key) ?? RequestRules.CheckTimeout(timeout, options)) is { } badRequest) return (badRequest, null);
+        if ((RequestRules.Check(key) ?? RequestRules.CheckTimeout(timeout, options)) is { } badRequest) return (badRequest.NotDone(), null);
         var deadline = DeadlineOf(timeout);
         if (notAfter < deadline) deadline = notAfter.Value;
         var found = await buckets.FindAsync(key.Bucket, deadline);
         // A strict request goes by what a quorum has confirmed.
-        if (found.Properties is { } known && !(sloppy ?? known.Consistency != Consistency.Strong))
+        if (found.Properties is { Consistency: not Consistency.Linearizable } known && !(sloppy ?? known.Consistency != Consistency.Strong))
             found = await buckets.FindAsync(key.Bucket, deadline, isStrict: true);
-        if (found.Properties is not { } bucket) return (found.Error, null);
-        if (time.GetUtcNow() >= deadline) return (TooLate, null);
+        if (found.Properties?.Consistency != Consistency.Linearizable && buckets.StateOf(key.Bucket) != BucketState.Plain)
+            found = await buckets.FindDecidedAsync(key.Bucket, deadline);
+        if (found.Properties is not { } bucket) return (found.Error!.NotDone(), null);
+        if (time.GetUtcNow() >= deadline) return (TooLate.NotDone(), null);
         if (r is not null || w is not null)
         {
             bucket = bucket with { R = r ?? bucket.R, W = w ?? bucket.W };
-            if (BucketRules.CheckQuorums(bucket) is { } reason) return (RequestRules.Invalid(reason), null);
+            if (BucketRules.CheckQuorums(bucket) is { } reason) return (RequestRules.Invalid(reason).NotDone(), null);
         }
 
-        var isSloppy = sloppy ?? bucket.Consistency != Consistency.Strong;
-        if (isSloppy && bucket.Consistency == Consistency.Strong)
-            return (RequestRules.Invalid("The bucket is strong: only its home replicas count, so that sloppy cannot be true."), null);
+        var isSloppy = sloppy ?? bucket.Consistency == Consistency.Eventual;
+        if (isSloppy && bucket.Consistency != Consistency.Eventual)
+        {
+            var detail = $"The bucket is {EnumText.Of(bucket.Consistency)}: only its home replicas count, so that sloppy cannot be true.";
+            return (RequestRules.Invalid(detail).NotDone(), null);
+        }
         return (null, new DataTarget(key, bucket, isSloppy, deadline));
     }
 
@@ -105,6 +110,6 @@ internal sealed class RequestRunner(
     private static RequestError Overloaded(string limit, string reason)
     {
         CoordinationMetrics.Refusals.Add(1, limit);
-        return new RequestError(KvErrorCode.Overloaded, $"{reason}. Nothing was asked or written: try again later.");
+        return new RequestError(KvErrorCode.Overloaded, $"{reason}. Nothing was asked or written: try again later.").NotDone();
     }
 }

@@ -3,6 +3,7 @@ using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.Coordination.Batches;
 using OrleansKv.DataTypes;
@@ -43,16 +44,18 @@ public sealed class KeyRangeGrain(
             throw new InvalidOperationException($"The ring has {ring.Snapshot.KeyRanges} key ranges; there is no range {id.Range}.");
         var (range, buckets) = (await store.OpenRangeAsync(id.Range, cancellationToken), Get<BucketLookup>());
         Indexes = new ReplicaIndexes(range, time);
-        var node = new ReplicaNode(store, failure, completeness, ring, clock, time, options);
+        var node = new ReplicaNode(store, failure, completeness, ring, clock, time, options, buckets.StateOf);
         var merging = new ReplicaMerging(Indexes.GetOrderAsync, Get<ValueMerges>(), Get<DataTypeOptions>(), logger);
-        _replica = new Replica(id, range, node, merging, buckets.HasType, observers: [Indexes, hints], logger);
+        var (acceptor, links) = (new Acceptor(node, Indexes.FindOrderAsync), Get<NodeLinks>());
+        acceptor.Replica = _replica = new Replica(id, range, node, merging, buckets.HasType, observers: [Indexes, hints, acceptor], logger);
         _batches = new BatchReceiver(replicas, Get<Peers>());
         _check = new(_replica, Indexes, ring, buckets, Get<QuorumReader>(), Get<AntiEntropyOptions>().CallTimeout, time, logger);
-        _exchange = new ReplicaExchange(_replica, Indexes, _check);
+        _exchange = new ReplicaExchange(_replica, Indexes, _check, acceptor);
         _handOver = new ReplicaHandOver(_replica, Indexes, _check, hints, ring);
-        _reaping = new ReplicaReaping(_replica, Indexes, _check, logger);
+        _reaping = new ReplicaReaping(_replica, Indexes, _check, new(acceptor, buckets, Get<Registers>(), Get<Peers>()), logger);
         _listing = new ReplicaListing(id, _replica.Reads, Indexes, completeness, logger);
         replicas.Add(id.Range, _replica);
+        links.Add(id.Range, new RangeConsensus(acceptor, Indexes.FindOrderAsync, Get<Peers>(), links, Get<AnswerPages>()));
 
         T Get<T>() where T : notnull => services.GetRequiredService<T>();
     }
@@ -135,5 +138,6 @@ public sealed class KeyRangeGrain(
 
     /// <inheritdoc/>
     public async ValueTask<bool> HasKeysAsync(string bucket) =>
-        (await Indexes.GetTreeAsync()) is var tree && (tree.Holds(bucket) || tree.Holds(CellNames.BucketOf(bucket)));
+        _replica.InFlight.Any(key => CellNames.OwnerOf(key.Bucket) == bucket)
+        || ((await Indexes.GetTreeAsync()) is var tree && (tree.Holds(bucket) || tree.Holds(CellNames.BucketOf(bucket))));
 }

@@ -7,6 +7,7 @@ using OrleansKv.Access;
 using OrleansKv.Access.Clients;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Configuration;
+using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.Coordination.Batches;
 using OrleansKv.DataTypes;
@@ -43,7 +44,7 @@ public static class KvSiloBuilderExtensions
         // Every metric is there, at 0, before its first event.
         KvMetrics.Start(
             typeof(MembershipMetrics), typeof(ReplicaMetrics), typeof(CoordinationMetrics), typeof(ListMetrics), typeof(HandoffMetrics),
-            typeof(AntiEntropyMetrics), typeof(ReapMetrics));
+            typeof(AntiEntropyMetrics), typeof(ReapMetrics), typeof(ConsensusMetrics));
         silo.Services.AddNode(options);
         silo.Services.AddCoordination(options);
         silo.Services.AddSparingLogs();
@@ -132,7 +133,8 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<QuorumReader>().AddSingleton<QuorumWriter>();
         services.AddSingleton<OwnCoordinators>();
         services.AddSingleton<ICoordinatorGrain>(static provider => provider.GetRequiredService<OwnCoordinators>());
-        services.AddSingleton<BucketLookup>();
+        services.AddSingleton<BucketLookup>().AddSingleton<BucketDecisions>();
+        services.AddSingleton<NodeLinks>().AddSingleton<AnswerPages>().AddSingleton<Registers>().AddSingleton<LinearizableRequests>();
         services.AddSingleton<RequestRunner>();
         services.AddSingleton(options.DataTypes.For(options.Coordination, options.Versioning));
         services.AddSingleton(provider => new ValueMerges(
@@ -147,6 +149,7 @@ public static class KvSiloBuilderExtensions
     /// <summary>Those whose troubles come with each request, call or round.</summary>
     private static void AddSparingLogs(this IServiceCollection services) => services
         .LogSparingly<ReadRepair>()
+        .LogSparingly<NodeLinks>()
         .LogSparingly<BucketLookup>()
         .LogSparingly<AccessLookup>()
         .LogSparingly<KeyRangeGrain>()

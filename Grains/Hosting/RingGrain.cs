@@ -13,6 +13,7 @@ using OrleansKv.Hosting;
 using OrleansKv.Membership;
 using OrleansKv.Pinning;
 using OrleansKv.Reaping;
+using OrleansKv.Replicas;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
 using OrleansKv.Telemetry;
@@ -25,7 +26,7 @@ namespace OrleansKv.Ring;
 internal sealed class RingGrain(
     CurrentRing ring, RingAgreement agreement, RingChanges changes, PlanViews plans, Peers peers, BucketLookup lookup,
     AccessLookup access, HintTable hints, IMemberStates members, INodeStore store, NodeStates states, KvNodeOptions options,
-    BucketCatalog buckets, ReadRepair readRepair, WorkUnderWay requests,
+    BucketCatalog buckets, ReadRepair readRepair, WorkUnderWay requests, BucketDecisions decisions, OwnReplicas replicas,
     IOptions<ClusterOptions> cluster, ILogger<RingGrain> logger, IHostApplicationLifetime? lifetime = null)
     : Grain, IRingGrain, IRingAgreementGrain
 {
@@ -37,6 +38,7 @@ internal sealed class RingGrain(
     private readonly StateKeeper<BucketCatalogState> _bucketKeeper =
         states.KeeperOf<BucketCatalogState>("buckets", GrainId.Create("ring", peers.Node));
     private IGrainTimer? _asking;
+    private Task _deciding = Task.CompletedTask;
     private bool _isEnding;
     private (RingSnapshot Snapshot, RingView View)? _view;
 
@@ -120,12 +122,17 @@ internal sealed class RingGrain(
     public async ValueTask<NodeIntroduction> IntroduceAsync()
     {
         await agreement.KeepAsync();
+        // A spare may have been away when a bucket became linearizable.
+        if (!ring.Snapshot.Contains(Node) && await lookup.LearnFromOthersAsync()) await KeepBucketsAsync();
         var identity = agreement.Identity ?? throw new IOException("Its data directory cannot be written.");
         var own = options.Joining ?? options.Members.FirstOrDefault(member => member.Node == Node) ?? new RingMember(Node);
         var holdsKeys = (await store.ListRangesAsync()).Any(range => range < options.Ring.KeyRanges);
         return new NodeIntroduction(
             cluster.Value.ClusterId, options.Ring.KeyRanges, options.Ring.TokensPerWeight, options.Ring.LoadBound, NodeFormat.Version,
-            peers.Time.GetUtcNow(), identity, own.Weight, own.Zone, holdsKeys);
+            peers.Time.GetUtcNow(), identity, own.Weight, own.Zone, holdsKeys)
+        {
+            KnowsConsensus = true,
+        };
     }
 
     public async ValueTask<MoveReport> GetMovesAsync()
@@ -146,16 +153,20 @@ internal sealed class RingGrain(
     }
 
     public ValueTask<KnownBuckets> FindBucketAsync(string bucket) =>
-        ValueTask.FromResult(new KnownBuckets(buckets.FindWritten(bucket) is { } known ? [known] : [], buckets.IsAll));
+        ValueTask.FromResult(new KnownBuckets(buckets.FindWritten(bucket) is { } known ? [known] : [], buckets.IsAll)
+        {
+            Reservations = buckets.Reservations(),
+        });
 
     public ValueTask<KnownBuckets> ListBucketsAsync() => ValueTask.FromResult(new KnownBuckets([.. buckets.ListWritten()], buckets.IsAll)
     {
         AccessKeys = buckets.Access.IsOn ? buckets.Access.All : null,
+        Reservations = buckets.Reservations(),
     });
 
     public async ValueTask<bool> HasKeysAsync(string bucket)
     {
-        foreach (var range in await store.ListRangesAsync())
+        foreach (var range in (await store.ListRangesAsync()).Union(replicas.Ranges))
             if (range < ring.Snapshot.KeyRanges && await GrainFactory.Replica<IReplicaExchangeGrain>(range, Node).HasKeysAsync(bucket))
                 return true;
         return false;
@@ -163,6 +174,27 @@ internal sealed class RingGrain(
 
     public ValueTask<bool> KnowsAsync(BucketProperties properties) =>
         ValueTask.FromResult(Enum.IsDefined(properties.Conflict) && (properties.Type is not { } type || Enum.IsDefined(type)));
+
+    /// <exception cref="IOException">The store did not take the reservation.</exception>
+    public async ValueTask<bool> ReserveBucketAsync(BucketReservation reservation)
+    {
+        if (reservation.Attempt > 0)
+        {
+            buckets.Reserve(reservation);
+            if (!await _bucketKeeper.SaveAsync(buckets.Join)) throw new IOException("The store did not take the reservation.");
+        }
+        if (!await HasKeysAsync(reservation.Bucket)) return true;
+        // The keys may be the first ones of a bucket that another caller has just made linearizable.
+        if (buckets.StateOf(reservation.Bucket) == BucketState.Reserved)
+            await lookup.ReadAsync(reservation.Bucket, peers.Time.GetUtcNow() + peers.Options.ReplicaTimeout);
+        return buckets.StateOf(reservation.Bucket) == BucketState.Linearizable;
+    }
+
+    public async ValueTask ReleaseBucketAsync(BucketReservation reservation)
+    {
+        buckets.Release(reservation);
+        await KeepBucketsAsync();
+    }
 
     public async ValueTask BucketChangedAsync(string bucket, BucketProperties properties, HybridTimestamp written)
     {
@@ -203,6 +235,7 @@ internal sealed class RingGrain(
             await agreement.KeepAsync();
             await _history.KeepAsync();
             if (_bucketKeeper.HasFailed) await KeepBucketsAsync();
+            if (_deciding.IsCompleted) _deciding = decisions.FinishOldAsync();
             if (access.IsStale) _ = access.ReadAsync();
             End();
             await agreement.FinishAsync(peers.Time.GetUtcNow() + peers.Options.RequestTimeout);

@@ -7,6 +7,8 @@ public sealed class OwnReplicas
 {
     private readonly ConcurrentDictionary<int, Replica> _byRange = new();
 
+    internal IEnumerable<int> Ranges => _byRange.Keys.Order();
+
     /// <summary>Notes a replica's activation; of two, the later one counts.</summary>
     internal void Add(int range, Replica replica) => _byRange[range] = replica;
 

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Membership;
@@ -14,7 +15,17 @@ namespace OrleansKv.Replicas;
 /// <summary>What all replicas of a node share.</summary>
 internal sealed record ReplicaNode(
     INodeStore Store, StoreFailure Failure, RangeCompleteness Completeness, CurrentRing Ring, HybridLogicalClock Clock, TimeProvider Time,
-    VersioningOptions Options);
+    VersioningOptions Options, Func<string, BucketState> StateOf);
+
+/// <summary>Whether a bucket takes writes that are not decided by consensus.</summary>
+internal enum BucketState
+{
+    Plain,
+
+    /// <summary>An attempt to make it linearizable is not decided yet.</summary>
+    Reserved,
+    Linearizable,
+}
 
 /// <summary>
 /// One key range on one node: a vnode. It runs in the turns of the grain that creates it. A write computes its version set within one turn
@@ -29,6 +40,9 @@ internal sealed class Replica(
 
     /// <summary>Whether others may get a version before it is durable here. False from a refused write to the next stored one.</summary>
     private bool _tellsEarly = node.Store.BeginsEpochAfterCrash;
+
+    /// <summary>See <see cref="MergeCommand.RepairTicket"/>. It begins with another number in each activation.</summary>
+    public long RepairTicket { get; set; } = node.Time.GetUtcNow().UtcTicks;
 
     public KeyRangeId Id => id;
 
@@ -47,6 +61,7 @@ internal sealed class Replica(
     {
         await _turns;
         if (!isOperation && hasType(command.Key.Bucket)) return Refused(WriteStatus.BucketHasType);
+        if (node.StateOf(command.Key.Bucket) != BucketState.Plain) return Refused(WriteStatus.NeedsConsensus);
         if (Reads.IsStale(command.RingVersion)) return Refused(WriteStatus.StaleRing);
         if (!ValueChecksum.Verify(command.Content) || command.Known?.Verify() == false)
         {
@@ -96,6 +111,11 @@ internal sealed class Replica(
     {
         await _turns;
         if (Reads.IsStale(command.RingVersion)) return WriteStatus.StaleRing;
+        var isRepair = command.RepairTicket == RepairTicket;
+        if (command.Set.IsRegister()) return isRepair ? await AcceptAsync(command.Key, command.Set) : WriteStatus.NeedsConsensus;
+        // A plain version from an old disk is dropped, so that it does not fail each exchange.
+        if (node.StateOf(command.Key.Bucket) is not BucketState.Plain and var state)
+            return isRepair && state == BucketState.Linearizable ? WriteStatus.Stored : WriteStatus.NeedsConsensus;
         // Who knows of the type may spread what was there before.
         if (command.Conflict != ConflictPolicy.Merge && hasType(command.Key.Bucket)) return WriteStatus.BucketHasType;
         if (!command.Set.Verify())
@@ -133,6 +153,41 @@ internal sealed class Replica(
         {
             Leave(command.Key, flight);
         }
+    }
+
+    /// <summary>Stores the record of a linearizable key, unless the replica has a higher ballot.</summary>
+    public async Task<WriteStatus> AcceptAsync(ObjectKey key, VersionSet record)
+    {
+        if (record.Siblings.Any(version => IsDamaged(version.Content))) return WriteStatus.ChecksumMismatch;
+        var flight = Enter(key);
+        try
+        {
+            var held = flight.Newest ?? await LoadAsync(key, flight);
+            var highest = RegisterRecords.BallotOf(held) >= RegisterRecords.BallotOf(record) ? held : record;
+            await CommitAsync(key, flight, highest, standIn: null);
+            return WriteStatus.Stored;
+        }
+        catch (IOException exception)
+        {
+            return NotStored(exception);
+        }
+        finally
+        {
+            Leave(key, flight);
+        }
+    }
+
+    /// <summary>Reads the record of a linearizable key. A damaged one is removed, and the range has no vote until it is rebuilt.</summary>
+    /// <exception cref="IOException">The store cannot be read.</exception>
+    public async ValueTask<VersionSet> ReadOrDiscardAsync(ObjectKey key)
+    {
+        var stored = await ReadStoredAsync(key);
+        if (!ReferenceEquals(stored, WriteInFlight.DamagedRecord) && stored.Verify()) return stored;
+        node.Completeness.Doubt(id.Range);
+        await RemoveAsync(key);
+        // The removal may have taken a record that a rebuild had just brought.
+        node.Completeness.Doubt(id.Range);
+        return VersionSet.Empty;
     }
 
     /// <summary>

@@ -1,5 +1,9 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using OrleansKv.Access;
+using OrleansKv.Consensus;
+using OrleansKv.DataTypes;
+using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
@@ -12,6 +16,8 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
 
     private readonly ConcurrentDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<(string Bucket, bool IsStrict), (RequestError Error, long At)> _failures = new();
+    private readonly ConcurrentDictionary<string, (long Attempt, long Since)> _reserved = new(StringComparer.Ordinal);
+    private bool _hasJoined;
 
     /// <summary>
     /// True when the catalog has all that the cluster has ever told the node. False for a new store, which may be that of a node that lost
@@ -21,6 +27,36 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
 
     /// <summary>The access keys, which go the same ways as bucket properties.</summary>
     public AccessCatalog Access { get; } = new();
+
+    public int LinearizableCount => _entries.Count(static entry => entry.Value.IsLinearizable);
+
+    public BucketState StateOf(string bucket)
+    {
+        if (RegisterRecords.IsInternal(bucket)) return BucketState.Linearizable;
+        // First: a reservation ends after the bucket has become linearizable.
+        var isReserved = _reserved.ContainsKey(bucket = CellNames.OwnerOf(bucket));
+        if (_entries.TryGetValue(bucket, out var entry) && entry.IsLinearizable) return BucketState.Linearizable;
+        return isReserved ? BucketState.Reserved : BucketState.Plain;
+    }
+
+    public ImmutableArray<BucketReservation> Reservations(TimeSpan olderThan = default) =>
+    [
+        .. _reserved.Where(each => time.GetElapsedTime(each.Value.Since) >= olderThan)
+            .OrderBy(static each => each.Key, StringComparer.Ordinal)
+            .Select(static each => new BucketReservation(each.Key, each.Value.Attempt)),
+    ];
+
+    public void Reserve(params IEnumerable<BucketReservation> reservations)
+    {
+        foreach (var (bucket, attempt) in reservations.Where(each => StateOf(each.Bucket) != BucketState.Linearizable))
+            _reserved.AddOrUpdate(bucket, (attempt, time.GetTimestamp()), (_, held) => (Math.Max(held.Attempt, attempt), held.Since));
+    }
+
+    public void Release(BucketReservation ended)
+    {
+        if (_reserved.TryGetValue(ended.Bucket, out var held) && held.Attempt <= ended.Attempt)
+            _reserved.TryRemove(KeyValuePair.Create(ended.Bucket, held));
+    }
 
     /// <summary>What is known of a bucket.</summary>
     /// <param name="bucket">The bucket.</param>
@@ -71,10 +107,11 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
     {
         if (_entries.Count >= options.MaxCachedBuckets && !_entries.ContainsKey(bucket)) MakeRoom();
         var learnt = new Entry(properties, written, time.GetTimestamp(), isCertain);
-        var isKnown = _entries.TryGetValue(bucket, out var known) && known.Written.CompareTo(written) >= 0;
-        _entries.AddOrUpdate(bucket, learnt, (_, known) => known.Written.CompareTo(written) > 0
+        var isKnown = _entries.TryGetValue(bucket, out var known) && known.Rank.CompareTo(learnt.Rank) >= 0;
+        _entries.AddOrUpdate(bucket, learnt, (_, known) => known.Rank.CompareTo(learnt.Rank) > 0
             ? known with { AskedAt = learnt.AskedAt }
             : learnt with { IsCertain = isCertain || (known.IsCertain && known.Written == written) });
+        if (learnt.IsLinearizable) _reserved.TryRemove(bucket, out _);
         return learnt.IsWritten && !isKnown;
     }
 
@@ -83,9 +120,15 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
     {
         foreach (var each in kept.Buckets)
             if (!_entries.TryGetValue(each.Bucket, out var entry) || entry.Written.Value < each.Written) Learn(each.Bucket, each.Read(), new HybridTimestamp(each.Written), isCertain: false);
+        // Once: later, what was kept has reservations that have just ended.
+        if (!_hasJoined) Reserve(kept.Reservations ?? []);
+        _hasJoined = true;
         IsAll |= kept.IsAll;
         Access.Join(kept.AccessKeys ?? [], time.GetUtcNow());
-        return BucketCatalogState.Of(ListWritten(), IsAll, Access.All);
+        return BucketCatalogState.Of(ListWritten(), IsAll, Access.All) with
+        {
+            Reservations = _reserved.IsEmpty ? null : [.. Reservations()],
+        };
     }
 
     /// <summary>Buckets are few as a rule. If they are not, those that have nothing of their own go first, all at once: it is cheaper than to keep track of use.</summary>
@@ -93,11 +136,19 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
     {
         foreach (var (bucket, entry) in _entries)
             if (!entry.IsWritten) _entries.TryRemove(bucket, out _);
-        if (_entries.Count >= options.MaxCachedBuckets) _entries.Clear();
+        if (_entries.Count < options.MaxCachedBuckets) return;
+        // A node that forgot a linearizable bucket could take a plain write to it.
+        foreach (var (bucket, entry) in _entries)
+            if (!entry.IsLinearizable) _entries.TryRemove(bucket, out _);
     }
 
     private sealed record Entry(BucketProperties Properties, HybridTimestamp Written, long AskedAt, bool IsCertain)
     {
         public bool IsWritten => Written != default;
+
+        public bool IsLinearizable => Properties.Consistency == Consistency.Linearizable;
+
+        /// <summary>A bucket stays linearizable, whatever the clocks say.</summary>
+        public (bool IsLinearizable, long Written) Rank => (IsLinearizable, Written.Value);
     }
 }

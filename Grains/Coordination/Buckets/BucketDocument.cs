@@ -40,7 +40,7 @@ internal sealed partial record BucketDocument(
 }
 
 /// <summary>What a node keeps of bucket properties.</summary>
-internal sealed class BucketCatalogState
+internal sealed record BucketCatalogState
 {
     /// <summary>The properties that buckets were given.</summary>
     public StoredBucket[] Buckets { get; init; } = [];
@@ -51,6 +51,10 @@ internal sealed class BucketCatalogState
     /// <summary>The access keys; null for none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public AccessKey[]? AccessKeys { get; init; }
+
+    /// <summary>Null for none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public BucketReservation[]? Reservations { get; init; }
 
     public static BucketCatalogState Of(IEnumerable<WrittenBucket> buckets, bool isAll, ImmutableArray<AccessKey> keys) => new()
     {

@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.DataTypes;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
@@ -16,6 +17,15 @@ internal sealed class BucketLookup(
     /// <summary>Clients cannot name it: a bucket name has no dollar sign.</summary>
     internal const string ReservedBucket = "$buckets";
 
+    private static readonly TimeSpan DecisionPoll = TimeSpan.FromMilliseconds(20);
+
+    private static readonly RequestError BeingDecided =
+        new(KvErrorCode.QuorumNotMet, "The bucket is being made linearizable, and this node has not heard the decision yet.");
+
+    /// <summary>The properties of <see cref="RegisterRecords.Decisions"/>.</summary>
+    public static BucketProperties OfDecisions { get; } =
+        new(3, QuorumSize.Quorum, QuorumSize.Quorum, ConflictPolicy.LastWriteWins, Consistency.Linearizable);
+
     /// <summary>The properties of a bucket that has none of its own.</summary>
     public BucketProperties Defaults => peers.Options.DefaultBucketAmong(peers.Replicas.Ring.MostMembers);
 
@@ -28,7 +38,8 @@ internal sealed class BucketLookup(
         string bucket, DateTimeOffset deadline, bool isStrict = false)
     {
         if (bucket == ReservedBucket) return new((null, Reserved));
-        bucket = CellNames.OwnerOf(bucket);
+        bucket = RegisterRecords.OwnerOf(CellNames.OwnerOf(bucket));
+        if (bucket == RegisterRecords.Decisions) return new((null, OfDecisions));
         if (catalog.Find(bucket, out var isStale) is not { } known || (isStrict && !catalog.IsCertain(bucket)))
             return UnlessJustFailedAsync(bucket, deadline, isStrict);
         if (isStale) _ = RefreshAsync(bucket);
@@ -44,6 +55,28 @@ internal sealed class BucketLookup(
         if (!catalog.HasType(bucket)) return false;
         if (catalog.Find(bucket, out var isStale) is not null && isStale) _ = RefreshAsync(bucket);
         return true;
+    }
+
+    public BucketState StateOf(string bucket) => catalog.StateOf(bucket);
+
+    /// <summary>Waits until the bucket is no longer reserved.</summary>
+    public async Task<(RequestError? Error, BucketProperties? Properties)> FindDecidedAsync(string bucket, DateTimeOffset deadline)
+    {
+        while (StateOf(bucket) == BucketState.Reserved)
+        {
+            if (peers.Time.GetUtcNow() + DecisionPoll >= deadline) return (BeingDecided, null);
+            await Task.Delay(DecisionPoll, peers.Time);
+        }
+        return await FindAsync(bucket, deadline);
+    }
+
+    /// <summary>Writes the properties of a bucket that was decided to be linearizable, unless another node has. Tells all nodes.</summary>
+    public async Task<RequestError?> PublishAsync(string bucket, BucketProperties decided, DateTimeOffset deadline)
+    {
+        var (error, present) = await ReadAsync(bucket, deadline);
+        if (present is { Consistency: not Consistency.Linearizable }) return await StoreAsync(bucket, decided, deadline);
+        if (error is null) await AnnounceAsync(bucket, deadline);
+        return error;
     }
 
     /// <summary>Looks the properties up, unless that met no quorum a moment ago: not each request is to find out for itself that nodes are away.</summary>
@@ -67,7 +100,12 @@ internal sealed class BucketLookup(
         var written = live?.Written ?? default;
         if (catalog.Learn(bucket, properties, written))
             _ = TellAsync(peers.Node, bucket, ring => ring.BucketChangedAsync(bucket, properties, written), deadline);
-        return new BucketResult(null, properties);
+        if (properties.Consistency == Consistency.Linearizable || StateOf(bucket) != BucketState.Linearizable)
+            return new BucketResult(null, properties);
+        // A write of other properties has raced with the decision.
+        var decided = catalog.FindWritten(bucket)!.Properties;
+        error = await StoreAsync(bucket, decided, deadline, after: live);
+        return new BucketResult(error, error is null ? decided : null);
     }
 
     /// <summary>
@@ -81,7 +119,9 @@ internal sealed class BucketLookup(
         var result = await ReadAsync(bucket, peers.Time.GetUtcNow() + ((deadline - peers.Time.GetUtcNow()) / 2));
         if (result.Error is null || peers.Time.GetUtcNow() >= deadline) return result;
         var answers = await AskAsync(peers.Replicas.Ring.Nodes, ring => ring.FindBucketAsync(bucket), Waits.Replica(peers, deadline));
-        var newest = answers.Values.SelectMany(static answer => answer.Buckets).MaxBy(static known => known.Written.Value);
+        catalog.Reserve(answers.Values.SelectMany(static answer => answer.Reservations ?? []));
+        var newest = answers.Values.SelectMany(static answer => answer.Buckets)
+            .MaxBy(static known => (known.Properties.Consistency == Consistency.Linearizable, known.Written.Value));
         if (newest is null && !answers.Values.Any(static answer => answer.IsAll)) return result;
         if (isWhole && IsWhole) logger.BucketTakenFromOthers(bucket, newest is not null);
         catalog.Learn(bucket, newest?.Properties ?? Defaults, newest?.Written ?? default, isCertain: false);
@@ -96,6 +136,7 @@ internal sealed class BucketLookup(
         var answers = (await AskAsync(others, static ring => ring.ListBucketsAsync(), peers.Options.ReplicaTimeout)).Values;
         foreach (var known in answers.SelectMany(static answer => answer.Buckets))
             catalog.Learn(known.Bucket, known.Properties, known.Written, isCertain: false);
+        catalog.Reserve(answers.SelectMany(static answer => answer.Reservations ?? []));
         catalog.Access.Join(answers.SelectMany(static answer => answer.AccessKeys ?? []), peers.Time.GetUtcNow());
         return answers.Any(static answer => answer.IsAll) || 1 + answers.Count > members.Count / 2;
     }
@@ -113,6 +154,8 @@ internal sealed class BucketLookup(
     {
         var present = await ReadAsync(bucket, deadline);
         if (present.Properties is not { } former) return present;
+        if (RefuseIfLinearizable(bucket, properties) is { } isFixed) return new BucketResult(isFixed, null);
+        if (former.Consistency == Consistency.Linearizable && former == properties) return present;
         if (properties.KeepsConflictUnderKeys && former.Conflict != properties.Conflict && await HasKeysAsync(bucket, deadline))
             return new BucketResult(new RequestError(KvErrorCode.BucketInUse, "The bucket has keys, so it keeps its conflict rule."), null);
         properties = properties with { KeepsConflictUnderKeys = false };
@@ -122,12 +165,28 @@ internal sealed class BucketLookup(
         if (properties.Conflict == ConflictPolicy.Merge && former.Conflict != ConflictPolicy.Merge
             && await RefuseUnlessKnownAsync(properties, deadline) is { } unknown)
             return new BucketResult(unknown, null);
-        var outcome = await WriteObjectAsync(bucket, BucketDocument.Write(properties), deadline);
-        if (outcome.Error is not null) return new BucketResult(outcome.Error, null);
+        var error = await StoreAsync(bucket, properties, deadline) ?? RefuseIfLinearizable(bucket, properties);
+        return new BucketResult(error, error is null ? properties : null);
+    }
 
+    /// <summary>Why a bucket that is linearizable, or may be about to become so, cannot have these properties.</summary>
+    public RequestError? RefuseIfLinearizable(string bucket, BucketProperties wanted)
+    {
+        if (StateOf(bucket) == BucketState.Reserved) return BeingDecided;
+        if (catalog.FindWritten(bucket)?.Properties is not { Consistency: Consistency.Linearizable } own) return null;
+        return (own.N, own.Consistency) == (wanted.N, wanted.Consistency)
+            ? null
+            : new(KvErrorCode.BucketInUse, $"The bucket is linearizable with n={own.N}. Its consistency and n never change.");
+    }
+
+    private async Task<RequestError?> StoreAsync(
+        string bucket, BucketProperties properties, DateTimeOffset deadline, VersionedValue? after = null)
+    {
+        var outcome = await WriteObjectAsync(bucket, BucketDocument.Write(properties), deadline, after);
+        if (outcome.Error is not null) return outcome.Error;
         catalog.Learn(bucket, properties, outcome.Set!.Siblings[0].Written);
         await AnnounceAsync(bucket, deadline);
-        return new BucketResult(null, properties);
+        return null;
     }
 
     /// <summary>Reads properties that a backup has brought, and tells every node that is up.</summary>
@@ -219,8 +278,12 @@ internal sealed class BucketLookup(
     }
 
     /// <summary>Writes an object of the reserved bucket to a quorum.</summary>
-    internal Task<WriteOutcome> WriteObjectAsync(string name, ImmutableArray<byte> document, DateTimeOffset deadline) =>
-        writer.WriteAsync(ObjectAt(name, deadline), new(ValueChecksum.Create(document, "application/json"), CausalContext.Empty));
+    internal Task<WriteOutcome> WriteObjectAsync(
+        string name, ImmutableArray<byte> document, DateTimeOffset deadline, VersionedValue? after = null)
+    {
+        var context = after is null ? CausalContext.Empty : CausalContext.Empty.With(after.Dot, after.Written);
+        return writer.WriteAsync(ObjectAt(name, deadline), new(ValueChecksum.Create(document, "application/json"), context));
+    }
 
     private DataTarget ObjectAt(string name, DateTimeOffset deadline) =>
         new(new ObjectKey(ReservedBucket, name), Reserved, IsSloppy: false, deadline);

@@ -10,6 +10,8 @@ namespace OrleansKv.Coordination;
 /// <param name="Deadline">When the request must be answered.</param>
 internal sealed record DataTarget(ObjectKey Key, BucketProperties Bucket, bool IsSloppy, DateTimeOffset Deadline)
 {
+    public bool IsLinearizable => Bucket.Consistency == Consistency.Linearizable;
+
     /// <summary>How many replicas a read needs.</summary>
     public NeededReplicas R => NeededReplicas.Of(Bucket.R, Bucket.N);
 

@@ -1,6 +1,8 @@
 using OrleansKv.Coordination.Batches;
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Storage;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
@@ -323,6 +325,7 @@ internal sealed class QuorumWrite
         WriteStatus.StoreOverloaded => "Too much waits for the node's disk.",
         WriteStatus.StoreFailed => "The node's store has failed, or cannot be reached.",
         WriteStatus.BucketHasType => "The bucket has got a type, as far as the node knows: its values are changed by operations.",
+        WriteStatus.NeedsConsensus => "The bucket is being made linearizable.",
         _ => status.ToString(),
     };
 

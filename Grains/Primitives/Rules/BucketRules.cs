@@ -21,7 +21,9 @@ public static class BucketRules
         if (CheckQuorums(properties) is { } badQuorum) return badQuorum;
         if (!Enum.IsDefined(properties.Conflict)) return "conflict must be 'siblings', 'lww' or 'merge'.";
         if (properties.Type is { } type && CheckType(type, properties) is { } badType) return badType;
-        if (!Enum.IsDefined(properties.Consistency)) return "consistency must be 'eventual' or 'strong'.";
+        if (!Enum.IsDefined(properties.Consistency)) return "consistency must be 'eventual', 'strong' or 'linearizable'.";
+        if (properties is { Consistency: Consistency.Linearizable, Conflict: ConflictPolicy.Merge })
+            return "a linearizable bucket has no concurrent versions, so it cannot have conflict 'merge' or a type.";
         return properties.Ttl is { } ttl ? CheckTtl(ttl, maxTtl) : null;
     }
 
@@ -33,6 +35,8 @@ public static class BucketRules
         if (r < 1 || r > n) return $"r must be 1 to n={n}, 'one', 'quorum', 'local-quorum' or 'all'; it is {properties.R}.";
         var w = QuorumArithmetic.Resolve(properties.W, n);
         if (w < 1 || w > n) return $"w must be 1 to n={n}, 'one', 'quorum', 'local-quorum' or 'all'; it is {properties.W}.";
+        if (properties.Consistency == Consistency.Linearizable && (r != w || r != QuorumArithmetic.Majority(n)))
+            return $"a linearizable bucket reads and writes by majority, so r and w must be 'quorum'; r={properties.R}, w={properties.W}.";
         if (properties.Consistency != Consistency.Strong) return null;
         if (properties.R.Kind == QuorumKind.LocalQuorum || properties.W.Kind == QuorumKind.LocalQuorum)
             return "a strong bucket cannot have r or w 'local-quorum': the quorums of two zones need not have a replica in common.";

@@ -109,5 +109,7 @@ public sealed record CoordinationOptions
         OptionRange.Check(MaxCachedBuckets, 1, 1_000_000);
         if (BucketRules.Check(DefaultBucket, int.MaxValue, MaxTtl) is { } reason)
             throw new ArgumentOutOfRangeException(nameof(DefaultBucket), reason);
+        if (DefaultBucket.Consistency == Consistency.Linearizable)
+            throw new ArgumentOutOfRangeException(nameof(DefaultBucket), "Each bucket is made linearizable by itself, not by default.");
     }
 }

@@ -8,6 +8,7 @@ internal static class RequestRules
 {
     public const int MaxBucketLength = 64;
     public const int MaxKeyBytes = 1024;
+    private const int MaxIdLength = 64;
 
     /// <summary>Throws where text or bytes are not valid, instead of replacing a part of them.</summary>
     public static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
@@ -46,6 +47,10 @@ internal static class RequestRules
         timeout is { } asked && (asked < TimeSpan.FromMilliseconds(1) || asked > options.MaxRequestTimeout)
             ? Invalid($"The time-out must be 1 ms to {options.MaxRequestTimeout.TotalMilliseconds:0} ms; it is {asked.TotalMilliseconds:0} ms.")
             : null;
+
+    public static RequestError? CheckId(string? id) => id is null or { Length: > 0 and <= MaxIdLength }
+        ? null
+        : Invalid($"The operation's id has {id.Length} characters; it must have 1 to {MaxIdLength}.");
 
     public static RequestError Invalid(string detail) => new(KvErrorCode.InvalidArgument, detail);
 

@@ -1,3 +1,5 @@
+using OrleansKv.Consensus;
+
 namespace OrleansKv.Versioning;
 
 /// <summary>
@@ -32,7 +34,7 @@ public static class VersionSets
     /// </summary>
     public static VersionSet Reduce(VersionSet set, ConflictPolicy policy)
     {
-        if (policy != ConflictPolicy.LastWriteWins || set.Siblings.Length < 2) return set;
+        if (policy != ConflictPolicy.LastWriteWins || set.Siblings.Length < 2 || set.IsRegister()) return set;
         // Siblings are in ascending order of dots: of equal timestamps the last one wins.
         var winner = set.Siblings.Aggregate(static (latest, version) => version.Written.Value >= latest.Written.Value ? version : latest)!;
         return set with { Siblings = [winner] };

@@ -1,3 +1,4 @@
+using OrleansKv.DataTypes;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
@@ -25,6 +26,9 @@ internal sealed class RangeExchange(
     /// <summary>What a stored version set costs whatever it holds, in bytes of the pace: else many small ones would not yield to clients.</summary>
     internal const long BytesPerKey = 8_192;
 
+    private long _ownTicket;
+    private long _peerTicket;
+
     /// <summary>Runs the exchange. What was done until then is in the result also when it fails.</summary>
     /// <exception cref="ExchangeFailedException">A replica refused a step.</exception>
     /// <exception cref="TimeoutException">A call was not answered in time.</exception>
@@ -44,7 +48,8 @@ internal sealed class RangeExchange(
         for (var level = 0; !mine.IsEmpty; level += 2)
         {
             var call = peer.CompareAsync(scope, level, mine);
-            var theirs = Checked(await AskAsync(ExchangeSize.Of(mine.Length), call, static reply => ExchangeSize.Of(reply.Hashes.Length)));
+            var compared = await AskAsync(ExchangeSize.Of(mine.Length), call, static reply => ExchangeSize.Of(reply.Hashes.Length));
+            var theirs = Checked(compared, out _peerTicket);
             if (theirs.IsEmpty) return [];
             mine = Own(await WaitAsync(own.CompareAsync(scope, level + 1, theirs)));
             if (level + 1 == MerkleTree.LeafLevel) return [.. mine.Select(static leaf => leaf.Index)];
@@ -53,7 +58,7 @@ internal sealed class RangeExchange(
         return [];
 
         // What the own replica holds nothing of there is nothing to push of: a fallback has few keys of a range.
-        ImmutableArray<TreeHash> Own(TreeReply reply) => [.. Checked(reply).Where(node => !pushesOnly || node.Hash != 0)];
+        ImmutableArray<TreeHash> Own(TreeReply reply) => [.. Checked(reply, out _ownTicket).Where(node => !pushesOnly || node.Hash != 0)];
     }
 
     /// <summary>Repairs as many leaves as one list has room for, and returns how many they were.</summary>
@@ -90,7 +95,7 @@ internal sealed class RangeExchange(
             Check(reply.Status);
             if (!reply.Versions.IsEmpty)
             {
-                var stored = await WaitAsync(own.RepairAsync(await CommandsAsync(reply.Versions)));
+                var stored = await WaitAsync(own.RepairAsync(await CommandsAsync(reply.Versions, _ownTicket)));
                 result.Pulled += stored.Stored;
                 Check(stored, "the own replica");
                 await pace(reply.Versions.Length * BytesPerKey);
@@ -112,7 +117,7 @@ internal sealed class RangeExchange(
             Check(reply.Status);
             keys = keys[reply.Handled..];
             var lacking = reply.Versions.Where(versions => !held.TryGetValue(versions.Key, out var set) || !VersionSets.AreEqual(set, versions.Set));
-            var commands = await CommandsAsync([.. lacking]);
+            var commands = await CommandsAsync([.. lacking], _peerTicket);
             if (commands.IsEmpty) continue;
             var size = ExchangeSize.Of(0) + commands.Sum(static command => ExchangeSize.Of(command.Key, command.Set));
             var stored = await AskAsync(size, peer.RepairAsync(commands), static _ => ExchangeSize.Of(0));
@@ -122,13 +127,13 @@ internal sealed class RangeExchange(
         }
     }
 
-    private async ValueTask<ImmutableArray<MergeCommand>> CommandsAsync(ImmutableArray<KeyVersions> versions)
+    private async ValueTask<ImmutableArray<MergeCommand>> CommandsAsync(ImmutableArray<KeyVersions> versions, long ticket)
     {
         var commands = ImmutableArray.CreateBuilder<MergeCommand>(versions.Length);
         foreach (var (key, set) in versions)
         {
             var conflict = await conflictOf(key.Bucket) ?? throw new ExchangeFailedException("the properties of a bucket cannot be read");
-            commands.Add(new MergeCommand(key, set, conflict, scope.RingVersion));
+            commands.Add(new MergeCommand(key, set, conflict, scope.RingVersion) { RepairTicket = ticket });
         }
 
         return commands.MoveToImmutable();
@@ -149,8 +154,9 @@ internal sealed class RangeExchange(
 
     private Task<T> WaitAsync<T>(ValueTask<T> call) => call.AsTask().WaitAsync(options.CallTimeout, time);
 
-    private ImmutableArray<TreeHash> Checked(TreeReply reply)
+    private ImmutableArray<TreeHash> Checked(TreeReply reply, out long ticket)
     {
+        ticket = reply.RepairTicket;
         Check(reply.Status);
         result.WidestBucket = Math.Max(result.WidestBucket, reply.WidestBucket);
         return reply.Hashes;

@@ -1,9 +1,10 @@
+using OrleansKv.Consensus;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.AntiEntropy;
 
 /// <summary>A replica's side of anti-entropy.</summary>
-internal sealed class ReplicaExchange(Replica replica, ReplicaIndexes indexes, ReplicaCheck check)
+internal sealed class ReplicaExchange(Replica replica, ReplicaIndexes indexes, ReplicaCheck check, Acceptor acceptor)
 {
     public ValueTask<TreeReply> GetRootAsync(ExchangeScope scope) =>
         AnswerAsync(scope, tree => [new TreeHash(0, tree.Hash(scope.SharedBy, 0, 0))]);
@@ -45,6 +46,14 @@ internal sealed class ReplicaExchange(Replica replica, ReplicaIndexes indexes, R
     private async ValueTask<TreeReply> AnswerAsync(ExchangeScope scope, Func<MerkleTree, ImmutableArray<TreeHash>> answer)
     {
         var (status, tree) = await check.PrepareAsync(scope.RingVersion);
-        return status == ExchangeStatus.Ok ? new TreeReply(status, answer(tree!), tree!.WidestBucket) : new TreeReply(status, [], 0);
+        // A replica that is filled from this one must get the votes that are still on their way to the disk.
+        if (status == ExchangeStatus.Ok && acceptor.FlushAsync() is { IsCompleted: false } flushing)
+        {
+            await flushing;
+            (status, tree) = await check.PrepareAsync(scope.RingVersion);
+        }
+        return status == ExchangeStatus.Ok
+            ? new TreeReply(status, answer(tree!), tree!.WidestBucket) { RepairTicket = replica.RepairTicket }
+            : new TreeReply(status, [], 0);
     }
 }

@@ -5,11 +5,13 @@ using Orleans.GrainDirectory;
 using OrleansKv.Access.Clients;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Configuration;
+using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Storage;
 using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 
@@ -19,18 +21,24 @@ namespace OrleansKv.Backup;
 [StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
 public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGrain, IOpenToClients
 {
+    private const int RegistersAtOnce = 128;
+
     /// <summary>As long as replicas may take for a call: nobody waits for an answer here but the restore.</summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Peers _peers = services.GetRequiredService<Peers>();
     private readonly WorkUnderWay _requests = services.GetRequiredService<WorkUnderWay>();
     private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
+    private readonly BucketDecisions _decisions = services.GetRequiredService<BucketDecisions>();
+    private readonly Registers _registers = services.GetRequiredService<Registers>();
     private readonly RequestRunner _runner = services.GetRequiredService<RequestRunner>();
 
     /// <inheritdoc/>
     public async ValueTask<RequestError?> RestoreAsync(BackupRecords records)
     {
         if (!LooseRecords.TryRead(records.Value.AsSpan(), out var sets)) return RequestRules.Invalid("The body is not a sequence of whole records.");
+        // Promises belong to the key ranges of the cluster that made them.
+        sets.RemoveAll(static held => RegisterRecords.IsInternal(held.Key.Bucket));
         foreach (var (key, set) in sets)
             if (Check(key, set) is { } refusal) return refusal;
         if (_runner.Enter(records.Value.Length) is { } overload) return overload;
@@ -49,11 +57,26 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
     private RequestError? Check(ObjectKey key, VersionSet set)
     {
         if (!set.Verify()) return RequestRules.Invalid("A value does not match its checksum.");
+        if (set.IsRegister()) return RequestRules.Check(key) ?? CheckRegister(RegisterRecords.ProposalOf(set)!);
         if (CellNames.IsBucket(key.Bucket)) return Cells.Check(key, set);
         if (key.Bucket != BucketLookup.ReservedBucket) return RequestRules.Check(key);
         if (RequestRules.CheckBucket(key.Key) is { } refusal) return refusal;
         var reason = set.Siblings.Select(sibling => CheckProperties(sibling.Content)).FirstOrDefault(static reason => reason is not null);
         return reason is null ? null : RequestRules.Invalid($"The bucket '{key.Key}' cannot be restored to this cluster: {reason}");
+    }
+
+    private static RequestError? CheckRegister(Proposal record)
+    {
+        try
+        {
+            var revision = RegisterNotes.Read(record.Notes).Revision;
+            var isSound = record.Ballot is > 0 and < long.MaxValue / 4 && revision >= 0 && revision <= record.Ballot;
+            return isSound ? null : RequestRules.Invalid("A linearizable key has an invalid ballot or revision.");
+        }
+        catch (InvalidDataException exception)
+        {
+            return RequestRules.Invalid(exception.Message);
+        }
     }
 
     private string? CheckProperties(ValueContent content)
@@ -72,10 +95,19 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
     private async Task<RequestError?> StoreAsync(List<KeyVersions> sets)
     {
         var merges = new Dictionary<KeyRangeId, List<MergeCommand>>();
+        var registers = new List<(ObjectKey Key, int N, RegisterOperation Restore)>();
         foreach (var (key, set) in sets)
         {
             var bucket = await _buckets.FindAsync(key.Bucket, Deadline);
             if (bucket.Properties is not { } properties) return bucket.Error;
+            if (key.Bucket == BucketLookup.ReservedBucket && await DecideAsync(key.Key, set) is { } undecided) return undecided;
+            if (set.IsRegister() != (properties.Consistency == Consistency.Linearizable))
+                return RequestRules.Invalid($"The bucket '{key.Bucket}' is linearizable in only one of the backup and this cluster.");
+            if (RegisterRecords.ProposalOf(set) is { } record)
+            {
+                registers.Add((key, properties.N, new RegisterOperation(RegisterAction.Restore) { Restored = record }));
+                continue;
+            }
             var table = _peers.Replicas;
             var range = KeySpace.RangeOf(key.Bucket, key.Key, table.Ring.KeyRanges);
             var merge = new MergeCommand(key, set, properties.Conflict, table.Ring.VersionOf(range));
@@ -87,11 +119,25 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
             }
         }
 
+        foreach (var some in registers.Chunk(RegistersAtOnce))
+        {
+            var results = await Task.WhenAll(some.Select(each => _registers.RunAsync(each.Key, each.N, each.Restore, Deadline)));
+            if (results.FirstOrDefault(static result => result.Error is not null).Error is { } failure) return failure;
+        }
         var refusals = await Task.WhenAll(merges.Select(of => StoreAsync(of.Key, [.. of.Value])));
         if (refusals.FirstOrDefault(static refusal => refusal is not null) is { } first) return first;
         foreach (var (key, _) in sets.Where(static held => held.Key.Bucket == BucketLookup.ReservedBucket))
             if (await _buckets.TakeRestoredAsync(key.Key, Deadline) is { } error) return error;
         return null;
+    }
+
+    /// <summary>A restored bucket becomes linearizable by the same decision as any other.</summary>
+    private async Task<RequestError?> DecideAsync(string bucket, VersionSet documents)
+    {
+        var wanted = documents.Siblings.Select(static version => BucketDocument.Read(version.Content.Value.AsSpan()))
+            .FirstOrDefault(static properties => properties.Consistency == Consistency.Linearizable);
+        if (wanted is null) return null;
+        return await _decisions.CreateAsync(bucket, wanted, Deadline) ?? _buckets.RefuseIfLinearizable(bucket, wanted);
     }
 
     private async Task<RequestError?> StoreAsync(KeyRangeId replica, ImmutableArray<MergeCommand> merges)

@@ -1,5 +1,7 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Consensus;
 using OrleansKv.Coordination;
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Versioning;
@@ -52,7 +54,7 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
             }
 
             waiting++;
-            if (!getHints || await replica.Reads.ReadSoundAsync(name) is not { } set) continue;
+            if (!getHints || await replica.Reads.ReadSoundAsync(name) is not { } set || set.IsRegister()) continue;
             hints.Add(replica.Id.Range, name, set, new StandIn([.. layout.WriteHomes(n).Intersect(away)], n));
         }
 

@@ -1,6 +1,7 @@
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
 using OrleansKv.Ring;
+using OrleansKv.Storage;
 using OrleansKv.Telemetry;
 
 namespace OrleansKv.Replicas;
@@ -52,6 +53,11 @@ internal sealed class ReplicaCheck(
     {
         var deadline = time.GetUtcNow() + timeout;
         if ((await buckets.FindAsync(key.Bucket, deadline)).Properties is not { } bucket) return;
+        if (bucket.Consistency == Consistency.Linearizable)
+        {
+            await replica.ReadOrDiscardAsync(key);
+            return;
+        }
         var all = bucket with { R = new QuorumSize(QuorumKind.All, 0) };
         QuorumRead.Start(reader, new DataTarget(key, all, IsSloppy: false, deadline));
     }

@@ -3,6 +3,7 @@ using OrleansKv.DataTypes;
 using OrleansKv.Listing;
 using OrleansKv.Reaping;
 using OrleansKv.Storage;
+using OrleansKv.Telemetry;
 
 namespace OrleansKv.Replicas;
 
@@ -105,6 +106,11 @@ internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICo
         order.UsedAt = time.GetTimestamp();
         return order;
     }
+
+    /// <summary>The same; null if the bucket has none, which saves listing the range.</summary>
+    /// <exception cref="IOException">The store cannot be read.</exception>
+    public async ValueTask<OrderedNames?> FindOrderAsync(string bucket) =>
+        (await GetTreeAsync()).Holds(bucket) ? await GetOrderAsync(bucket) : null;
 
     /// <summary>The keys that come to an end. Of those written before they were first asked for, it is not known when.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>

@@ -3,11 +3,14 @@ using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using OrleansKv.Access;
 using OrleansKv.Access.Clients;
+using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Membership;
 using OrleansKv.Pacing;
 using OrleansKv.Pinning;
 using OrleansKv.Telemetry;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Listing;
 
@@ -42,6 +45,7 @@ public sealed class ListingGrain(IServiceProvider services) : Grain, IListingGra
     private readonly QuorumReader _reader = services.GetRequiredService<QuorumReader>();
     private readonly ValueMerges _merges = services.GetRequiredService<ValueMerges>();
     private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
+    private readonly Registers _registers = services.GetRequiredService<Registers>();
     private readonly DataValues _values = services.GetRequiredService<DataValues>();
     private readonly BackgroundPace _pace = new(
         BytesPerSecond, MaxSlowdown, services.GetRequiredService<ForegroundLatency>(), services.GetRequiredService<TimeProvider>());
@@ -93,7 +97,8 @@ public sealed class ListingGrain(IServiceProvider services) : Grain, IListingGra
         var deadline = began + _peers.Options.RequestTimeout;
         var bucket = await _buckets.FindAsync(request.Bucket, deadline);
         if (bucket.Error is { } error) return new(error, [], null);
-        var listing = new RangeListing(_reader, _merges, _values, request.Bucket, bucket.Properties!, prefix, withValues, deadline);
+        var listing =
+            new RangeListing(_reader, _merges, _values, _registers, request.Bucket, bucket.Properties!, prefix, withValues, deadline);
         var keys = ImmutableArray.CreateBuilder<ListedKey>();
         var (range, after) = start;
         var bytes = 0L;

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Buffers.Text;
 using System.Text;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Replicas;
@@ -23,7 +24,7 @@ internal sealed record RangePage(IReadOnlyList<ListedKey> Keys, string? UpTo, bo
 /// </summary>
 /// <remarks><paramref name="withValues"/>: whether the values are wanted as well.</remarks>
 internal sealed class RangeListing(
-    QuorumReader reader, ValueMerges merges, DataValues values, string bucket, BucketProperties properties,
+    QuorumReader reader, ValueMerges merges, DataValues values, Registers registers, string bucket, BucketProperties properties,
     string prefix, bool withValues, DateTimeOffset deadline)
 {
     /// <summary>So many values of data types are read at once.</summary>
@@ -74,6 +75,18 @@ internal sealed class RangeListing(
             var unread = Enumerable.Range(0, end).Where(i => (!isOne || names[i].IsSame) && IsUnread(names[i])).ToList();
             if (await ReadAsync(replicas, [.. unread.Select(i => names[i].Name)], isOne, sets) is not { } read) return null;
             if (read < unread.Count) end = unread[read];
+        }
+
+        // Where replicas of a linearizable key differ, one may hold a write that is never chosen. Only consensus can tell.
+        var unsure = names.Take(properties.Consistency == Consistency.Linearizable ? end : 0).Where(name => !name.IsSame || IsUnread(name));
+        foreach (var some in unsure.Chunk(4 * ReadsAtOnce))
+        {
+            var reads = some.Select(name => registers.RunAsync((bucket, name.Name), properties.N, RegisterOperation.Read, deadline));
+            foreach (var (name, (error, read, _)) in some.Zip(await Task.WhenAll(reads)))
+            {
+                if (error is not null) return null;
+                sets[name.Name] = VersionSet.Empty with { Siblings = read!.Content is null ? [] : [RegisterRecords.VersionOf(read)] };
+            }
         }
 
         // A key that those who listed it no longer have is damaged there, or was forgotten since. An ordinary read tells which.

@@ -106,6 +106,6 @@ public sealed class NodeListGrain(INodeStore store, CurrentRing ring, IServicePr
 
         return [.. names.Take(max)];
 
-        bool IsAfter(string bucket) => bucket != BucketLookup.ReservedBucket && string.CompareOrdinal(bucket, after) > 0;
+        bool IsAfter(string bucket) => !bucket.StartsWith('$') && string.CompareOrdinal(bucket, after) > 0;
     }
 }

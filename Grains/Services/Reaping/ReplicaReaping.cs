@@ -1,11 +1,14 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
+using OrleansKv.Storage;
 using OrleansKv.Telemetry;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Reaping;
 
 /// <summary>A replica's side of forgetting keys that were deleted or have expired.</summary>
-internal sealed class ReplicaReaping(Replica replica, ReplicaIndexes indexes, ReplicaCheck check, ILogger logger)
+internal sealed class ReplicaReaping(Replica replica, ReplicaIndexes indexes, ReplicaCheck check, RegisterReaping registers, ILogger logger)
 {
     public async ValueTask<EndedKeysReply> ListEndedAsync(long ringVersion, DateTimeOffset endedBefore, int maxKeys)
     {
@@ -34,6 +37,8 @@ internal sealed class ReplicaReaping(Replica replica, ReplicaIndexes indexes, Re
 
     public async ValueTask<int> ReapAsync(long ringVersion, ImmutableArray<EndedKey> keys)
     {
+        if ((await check.PrepareAsync(ringVersion)).Status != ExchangeStatus.Ok) return 0;
+        keys = await registers.AllowAsync(keys);
         var (status, tree) = await check.PrepareAsync(ringVersion);
         if (status != ExchangeStatus.Ok) return 0;
         return await replica.RemoveAsync(

@@ -14,7 +14,7 @@ namespace OrleansKv.Ring;
 /// </summary>
 internal sealed class RingChanges(
     RingAgreement agreement, CurrentRing ring, Peers peers, VersioningOptions versioning, IMemberStates members, HandoffOptions handoff,
-    IOptions<ClusterOptions> cluster, Random random, ILogger logger)
+    IOptions<ClusterOptions> cluster, BucketCatalog buckets, Random random, ILogger logger)
 {
     private static readonly TimeSpan AskTime = TimeSpan.FromSeconds(2);
 
@@ -110,6 +110,9 @@ internal sealed class RingChanges(
         {
             var (name, asked) = (candidate.GetPrimaryKeyString(), Now);
             var introduction = await candidate.IntroduceAsync();
+            if (!introduction.KnowsConsensus && buckets.LinearizableCount > 0)
+                return (introduction,
+                    $"Node '{name}' runs a release without linearizable buckets, and this cluster has some. Upgrade it first.");
             return (introduction, NodeAdmission.Refusal(
                 name, introduction, cluster.Value.ClusterId, ring.Snapshot.Ring.Parameters, (asked, Now), versioning.MaxClockDrift,
                 agreement.State.FindFormer(name)?.Identity));

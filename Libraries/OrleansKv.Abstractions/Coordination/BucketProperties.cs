@@ -39,4 +39,9 @@ public enum Consistency
 
     /// <summary>R+W &gt; N is required of the bucket and of every request.</summary>
     Strong,
+
+    /// <summary>
+    /// Each key is linearizable, by consensus among its home replicas. It is chosen before the bucket's first write, and never changes.
+    /// </summary>
+    Linearizable,
 }

@@ -46,15 +46,16 @@ internal sealed class LocalCoordinators(UpCluster cluster) : ICoordinators
     private async ValueTask<TResult> RunAsync<TRequest, TResult>(
         uint place, bool mayRepeat, TRequest request, Func<LocalNode, TRequest, CancellationToken, ValueTask<TResult>> send, CancellationToken cancellationToken)
     {
-        for (; ; place++)
+        for (var isRepeat = false; ; place++, isRepeat = true)
         {
             var node = cluster.EntryFrom(place) ?? throw new ClusterUnavailableException("No node is running.", null);
             Task<TResult>? answer = null;
             cluster.Load.Begin();
             try
             {
-                answer = send(node, request, cancellationToken).AsTask();
-                return await answer.WaitAsync(node.Killed);
+                answer = send(node, isRepeat ? Repeats.Of(request) : request, cancellationToken).AsTask();
+                var result = await answer.WaitAsync(node.Killed);
+                return isRepeat ? Repeats.AnswerOf(result) : result;
             }
             catch (Exception) when (node.Killed.IsCancellationRequested)
             {

@@ -2,9 +2,12 @@ using System.Collections.Immutable;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
+using OrleansKv.Consensus;
 using OrleansKv.Coordination;
+using OrleansKv.Coordination.Batches;
 using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
@@ -38,6 +41,9 @@ internal sealed class TestReplica : IReplicaExchangeGrain
             .AddSingleton(new ValueMerges([], fakes.Options.MaxValueBytes, NullLogger<ValueMerges>.Instance))
             .AddSingleton(new DataTypeOptions())
             .AddSingleton(options ?? new AntiEntropyOptions())
+            .AddSingleton(new NodeLinks(coordination, new ReadyWork(TaskScheduler.Default), new Random(1), NullLogger<NodeLinks>.Instance))
+            .AddSingleton(new AnswerPages(new DataTypeOptions(), time))
+            .AddSingleton<Registers>()
             .BuildServiceProvider();
         _replica = new KeyRangeGrain(
             store, new CurrentRing(coordination.Replicas.Ring), new HybridLogicalClock(time, TimeSpan.FromMinutes(1)), time, new VersioningOptions(),

@@ -197,7 +197,7 @@ public sealed partial class OtherRingTests
 
     private Task<RangePage> List(BucketProperties? bucket = null) =>
         new RangeListing(
-            _replicas.Reader with { Peers = _listing }, null!,
+            _replicas.Reader with { Peers = _listing }, null!, null!,
             null!, _target.Key.Bucket, bucket ?? _target.Bucket, "", withValues: false, _target.Deadline)
             .ListAsync(KeySpace.RangeOf(_target.Key.Bucket, _target.Key.Key, _services.Replicas.Ring.KeyRanges), null, 10);
 

@@ -56,7 +56,7 @@ internal sealed class ClientCallCheck(AccessLookup access) : IAccessCheck
             await context.Invoke();
             return context.Result;
         });
-        if (result is PutResult) context.Result = result;
+        if (result is PutResult or DataResult) context.Result = result;
     }
 
     private async Task<TResult> CheckAsync<TResult>(AccessNeed need, object? request, Func<Task<TResult>> call)
@@ -68,9 +68,13 @@ internal sealed class ClientCallCheck(AccessLookup access) : IAccessCheck
         Caller.Key = key;
         var result = await call();
         // They tell what else was written.
-        return result is PutResult written && key?.Allows(AccessNeed.Read, bucket) == false
-            ? (TResult)(object)(written with { Context = null, ETag = null })
-            : result;
+        return result switch
+        {
+            _ when key?.Allows(AccessNeed.Read, bucket) != false => result,
+            PutResult written => (TResult)(object)(written with { Context = null, ETag = null, Revision = null }),
+            DataResult changed => (TResult)(object)(changed with { Value = null, Revision = null }),
+            _ => result,
+        };
     }
 
     /// <summary>The caller's key; null where none is in force.</summary>

@@ -5,9 +5,12 @@ namespace OrleansKv.Replicas;
 /// <summary>Judges a conditional write against a version set.</summary>
 internal static class PreconditionCheck
 {
-    public static bool Holds(Precondition precondition, VersionSet current, DateTimeOffset now)
+    public static bool Holds(Precondition precondition, VersionSet current, DateTimeOffset now) =>
+        Holds(precondition, VersionSetTag.Of(current, now));
+
+    /// <summary>The tag is null for a key without a value.</summary>
+    public static bool Holds(Precondition precondition, string? tag)
     {
-        var tag = VersionSetTag.Of(current, now);
         if (precondition.MustBeAbsent && tag is not null) return false;
         if (precondition.ETags.IsDefaultOrEmpty) return true;
         return tag is not null && (precondition.ETags is ["*"] || precondition.ETags.Contains(tag));

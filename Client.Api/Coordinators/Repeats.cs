@@ -1,0 +1,30 @@
+using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
+
+namespace OrleansKv.Client.Api.Coordinators;
+
+/// <summary>What changes when a front door sends a write to a second coordinator. The first one may have made it.</summary>
+internal static class Repeats
+{
+    /// <summary>A linearizable bucket takes a repeat only with an idempotency key.</summary>
+    public static TRequest Of<TRequest>(TRequest request) => request switch
+    {
+        PutRequest put => (TRequest)(object)(put with { IsRepeat = true }),
+        DeleteRequest delete => (TRequest)(object)(delete with { IsRepeat = true }),
+        TouchRequest touch => (TRequest)(object)(touch with { IsRepeat = true }),
+        DataUpdate update => (TRequest)(object)(update with { IsRepeat = true }),
+        _ => request,
+    };
+
+    /// <summary>One coordinator's "not done" says nothing about the other.</summary>
+    public static TResult AnswerOf<TResult>(TResult result) => result switch
+    {
+        PutResult { Error: { Outcome: FailureOutcome.NotDone } error } put => (TResult)(object)(put with { Error = Unknown(error) }),
+        DataResult { Error: { Outcome: FailureOutcome.NotDone } error } data => (TResult)(object)(data with { Error = Unknown(error) }),
+        _ => result,
+    };
+
+    private static RequestError Unknown(RequestError error) => error.Code is KvErrorCode.InvalidArgument or KvErrorCode.ValueTooLarge
+        ? error
+        : error with { Detail = "Two coordinators failed in turn. The outcome is unknown.", Outcome = FailureOutcome.Unknown };
+}

@@ -1,0 +1,206 @@
+using System.Collections.Immutable;
+using Orleans.Concurrency;
+using OrleansKv.Replicas;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Consensus;
+
+/// <summary>Receives a node's messages for linearizable buckets. Key: the node's name; pinned to it.</summary>
+[Alias("kv.IConsensusGrain")]
+internal interface IConsensusGrain : IGrainWithStringKey
+{
+    /// <summary>One way: each reply returns in a later batch, so that a slow key delays no other.</summary>
+    [Alias("Deliver"), OneWay]
+    ValueTask DeliverAsync(ConsensusBatch batch);
+
+    /// <summary>Shows that messages pass in both directions.</summary>
+    [Alias("Ping"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
+    ValueTask PingAsync();
+}
+
+/// <summary>All that one node had ready for another.</summary>
+[GenerateSerializer, Immutable, Alias("kv.ConsensusBatch")]
+internal sealed record ConsensusBatch([property: Id(0)] string From, [property: Id(1)] ImmutableArray<Envelope> Messages);
+
+/// <summary>A request, or the reply to the request with the same id.</summary>
+[GenerateSerializer, Immutable, Alias("kv.Envelope")]
+internal readonly record struct Envelope(
+    [property: Id(0)] long Id, [property: Id(1)] ConsensusRequest? Request, [property: Id(2)] ConsensusReply? Reply);
+
+[GenerateSerializer, Alias("kv.ConsensusStep")]
+internal enum ConsensusStep
+{
+    /// <summary>A coordinator gives an operation to a proposer. All other steps go from a proposer to an acceptor.</summary>
+    Propose,
+
+    /// <summary>Phase 1 for all keys of the bucket in the range: promise a new term.</summary>
+    Prepare,
+
+    /// <summary>The rest of phase 1, for one key: return what was accepted.</summary>
+    Query,
+
+    /// <summary>The rest of phase 1, for keys that do not exist: return the names after this key.</summary>
+    List,
+
+    /// <summary>Phase 2.</summary>
+    Accept,
+
+    /// <summary>For a read: say that no later term has a promise.</summary>
+    Confirm,
+}
+
+/// <summary>A step for a key of a bucket with N replicas, by one version of its range.</summary>
+[GenerateSerializer, Immutable, Alias("kv.ConsensusRequest")]
+internal sealed record ConsensusRequest(
+    [property: Id(0)] ConsensusStep Step,
+    [property: Id(1)] int Range,
+    [property: Id(2)] long RingVersion,
+    [property: Id(3)] int N,
+    [property: Id(4)] ObjectKey Key,
+    [property: Id(5)] long Ballot = 0)
+{
+    /// <summary>In a query: the ballot that the proposer holds. Only a later record is sent.</summary>
+    [Id(6)]
+    public long Known { get; init; }
+
+    /// <summary>What to accept.</summary>
+    [Id(7)]
+    public Proposal? Proposal { get; init; }
+
+    [Id(8)]
+    public RegisterOperation? Operation { get; init; }
+}
+
+/// <summary>A register's state under a ballot: the client's value, and the notes that only proposers read.</summary>
+[GenerateSerializer, Immutable, Alias("kv.Proposal")]
+internal sealed record Proposal(
+    [property: Id(0)] long Ballot,
+    [property: Id(1)] HybridTimestamp Written,
+    [property: Id(2)] ValueContent Content,
+    [property: Id(3)] ValueContent Notes);
+
+/// <summary>Of several refusals in a round, the proposer reports the one that stands first here.</summary>
+[GenerateSerializer, Alias("kv.ConsensusStatus")]
+internal enum ConsensusStatus
+{
+    Ok,
+
+    /// <summary>A later term has a promise.</summary>
+    Conflict,
+
+    /// <summary>The two nodes have different versions of the range.</summary>
+    StaleRing,
+
+    /// <summary>The replica may have forgotten a vote, and is not rebuilt yet.</summary>
+    NoVote,
+    StoreFull,
+    StoreFailed,
+
+    /// <summary>Too few acceptors replied to the proposer in time.</summary>
+    NoQuorum,
+
+    /// <summary>The request was sent, and may have been carried out. No reply came.</summary>
+    Silent,
+
+    /// <summary>The request was not sent. From a proposer: too few acceptors are up.</summary>
+    Down,
+
+    /// <summary>The operation's deadline had passed by the proposer's clock.</summary>
+    Late,
+}
+
+/// <summary>The reply to a step. The ballot is the promise after a conflict, and that of the record after a query.</summary>
+[GenerateSerializer, Immutable, Alias("kv.ConsensusReply")]
+internal sealed record ConsensusReply([property: Id(0)] ConsensusStatus Status, [property: Id(1)] long Ballot = 0)
+{
+    public static ConsensusReply Ok { get; } = new(ConsensusStatus.Ok);
+
+    [Id(2)]
+    public Proposal? Accepted { get; init; }
+
+    /// <summary>A page of names; an empty one is the last.</summary>
+    [Id(3)]
+    public ImmutableArray<string>? Names { get; init; }
+
+    /// <summary>The operation's answer. With a refusal, it holds only if the proposal of this reply's ballot is chosen after all.</summary>
+    [Id(4)]
+    public RegisterAnswer? Answer { get; init; }
+
+    /// <summary>The proposer's clock, in Unix milliseconds.</summary>
+    [Id(5)]
+    public long Now { get; init; }
+}
+
+[GenerateSerializer, Alias("kv.RegisterAction")]
+internal enum RegisterAction
+{
+    Read,
+    Put,
+    Delete,
+    Touch,
+    Increment,
+    Restore,
+}
+
+/// <summary>A change function of CASPaxos, as data.</summary>
+[GenerateSerializer, Immutable, Alias("kv.RegisterOperation")]
+internal sealed record RegisterOperation([property: Id(0)] RegisterAction Action)
+{
+    public static RegisterOperation Read { get; } = new(RegisterAction.Read);
+
+    /// <summary>What a put writes, without an expiry.</summary>
+    [Id(1)]
+    public ValueContent? Content { get; init; }
+
+    [Id(2)]
+    public Precondition? Condition { get; init; }
+
+    /// <summary>The time to live in milliseconds; 0 for none. The proposer sets the expiry, since its clock will judge it.</summary>
+    [Id(3)]
+    public long Ttl { get; init; }
+
+    [Id(4)]
+    public long Amount { get; init; }
+
+    /// <summary>A hash of the idempotency key; 0 for none.</summary>
+    [Id(5)]
+    public ulong Id { get; init; }
+
+    /// <summary>The record of a backup.</summary>
+    [Id(6)]
+    public Proposal? Restored { get; init; }
+
+    /// <summary>The replies to earlier attempts whose proposals may have been chosen.</summary>
+    [Id(7)]
+    public ImmutableArray<ConsensusReply>? Doubts { get; init; }
+
+    /// <summary>In Unix milliseconds. It spares work that nobody waits for; safety does not depend on it.</summary>
+    [Id(8)]
+    public long Deadline { get; init; }
+}
+
+/// <summary>The numbers are stored.</summary>
+[GenerateSerializer, Alias("kv.AnswerKind")]
+internal enum AnswerKind
+{
+    Done,
+    Missing,
+    ConditionFailed,
+    NotANumber,
+    Overflow,
+
+    /// <summary>Another request has used the idempotency key.</summary>
+    KeyReused,
+
+    /// <summary>The register no longer tells whether an earlier attempt was chosen.</summary>
+    Unknown,
+}
+
+/// <summary>What an operation found or did. An increment has a number, and a read has content.</summary>
+[GenerateSerializer, Immutable, Alias("kv.RegisterAnswer")]
+internal sealed record RegisterAnswer(
+    [property: Id(0)] AnswerKind Kind,
+    [property: Id(1)] long Revision = 0,
+    [property: Id(2)] long Number = 0,
+    [property: Id(3)] ValueContent? Content = null,
+    [property: Id(4)] HybridTimestamp Written = default);

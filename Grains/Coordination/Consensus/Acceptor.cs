@@ -1,0 +1,155 @@
+using System.Runtime.InteropServices;
+using OrleansKv.Listing;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Consensus;
+
+/// <summary>
+/// A replica's votes for linearizable buckets. Promises and floors are records of the range, so they move and are rebuilt with it. Used
+/// in the replica's turns only.
+/// </summary>
+internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedNames?>> namesOf) : ICommitObserver
+{
+    private const int NamesPerPage = 256;
+
+    private readonly Dictionary<string, Marks> _buckets = new(StringComparer.Ordinal);
+    private readonly HashSet<Task> _writes = [];
+
+    /// <summary>Set once. The replica is made after its observers.</summary>
+    public Replica Replica { get; set; } = null!;
+
+    public long FloorOf(string bucket) => MarksOf(bucket).Floor.Ballot;
+
+    /// <summary>Completes when the votes that have begun are stored, or have failed.</summary>
+    public Task FlushAsync() => Task.WhenAll(_writes);
+
+    /// <summary>Why the replica cannot vote now; null if it can.</summary>
+    public ConsensusReply? Abstain(ConsensusRequest request) =>
+        node.Ring.Snapshot.VersionOf(request.Range) != request.RingVersion ? new(ConsensusStatus.StaleRing)
+        : node.Completeness.CompleteUpTo(request.Range, request.RingVersion) < request.N ? new(ConsensusStatus.NoVote)
+        : null;
+
+    public async ValueTask<ConsensusReply> VoteAsync(ConsensusRequest request)
+    {
+        var marks = MarksOf(request.Key.Bucket);
+        if (!marks.IsLoaded) await LoadAsync(marks);
+        if (Refuse(request, marks) is { } refusal) return refusal;
+        // Every step implies the promise of its term, for an acceptor that missed the prepare.
+        if (CasPaxos.TermOf(request.Ballot) is var term && marks.Promise.Durable < term)
+        {
+            if (await RaiseAsync(marks.Promise, term) is not WriteStatus.Stored and var failure) return ReplyOf(failure);
+            if (request.Step != ConsensusStep.Prepare && Refuse(request, marks) is { } overtaken) return overtaken;
+        }
+        var reply = request.Step switch
+        {
+            ConsensusStep.Accept => ReplyOf(await TrackAsync(Replica.AcceptAsync(request.Key, RegisterRecords.SetOf(request.Proposal!)))),
+            ConsensusStep.Query => await ReadAsync(request.Key) is { } held
+                ? new ConsensusReply(ConsensusStatus.Ok, held.Ballot) { Accepted = held.Ballot > request.Known ? held : null }
+                : ConsensusReply.Ok,
+            ConsensusStep.List => await ListAsync(request.Key),
+            _ => ConsensusReply.Ok,
+        };
+        // The store may have found damage meanwhile.
+        return Abstain(request) ?? reply;
+    }
+
+    /// <summary>Raises the floor, so that a record may be forgotten. False if the store did not take that.</summary>
+    public async Task<bool> RaiseFloorAsync(string bucket, long ballot) =>
+        await RaiseAsync(MarksOf(bucket).Floor, ballot) == WriteStatus.Stored;
+
+    /// <summary>Repair brings promises and floors too, and a hand-over removes them.</summary>
+    public void OnCommitted(in Commit commit)
+    {
+        if (!RegisterRecords.IsSide(commit.Key.Bucket)) return;
+        var marks = MarksOf(commit.Key.Bucket);
+        if ((commit.Key == marks.Promise.Key ? marks.Promise : commit.Key == marks.Floor.Key ? marks.Floor : null) is not { } mark) return;
+        mark.Ballot = Math.Max(mark.Ballot, RegisterRecords.BallotOf(commit.Set));
+        if (commit.Set.IsNothing) mark.Durable = 0;
+    }
+
+    private static ConsensusReply ReplyOf(WriteStatus status) => status switch
+    {
+        WriteStatus.Stored => ConsensusReply.Ok,
+        WriteStatus.StoreFull => new(ConsensusStatus.StoreFull),
+        _ => new(ConsensusStatus.StoreFailed),
+    };
+
+    private ConsensusReply? Refuse(ConsensusRequest request, Marks marks) => Abstain(request)
+        ?? (CasPaxos.Allows(marks.Promise.Ballot, marks.Floor.Ballot, request.Step, request.Ballot)
+            ? null
+            : new ConsensusReply(ConsensusStatus.Conflict, Math.Max(marks.Promise.Ballot, marks.Floor.Ballot)));
+
+    private async Task LoadAsync(Marks marks)
+    {
+        foreach (var mark in (Mark[])[marks.Promise, marks.Floor])
+            if (await ReadAsync(mark.Key) is { } stored) mark.Ballot = Math.Max(mark.Ballot, stored.Ballot);
+        marks.IsLoaded = true;
+    }
+
+    private async ValueTask<Proposal?> ReadAsync(ObjectKey key) => RegisterRecords.ProposalOf(await Replica.ReadOrDiscardAsync(key));
+
+    private async ValueTask<ConsensusReply> ListAsync(ObjectKey after)
+    {
+        var page = (await namesOf(after.Bucket))?.Page("", after.Key, NamesPerPage, int.MaxValue, out _) ?? [];
+        // A store does not list its damaged keys, which would then pass for missing.
+        return node.Store.Losses.Count > 0
+            ? new ConsensusReply(ConsensusStatus.NoVote)
+            : ConsensusReply.Ok with { Names = [.. page.Select(static held => held.Name)] };
+    }
+
+    /// <summary>The ballot binds from this turn on. It is durable only after all accepts that were allowed before it.</summary>
+    private Task<WriteStatus> RaiseAsync(Mark mark, long ballot)
+    {
+        mark.Ballot = Math.Max(mark.Ballot, ballot);
+        if (mark.Raising is not { IsCompleted: false } || mark.RaisingTo < ballot)
+            (mark.Raising, mark.RaisingTo) = (TrackAsync(StoreAsync()), ballot);
+        return mark.Raising;
+
+        async Task<WriteStatus> StoreAsync()
+        {
+            await FlushAsync();
+            var status = await Replica.AcceptAsync(mark.Key, RegisterRecords.MarkOf(ballot));
+            if (status == WriteStatus.Stored) mark.Durable = Math.Max(mark.Durable, ballot);
+            return status;
+        }
+    }
+
+    private async Task<WriteStatus> TrackAsync(Task<WriteStatus> write)
+    {
+        _writes.Add(write);
+        try
+        {
+            return await write;
+        }
+        finally
+        {
+            _writes.Remove(write);
+        }
+    }
+
+    private Marks MarksOf(string bucket)
+    {
+        var (owner, range) = (RegisterRecords.OwnerOf(bucket), Replica.Id.Range);
+        return CollectionsMarshal.GetValueRefOrAddDefault(_buckets, owner, out _) ??=
+            new Marks(new Mark(RegisterRecords.PromiseOf(owner, range)), new Mark(RegisterRecords.FloorOf(owner, range)));
+    }
+
+    private sealed record Marks(Mark Promise, Mark Floor)
+    {
+        public bool IsLoaded { get; set; }
+    }
+
+    /// <summary>A ballot that only rises.</summary>
+    private sealed record Mark(ObjectKey Key)
+    {
+        public long Ballot { get; set; }
+
+        public long Durable { get; set; }
+
+        public Task<WriteStatus>? Raising { get; set; }
+
+        public long RaisingTo { get; set; }
+    }
+}

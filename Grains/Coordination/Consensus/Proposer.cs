@@ -1,0 +1,176 @@
+using OrleansKv.Coordination;
+using OrleansKv.Membership;
+using OrleansKv.Replicas;
+using OrleansKv.Storage;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Consensus;
+
+/// <summary>
+/// Runs the operations of one bucket in one key range. A key's operations queue, and all that wait share one round. The proposer makes one
+/// attempt at each; the coordinator retries. Used in the replica's turns only.
+/// </summary>
+internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random random)
+{
+    private const int MaxBatch = 256;
+
+    private static readonly TimeSpan ShortestRound = TimeSpan.FromMilliseconds(3);
+
+    private readonly Dictionary<string, List<Waiting>> _queues = new(StringComparer.Ordinal);
+    private readonly TimeProvider _time = range.Peers.Time;
+    private Term? _term;
+    private Task<ConsensusStatus> _prepared = Task.FromResult(ConsensusStatus.Ok);
+    private TimeSpan _roundTime = ShortestRound;
+    private TimeSpan _restsUntil;
+    private int _fruitlessTerms;
+
+    private TimeSpan Elapsed => _time.GetElapsedTime(0);
+
+    public Task<ConsensusReply> ProposeAsync(ConsensusRequest request)
+    {
+        if (range.Acceptor.Abstain(request) is { } refusal) return Task.FromResult(refusal);
+        if (request.Operation!.Content is { } content && !ValueChecksum.Verify(content))
+            throw new InvalidDataException("A value did not match its checksum on arrival.");
+        var waiting = new Waiting(request);
+        if (_queues.TryGetValue(request.Key.Key, out var queue)) queue.Add(waiting);
+        else _ = DrainAsync(request.Key, _queues[request.Key.Key] = [waiting]);
+        return waiting.Task;
+    }
+
+    private async Task DrainAsync(ObjectKey key, List<Waiting> queue)
+    {
+        while (queue.Count > 0)
+        {
+            var status = await EnsureTermAsync(queue[^1].Request);
+            var batch = queue[..(status == ConsensusStatus.Ok ? Math.Min(queue.Count, MaxBatch) : queue.Count)];
+            queue.RemoveRange(0, batch.Count);
+            var began = Elapsed;
+            try
+            {
+                if (status == ConsensusStatus.Ok) status = Ended(await RunAsync(_term!, key, batch), began);
+                if (status == ConsensusStatus.Ok) _fruitlessTerms = 0;
+                foreach (var waiting in batch) waiting.Reply(status, _time.GetUtcNow().ToUnixTimeMilliseconds());
+            }
+            catch (Exception exception)
+            {
+                foreach (var waiting in batch) waiting.TrySetException(exception);
+            }
+        }
+        _queues.Remove(key.Key);
+    }
+
+    /// <summary>After a time-out the proposer refuses for as long, so that coordinators go on to the next one without a wait.</summary>
+    private ConsensusStatus Ended(ConsensusStatus status, TimeSpan began)
+    {
+        var (taken, most) = (Elapsed - began, range.Peers.Options.ReplicaTimeout);
+        if (status == ConsensusStatus.NoQuorum) _restsUntil = Elapsed + (taken < most ? taken : most);
+        return status;
+    }
+
+    /// <summary>Ok means that <see cref="_term"/> was won and is not over.</summary>
+    private async ValueTask<ConsensusStatus> EnsureTermAsync(ConsensusRequest request)
+    {
+        if (Elapsed < _restsUntil) return ConsensusStatus.NoQuorum;
+        if (_prepared.IsCompleted && !Serves()) _prepared = PrepareAsync(request);
+        var prepared = _prepared;
+        var status = await prepared;
+        return status == ConsensusStatus.Ok && (prepared != _prepared || !Serves()) ? ConsensusStatus.Conflict : status;
+
+        bool Serves() => _term is { IsOver: false } term && term.RingVersion == request.RingVersion && term.Ballot > request.Ballot;
+    }
+
+    private async Task<ConsensusStatus> PrepareAsync(ConsensusRequest request)
+    {
+        var (rival, before) = (_term?.Rival ?? 0, _term?.Ballot ?? 0);
+        _term = null;
+        if (rival > 0 || _fruitlessTerms > 0) await Task.Delay(BackOff(), _time);
+        var prepare = new ConsensusRequest(ConsensusStep.Prepare, request.Range, request.RingVersion, request.N, (request.Key.Bucket, ""));
+        // This loads the own promise, so that the own acceptor takes the prepare before any other does.
+        var own = await range.Links.CallAsync(
+            range.Peers.Node, prepare with { Step = ConsensusStep.Confirm }, range.Peers.Options.ReplicaTimeout);
+        if (own.Status == ConsensusStatus.Silent) return ConsensusStatus.StoreFailed;
+        if (range.Acceptor.Abstain(request) is { } refusal) return refusal.Status;
+        var known = Math.Max(Math.Max(rival, before), Math.Max(request.Ballot, own.Ballot));
+        var term = new Term(prepare with { Ballot = CasPaxos.TermAfter(known, _time.GetUtcNow()) }, range);
+        if (!term.ReachesQuorum()) return ConsensusStatus.Down;
+
+        var began = Elapsed;
+        (_term, _fruitlessTerms) = (term, Math.Min(_fruitlessTerms + 1, 4));
+        var status = await term.PrepareAsync();
+        if (status == ConsensusStatus.Ok) _roundTime = ShortestRound + (Elapsed - began);
+        return Ended(status, began);
+    }
+
+    /// <summary>
+    /// Where links are cut, coordinators choose different proposers. One that has lost its term leaves the winner time for a few rounds.
+    /// Its own operations gather meanwhile, so each side gets whole batches through.
+    /// </summary>
+    private TimeSpan BackOff()
+    {
+        var (pause, most) = (_roundTime * (3 + (2 * _fruitlessTerms)), range.Peers.Options.ReplicaTimeout / 2);
+        return Waits.Whole((pause < most ? pause : most) * (1 + random.NextDouble()));
+    }
+
+    private async ValueTask<ConsensusStatus> RunAsync(Term term, ObjectKey key, List<Waiting> batch)
+    {
+        if (!term.ReachesQuorum()) return ConsensusStatus.Down;
+        var found = await term.FindAsync(key, accepted => OnlyReads(batch, accepted));
+        if (found.Status != ConsensusStatus.Ok) return found.Status;
+        var register = new Register(found.Accepted, range.Acceptor.FloorOf(key.Bucket));
+        Dictionary<ulong, PastAnswer>? paged = null;
+        if (pages.AreNeeded(register.Notes) && batch.Exists(static waiting => waiting.Operation.Id != 0))
+        {
+            var ids = batch.Select(static waiting => waiting.Operation.Id).Where(static id => id != 0);
+            var paging = await pages.ConsultAsync(term, key, found.Accepted!, register.Notes, ids, paged = []);
+            if (paging != ConsensusStatus.Ok) return paging;
+        }
+
+        // Ballots are used up only by a batch that may write.
+        var (now, writes) = (_time.GetUtcNow(), batch.Count(static waiting => waiting.Operation.Action != RegisterAction.Read));
+        register.Expire(now);
+        var count = Math.Max(writes, register.Changes > 0 || !found.IsStable ? 1 : 0);
+        if (term.Take(count) is not { } revision) return ConsensusStatus.Conflict;
+        var ballot = revision + count - 1;
+        foreach (var waiting in batch)
+        {
+            var (operation, changes) = (waiting.Operation, register.Changes);
+            if (waiting.Request.Ballot >= term.Ballot) waiting.Refusal = ConsensusStatus.Conflict;
+            if (operation.Action != RegisterAction.Read && operation.Deadline <= now.ToUnixTimeMilliseconds())
+                waiting.Refusal = ConsensusStatus.Late;
+            if (waiting.Refusal is not null) continue;
+            PastAnswer? past = paged is not null && paged.TryGetValue(operation.Id, out var first) ? first : null;
+            waiting.Answer = register.Apply(operation, past, revision, now.ToUnixTimeMilliseconds());
+            if (register.Changes > changes) (waiting.Ballot, revision) = (ballot, revision + 1);
+        }
+
+        // The identity function finishes or fences a half-accepted write, before a read or a failed condition is answered.
+        if (register.Changes > 0 || !found.IsStable) return await term.AcceptAsync(key, register.Propose(ballot));
+        return found.IsConfirmed ? ConsensusStatus.Ok : await term.ConfirmAsync();
+    }
+
+    /// <summary>A trial on a copy of the state.</summary>
+    private static bool OnlyReads(List<Waiting> batch, Proposal? accepted)
+    {
+        var trial = new Register(accepted, floor: 0);
+        for (var i = 0; i < batch.Count && trial.Changes == 0; i++) trial.Apply(batch[i].Operation, paged: null, revision: 0, now: 0);
+        return trial.Changes == 0;
+    }
+
+    private sealed class Waiting(ConsensusRequest request) : TaskCompletionSource<ConsensusReply>
+    {
+        public ConsensusRequest Request => request;
+
+        public RegisterOperation Operation => request.Operation!;
+
+        public ConsensusStatus? Refusal { get; set; }
+
+        public RegisterAnswer? Answer { get; set; }
+
+        /// <summary>The ballot of the proposal with its change; 0 if it made none.</summary>
+        public long Ballot { get; set; }
+
+        public void Reply(ConsensusStatus status, long now) => SetResult(
+            new ConsensusReply(
+                Refusal ?? status, Ballot) { Answer = status == ConsensusStatus.Ok || Ballot > 0 ? Answer : null, Now = now });
+    }
+}

@@ -1,0 +1,131 @@
+using OrleansKv.Coordination;
+using OrleansKv.Membership;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Consensus;
+
+/// <summary>An operation's answer with the proposer's time, or why it has none.</summary>
+internal readonly record struct RegisterResult(RequestError? Error, RegisterAnswer? Answer = null, DateTimeOffset At = default);
+
+/// <summary>
+/// The coordinator's side of linearizable buckets. It gives an operation to the first home replica that can run it, and retries wherever
+/// the operation cannot then take effect twice.
+/// </summary>
+internal sealed class Registers(Peers peers, NodeLinks links)
+{
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(4);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(128);
+
+    public Task<RegisterResult> RunAsync(DataTarget target, RegisterOperation operation) =>
+        RunAsync(target.Key, target.Bucket.N, operation, target.Deadline);
+
+    public Task<RegisterResult> RunAsync(ObjectKey key, int n, RegisterOperation operation, DateTimeOffset deadline) =>
+        new Attempts(peers, links, key, n, operation, deadline).RunAsync();
+
+    private sealed class Attempts(Peers peers, NodeLinks links, ObjectKey key, int n, RegisterOperation operation, DateTimeOffset deadline)
+    {
+        private readonly long _began = peers.Time.GetTimestamp();
+        private readonly TimeSpan _timeout = deadline - peers.Time.GetUtcNow();
+        private Dictionary<string, ConsensusStatus>? _refusals;
+        private bool _mayBeDone;
+
+        private TimeSpan Left => _timeout - peers.Time.GetElapsedTime(_began);
+
+        private bool IsRepeatable => operation.Id != 0 || operation.Action is RegisterAction.Read or RegisterAction.Restore;
+
+        public async Task<RegisterResult> RunAsync()
+        {
+            var range = KeySpace.RangeOf(key.Bucket, key.Key, peers.Ring.Snapshot.KeyRanges);
+            for (var pause = FirstPause; ; pause = pause < LongestPause ? pause * 2 : pause)
+            {
+                var layout = peers.Ring.Snapshot.LayoutOf(range);
+                var hasHope = false;
+                for (var i = 0; i < Math.Min(n, layout.ReadList.Length) && Left > TimeSpan.Zero; i++)
+                {
+                    var node = layout.ReadList[i];
+                    var reply = await AskAsync(node, range, layout.Version, peers.Time.GetUtcNow().ToUnixTimeMilliseconds());
+                    // The proposer's clock is ahead: it gets the deadline by its own time.
+                    if (reply.Status == ConsensusStatus.Late && Left > TimeSpan.Zero)
+                        reply = await AskAsync(node, range, layout.Version, reply.Now);
+                    if (reply.Status == ConsensusStatus.Ok)
+                        return new RegisterResult(
+                            ErrorOf(reply.Answer!.Kind), reply.Answer, DateTimeOffset.FromUnixTimeMilliseconds(reply.Now));
+                    Note(node, reply);
+                    if (reply.Status == ConsensusStatus.Silent && !IsRepeatable) return new(Failure($"Node {node} did not answer."));
+                    hasHope |= reply.Status is not (ConsensusStatus.Down or ConsensusStatus.StoreFull);
+                    if (await StaysWithAsync(node, reply.Status)) break;
+                }
+                // Nodes that count as down get one time-out to answer a ping.
+                if (Left <= 2 * pause || (!hasHope && _timeout - Left >= peers.Options.ReplicaTimeout))
+                    return new(Failure("No majority of the key's replicas took part in time."));
+                await Task.Delay(pause, peers.Time);
+            }
+        }
+
+        private ValueTask<ConsensusReply> AskAsync(string node, int range, long ringVersion, long now)
+        {
+            var (left, patience) = (Left, 2 * peers.Options.ReplicaTimeout);
+            // Later revisions must be higher than a restored one.
+            var request = new ConsensusRequest(ConsensusStep.Propose, range, ringVersion, n, key, operation.Restored?.Ballot ?? 0)
+            {
+                Operation = operation with { Deadline = now + (long)left.TotalMilliseconds },
+            };
+            return links.CallAsync(node, request, IsRepeatable && patience < left ? patience : left);
+        }
+
+        private void Note(string node, ConsensusReply refusal)
+        {
+            (_refusals ??= new(StringComparer.Ordinal))[node] = refusal.Status;
+            if (refusal.Status == ConsensusStatus.Conflict) ConsensusMetrics.Conflicts.Add(1);
+            if (operation.Action == RegisterAction.Read) return;
+            _mayBeDone |= refusal.Status == ConsensusStatus.Silent || refusal.Answer is not null;
+            if (refusal.Answer is not null && !IsRepeatable) operation = operation with { Doubts = [.. operation.Doubts ?? [], refusal] };
+        }
+
+        /// <summary>Whether this proposer may do better next time. To ask another one would make the two compete.</summary>
+        private async ValueTask<bool> StaysWithAsync(string node, ConsensusStatus status)
+        {
+            if (status == ConsensusStatus.StaleRing && node != peers.Node && peers.Sync is { } sync)
+                await Waits.EndsWithinAsync(sync.WithAsync(node), Left, peers.Time);
+            return status is ConsensusStatus.Conflict or ConsensusStatus.StaleRing or ConsensusStatus.Silent && links.IsUp(node);
+        }
+
+        private RequestError? ErrorOf(AnswerKind kind) => kind switch
+        {
+            AnswerKind.Done or AnswerKind.Missing => null,
+            AnswerKind.ConditionFailed =>
+                new RequestError(KvErrorCode.PreconditionFailed, "The condition does not hold for the key's present version.").NotDone(),
+            AnswerKind.NotANumber => RequestRules.Invalid("The value is not a whole number of 64 bits in decimal digits.").NotDone(),
+            AnswerKind.Overflow => RequestRules.Invalid("The number would not fit in 64 bits.").NotDone(),
+            AnswerKind.KeyReused => RequestRules.Invalid("The idempotency key was used for a different request to this key.").NotDone(),
+            _ => Failure("The key's proposer changed too often."),
+        };
+
+        private RequestError Failure(string reason)
+        {
+            if (_mayBeDone) ConsensusMetrics.Unknown.Add(1);
+            var refusals = _refusals ?? [];
+            var code = refusals.Count > 0 && refusals.Values.All(static status => status == ConsensusStatus.StoreFull)
+                ? KvErrorCode.StoreFull
+                : KvErrorCode.QuorumNotMet;
+            var detail = $"{reason} {(_mayBeDone ? "The outcome is unknown." : "The request was not done.")}";
+            var error = new RequestError(
+                code, detail, QuorumArithmetic.Majority(n), 0, [.. refusals.Select(each => OutcomeOf(each.Key, each.Value))]);
+            return error with { Outcome = _mayBeDone ? FailureOutcome.Unknown : FailureOutcome.NotDone };
+        }
+
+        private ReplicaOutcome OutcomeOf(string node, ConsensusStatus status) => status switch
+        {
+            ConsensusStatus.Down when !links.IsUp(node) => new(node, ReplicaStatus.Down, null),
+            ConsensusStatus.Silent or ConsensusStatus.Late => new(node, ReplicaStatus.TimedOut, null),
+            ConsensusStatus.Conflict => new(node, ReplicaStatus.Refused, "It lost its term to another proposer."),
+            ConsensusStatus.StaleRing => new(node, ReplicaStatus.Refused, "The replicas have different versions of the ring."),
+            ConsensusStatus.NoVote => new(node, ReplicaStatus.Refused, "It needs a replica that has no vote until it is rebuilt."),
+            ConsensusStatus.StoreFull => new(node, ReplicaStatus.Refused, "It needs a replica that has no disk space left."),
+            ConsensusStatus.StoreFailed => new(node, ReplicaStatus.Failed, "It needs a replica whose store is overloaded or has failed."),
+            _ => new(node, ReplicaStatus.Refused, "It reaches no majority."),
+        };
+    }
+}

@@ -1,0 +1,171 @@
+using OrleansKv.AntiEntropy;
+using OrleansKv.Coordination;
+using OrleansKv.Replicas;
+
+namespace OrleansKv.Consensus;
+
+/// <summary>What phase 1 found for a key.</summary>
+/// <param name="Status">Anything but Ok: nothing is known.</param>
+/// <param name="Accepted">The state with the highest ballot; null for none.</param>
+/// <param name="IsStable">No half-accepted write can replace it. Otherwise even a read must have it accepted again.</param>
+/// <param name="IsConfirmed">A quorum has just said that the term holds.</param>
+internal readonly record struct Found(ConsensusStatus Status, Proposal? Accepted = null, bool IsStable = false, bool IsConfirmed = false);
+
+/// <summary>
+/// A proposer's rounds under one promise and one version of the range. Invariant: until the term is over, each of its proposals is chosen
+/// before the next round for that key begins. So the own replica's record of this term is the key's state. Used in the replica's turns.
+/// </summary>
+internal sealed class Term
+{
+    private readonly ConsensusRequest _prepare;
+    private readonly RangeConsensus _range;
+    private readonly Peers _peers;
+    private readonly Quorums _quorums;
+    private readonly NameScan _scan;
+    private readonly bool _moves;
+    private long _last;
+
+    public Term(ConsensusRequest prepare, RangeConsensus range)
+    {
+        (_prepare, _range, _peers, _last) = (prepare, range, range.Peers, prepare.Ballot);
+        var ring = _peers.Ring.Snapshot;
+        var layout = ring.LayoutOf(prepare.Range);
+        _quorums = new Quorums(_peers.Node, prepare.N, layout.ReadList, layout.OtherWriteList ?? []);
+        _scan = new NameScan(
+            _quorums, (acceptor, after) => AskAsync(acceptor, Step(ConsensusStep.List, prepare.Key with { Key = after })),
+            () => range.NamesOf(prepare.Key.Bucket));
+        _moves = ring.Moves(prepare.Range);
+    }
+
+    public long Ballot => _prepare.Ballot;
+
+    public long RingVersion => _prepare.RingVersion;
+
+    public bool IsOver { get; private set; }
+
+    /// <summary>The highest ballot of another proposer that this term has met; 0 for none.</summary>
+    public long Rival { get; private set; }
+
+    /// <summary>Takes unused ballots and returns the first. Null if the term has too few left, which ends it.</summary>
+    public long? Take(int count)
+    {
+        if (CasPaxos.TermOf(_last + count) == Ballot) return (_last += count) - count + 1;
+        IsOver = true;
+        return null;
+    }
+
+    public bool Owns(Proposal? accepted) => accepted is not null && CasPaxos.TermOf(accepted.Ballot) == Ballot;
+
+    /// <summary>Checked before anything is proposed, so that the client hears "not done".</summary>
+    public bool ReachesQuorum()
+    {
+        var up = Quorums.Own;
+        for (var i = 1; i < _quorums.Nodes.Length; i++)
+            if (_range.Links.IsUp(_quorums.Nodes[i])) up |= 1 << i;
+        return _quorums.IsQuorum(up);
+    }
+
+    public Task<ConsensusStatus> PrepareAsync() => MustWinAsync(_prepare);
+
+    public Task<ConsensusStatus> AcceptAsync(ObjectKey key, Proposal proposal) =>
+        MustWinAsync(_prepare with { Step = ConsensusStep.Accept, Key = key, Ballot = proposal.Ballot, Proposal = proposal });
+
+    public Task<ConsensusStatus> ConfirmAsync() => Begin(Step(ConsensusStep.Confirm, _prepare.Key)).Task;
+
+    /// <summary>Completes phase 1 for a key. It compares ballots, never hashes.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="onlyReads">Whether the batch would leave a state as it is. Then it pays to learn that the state is stable.</param>
+    public async ValueTask<Found> FindAsync(ObjectKey key, Func<Proposal?, bool> onlyReads)
+    {
+        var query = Step(ConsensusStep.Query, key);
+        // Before the read: the scan relies on what the own replica held at its time.
+        var lacking = key.Bucket == _prepare.Key.Bucket ? _scan.Lacking(key.Key) : 0;
+        var own = await AskAsync(0, query);
+        if (own.Status != ConsensusStatus.Ok) return new Found(own.Status);
+        if (Owns(own.Accepted)) return new Found(ConsensusStatus.Ok, own.Accepted, IsStable: true);
+        if (own.Accepted is null)
+        {
+            if (IsEverywhere(lacking) || (_quorums.IsQuorum(lacking) && !onlyReads(null)))
+                return new Found(ConsensusStatus.Ok, null, IsEverywhere(lacking));
+            _scan.Continue();
+        }
+
+        var round = Begin(query with { Known = own.Ballot });
+        if (await round.Task is not ConsensusStatus.Ok and var failure) return new Found(failure);
+        if (!_moves && round.Same == round.Yes && onlyReads(own.Accepted))
+            await Waits.EndsWithinAsync(round.AllReplied, _peers.Options.ReplicaTimeout / 2, _peers.Time);
+        return new Found(ConsensusStatus.Ok, CasPaxos.Highest(own.Accepted, round.Highest), IsEverywhere(round.Same), IsConfirmed: true);
+    }
+
+    /// <summary>While the range moves, a former replica may still hand over a half-accepted write.</summary>
+    private bool IsEverywhere(int acceptors) => acceptors == _quorums.All && !_moves;
+
+    private ConsensusRequest Step(ConsensusStep step, ObjectKey key) => _prepare with { Step = step, Key = key };
+
+    private async Task<ConsensusStatus> MustWinAsync(ConsensusRequest request)
+    {
+        var status = await Begin(request).Task;
+        if (status != ConsensusStatus.Ok) IsOver = true;
+        return status;
+    }
+
+    /// <summary>The own acceptor is asked first, in this turn: see <see cref="Quorums"/>.</summary>
+    private Round Begin(ConsensusRequest request)
+    {
+        ConsensusMetrics.RoundBegan(request.Step);
+        var round = new Round(_quorums, request.Known);
+        for (var i = 0; i < _quorums.Nodes.Length && !round.HasFailed; i++) _ = CountAsync(i);
+        return round;
+
+        async Task CountAsync(int acceptor) => round.Count(acceptor, await AskAsync(acceptor, request));
+    }
+
+    private async ValueTask<ConsensusReply> AskAsync(int acceptor, ConsensusRequest request)
+    {
+        var (node, wait) = (_quorums.Nodes[acceptor], _peers.Options.ReplicaTimeout);
+        var reply = await _range.Links.CallAsync(node, request, wait);
+        if (reply.Status == ConsensusStatus.StaleRing && acceptor > 0) _ = _peers.Sync?.WithAsync(node);
+        if (CasPaxos.TermOf(reply.Ballot) <= Ballot) return reply;
+        // Repair may bring a record of a later term before its promise.
+        (IsOver, Rival) = (true, Math.Max(Rival, reply.Ballot));
+        return new ConsensusReply(ConsensusStatus.Conflict);
+    }
+
+    /// <summary>Counts the replies to one step. Its task completes when the quorum is met or lost.</summary>
+    private sealed class Round(Quorums quorums, long known) : TaskCompletionSource<ConsensusStatus>
+    {
+        private int _no;
+        private ConsensusStatus _reason = ConsensusStatus.NoQuorum;
+        private TaskCompletionSource? _all;
+
+        public int Yes { get; private set; }
+
+        /// <summary>The acceptors that hold the ballot which the proposer knew.</summary>
+        public int Same { get; private set; }
+
+        public Proposal? Highest { get; private set; }
+
+        /// <summary>After a conflict, a retry is faster than a wait for the other acceptors.</summary>
+        public bool HasFailed => _reason == ConsensusStatus.Conflict || !quorums.IsQuorum(~_no);
+
+        public Task AllReplied => (Yes | _no) == quorums.All ? Task : (_all ??= new TaskCompletionSource()).Task;
+
+        public void Count(int acceptor, ConsensusReply reply)
+        {
+            if (reply.Status == ConsensusStatus.Ok)
+            {
+                Yes |= 1 << acceptor;
+                if (reply.Ballot == known) Same |= 1 << acceptor;
+                Highest = CasPaxos.Highest(Highest, reply.Accepted);
+            }
+            else
+            {
+                _no |= 1 << acceptor;
+                if (reply.Status < _reason) _reason = reply.Status;
+            }
+            if (quorums.IsQuorum(Yes)) TrySetResult(ConsensusStatus.Ok);
+            else if (HasFailed) TrySetResult(_reason);
+            if ((Yes | _no) == quorums.All) _all?.TrySetResult();
+        }
+    }
+}

@@ -1,0 +1,132 @@
+using System.Globalization;
+using System.Numerics;
+using System.Text;
+using OrleansKv.DataTypes;
+using OrleansKv.Replicas;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Consensus;
+
+/// <summary>The state of a linearizable key, and the change functions on it. A proposer makes one for each batch. No I/O.</summary>
+/// <param name="accepted">The state to continue from; null if there is none.</param>
+/// <param name="floor">The highest ballot of a key that the range has forgotten.</param>
+internal sealed class Register(Proposal? accepted, long floor)
+{
+    private static readonly RegisterAnswer Missing = new(AnswerKind.Missing);
+
+    private ValueContent _content = accepted?.Content ?? RegisterRecords.Nothing;
+
+    /// <summary>A key that was only fenced has no time, so reaping gives it no grace.</summary>
+    private HybridTimestamp _written = accepted?.Written ?? default;
+
+    public RegisterNotes Notes { get; } = accepted is null ? new RegisterNotes { Horizon = floor } : RegisterNotes.Read(accepted.Notes);
+
+    /// <summary>How often the state has changed. If it has, no answer holds until the new state is chosen.</summary>
+    public int Changes { get; private set; }
+
+    public static string TagOf(long revision) => revision.ToString(CultureInfo.InvariantCulture);
+
+    public static long? NumberOf(ValueContent content) =>
+        long.TryParse(content.Value.AsSpan(), NumberStyles.Integer, CultureInfo.InvariantCulture, out var number) ? number : null;
+
+    /// <summary>Expiry is a change too. Otherwise a proposer with a slower clock could show the value again.</summary>
+    public void Expire(DateTimeOffset now)
+    {
+        if (_content.HasExpired(now)) Set(RegisterRecords.Nothing, Notes.Revision, _content.ExpiresAt!.Value);
+    }
+
+    /// <summary>Applies an operation, unless it was applied before.</summary>
+    /// <param name="operation">The operation.</param>
+    /// <param name="paged">The answer to its id, if a page has one.</param>
+    /// <param name="revision">The revision if it writes: an unused ballot of the term.</param>
+    /// <param name="now">In Unix milliseconds.</param>
+    public RegisterAnswer Apply(RegisterOperation operation, PastAnswer? paged, long revision, long now)
+    {
+        if (operation.Id == 0) return Resolve(operation) ?? Change(operation, revision, now);
+        var fingerprint = FingerprintOf(operation);
+        if ((paged ?? PastAnswer.Find(Notes.Answers, operation.Id)) is { } first)
+            return first.Fingerprint == fingerprint ? new(first.Kind, first.Revision, first.Number) : new(AnswerKind.KeyReused);
+        // A refusal is remembered too: a copy of the request that comes later must not succeed.
+        var answer = Change(operation, revision, now);
+        Notes.Answers.Add(new PastAnswer(operation.Id, fingerprint, answer.Kind, answer.Revision, answer.Number, now / 1000));
+        // Reaping counts from this time, and would take the answer along.
+        if (_content.IsTombstone) _written = TimeOf(now);
+        Changes++;
+        return answer;
+    }
+
+    public Proposal Propose(long ballot)
+    {
+        if (Changes > 0) Notes.NoteChange(ballot);
+        return new Proposal(ballot, _written, _content, Notes.Write());
+    }
+
+    private static HybridTimestamp TimeOf(long milliseconds) => new(milliseconds << HybridTimestamp.LogicalBits);
+
+    /// <summary>Without the time to live, which may be the bucket's and change between two attempts.</summary>
+    private static uint FingerprintOf(RegisterOperation operation)
+    {
+        var crc = BitOperations.Crc32C(operation.Content?.Checksum ?? 0, (ulong)operation.Amount);
+        crc = BitOperations.Crc32C(crc, (uint)operation.Action);
+        return operation.Condition is not { } condition ? crc : Crc32C.Append(
+            crc, Encoding.UTF8.GetBytes($"{condition.MustBeAbsent} {string.Join(' ', condition.ETags.IsDefault ? [] : condition.ETags)}"));
+    }
+
+    /// <summary>The answer of an earlier attempt from which this state descends; null if it descends from none.</summary>
+    private RegisterAnswer? Resolve(RegisterOperation operation)
+    {
+        if (operation.Doubts is not { } doubts) return null;
+        if (doubts.FirstOrDefault(doubt => Notes.Lineage.Contains(doubt.Ballot)) is { } chosen) return chosen.Answer;
+        return doubts.Any(doubt => doubt.Ballot <= Notes.Horizon) ? new RegisterAnswer(AnswerKind.Unknown) : null;
+    }
+
+    private RegisterAnswer Change(RegisterOperation operation, long revision, long now)
+    {
+        var exists = !_content.IsTombstone;
+        if (operation.Condition is { } condition && !PreconditionCheck.Holds(condition, exists ? TagOf(Notes.Revision) : null))
+            return new RegisterAnswer(AnswerKind.ConditionFailed);
+        long? expiry = operation.Ttl == 0 ? null : now + operation.Ttl;
+        return operation.Action switch
+        {
+            RegisterAction.Put => Set(Until(operation.Content!, expiry), revision, now),
+            RegisterAction.Increment => Increment(operation.Amount, exists ? _content.ExpiresAt : expiry, revision, now),
+            RegisterAction.Restore => Restore(operation.Restored!),
+            _ when !exists => Missing,
+            RegisterAction.Delete => Set(RegisterRecords.Nothing, revision, now),
+            RegisterAction.Touch => Set(Until(_content, expiry), revision, now),
+            _ => new RegisterAnswer(AnswerKind.Done, Notes.Revision, 0, _content, _written),
+        };
+    }
+
+    private static ValueContent Until(ValueContent content, long? expiry) =>
+        content.ExpiresAt == expiry ? content : ValueChecksum.Create(content.Value, content.ContentType, expiry);
+
+    private RegisterAnswer Increment(long amount, long? expiry, long revision, long now)
+    {
+        if ((_content.IsTombstone ? 0 : NumberOf(_content)) is not { } number) return new RegisterAnswer(AnswerKind.NotANumber);
+        if ((Int128)number + amount != unchecked(number + amount)) return new RegisterAnswer(AnswerKind.Overflow);
+        number += amount;
+        var text = Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture));
+        return Set(ValueChecksum.Create([.. text], DataText.MediaType, expiry), revision, now) with { Number = number };
+    }
+
+    /// <summary>
+    /// A backup has a record from each replica, in any order. The highest ballot wins, unless a client has written later.
+    /// </summary>
+    private RegisterAnswer Restore(Proposal record)
+    {
+        var held = Notes.RestoredFrom > 0 || Notes.Revision == 0 ? Notes.RestoredFrom : Math.Max(accepted?.Ballot ?? 0, Notes.Revision);
+        if (record.Ballot <= held) return new RegisterAnswer(AnswerKind.Done, Notes.Revision);
+        var notes = RegisterNotes.Read(record.Notes);
+        var answer = Set(record.Content, notes.Revision, record.Written.UnixMilliseconds);
+        (Notes.RestoredFrom, Notes.Answers) = (record.Ballot, notes.Answers);
+        return answer;
+    }
+
+    private RegisterAnswer Set(ValueContent content, long revision, long now)
+    {
+        (_content, _written, Notes.Revision, Notes.RestoredFrom) = (content, TimeOf(now), revision, 0);
+        Changes++;
+        return new RegisterAnswer(AnswerKind.Done, revision);
+    }
+}
