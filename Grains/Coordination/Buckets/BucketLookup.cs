@@ -95,6 +95,9 @@ internal sealed class BucketLookup(
     public async Task<BucketResult> ReadAsync(string bucket, DateTimeOffset deadline)
     {
         var (error, live) = await ReadObjectAsync(bucket, deadline);
+        // A node that has just started has yet to load its reservations. If it has lost its disk, only the others know them.
+        if (error is null && !catalog.IsAll) await AskForAsync(bucket, [peers.Node], Waits.Half(peers, deadline));
+        if (error is null && !catalog.IsAll) await AskForAsync(bucket, peers.Replicas.Ring.Nodes, Waits.Half(peers, deadline));
         if (error is not null) return new BucketResult(error, null);
         var properties = live is null ? Defaults : BucketDocument.Read(live.Content.Value.AsSpan());
         var written = live?.Written ?? default;
@@ -118,14 +121,21 @@ internal sealed class BucketLookup(
         // Time is left to ask others.
         var result = await ReadAsync(bucket, peers.Time.GetUtcNow() + ((deadline - peers.Time.GetUtcNow()) / 2));
         if (result.Error is null || peers.Time.GetUtcNow() >= deadline) return result;
-        var answers = await AskAsync(peers.Replicas.Ring.Nodes, ring => ring.FindBucketAsync(bucket), Waits.Replica(peers, deadline));
-        catalog.Reserve(answers.Values.SelectMany(static answer => answer.Reservations ?? []));
+        var answers = await AskForAsync(bucket, peers.Replicas.Ring.Nodes, Waits.Replica(peers, deadline));
         var newest = answers.Values.SelectMany(static answer => answer.Buckets)
             .MaxBy(static known => (known.Properties.Consistency == Consistency.Linearizable, known.Written.Value));
         if (newest is null && !answers.Values.Any(static answer => answer.IsAll)) return result;
         if (isWhole && IsWhole) logger.BucketTakenFromOthers(bucket, newest is not null);
         catalog.Learn(bucket, newest?.Properties ?? Defaults, newest?.Written ?? default, isCertain: false);
         return new BucketResult(null, newest?.Properties ?? Defaults);
+    }
+
+    /// <summary>Asks nodes what they know of a bucket, and takes over their reservations.</summary>
+    private async Task<Dictionary<string, KnownBuckets>> AskForAsync(string bucket, IEnumerable<string> nodes, TimeSpan wait)
+    {
+        var answers = await AskAsync(nodes, ring => ring.FindBucketAsync(bucket), wait);
+        catalog.Reserve(answers.Values.SelectMany(static answer => answer.Reservations ?? []));
+        return answers;
     }
 
     /// <summary>Learns of all buckets from the other nodes that can be reached; false when none of them knows of all, unless most nodes are as new as this one.</summary>

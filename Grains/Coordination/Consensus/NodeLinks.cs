@@ -59,7 +59,8 @@ internal sealed class NodeLinks(Peers peers, ReadyWork work, Random random, ILog
         catch (Exception exception)
         {
             logger.StepFailed(request.Step, request.Range, exception.Reason());
-            return NodeLink.Silent;
+            // Only a proposer may have done something that its caller must allow for.
+            return request.Step == ConsensusStep.Propose ? NodeLink.Silent : new ConsensusReply(ConsensusStatus.StoreFailed);
         }
     }
 

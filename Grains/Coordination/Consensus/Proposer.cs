@@ -88,7 +88,7 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
         // This loads the own promise, so that the own acceptor takes the prepare before any other does.
         var own = await range.Links.CallAsync(
             range.Peers.Node, prepare with { Step = ConsensusStep.Confirm }, range.Peers.Options.ReplicaTimeout);
-        if (own.Status == ConsensusStatus.Silent) return ConsensusStatus.StoreFailed;
+        if (own.Status is ConsensusStatus.Silent or ConsensusStatus.StoreFailed) return ConsensusStatus.StoreFailed;
         if (range.Acceptor.Abstain(request) is { } refusal) return refusal.Status;
         var known = Math.Max(Math.Max(rival, before), Math.Max(request.Ballot, own.Ballot));
         var term = new Term(prepare with { Ballot = CasPaxos.TermAfter(known, _time.GetUtcNow()) }, range);

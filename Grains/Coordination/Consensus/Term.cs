@@ -81,7 +81,8 @@ internal sealed class Term
         // Before the read: the scan relies on what the own replica held at its time.
         var lacking = key.Bucket == _prepare.Key.Bucket ? _scan.Lacking(key.Key) : 0;
         var own = await AskAsync(0, query);
-        if (own.Status != ConsensusStatus.Ok) return new Found(own.Status);
+        if (own.Status != ConsensusStatus.Ok)
+            return new Found(own.Status == ConsensusStatus.Silent ? ConsensusStatus.NoQuorum : own.Status);
         if (Owns(own.Accepted)) return new Found(ConsensusStatus.Ok, own.Accepted, IsStable: true);
         if (own.Accepted is null)
         {

@@ -45,7 +45,8 @@ public sealed class ReplicaIndexesTests
     {
         var node = new ReplicaNode(
             new MemoryNodeStore(_store.Counter.Actor), new StoreFailure(new LocalNode("node-0"), NullLogger<StoreFailure>.Instance), new(),
-            new FakeReplicas(3).Services.Ring, new HybridLogicalClock(_time, TimeSpan.FromMinutes(1)), _time, new());
+            new FakeReplicas(3).Services.Ring, new HybridLogicalClock(_time, TimeSpan.FromMinutes(1)), _time, new(),
+            static _ => BucketState.Plain);
         var replica = new Replica(new KeyRangeId(0, "node-0"), _store, node, null!, static _ => false, [_tree], NullLogger.Instance);
         var tree = await _tree.GetTreeAsync();
         Assert.Equal(WriteStatus.Stored, await MergeAsync("a"));

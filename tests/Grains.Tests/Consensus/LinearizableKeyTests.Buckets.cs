@@ -1,0 +1,72 @@
+using OrleansKv.Coordination;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Consensus;
+
+/// <summary>How a bucket becomes linearizable, on the same cluster.</summary>
+public sealed partial class LinearizableKeyTests
+{
+    private static readonly BucketProperties Linearizable = BucketLookup.OfDecisions;
+
+    [Fact]
+    public async Task Callers_that_make_a_bucket_linearizable_at_once_agree_on_one_n()
+    {
+        var bucket = cluster.NewName();
+
+        var results = await Task.WhenAll(Enumerable.Range(0, 8).Select(i => PutBucketAsync(bucket, Linearizable with { N = 2 + (i % 2) })));
+
+        var chosen = (await _kv.Coordinator.GetBucketAsync(bucket, default)).Properties;
+        Assert.Equal(4, results.Count(result => result.Properties == chosen));
+        Assert.Equal(4, results.Count(static result => result.Error?.Code == KvErrorCode.BucketInUse));
+    }
+
+    [Fact]
+    public async Task A_linearizable_bucket_may_change_its_ttl_and_never_its_consistency()
+    {
+        var ((bucket, _), _) = await cluster.NewKeyAsync();
+
+        Assert.Null((await PutBucketAsync(bucket, Linearizable with { Ttl = TimeSpan.FromHours(1) })).Error);
+        Assert.Equal(
+            KvErrorCode.BucketInUse, (await PutBucketAsync(bucket, Linearizable with { Consistency = Consistency.Strong })).Error?.Code);
+        await _kv.PutAsync((bucket, "key"), "value");
+        Assert.NotNull((await _kv.GetAsync((bucket, "key"))).Siblings[0].Content.ExpiresAt);
+    }
+
+    [Fact]
+    public async Task A_bucket_with_keys_stays_as_it_is()
+    {
+        var key = new ObjectKey(cluster.NewName(), "key");
+        await _kv.PutAsync(key, "one");
+
+        Assert.Equal(KvErrorCode.BucketInUse, (await PutBucketAsync(key.Bucket, Linearizable)).Error?.Code);
+        await _kv.PutAsync(key, "two");
+        Assert.Equal(["one", "two"], await _kv.ValuesAsync(key));
+    }
+
+    [Fact]
+    public async Task A_replica_refuses_a_plain_write_to_a_linearizable_bucket()
+    {
+        var (key, homes) = await cluster.NewKeyAsync();
+        var write =
+            new WriteCommand(key, PutHalf.Content!, CausalContext.Empty, ConflictPolicy.Siblings, null, null, 1, DateTimeOffset.MaxValue);
+
+        Assert.Equal(WriteStatus.NeedsConsensus, (await cluster.ReplicaOf<IKeyRangeGrain>(homes[0], key).WriteAsync(write)).Status);
+    }
+
+    [Fact]
+    public async Task A_node_ends_a_reservation_that_its_coordinator_has_left()
+    {
+        var key = new ObjectKey(cluster.NewName(), "key");
+        Assert.True(await _kv.Grains.GetGrain<IRingGrain>("Silo_1").ReserveBucketAsync(new BucketReservation(key.Bucket, 1)));
+        Assert.Equal(BucketState.Reserved, _kv.ServiceOf<BucketCatalog>("Silo_1").StateOf(key.Bucket));
+
+        var put = await _kv.ServiceOf<ICoordinatorGrain>("Silo_1").PutAsync(new PutRequest(key, [1], null, null, null, 3, null), default);
+
+        Assert.Null(put.Error);
+    }
+
+    private Task<BucketResult> PutBucketAsync(string bucket, BucketProperties properties) =>
+        _kv.Coordinator.PutBucketAsync(bucket, properties, default).AsTask();
+}
