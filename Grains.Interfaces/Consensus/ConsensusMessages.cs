@@ -1,31 +1,9 @@
 using System.Collections.Immutable;
-using Orleans.Concurrency;
+using OrleansKv.DataTypes;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Consensus;
-
-/// <summary>Receives a node's messages for linearizable buckets. Key: the node's name; pinned to it.</summary>
-[Alias("kv.IConsensusGrain")]
-internal interface IConsensusGrain : IGrainWithStringKey
-{
-    /// <summary>One way: each reply returns in a later batch, so that a slow key delays no other.</summary>
-    [Alias("Deliver"), OneWay]
-    ValueTask DeliverAsync(ConsensusBatch batch);
-
-    /// <summary>Shows that messages pass in both directions.</summary>
-    [Alias("Ping"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
-    ValueTask PingAsync();
-}
-
-/// <summary>All that one node had ready for another.</summary>
-[GenerateSerializer, Immutable, Alias("kv.ConsensusBatch")]
-internal sealed record ConsensusBatch([property: Id(0)] string From, [property: Id(1)] ImmutableArray<Envelope> Messages);
-
-/// <summary>A request, or the reply to the request with the same id.</summary>
-[GenerateSerializer, Immutable, Alias("kv.Envelope")]
-internal readonly record struct Envelope(
-    [property: Id(0)] long Id, [property: Id(1)] ConsensusRequest? Request, [property: Id(2)] ConsensusReply? Reply);
 
 [GenerateSerializer, Alias("kv.ConsensusStep")]
 internal enum ConsensusStep
@@ -57,7 +35,7 @@ internal sealed record ConsensusRequest(
     [property: Id(2)] long RingVersion,
     [property: Id(3)] int N,
     [property: Id(4)] ObjectKey Key,
-    [property: Id(5)] long Ballot = 0)
+    [property: Id(5)] long Ballot = 0) : LinkMessage
 {
     /// <summary>In a query: the ballot that the proposer holds. Only a later record is sent.</summary>
     [Id(6)]
@@ -69,6 +47,8 @@ internal sealed record ConsensusRequest(
 
     [Id(8)]
     public RegisterOperation? Operation { get; init; }
+
+    public override long Bytes() => (Proposal ?? Operation?.Restored)?.Bytes() ?? Operation?.Content?.Value.Length ?? 0;
 }
 
 /// <summary>A register's state under a ballot: the client's value, and the notes that only proposers read.</summary>
@@ -77,7 +57,10 @@ internal sealed record Proposal(
     [property: Id(0)] long Ballot,
     [property: Id(1)] HybridTimestamp Written,
     [property: Id(2)] ValueContent Content,
-    [property: Id(3)] ValueContent Notes);
+    [property: Id(3)] ValueContent Notes)
+{
+    public long Bytes() => Content.Value.Length + Notes.Value.Length;
+}
 
 /// <summary>Of several refusals in a round, the proposer reports the one that stands first here.</summary>
 [GenerateSerializer, Alias("kv.ConsensusStatus")]
@@ -111,7 +94,7 @@ internal enum ConsensusStatus
 
 /// <summary>The reply to a step. The ballot is the promise after a conflict, and that of the record after a query.</summary>
 [GenerateSerializer, Immutable, Alias("kv.ConsensusReply")]
-internal sealed record ConsensusReply([property: Id(0)] ConsensusStatus Status, [property: Id(1)] long Ballot = 0)
+internal sealed record ConsensusReply([property: Id(0)] ConsensusStatus Status, [property: Id(1)] long Ballot = 0) : LinkMessage
 {
     public static ConsensusReply Ok { get; } = new(ConsensusStatus.Ok);
 
@@ -129,6 +112,8 @@ internal sealed record ConsensusReply([property: Id(0)] ConsensusStatus Status, 
     /// <summary>The proposer's clock, in Unix milliseconds.</summary>
     [Id(5)]
     public long Now { get; init; }
+
+    public override long Bytes() => Accepted?.Bytes() ?? Answer?.Content?.Value.Length ?? Names?.Sum(static name => name.Length) ?? 0;
 }
 
 [GenerateSerializer, Alias("kv.RegisterAction")]

@@ -131,7 +131,7 @@ public sealed record NodeIntroduction(
     [property: Id(8)] string Zone,
     [property: Id(9)] bool HoldsKeys)
 {
-    /// <summary>False from releases without linearizable buckets.</summary>
+    /// <summary>False from releases without linearizable buckets and links.</summary>
     [Id(10)]
     internal bool KnowsConsensus { get; init; }
 }

@@ -5,7 +5,6 @@ using Orleans.Placement;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
-using OrleansKv.Coordination.Batches;
 using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
 using OrleansKv.Listing;
@@ -46,7 +45,7 @@ public sealed class KeyRangeGrain(
         Indexes = new ReplicaIndexes(range, time);
         var node = new ReplicaNode(store, failure, completeness, ring, clock, time, options, buckets.StateOf);
         var merging = new ReplicaMerging(Indexes.GetOrderAsync, Get<ValueMerges>(), Get<DataTypeOptions>(), logger);
-        var (acceptor, links) = (new Acceptor(node, Indexes.FindOrderAsync), Get<NodeLinks>());
+        var (acceptor, links) = (new Acceptor(node, Indexes.FindOrderAsync), Get<ConsensusCalls>());
         acceptor.Replica = _replica = new Replica(id, range, node, merging, buckets.HasType, observers: [Indexes, hints, acceptor], logger);
         _batches = new BatchReceiver(replicas, Get<Peers>());
         _check = new(_replica, Indexes, ring, buckets, Get<QuorumReader>(), Get<AntiEntropyOptions>().CallTimeout, time, logger);
@@ -54,8 +53,8 @@ public sealed class KeyRangeGrain(
         _handOver = new ReplicaHandOver(_replica, Indexes, _check, hints, ring);
         _reaping = new ReplicaReaping(_replica, Indexes, _check, new(acceptor, buckets, Get<Registers>(), Get<Peers>()), logger);
         _listing = new ReplicaListing(id, _replica.Reads, Indexes, completeness, logger);
-        replicas.Add(id.Range, _replica);
         links.Add(id.Range, new RangeConsensus(acceptor, Indexes.FindOrderAsync, Get<Peers>(), links, Get<AnswerPages>()));
+        replicas.Add(id.Range, _replica);
 
         T Get<T>() where T : notnull => services.GetRequiredService<T>();
     }

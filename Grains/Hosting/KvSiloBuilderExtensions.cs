@@ -9,7 +9,6 @@ using OrleansKv.AntiEntropy;
 using OrleansKv.Configuration;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
-using OrleansKv.Coordination.Batches;
 using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
 using OrleansKv.Listing;
@@ -129,12 +128,12 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<ReadRepair>();
         services.AddSingleton(provider => new OwnZone(options.MemberOf(NodeOf(provider))));
         services.TryAddSingleton(new ReadyWork(IdleQueue.Shared.ForMessages()));
-        services.AddSingleton<Peers>().AddSingleton<BatchPace>().AddSingleton<SiblingPace>();
+        services.AddSingleton<Peers>().AddSingleton<NodeLinks>().AddSingleton<ReplicaCalls>().AddSingleton<SiblingPace>();
         services.AddSingleton<QuorumReader>().AddSingleton<QuorumWriter>();
         services.AddSingleton<OwnCoordinators>();
         services.AddSingleton<ICoordinatorGrain>(static provider => provider.GetRequiredService<OwnCoordinators>());
         services.AddSingleton<BucketLookup>().AddSingleton<BucketDecisions>();
-        services.AddSingleton<NodeLinks>().AddSingleton<AnswerPages>().AddSingleton<Registers>().AddSingleton<LinearizableRequests>();
+        services.AddSingleton<ConsensusCalls>().AddSingleton<AnswerPages>().AddSingleton<Registers>().AddSingleton<LinearizableRequests>();
         services.AddSingleton<RequestRunner>();
         services.AddSingleton(options.DataTypes.For(options.Coordination, options.Versioning));
         services.AddSingleton(provider => new ValueMerges(
@@ -149,7 +148,7 @@ public static class KvSiloBuilderExtensions
     /// <summary>Those whose troubles come with each request, call or round.</summary>
     private static void AddSparingLogs(this IServiceCollection services) => services
         .LogSparingly<ReadRepair>()
-        .LogSparingly<NodeLinks>()
+        .LogSparingly<ConsensusCalls>()
         .LogSparingly<BucketLookup>()
         .LogSparingly<AccessLookup>()
         .LogSparingly<KeyRangeGrain>()

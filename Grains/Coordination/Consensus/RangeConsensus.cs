@@ -6,7 +6,7 @@ namespace OrleansKv.Consensus;
 
 /// <summary>A replica's acceptor, and its proposer for each linearizable bucket. To be made in one of the replica's turns.</summary>
 internal sealed record RangeConsensus(
-    Acceptor Acceptor, Func<string, ValueTask<OrderedNames?>> NamesOf, Peers Peers, NodeLinks Links, AnswerPages Pages)
+    Acceptor Acceptor, Func<string, ValueTask<OrderedNames?>> NamesOf, Peers Peers, ConsensusCalls Links, AnswerPages Pages)
 {
     private readonly Turns _turns = new();
     private readonly Dictionary<string, Proposer> _proposers = new(StringComparer.Ordinal);

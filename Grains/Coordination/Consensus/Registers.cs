@@ -13,7 +13,7 @@ internal readonly record struct RegisterResult(RequestError? Error, RegisterAnsw
 /// The coordinator's side of linearizable buckets. It gives an operation to the first home replica that can run it, and retries wherever
 /// the operation cannot then take effect twice.
 /// </summary>
-internal sealed class Registers(Peers peers, NodeLinks links)
+internal sealed class Registers(Peers peers, ConsensusCalls links)
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(4);
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(128);
@@ -24,7 +24,8 @@ internal sealed class Registers(Peers peers, NodeLinks links)
     public Task<RegisterResult> RunAsync(ObjectKey key, int n, RegisterOperation operation, DateTimeOffset deadline) =>
         new Attempts(peers, links, key, n, operation, deadline).RunAsync();
 
-    private sealed class Attempts(Peers peers, NodeLinks links, ObjectKey key, int n, RegisterOperation operation, DateTimeOffset deadline)
+    private sealed class Attempts(
+        Peers peers, ConsensusCalls links, ObjectKey key, int n, RegisterOperation operation, DateTimeOffset deadline)
     {
         private readonly long _began = peers.Time.GetTimestamp();
         private readonly TimeSpan _timeout = deadline - peers.Time.GetUtcNow();

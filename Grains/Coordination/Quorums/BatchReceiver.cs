@@ -1,9 +1,12 @@
+using System.Text;
 using OrleansKv.Replicas;
+using OrleansKv.Storage.Log;
+using OrleansKv.Versioning;
 using static OrleansKv.Replicas.IKeyRangeGrain;
 
-namespace OrleansKv.Coordination.Batches;
+namespace OrleansKv.Coordination;
 
-/// <summary>Hands the calls of a batch to the replicas of this node.</summary>
+/// <summary>Serves the batches of earlier releases, which have no links. Each call gets one byte of the answer.</summary>
 internal sealed class BatchReceiver(OwnReplicas replicas, Peers peers)
 {
     public async ValueTask<CallBatch> MergeBatchAsync(CallBatch batch)
@@ -11,9 +14,11 @@ internal sealed class BatchReceiver(OwnReplicas replicas, Peers peers)
         var merges = new List<Task<WriteStatus>>();
         for (var rest = batch.Value.AsSpan(); !rest.IsEmpty;)
         {
-            var (range, merge) = BatchedMerge.Read(ref rest);
+            var (range, ringVersion, conflict, key) = ReadHead(ref rest);
+            if (!Varint.TryReadBytes(ref rest, out var body) || !VersionSetCodec.TryRead(body, out var set))
+                throw new FormatException("A version set in a batch is damaged.");
             // Coordinators send only new writes in batches, so the bytes need not say it.
-            var command = merge with { IsNewWrite = true };
+            var command = new MergeCommand(key, set, (ConflictPolicy)conflict, ringVersion) { IsNewWrite = true };
             if (replicas.Find(range) is { } replica) merges.Add(replica.MergeAsync(command));
             else merges.Add(peers.Grains.Replica<IKeyRangeGrain>(range, peers.Node).MergeAsync(command).AsTask());
         }
@@ -32,10 +37,17 @@ internal sealed class BatchReceiver(OwnReplicas replicas, Peers peers)
         var answers = new List<byte>();
         for (var rest = batch.Value.AsSpan(); !rest.IsEmpty;)
         {
-            var (range, ringVersion, digest, key) = CallHead.Read(ref rest);
+            var (range, ringVersion, digest, key) = ReadHead(ref rest);
             answers.Add((byte?)replicas.Find(range)?.Reads.TryAnswerSame(key, ringVersion, digest)?.Status ?? SendAlone);
         }
 
         return new(new CallBatch([.. answers]));
     }
+
+    /// <summary>Each call begins with three varints, then bucket and key, each behind its length.</summary>
+    private static (int Range, long RingVersion, uint Argument, ObjectKey Key) ReadHead(ref ReadOnlySpan<byte> bytes) =>
+        Varint.TryRead(ref bytes, out var range) && Varint.TryRead(ref bytes, out var ring) && Varint.TryRead(ref bytes, out var argument)
+        && Varint.TryReadBytes(ref bytes, out var bucket) && Varint.TryReadBytes(ref bytes, out var key)
+            ? ((int)range, (long)ring, (uint)argument, new ObjectKey(Encoding.UTF8.GetString(bucket), Encoding.UTF8.GetString(key)))
+            : throw new FormatException("A call in a batch is damaged.");
 }

@@ -22,4 +22,7 @@ internal static partial class CoordinationLog
 
     [LoggerMessage(1007, LogLevel.Warning, "The properties of bucket {Bucket} cannot be read from a quorum: those that the reachable nodes know are in force (given to it: {IsWritten})")]
     public static partial void BucketTakenFromOthers(this ILogger logger, string bucket, bool isWritten);
+
+    [LoggerMessage(1008, LogLevel.Debug, "A message did not reach node {Node}: {Reason}")]
+    public static partial void NodeNotReached(this ILogger logger, string node, string reason);
 }

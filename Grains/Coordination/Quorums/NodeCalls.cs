@@ -1,5 +1,4 @@
 using OrleansKv.Configuration;
-using OrleansKv.Coordination.Batches;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.Coordination;
@@ -24,10 +23,6 @@ internal sealed class NodeCalls(CoordinationOptions options, long stoodInForAt =
     /// are forgotten, without a bound. At the bound the node is not asked, as if it were down; a few calls may begin beyond it.
     /// </summary>
     public WorkUnderWay Unanswered { get; } = new(options.MaxUnansweredCalls, options.MaxRequestBytesInFlight);
-
-    public CallBatcher<WriteStatus> Merges { get; } = new();
-
-    public CallBatcher<ReadReply> Reads { get; } = new();
 
     /// <summary>The latency of answers with small values or none, or of those with large ones.</summary>
     public ReadLatency Latency(bool isLarge) => isLarge ? _large : _small;

@@ -9,6 +9,14 @@ internal static class NodeQuestions
     public static T Replica<T>(this IGrainFactory grains, int range, string node) where T : IGrainWithStringKey =>
         grains.GetGrain<IKeyRangeGrain>(new KeyRangeId(range, node).ToString()).AsReference<T>();
 
+    /// <summary>This node's replica of a range, activated if need be.</summary>
+    public static async ValueTask<Replica> OpenOwnAsync(this Peers peers, int range)
+    {
+        if (peers.OwnReplicas.Find(range) is { } replica) return replica;
+        await peers.Grains.Replica<IKeyRangeGrain>(range, peers.Node).CompareBatchAsync(new CallBatch([]));
+        return peers.OwnReplicas.Find(range)!;
+    }
+
     /// <summary>
     /// Asks nodes at once, each for so long. Returns the answers by node: who is away, fails or is late has none. For the turns of a grain.
     /// </summary>

@@ -1,6 +1,6 @@
-using OrleansKv.Coordination.Batches;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
@@ -16,7 +16,7 @@ internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
     /// <summary>A read asks all replicas if its number, spread over 32 bits, is below this: one read in 32.</summary>
     private const uint AllBelow = 1u << 27;
 
-    /// <summary>One read in 256, while <see cref="BusyFrom"/> requests or more are running: such a read cannot join a batch.</summary>
+    /// <summary>One read in 256, while <see cref="BusyFrom"/> requests or more are running: such a read costs more.</summary>
     private const uint AllBelowWhenBusy = 1u << 24;
     internal const int BusyFrom = 8;
 
@@ -30,7 +30,7 @@ internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
     {
         var needed = target.R;
         var turn = reader.NextRead();
-        var allBelow = reader.Batches.RunningRequests >= BusyFrom ? AllBelowWhenBusy : AllBelow;
+        var allBelow = reader.Calls.RunningRequests >= BusyFrom ? AllBelowWhenBusy : AllBelow;
         // Spread by the golden ratio, so that it is not always the same keys of a client that reads some in turn.
         if (needed.IsLocal || turn * 2_654_435_769 < allBelow) return null;
         var table = _peers.Replicas;
@@ -126,7 +126,7 @@ internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
         var others = homes.Length - chosen.Count;
         // A read that joins a batch costs no message.
         for (var i = 0; i < homes.Length; i++)
-            if (i != own && homes[i].Calls.Reads.IsGathering) turn = (uint)(own >= 0 && i > own ? i - 1 : i);
+            if (i != own && reader.Calls.IsGathering(homes[i])) turn = (uint)(own >= 0 && i > own ? i - 1 : i);
         foreach (var isSlow in (ReadOnlySpan<bool>)[false, true])
         {
             for (var i = 0; i < others && chosen.Count < count; i++)
@@ -147,10 +147,7 @@ internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
         home.Calls.Unanswered.Begin(0);
         try
         {
-            var reply = known is { } digest
-                ? await home.Calls.Reads.SendAsync(
-                    new BatchedRead(home.Grain, new(home.Range, ringVersion, digest, target.Key)), reader.Batches)
-                : await home.ReadAsync(target.Key, ringVersion);
+            var reply = await reader.Calls.ReadAsync(home, target.Key, ringVersion, known);
             home.Calls.Latency(reply.Set?.ValueBytes() >= _peers.Options.DigestReadFromBytes).Record(_peers.Time.GetElapsedTime(started));
             return reply;
         }

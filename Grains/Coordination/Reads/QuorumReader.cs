@@ -1,10 +1,9 @@
-using OrleansKv.Coordination.Batches;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
 
 /// <summary>Runs a node's quorum reads, and keeps what one read learns for the next.</summary>
-internal sealed record QuorumReader(Peers Peers, ReadRepair Repair, BatchPace Batches)
+internal sealed record QuorumReader(Peers Peers, ReadRepair Repair, ReplicaCalls Calls)
 {
     private uint _reads;
 

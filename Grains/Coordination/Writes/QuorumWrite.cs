@@ -1,4 +1,3 @@
-using OrleansKv.Coordination.Batches;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
@@ -81,7 +80,7 @@ internal sealed class QuorumWrite
             {
                 _late?.Add(reply, isKept: true);
                 _minted = reply;
-                if (_policy.AwaitsMinter) _quorum.Awaited = i;
+                if (_policy.AwaitsMinter || _intent.Precondition is not null) _quorum.Awaited = i;
                 Spread(i, reply);
                 if (storing is not null) _ = AwaitStoreAsync(i, storing, content.Value.Length);
             }
@@ -106,11 +105,12 @@ internal sealed class QuorumWrite
     /// <summary>What the request needs in any kind of bucket.</summary>
     private Minter MinterOfRequest()
     {
-        // One replica puts conditional writes in order.
-        if (_intent.Precondition is not null) return Minter.FirstOfAllZones;
         // Without quorums that intersect, a condition's read could miss what another replica has minted.
         var intersects = !_target.W.IsLocal && QuorumArithmetic.Intersect(_target.R.Count, _target.W.Count, _target.Bucket.N);
-        return intersects && HasRoomFor(_homes) ? Minter.Nearest : Minter.FirstDurably;
+        var mayTellEarly = intersects && HasRoomFor(_homes);
+        // One replica puts conditional writes in order.
+        if (_intent.Precondition is not null) return mayTellEarly ? Minter.First : Minter.FirstOfAllZones;
+        return mayTellEarly ? Minter.Nearest : Minter.FirstDurably;
     }
 
     /// <summary>Whether the key's version vector has room for so many minters.</summary>
@@ -184,7 +184,7 @@ internal sealed class QuorumWrite
     }
 
     /// <summary>
-    /// Asks one replica to mint the dot; null when it did not answer in time or failed, which the quorum then says. This node's own may tell of the
+    /// Asks one replica to mint the dot; null when it did not answer in time or failed, which the quorum then says. It may tell of the
     /// version while it still stores it: the others then store it at the same time.
     /// </summary>
     private async Task<(WriteReply? Reply, Task<WriteReply>? Storing)> MintAsync(
@@ -198,8 +198,7 @@ internal sealed class QuorumWrite
         try
         {
             var early = storesFirst ? null : new TaskCompletionSource<WriteReply>();
-            call = target.Own?.MintAsync(command, _policy.IsOperation, early)
-                ?? (_policy.IsOperation ? target.Grain.ApplyAsync(command) : target.Grain.WriteAsync(command)).AsTask();
+            call = _writer.Calls.MintAsync(target, command, _policy.IsOperation, early);
             await (early is null ? (Task)call : Task.WhenAny(early.Task, call)).WaitAsync(wait, _peers.Time);
             isStoring = !call.IsCompleted;
             if (isStoring) return (await early!.Task, call);
@@ -279,9 +278,7 @@ internal sealed class QuorumWrite
         target.Calls.Unanswered.Begin(_bytes);
         try
         {
-            call = standIn is null && target.Node != _peers.Node
-                ? target.Calls.Merges.SendAsync(new BatchedMerge(target.Grain, _range, _merge!), _writer.Batches)
-                : target.Grain.MergeAsync(_merge! with { StandIn = standIn }).AsTask();
+            call = _writer.Calls.MergeAsync(target, standIn is null ? _merge! : _merge! with { StandIn = standIn });
             status = await (isLate ? call.WaitAsync(Waits.Replica(_peers, _target.Deadline), _peers.Time) : call);
         }
         catch (Exception exception)

@@ -1,4 +1,3 @@
-using OrleansKv.Coordination.Batches;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
@@ -19,7 +18,7 @@ internal readonly record struct WriteOutcome(
     RequestError? Error, VersionSet? Set = null, Dot Dot = default, bool LacksDelete = false, WriteStatus? Refusal = null);
 
 /// <summary>Runs a node's quorum writes.</summary>
-internal sealed record QuorumWriter(Peers Peers, ReadRepair Repair, BatchPace Batches, VersioningOptions Versioning)
+internal sealed record QuorumWriter(Peers Peers, ReadRepair Repair, ReplicaCalls Calls, VersioningOptions Versioning)
 {
     /// <summary>Writes by the given policy, or by that of the bucket's conflict rule, and waits for the quorum.</summary>
     public Task<WriteOutcome> WriteAsync(DataTarget target, WriteIntent intent, WritePolicy? policy = null) =>

@@ -140,14 +140,25 @@ public sealed class MessageContract
         CheckAlias(type);
         if (type.IsEnum)
             return;
+        // An abstract type without fields is a choice among the messages that derive from it.
+        if (IsChoice(type))
+        {
+            foreach (var choice in ChoicesOf(type)) CheckType(name, choice);
+            return;
+        }
         if (!type.IsSealed)
             Report(name, "is not sealed");
         if (type.GetCustomAttribute<ImmutableAttribute>(inherit: false) is null)
             Report(name, "has no [Immutable]");
-        if (!type.IsValueType && type.BaseType != typeof(object))
+        if (!type.IsValueType && type.BaseType != typeof(object) && !IsChoice(type.BaseType))
             Report(name, $"derives from {type.BaseType}");
         CheckMembers(type, name);
     }
+
+    private static bool IsChoice(Type? type) => type is { IsClass: true, IsAbstract: true, IsPublic: false, IsNested: false }
+        && type.GetFields(Declared).Length == 0;
+
+    private static IEnumerable<Type> ChoicesOf(Type type) => type.Assembly.GetTypes().Where(other => other.BaseType == type);
 
     private void CheckMembers(Type type, string name)
     {
@@ -185,7 +196,8 @@ public sealed class MessageContract
 
     private static bool HasBytes(Type type, HashSet<Type> visited) =>
         type == typeof(byte[]) || (!IsFrameworks(type) && visited.Add(type)
-            && type.GetFields(Declared).SelectMany(static field => ItemsOf(field.FieldType)).Any(item => HasBytes(item, visited)));
+            && type.GetFields(Declared).SelectMany(static field => ItemsOf(field.FieldType)).Concat(ChoicesOf(type))
+                .Any(item => HasBytes(item, visited)));
 
     private void Report(string where, string what) => _violations.Add($"{where}: {what}");
 }

@@ -21,6 +21,7 @@ public sealed class MessageSizeTests
     private static readonly object[] Messages =
     [
         new BackupRecords(Content.Value),
+        new LinkBatch("node-1", [new Envelope(1, new MergeCall(0, new(Key, Set, ConflictPolicy.Siblings, 1)))]),
         new CallBatch(Content.Value),
         new PutRequest(Key, Content.Value, "text/plain", null, null, null, null),
         new GetResult(null, Set.Siblings, null, null),
@@ -58,6 +59,7 @@ public sealed class MessageSizeTests
     {
         BackupRecords records => records.Value,
         CallBatch batch => batch.Value,
+        LinkBatch { Messages: [{ Message: MergeCall call }] } => ValueIn(call.Command),
         PutRequest put => put.Value,
         GetResult get => get.Siblings[0].Content.Value,
         WriteCommand write => write.Content.Value,

@@ -4,7 +4,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
-using OrleansKv.Coordination.Batches;
 using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
 using OrleansKv.Membership;
@@ -41,7 +40,7 @@ internal sealed class TestReplica : IReplicaExchangeGrain
             .AddSingleton(new ValueMerges([], fakes.Options.MaxValueBytes, NullLogger<ValueMerges>.Instance))
             .AddSingleton(new DataTypeOptions())
             .AddSingleton(options ?? new AntiEntropyOptions())
-            .AddSingleton(new NodeLinks(coordination, new ReadyWork(TaskScheduler.Default), new Random(1), NullLogger<NodeLinks>.Instance))
+            .AddSingleton(new ConsensusCalls(coordination, fakes.Links, NullLogger<ConsensusCalls>.Instance))
             .AddSingleton(new AnswerPages(new DataTypeOptions(), time))
             .AddSingleton<Registers>()
             .BuildServiceProvider();

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using OrleansKv.Cluster;
 using OrleansKv.Configuration;
-using OrleansKv.Coordination.Batches;
 using OrleansKv.Hosting;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
@@ -16,14 +15,14 @@ public sealed class CallsBetweenNodesTests : IAsyncLifetime
     private const string Entry = "Silo_0";
     private const string Other = "Silo_1";
     private const string Merge = nameof(IKeyRangeGrain.MergeAsync);
-    private const string MergeBatch = nameof(IKeyRangeGrain.MergeBatchAsync);
     private const byte Alone = IKeyRangeGrain.SendAlone;
     private static readonly ObjectKey[] Keys = [.. Enumerable.Range(0, 20).Select(static i => new ObjectKey("b", $"key-{i}"))];
 
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("calls-");
     private readonly ConcurrentQueue<string> _calls = [];
     private KvTestCluster _kv = null!;
-    private volatile bool _failsBatches;
+    private volatile bool _areOlder;
+    private volatile bool _hasUsedLinks;
 
     public async Task InitializeAsync()
     {
@@ -62,42 +61,41 @@ public sealed class CallsBetweenNodesTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_busy_node_sends_batches_and_does_without_where_the_others_do_not_know_them(bool failsBatches)
+    public async Task A_busy_node_sends_batches_and_does_without_where_the_others_run_an_earlier_release(bool areOlder)
     {
-        _failsBatches = failsBatches;
+        _areOlder = areOlder;
         _kv.ServiceOf<WorkUnderWay>(Entry).Begin(0);
         var written = await Task.WhenAll(Keys.Select(key => _kv.PutAsync(key, key.Key, w: 3)));
         Assert.All(written, static result => Assert.Null(result.Error));
-        Assert.Contains(MergeBatch, _calls);
-        if (failsBatches) Assert.Equal(2 * Keys.Length, _calls.Count(static call => call == Merge));
         await Eventually.TrueAsync(
             async () =>
             {
                 foreach (var key in Keys) Assert.Equal([key.Key], await _kv.ValuesAsync(key));
-                return _calls.Contains(nameof(IKeyRangeGrain.CompareBatchAsync));
+                return _hasUsedLinks != areOlder;
             },
-            "reads compare digests in a batch");
+            "links are used just where the others have them");
     }
 
     [Fact]
-    public async Task Each_call_of_a_batch_is_answered_by_the_replica_of_its_own_range()
+    public async Task Each_call_of_an_earlier_releases_batch_is_answered_by_the_replica_of_its_own_range()
     {
         var (first, set) = (ReplicaOf(Keys[0]), FakeReplicas.Minted("elsewhere", 1, "v"));
         // Every other one goes by a ring that is too old.
-        var merges = Keys.Select((key, i) => new BatchedMerge(first, RangeOf(key), new(key, set, ConflictPolicy.Siblings, i % 2)));
+        var merges = Keys.SelectMany((key, i) => ReleasedBatches.Merge(RangeOf(key), new(key, set, ConflictPolicy.Siblings, i % 2)));
         Assert.Equal(
             Keys.Select(static (_, i) => (byte)(i % 2 == 1 ? WriteStatus.Stored : WriteStatus.StaleRing)),
-            (await first.MergeBatchAsync(BatchOf(merges))).Value.ToArray());
+            (await first.MergeBatchAsync(new CallBatch([.. merges]))).Value.ToArray());
         for (var i = 0; i < Keys.Length; i++)
             Assert.Equal(i % 2 == 1 ? ReadStatus.Found : ReadStatus.Missing, (await ReplicaOf(Keys[i]).ReadAsync(Keys[i], 1)).Status);
 
-        var same = new CallHead(RangeOf(Keys[1]), 1, RecordCodec.DigestOf(RangeOf(Keys[1]), Keys[1], set), Keys[1]);
-        CallHead[] reads = [same with { Argument = same.Argument ^ 2 }, same, same with { RingVersion = 0 }, same with { Key = Keys[2] }];
-        var answers = await first.CompareBatchAsync(BatchOf(reads.Select(head => new BatchedRead(first, head))));
+        var (range, digest) = (RangeOf(Keys[1]), RecordCodec.DigestOf(RangeOf(Keys[1]), Keys[1], set));
+        var answers = await first.CompareBatchAsync(new CallBatch(
+        [
+            .. ReleasedBatches.Head(range, 1, digest ^ 2, Keys[1]), .. ReleasedBatches.Head(range, 1, digest, Keys[1]),
+            .. ReleasedBatches.Head(range, 0, digest, Keys[1]), .. ReleasedBatches.Head(range, 1, digest, Keys[2]),
+        ]));
         Assert.Equal([Alone, (byte)ReadStatus.Same, Alone, Alone], answers.Value.ToArray());
     }
-
-    private static CallBatch BatchOf<TAnswer>(IEnumerable<BatchedCall<TAnswer>> calls) => CallBatcher<TAnswer>.Write([.. calls]);
 
     private int RangeOf(ObjectKey key) => KeySpace.RangeOf(key.Bucket, key.Key, _kv.Service<CurrentRing>().Snapshot.KeyRanges);
 
@@ -118,13 +116,14 @@ public sealed class CallsBetweenNodesTests : IAsyncLifetime
         return [.. _calls];
     }
 
-    private Task CountAsync(IOutgoingGrainCallContext context)
+    private async Task CountAsync(IOutgoingGrainCallContext context)
     {
-        if (context.InterfaceMethod.DeclaringType != typeof(IKeyRangeGrain)) return context.Invoke();
-        var argument = context.Request.GetArgument(0);
+        _hasUsedLinks |= context.InterfaceMethod.DeclaringType == typeof(ILinkGrain);
         // The properties of buckets are read from replicas too, now and then.
-        var isOfRequest = argument is CallBatch or ObjectKey { Bucket: "b" } or MergeCommand { Key.Bucket: "b" } or WriteCommand;
+        var isOfRequest = context.InterfaceMethod.DeclaringType == typeof(IKeyRangeGrain)
+            && context.Request.GetArgument(0) is ObjectKey { Bucket: "b" } or MergeCommand { Key.Bucket: "b" } or WriteCommand;
         if (isOfRequest && KeyRangeId.Parse(context.TargetId.Key.ToString()!).Node != Entry) _calls.Enqueue(context.MethodName);
-        return _failsBatches && argument is CallBatch ? throw new NotSupportedException("The method is unknown.") : context.Invoke();
+        await context.Invoke();
+        if (_areOlder && context.Result is NodeIntroduction said) context.Result = said with { KnowsConsensus = false };
     }
 }

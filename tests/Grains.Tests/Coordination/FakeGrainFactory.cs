@@ -15,6 +15,8 @@ public class FakeGrainFactory : DispatchProxy
     /// <summary>The nodes whose ring grain somebody wanted to call.</summary>
     internal List<string> Called { get; } = [];
 
+    internal ILinkGrain? Link { get; set; }
+
     internal static IGrainFactory Create(Dictionary<string, FakeReplica> replicas)
     {
         var factory = Create<IGrainFactory, FakeGrainFactory>();
@@ -25,7 +27,8 @@ public class FakeGrainFactory : DispatchProxy
     protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
     {
         if (args is not [string key, ..]) throw new NotSupportedException(targetMethod?.Name);
-        if (targetMethod!.ReturnType != typeof(IRingGrain)) return _replicas[KeyRangeId.Parse(key).Node];
+        if (targetMethod!.ReturnType == typeof(ILinkGrain)) return Link;
+        if (targetMethod.ReturnType != typeof(IRingGrain)) return _replicas[KeyRangeId.Parse(key).Node];
         Called.Add(key);
         throw new NotSupportedException("There are no ring grains.");
     }

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Configuration;
-using OrleansKv.Coordination.Batches;
 using OrleansKv.Membership;
 using OrleansKv.Pacing;
 using OrleansKv.Replicas;
@@ -40,8 +39,9 @@ internal sealed class FakeReplicas
         Homes = [.. order.Select(name => _replicas[name])];
         var own = new OwnZone(new RingMember(coordinator < 0 ? "elsewhere" : order[coordinator]));
         Services = new Peers(ring, new ActiveNodes(Membership), new FakeMemberStates(Suspected), own, new(), grains, Options, Time);
-        Reader = new QuorumReader(Services, ReadRepairs(), new BatchPace(Requests, new ReadyWork(Work), Options, Time, Process));
-        Writer = new QuorumWriter(Services, Reader.Repair, Reader.Batches, new VersioningOptions());
+        Links = new NodeLinks(Services, new ReadyWork(Work), new Random(1), NullLogger<NodeLinks>.Instance);
+        Reader = new QuorumReader(Services, ReadRepairs(), new ReplicaCalls(Requests, Links, Process));
+        Writer = new QuorumWriter(Services, Reader.Repair, Reader.Calls, new VersioningOptions());
         Catalog = new BucketCatalog(Options, Time);
         if (justStarted) return;
         foreach (var home in Homes) _ = Services.MayLag(Services.Replicas.Fallback(0, home.Node));
@@ -64,6 +64,8 @@ internal sealed class FakeReplicas
     public ProcessLoad Process { get; } = new();
 
     public Peers Services { get; }
+
+    public NodeLinks Links { get; }
 
     public QuorumReader Reader { get; }
 

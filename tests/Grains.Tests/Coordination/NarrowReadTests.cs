@@ -1,4 +1,3 @@
-using OrleansKv.Coordination.Batches;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
@@ -42,8 +41,7 @@ public sealed class NarrowReadTests
     {
         _replicas.Requests.Begin(0);
         _replicas.Requests.Begin(0);
-        var replica = _replicas.Services.Replicas.Fallback(0, _replicas.Homes[waiting].Node);
-        _ = replica.Calls.Reads.SendAsync(new BatchedRead(replica.Grain, new CallHead(0, 1, 0, new("b", "k"))), _replicas.Reader.Batches);
+        _replicas.Links.To(_replicas.Homes[waiting].Node).Post(0, CallFailed.TimedOut);
         for (var i = 0; i < 6; i++) _ = Read();
         Assert.Equal((6, 0), (Asked()[waiting], Asked()[3 - waiting]));
     }

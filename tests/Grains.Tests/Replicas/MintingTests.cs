@@ -1,6 +1,5 @@
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
-using OrleansKv.Coordination.Batches;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
@@ -166,7 +165,7 @@ public sealed class MintingTests : IAsyncLifetime
         var replica = kv.Service<IGrainFactory>().GetGrain<IKeyRangeGrain>("0@Silo_0");
         var bad = new MergeCommand(key, FakeReplicas.Minted("elsewhere", 1, "v"), ConflictPolicy.Siblings, 1);
         var good = bad with { Key = key with { Key = "other" } };
-        var batch = CallBatcher<WriteStatus>.Write([new BatchedMerge(replica, 0, bad), new BatchedMerge(replica, 0, good)]);
+        var batch = new CallBatch([.. ReleasedBatches.Merge(0, bad), .. ReleasedBatches.Merge(0, good)]);
         var answers = await replica.MergeBatchAsync(batch);
         Assert.Equal([IKeyRangeGrain.SendAlone, (byte)WriteStatus.Stored], answers.Value.ToArray());
         gate.TrySetResult();

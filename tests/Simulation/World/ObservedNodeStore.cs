@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using OrleansKv.Replicas;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Storage;
@@ -14,6 +15,8 @@ internal sealed class ObservedNodeStore : INodeStore
 {
     /// <summary>Under which a client's request carries the number of its operation through the cluster.</summary>
     public const string OperationEntry = "simulation.operation";
+
+    private static readonly ConditionalWeakTable<WriteCommand, Dictionary<string, object>?> Contexts = [];
 
     private readonly INodeStore _store;
     private readonly Func<IRangeStore, ObservedRange> _observe;
@@ -33,6 +36,10 @@ internal sealed class ObservedNodeStore : INodeStore
     public bool BeginsEpochAfterCrash => _store.BeginsEpochAfterCrash;
 
     public IReadOnlyCollection<string> Losses => _store.Losses;
+
+    public static void Sends(WriteCommand command) => Contexts.AddOrUpdate(command, RequestContext.Values);
+
+    public static void Receives(WriteCommand command) => RequestContext.Values = Contexts.TryGetValue(command, out var sent) ? sent : null;
 
     /// <summary>The states of grains are not observed: no client wrote them.</summary>
     public async ValueTask<IRangeStore> OpenRangeAsync(int range, CancellationToken cancellationToken)

@@ -3,7 +3,6 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;
 using OrleansKv.Coordination;
-using OrleansKv.Coordination.Batches;
 using OrleansKv.DataTypes;
 using OrleansKv.Hosting;
 using OrleansKv.Listing;

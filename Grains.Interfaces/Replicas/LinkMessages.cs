@@ -1,0 +1,84 @@
+using System.Collections.Immutable;
+using Orleans.Concurrency;
+using OrleansKv.Consensus;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Replicas;
+
+/// <summary>Receives batches of calls for a node's replicas, and of replies to its own calls. Key: the node's name; pinned to it.</summary>
+[Alias("kv.ILinkGrain")]
+internal interface ILinkGrain : IGrainWithStringKey
+{
+    /// <summary>One way: each reply returns in a later batch, so that a slow key delays no other.</summary>
+    [Alias("Deliver"), OneWay]
+    ValueTask DeliverAsync(LinkBatch batch);
+
+    /// <summary>Shows that messages pass in both directions.</summary>
+    [Alias("Ping"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
+    ValueTask PingAsync();
+}
+
+/// <summary>All that one node had ready for another.</summary>
+[GenerateSerializer, Immutable, Alias("kv.LinkBatch")]
+internal sealed record LinkBatch([property: Id(0)] string From, [property: Id(1)] ImmutableArray<Envelope> Messages);
+
+/// <summary>A call, or a reply to the call with the same id.</summary>
+[GenerateSerializer, Immutable, Alias("kv.Envelope")]
+internal readonly record struct Envelope([property: Id(0)] long Id, [property: Id(1)] LinkMessage Message);
+
+[GenerateSerializer, Immutable, Alias("kv.LinkMessage")]
+internal abstract record LinkMessage
+{
+    /// <summary>The bytes of the values in it.</summary>
+    public virtual long Bytes() => 0;
+
+    protected static long BytesOf(VersionSet? set) =>
+        set?.Siblings.Aggregate(0L, static (sum, each) => sum + each.Content.Value.Length) ?? 0;
+}
+
+/// <summary>As <see cref="IKeyRangeGrain.ReadAsync"/>, or with a digest as <see cref="IKeyRangeGrain.ReadUnlessAsync"/>.</summary>
+[GenerateSerializer, Immutable, Alias("kv.ReadCall")]
+internal sealed record ReadCall(
+    [property: Id(0)] int Range, [property: Id(1)] long RingVersion, [property: Id(2)] ObjectKey Key, [property: Id(3)] uint? Digest)
+    : LinkMessage;
+
+[GenerateSerializer, Immutable, Alias("kv.ReadDone")]
+internal sealed record ReadDone([property: Id(0)] ReadReply Reply) : LinkMessage
+{
+    public override long Bytes() => BytesOf(Reply.Set);
+}
+
+[GenerateSerializer, Immutable, Alias("kv.MergeCall")]
+internal sealed record MergeCall([property: Id(0)] int Range, [property: Id(1)] MergeCommand Command) : LinkMessage
+{
+    public override long Bytes() => BytesOf(Command.Set);
+}
+
+[GenerateSerializer, Immutable, Alias("kv.MergeDone")]
+internal sealed record MergeDone([property: Id(0)] WriteStatus Status) : LinkMessage;
+
+/// <summary>A write for its minter. If it tells early, it replies twice: when the version is made, and when it is durable.</summary>
+[GenerateSerializer, Immutable, Alias("kv.MintCall")]
+internal sealed record MintCall(
+    [property: Id(0)] int Range,
+    [property: Id(1)] WriteCommand Command,
+    [property: Id(2)] bool IsOperation,
+    [property: Id(3)] bool TellsEarly) : LinkMessage
+{
+    public override long Bytes() => Command.Content.Value.Length + BytesOf(Command.Known);
+}
+
+/// <summary>The minter's reply. The new version lacks its value if that is the one which the caller has sent.</summary>
+[GenerateSerializer, Immutable, Alias("kv.MintDone")]
+internal sealed record MintDone([property: Id(0)] WriteReply Reply, [property: Id(1)] bool LacksValue, [property: Id(2)] bool IsEarly)
+    : LinkMessage
+{
+    public override long Bytes() => BytesOf(Reply.Set);
+}
+
+/// <summary>The replica has thrown, or its node has not replied. The call may have been carried out.</summary>
+[GenerateSerializer, Immutable, Alias("kv.CallFailed")]
+internal sealed record CallFailed([property: Id(0)] string Reason) : LinkMessage
+{
+    public static CallFailed TimedOut { get; } = new("The node did not reply in time.");
+}

@@ -1,0 +1,52 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
+using OrleansKv.Coordination;
+using OrleansKv.Membership;
+using OrleansKv.Replicas;
+using OrleansKv.Storage;
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.Consensus;
+
+/// <summary>Carries the requests and replies of consensus, to other nodes and to this node's replicas. Safe on any thread.</summary>
+internal sealed class ConsensusCalls(Peers peers, NodeLinks links, ILogger<ConsensusCalls> logger)
+{
+    private static readonly ConsensusReply Silent = new(ConsensusStatus.Silent), Down = new(ConsensusStatus.Down);
+
+    private readonly ConcurrentDictionary<int, RangeConsensus> _ranges = new();
+
+    public void Add(int range, RangeConsensus consensus) => _ranges[range] = consensus;
+
+    public long NextRandom() => links.NextRandom();
+
+    public bool IsUp(string node) => node == peers.Node || links.To(node).IsUp();
+
+    /// <summary>Never fails: trouble is a status.</summary>
+    public ValueTask<ConsensusReply> CallAsync(string node, ConsensusRequest request, TimeSpan wait)
+    {
+        if (node != peers.Node) return SendAsync(links.To(node), request, wait);
+        var serving = ServeAsync(request);
+        return serving.IsCompleted ? serving : WaitAsync(serving.AsTask(), wait);
+    }
+
+    private static async ValueTask<ConsensusReply> SendAsync(NodeLink link, ConsensusRequest request, TimeSpan wait) =>
+        link.IsUp() ? await link.CallAsync(request, wait) as ConsensusReply ?? Silent : Down;
+
+    private async ValueTask<ConsensusReply> WaitAsync(Task<ConsensusReply> serving, TimeSpan wait) =>
+        await Waits.EndsWithinAsync(serving, wait, peers.Time) ? await serving : Silent;
+
+    public async ValueTask<ConsensusReply> ServeAsync(ConsensusRequest request)
+    {
+        try
+        {
+            await peers.OpenOwnAsync(request.Range);
+            return await _ranges[request.Range].ServeAsync(request);
+        }
+        catch (Exception exception)
+        {
+            logger.StepFailed(request.Step, request.Range, exception.Reason());
+            // Only a proposer may have done something that its caller must allow for.
+            return request.Step == ConsensusStep.Propose ? Silent : new ConsensusReply(ConsensusStatus.StoreFailed);
+        }
+    }
+}

@@ -1,0 +1,203 @@
+using Microsoft.Extensions.Logging;
+using OrleansKv.DataTypes;
+using OrleansKv.Membership;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.Coordination;
+
+/// <summary>
+/// The way to one other node. Messages that are ready together share a batch. If replies stop, a ping decides whether the node is down.
+/// That takes about a second, where gossip takes several. Safe on any thread.
+/// </summary>
+internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork work, ILogger logger)
+{
+    internal const int MaxBatchBytes = 256 * 1024;
+    internal const int BytesPerMessage = 256;
+
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PingInterval = TimeSpan.FromMilliseconds(200);
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<long, Call> _calls = [];
+    private long _lastId = firstId;
+    private List<Envelope>? _open;
+    private long _openBytes;
+    private bool _isWatching;
+    private bool _isPinging;
+
+    /// <summary>Why the node counts as down; null while it does not.</summary>
+    private CallFailed? _failure;
+
+    /// <summary>The silo that has said whether its release has links, and what it said.</summary>
+    private (SiloAddress? Silo, bool HasLinks) _release;
+    private TimeSpan _askAgainAt;
+
+    /// <summary>When the last reply came, or the last ping ended.</summary>
+    private TimeSpan? _knownAt;
+
+    public bool IsGathering => Volatile.Read(ref _open) is not null;
+
+    private ILinkGrain Grain => field ??= peers.Grains.GetGrain<ILinkGrain>(node);
+
+    private TimeSpan Now => peers.Time.GetElapsedTime(0);
+
+    public bool IsUp()
+    {
+        if (!peers.Nodes.IsActive(node)) return false;
+        lock (_lock)
+        {
+            // After an idle time, gossip knows better.
+            if (!_isPinging && !(Now - _knownAt < 2 * peers.Options.ReplicaTimeout))
+                _failure = peers.Nodes.IsSilent(node) ? CallFailed.TimedOut : null;
+            if (_failure is null) return true;
+        }
+        _ = PingAsync();
+        return false;
+    }
+
+    /// <summary>True if the node is up, and its present process has said that it has links. It is asked on first use.</summary>
+    public bool IsProven()
+    {
+        if (peers.Nodes.AddressOf(node) is not { } silo) return false;
+        bool isKnown;
+        lock (_lock)
+        {
+            isKnown = silo.Equals(_release.Silo);
+            if (isKnown ? !_release.HasLinks : Now < _askAgainAt) return false;
+            if (!isKnown) _askAgainAt = Now + peers.Options.ReplicaTimeout;
+        }
+        if (!isKnown) _ = AskReleaseAsync(silo);
+        return isKnown && IsUp();
+    }
+
+    /// <summary>Returns the reply, or a <see cref="CallFailed"/>.</summary>
+    public Task<LinkMessage> CallAsync(LinkMessage request, TimeSpan wait, Action<MintDone>? onEarly = null)
+    {
+        var call = new Call(Interlocked.Increment(ref _lastId), Now, wait, onEarly);
+        bool wasWatching;
+        lock (_lock)
+        {
+            _calls.Add(call.Id, call);
+            (wasWatching, _isWatching) = (_isWatching, true);
+        }
+        Post(call.Id, request);
+        if (!wasWatching) _ = WatchAsync();
+        return call.Task;
+    }
+
+    public void Complete(long id, LinkMessage reply)
+    {
+        var early = reply is MintDone { IsEarly: true } minted ? minted : null;
+        Call? call;
+        lock (_lock)
+        {
+            if (!(early is null ? _calls.Remove(id, out call) : _calls.TryGetValue(id, out call))) return;
+            (_knownAt, _failure) = (Now, null);
+        }
+        if (early is null) call!.SetResult(reply);
+        else call!.OnEarly!(early);
+    }
+
+    public void Post(long id, LinkMessage message)
+    {
+        var bytes = BytesPerMessage + message.Bytes();
+        List<Envelope>? begun = null;
+        lock (_lock)
+        {
+            if (_open is null || _openBytes + bytes > MaxBatchBytes) (_open, _openBytes) = (begun = [], 0);
+            _openBytes += bytes;
+            _open.Add(new Envelope(id, message));
+        }
+        if (begun is not null) _ = SendAsync(begun);
+    }
+
+    private async Task SendAsync(List<Envelope> batch)
+    {
+        await work.YieldAsync();
+        lock (_lock)
+        {
+            if (_open == batch) _open = null;
+        }
+        try
+        {
+            if (peers.Nodes.IsActive(node)) await Grain.DeliverAsync(new LinkBatch(peers.Node, [.. batch]));
+        }
+        catch (Exception exception)
+        {
+            // Like a batch that is lost on its way: its calls time out.
+            logger.NodeNotReached(node, exception.Reason());
+        }
+    }
+
+    /// <summary>
+    /// One timer for all calls, while there are any. It also ends the calls that went to a process which has been replaced.
+    /// </summary>
+    private async Task WatchAsync()
+    {
+        for (var (isWatching, silo) = (true, peers.Nodes.AddressOf(node)); isWatching;)
+        {
+            await Task.Delay(Tick, peers.Time);
+            var (now, before) = (Now, silo);
+            var isReplaced = !Equals(silo = peers.Nodes.AddressOf(node), before);
+            List<Call> ended;
+            CallFailed? failure;
+            bool isSlow;
+            lock (_lock)
+            {
+                isSlow = _calls.Values.Any(call => now - call.Sent >= PingInterval);
+                failure = isReplaced ? new CallFailed("The node's process has ended.") : _failure;
+                ended = [.. _calls.Values.Where(call => call.EndsWith(failure) || now - call.Sent >= call.Wait)];
+                foreach (var call in ended) _calls.Remove(call.Id);
+                isWatching = _isWatching = _calls.Count > 0;
+            }
+            if (isSlow) _ = PingAsync();
+            foreach (var call in ended) call.SetResult(failure ?? CallFailed.TimedOut);
+        }
+    }
+
+    private async Task PingAsync()
+    {
+        var began = Now;
+        lock (_lock)
+        {
+            if (_isPinging || began - _knownAt < PingInterval) return;
+            _isPinging = true;
+        }
+        CallFailed? failure = null;
+        try
+        {
+            await Grain.PingAsync().AsTask().WaitAsync(peers.Options.ReplicaTimeout, peers.Time);
+        }
+        catch (Exception exception)
+        {
+            failure = exception is TimeoutException ? CallFailed.TimedOut : new CallFailed(exception.Reason());
+            logger.NodeNotReached(node, exception.Reason());
+        }
+        lock (_lock) (_failure, _knownAt, _isPinging) = (_knownAt > began ? null : failure, Now, false);
+    }
+
+    private async Task AskReleaseAsync(SiloAddress silo)
+    {
+        var answers = await peers.AskAllAsync(
+            [node], static (IRingAgreementGrain other) => other.IntroduceAsync(), peers.Options.ReplicaTimeout,
+            (_, exception) => logger.NodeNotReached(node, exception.Reason()));
+        if (!answers.TryGetValue(node, out var introduction)) return;
+        lock (_lock) _release = (silo, introduction.KnowsConsensus);
+    }
+
+    private sealed class Call(long id, TimeSpan sent, TimeSpan wait, Action<MintDone>? onEarly) : TaskCompletionSource<LinkMessage>
+    {
+        public long Id => id;
+
+        public TimeSpan Sent => sent;
+
+        public TimeSpan Wait => wait;
+
+        public Action<MintDone>? OnEarly => onEarly;
+
+        /// <summary>A mint outlasts mere silence: its late reply names the duplicate that must be removed.</summary>
+        public bool EndsWith(CallFailed? failure) => failure is not null && (onEarly is null || failure != CallFailed.TimedOut);
+    }
+}

@@ -1,0 +1,84 @@
+using OrleansKv.Configuration;
+using OrleansKv.Consensus;
+using OrleansKv.Pacing;
+using OrleansKv.Replicas;
+using OrleansKv.Telemetry;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Coordination;
+
+/// <summary>
+/// Calls a replica by the cheapest way: directly on this node, over the link while other requests run, and otherwise as a grain. A node
+/// that is in doubt, or runs an earlier release, is always called as a grain.
+/// </summary>
+internal sealed class ReplicaCalls(WorkUnderWay requests, NodeLinks links, ProcessLoad? process = null)
+{
+    private static readonly TimeSpan LongestCall = TimeSpan.Parse(IKeyRangeGrain.LongestCall, null);
+
+    /// <summary>How many client requests run on this node; in its whole process where that has several nodes.</summary>
+    public int RunningRequests => Math.Max(requests.Pieces, process?.Requests ?? 0);
+
+    /// <summary>True if a call would join a batch, and so cost no message.</summary>
+    public bool IsGathering(ReplicaReference replica) => links.To(replica.Node).IsGathering;
+
+    /// <summary>With a digest, a replica that holds that version set only says so.</summary>
+    public ValueTask<ReadReply> ReadAsync(ReplicaReference replica, ObjectKey key, long ringVersion, uint? digest = null)
+    {
+        if (LinkTo(replica) is { } link) return CallAsync(link, new ReadCall(replica.Range, ringVersion, key, digest));
+        return digest is { } known ? replica.Grain.ReadUnlessAsync(key, ringVersion, known) : replica.ReadAsync(key, ringVersion);
+
+        static async ValueTask<ReadReply> CallAsync(NodeLink link, ReadCall call) =>
+            As<ReadDone>(await link.CallAsync(call, LongestCall)).Reply;
+    }
+
+    public Task<WriteStatus> MergeAsync(ReplicaReference replica, MergeCommand command)
+    {
+        if (replica.Own is { } own) return own.MergeAsync(command);
+        return LinkTo(replica) is { } link ? CallAsync(link, new MergeCall(replica.Range, command))
+            : replica.Grain.MergeAsync(command).AsTask();
+
+        static async Task<WriteStatus> CallAsync(NodeLink link, MergeCall call) =>
+            As<MergeDone>(await link.CallAsync(call, LongestCall)).Status;
+    }
+
+    /// <inheritdoc cref="Replica.MintAsync"/>
+    public Task<WriteReply> MintAsync(
+        ReplicaReference replica, WriteCommand command, bool isOperation, TaskCompletionSource<WriteReply>? early)
+    {
+        if (replica.Own is { } own) return own.MintAsync(command, isOperation, early);
+        if (LinkTo(replica, evenAlone: early is not null) is { } link)
+            return MintAsync(link, new MintCall(replica.Range, command, isOperation, TellsEarly: early is not null), early);
+        return (isOperation ? replica.Grain.ApplyAsync(command) : replica.Grain.WriteAsync(command)).AsTask();
+    }
+
+    /// <summary>A minter's reply, without the value that its caller has.</summary>
+    public static MintDone Shorten(WriteReply reply, ValueContent sent, bool isEarly) =>
+        ReferenceEquals(reply.Set?.Siblings.FirstOrDefault(version => version.Dot == reply.Dot)?.Content, sent)
+            ? new MintDone(WithContent(reply, RegisterRecords.Nothing), LacksValue: true, isEarly)
+            : new MintDone(reply, LacksValue: false, isEarly);
+
+    private static async Task<WriteReply> MintAsync(NodeLink link, MintCall call, TaskCompletionSource<WriteReply>? early)
+    {
+        return Whole(As<MintDone>(await link.CallAsync(call, LongestCall, done => early!.TrySetResult(Whole(done)))));
+
+        WriteReply Whole(MintDone done) => done.LacksValue ? WithContent(done.Reply, call.Command.Content) : done.Reply;
+    }
+
+    private static WriteReply WithContent(WriteReply reply, ValueContent content)
+    {
+        var siblings = reply.Set!.Siblings;
+        var minted = siblings.First(version => version.Dot == reply.Dot);
+        return reply with { Set = reply.Set with { Siblings = siblings.Replace(minted, minted with { Content = content }) } };
+    }
+
+    private static T As<T>(LinkMessage reply) where T : LinkMessage => reply switch
+    {
+        CallFailed failed when failed == CallFailed.TimedOut => throw new TimeoutException(failed.Reason),
+        CallFailed failed => throw new IOException(failed.Reason),
+        _ => (T)reply,
+    };
+
+    private NodeLink? LinkTo(ReplicaReference replica, bool evenAlone = false) =>
+        replica.OfThisNode is null && (evenAlone || RunningRequests > 1) && links.To(replica.Node) is var link && link.IsProven() ? link
+            : null;
+}

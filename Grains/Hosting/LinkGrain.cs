@@ -1,0 +1,64 @@
+using Orleans.Concurrency;
+using Orleans.GrainDirectory;
+using Orleans.Placement;
+using OrleansKv.Consensus;
+using OrleansKv.Coordination;
+using OrleansKv.Pinning;
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.Replicas;
+
+/// <summary>The end of other nodes' links on this node. It hands each call to its replica, and each reply to its caller.</summary>
+[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
+internal sealed class LinkGrain(NodeLinks links, ConsensusCalls consensus, Peers peers) : Grain, ILinkGrain
+{
+    public ValueTask DeliverAsync(LinkBatch batch)
+    {
+        var link = links.To(batch.From);
+        foreach (var (id, message) in batch.Messages)
+        {
+            if (message is ReadCall or MergeCall or MintCall or ConsensusRequest) _ = ServeAsync(link, id, message);
+            else link.Complete(id, message);
+        }
+        return ValueTask.CompletedTask;
+    }
+
+    public ValueTask PingAsync() => ValueTask.CompletedTask;
+
+    private async Task ServeAsync(NodeLink link, long id, LinkMessage call)
+    {
+        try
+        {
+            link.Post(id, call switch
+            {
+                ReadCall read => new ReadDone(await ReadAsync(read)),
+                MergeCall merge => new MergeDone(await (await peers.OpenOwnAsync(merge.Range)).MergeAsync(merge.Command)),
+                MintCall mint => await MintAsync(link, id, mint),
+                _ => await consensus.ServeAsync((ConsensusRequest)call),
+            });
+        }
+        catch (Exception exception)
+        {
+            link.Post(id, new CallFailed(exception.Reason()));
+        }
+    }
+
+    private ValueTask<ReadReply> ReadAsync(ReadCall read)
+    {
+        var (range, ringVersion, key, digest) = read;
+        var reads = peers.OwnReplicas.Find(range)?.Reads;
+        return ((digest is { } known ? reads?.TryAnswerSame(key, ringVersion, known) : null) ?? reads?.TryRead(
+            key, ringVersion)) is { } reply
+            ? new(reply)
+            : peers.Replicas.Fallback(range, peers.Node).Grain.ReadAsync(key, ringVersion);
+    }
+
+    private async Task<MintDone> MintAsync(NodeLink link, long id, MintCall mint)
+    {
+        var (early, sent) = (mint.TellsEarly ? new TaskCompletionSource<WriteReply>() : null, mint.Command.Content);
+        var storing = (await peers.OpenOwnAsync(mint.Range)).MintAsync(mint.Command, mint.IsOperation, early);
+        if (early is not null && await Task.WhenAny(storing, early.Task) != storing)
+            link.Post(id, ReplicaCalls.Shorten(await early.Task, sent, isEarly: true));
+        return ReplicaCalls.Shorten(await storing, sent, isEarly: false);
+    }
+}

@@ -1,0 +1,107 @@
+using OrleansKv.Replicas;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Coordination;
+
+public sealed class NodeLinkTests
+{
+    private static readonly MergeDone Stored = new(WriteStatus.Stored);
+
+    private readonly FakeReplicas _nodes = new(3);
+    private readonly OtherEnd _other = new();
+    private readonly NodeLink _link;
+
+    public NodeLinkTests()
+    {
+        ((FakeGrainFactory)_nodes.Services.Grains).Link = _other;
+        _link = _nodes.Links.To(_nodes.Homes[1].Node);
+    }
+
+    [Fact]
+    public void Calls_that_are_ready_together_share_a_message_and_no_reply_waits_for_another()
+    {
+        var (slow, fast) = (Call(), Call());
+        _nodes.Work.Run();
+
+        _link.Complete(Assert.Single(_other.Batches).Messages[1].Id, Stored);
+
+        Assert.Equal(Stored, fast.Finished());
+        Assert.False(slow.IsCompleted);
+    }
+
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(1, 2)]
+    public void A_full_batch_is_followed_by_another(int bytesTooMany, int batches)
+    {
+        _ = (Call(), Call(NodeLink.MaxBatchBytes - (2 * NodeLink.BytesPerMessage) + bytesTooMany));
+        _nodes.Work.Run();
+        Assert.Equal(batches, _other.Batches.Count);
+    }
+
+    [Fact]
+    public void A_call_to_a_node_that_answers_pings_has_all_of_its_time()
+    {
+        _other.Ping.SetResult();
+        var call = Call();
+        Pass(4_900);
+        Assert.False(call.IsCompleted);
+        Pass(200);
+        Assert.Equal(CallFailed.TimedOut, call.Finished());
+        Assert.True(_link.IsUp());
+    }
+
+    [Fact]
+    public void A_refused_ping_ends_all_calls_soon()
+    {
+        _other.Ping.SetException(new IOException("refused"));
+        var (merge, mint) = (Call(), Call(onEarly: static _ => { }));
+        Pass(300);
+        Assert.All([merge, mint], static call => Assert.IsType<CallFailed>(call.Finished()));
+        Assert.False(_link.IsUp());
+    }
+
+    [Fact]
+    public void A_silent_node_is_down_until_it_replies_and_its_late_mint_is_still_heard()
+    {
+        var (merge, mint) = (Call(), Call(onEarly: static _ => { }));
+        Pass(1_400);
+        Assert.Equal(CallFailed.TimedOut, merge.Finished());
+        Assert.False(_link.IsUp());
+
+        _link.Complete(_other.Batches[0].Messages[1].Id, Stored);
+
+        Assert.Equal(Stored, mint.Finished());
+        Assert.True(_link.IsUp());
+    }
+
+    private Task<LinkMessage> Call(int bytes = 0, Action<MintDone>? onEarly = null)
+    {
+        var merge = new MergeCommand(FakeReplicas.Key, FakeReplicas.Minted("n", 1, new string('v', bytes)), ConflictPolicy.Siblings, 1);
+        return _nodes.Work.BeginAsync(() => _link.CallAsync(new MergeCall(0, merge), TimeSpan.FromSeconds(5), onEarly));
+    }
+
+    private void Pass(int milliseconds)
+    {
+        for (var left = milliseconds; left > 0; left -= 10)
+        {
+            _nodes.Time.Advance(TimeSpan.FromMilliseconds(10));
+            _nodes.Work.Run();
+        }
+    }
+
+    private sealed class OtherEnd : ILinkGrain
+    {
+        public List<LinkBatch> Batches { get; } = [];
+
+        public TaskCompletionSource Ping { get; } = new();
+
+        public ValueTask DeliverAsync(LinkBatch batch)
+        {
+            Batches.Add(batch);
+            return ValueTask.CompletedTask;
+        }
+
+        public ValueTask PingAsync() => new(Ping.Task);
+    }
+}
