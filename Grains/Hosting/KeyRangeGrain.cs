@@ -51,8 +51,9 @@ public sealed class KeyRangeGrain(
         _check = new(_replica, Indexes, ring, buckets, Get<QuorumReader>(), Get<AntiEntropyOptions>().CallTimeout, time, logger);
         _exchange = new ReplicaExchange(_replica, Indexes, _check, acceptor);
         _handOver = new ReplicaHandOver(_replica, Indexes, _check, hints, ring);
-        _reaping = new ReplicaReaping(_replica, Indexes, _check, new(acceptor, buckets, Get<Registers>(), Get<Peers>()), logger);
-        _listing = new ReplicaListing(id, _replica.Reads, Indexes, completeness, logger);
+        var registers = new RegisterReaping(acceptor, buckets, Get<Registers>(), Get<Peers>(), Get<DataTypeOptions>());
+        _reaping = new ReplicaReaping(_replica, Indexes, _check, registers, logger);
+        _listing = new ReplicaListing(id, _replica.Reads, Indexes, completeness, buckets, logger);
         links.Add(id.Range, new RangeConsensus(acceptor, Indexes.FindOrderAsync, Get<Peers>(), links, Get<AnswerPages>()));
         replicas.Add(id.Range, _replica);
 

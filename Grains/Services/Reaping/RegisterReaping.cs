@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.Reaping;
 
 /// <summary>What must happen before a replica forgets linearizable keys, so that no late message or slow clock brings one back.</summary>
-internal sealed class RegisterReaping(Acceptor acceptor, BucketLookup buckets, Registers registers, Peers peers)
+internal sealed class RegisterReaping(Acceptor acceptor, BucketLookup buckets, Registers registers, Peers peers, DataTypeOptions options)
 {
     private const int ReadsAtOnce = 16;
 
@@ -23,6 +24,7 @@ internal sealed class RegisterReaping(Acceptor acceptor, BucketLookup buckets, R
             foreach (var key in bucket)
             {
                 if (RegisterRecords.ProposalOf(await acceptor.Replica.Reads.ReadSoundAsync(key.Key)) is not { } held) continue;
+                if (held.Content.IsTombstone && OwesAnswers(held)) continue;
                 var hasEnded = held.Content.IsTombstone || RegisterRecords.IsSide(bucket.Key);
                 (hasEnded ? ended : expired).Add(key);
                 if (hasEnded) floor = Math.Max(floor, held.Ballot);
@@ -34,6 +36,10 @@ internal sealed class RegisterReaping(Acceptor acceptor, BucketLookup buckets, R
         if (_expiring.IsCompleted) _expiring = ExpireAsync(expired);
         return [.. allowed];
     }
+
+    /// <summary>The grace may be shorter than the time for which idempotency keys are remembered.</summary>
+    private bool OwesAnswers(Proposal held) => RegisterNotes.Read(held.Notes).Answers
+        .Exists(answer => answer.At >= (peers.Time.GetUtcNow() - options.Remember).ToUnixTimeSeconds());
 
     /// <summary>A read turns an expired value into a tombstone by consensus. A later round reaps that, or tries again.</summary>
     private async Task ExpireAsync(List<EndedKey> keys)
