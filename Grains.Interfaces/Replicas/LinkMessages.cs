@@ -15,12 +15,16 @@ internal interface ILinkGrain : IGrainWithStringKey
 
     /// <summary>Shows that messages pass in both directions.</summary>
     [Alias("Ping"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
-    ValueTask PingAsync();
+    ValueTask PingAsync(LinkSender from);
 }
+
+/// <summary>A node, and the generation of its silo.</summary>
+[GenerateSerializer, Immutable, Alias("kv.LinkSender")]
+internal readonly record struct LinkSender([property: Id(0)] string Node, [property: Id(1)] int Generation);
 
 /// <summary>All that one node had ready for another.</summary>
 [GenerateSerializer, Immutable, Alias("kv.LinkBatch")]
-internal sealed record LinkBatch([property: Id(0)] string From, [property: Id(1)] ImmutableArray<Envelope> Messages);
+internal sealed record LinkBatch([property: Id(0)] LinkSender From, [property: Id(1)] ImmutableArray<Envelope> Messages);
 
 /// <summary>A call, or a reply to the call with the same id.</summary>
 [GenerateSerializer, Immutable, Alias("kv.Envelope")]

@@ -12,18 +12,34 @@ namespace OrleansKv.Replicas;
 [Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 internal sealed class LinkGrain(NodeLinks links, ConsensusCalls consensus, Peers peers) : Grain, ILinkGrain
 {
-    public ValueTask DeliverAsync(LinkBatch batch)
+    private static readonly TimeSpan AddressPoll = TimeSpan.FromMilliseconds(20);
+
+    public async ValueTask DeliverAsync(LinkBatch batch)
     {
-        var link = links.To(batch.From);
+        if (!await KnowsAsync(batch.From)) return;
+        var link = links.To(batch.From.Node);
         foreach (var (id, message) in batch.Messages)
         {
             if (message is ReadCall or MergeCall or MintCall or ConsensusRequest) _ = ServeAsync(link, id, message);
             else link.Complete(id, message);
         }
-        return ValueTask.CompletedTask;
     }
 
-    public ValueTask PingAsync() => ValueTask.CompletedTask;
+    public async ValueTask PingAsync(LinkSender from)
+    {
+        if (!await KnowsAsync(from)) throw new IOException($"Node {peers.Node} has no address of {from.Node} yet.");
+    }
+
+    /// <summary>Replies go to the sender's address. A node that has just started may call before this one has heard that.</summary>
+    private async ValueTask<bool> KnowsAsync(LinkSender from)
+    {
+        for (var waited = TimeSpan.Zero; !(peers.Nodes.AddressOf(from.Node)?.Generation >= from.Generation); waited += AddressPoll)
+        {
+            if (waited >= peers.Options.ReplicaTimeout) return false;
+            await Task.Delay(AddressPoll, peers.Time);
+        }
+        return true;
+    }
 
     private async Task ServeAsync(NodeLink link, long id, LinkMessage call)
     {

@@ -152,17 +152,10 @@ internal sealed class RingGrain(
         };
     }
 
-    public ValueTask<KnownBuckets> FindBucketAsync(string bucket) =>
-        ValueTask.FromResult(new KnownBuckets(buckets.FindWritten(bucket) is { } known ? [known] : [], buckets.IsAll)
-        {
-            Reservations = buckets.Reservations(),
-        });
+    public ValueTask<KnownBuckets> FindBucketAsync(string bucket) => new(buckets.Tell(bucket));
 
-    public ValueTask<KnownBuckets> ListBucketsAsync() => ValueTask.FromResult(new KnownBuckets([.. buckets.ListWritten()], buckets.IsAll)
-    {
-        AccessKeys = buckets.Access.IsOn ? buckets.Access.All : null,
-        Reservations = buckets.Reservations(),
-    });
+    public ValueTask<KnownBuckets> ListBucketsAsync() =>
+        new(buckets.Tell() with { AccessKeys = buckets.Access.IsOn ? buckets.Access.All : null });
 
     public async ValueTask<bool> HasKeysAsync(string bucket)
     {

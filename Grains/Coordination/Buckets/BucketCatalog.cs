@@ -39,6 +39,14 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
         return isReserved ? BucketState.Reserved : BucketState.Plain;
     }
 
+    /// <summary>What the node knows of one bucket, or of all.</summary>
+    public KnownBuckets Tell(string? bucket = null)
+    {
+        var (isAll, reserved) = (IsAll, Reservations());
+        return new(bucket is null ? [.. ListWritten()] : FindWritten(bucket) is { } known ? [known] : [], isAll) { Reservations = reserved };
+    }
+
+    /// <summary>To be read before the properties, which take a reservation's place.</summary>
     public ImmutableArray<BucketReservation> Reservations(TimeSpan olderThan = default) =>
     [
         .. _reserved.Where(each => time.GetElapsedTime(each.Value.Since) >= olderThan)
@@ -125,9 +133,10 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
         _hasJoined = true;
         IsAll |= kept.IsAll;
         Access.Join(kept.AccessKeys ?? [], time.GetUtcNow());
+        var reserved = Reservations();
         return BucketCatalogState.Of(ListWritten(), IsAll, Access.All) with
         {
-            Reservations = _reserved.IsEmpty ? null : [.. Reservations()],
+            Reservations = reserved.IsEmpty ? null : [.. reserved],
         };
     }
 

@@ -130,11 +130,13 @@ internal sealed class BucketLookup(
         return new BucketResult(null, newest?.Properties ?? Defaults);
     }
 
-    /// <summary>Asks nodes what they know of a bucket, and takes over their reservations.</summary>
+    /// <summary>Asks nodes what they know of a bucket, and takes over their reservations and decisions.</summary>
     private async Task<Dictionary<string, KnownBuckets>> AskForAsync(string bucket, IEnumerable<string> nodes, TimeSpan wait)
     {
         var answers = await AskAsync(nodes, ring => ring.FindBucketAsync(bucket), wait);
         catalog.Reserve(answers.Values.SelectMany(static answer => answer.Reservations ?? []));
+        foreach (var (_, properties, written) in answers.Values.SelectMany(static answer => answer.Buckets))
+            if (properties.Consistency == Consistency.Linearizable) catalog.Learn(bucket, properties, written, isCertain: false);
         return answers;
     }
 

@@ -14,11 +14,16 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
 {
     private const int NamesPerPage = 256;
 
+    private static readonly TimeSpan LongestRaise = TimeSpan.FromSeconds(2);
+
     private readonly Dictionary<string, Marks> _buckets = new(StringComparer.Ordinal);
     private readonly HashSet<Task> _writes = [];
 
     /// <summary>Set once. The replica is made after its observers.</summary>
     public Replica Replica { get; set; } = null!;
+
+    /// <summary>Changes when the replica forgets a record.</summary>
+    public long Removals { get; private set; }
 
     public long FloorOf(string bucket) => MarksOf(bucket).Floor.Ballot;
 
@@ -36,6 +41,9 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
         var marks = MarksOf(request.Key.Bucket);
         if (!marks.IsLoaded) await LoadAsync(marks);
         if (Refuse(request, marks) is { } refusal) return refusal;
+        // Votes that wait for a promise have not reached the store's bounded queue. On a hung disk they would pile up.
+        if (marks.Promise.Raising is { IsCompleted: false } && node.Time.GetElapsedTime(marks.Promise.RaisingSince) > LongestRaise)
+            return new ConsensusReply(ConsensusStatus.StoreFailed);
         // Every step implies the promise of its term, for an acceptor that missed the prepare.
         if (CasPaxos.TermOf(request.Ballot) is var term && marks.Promise.Durable < term)
         {
@@ -62,6 +70,7 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
     /// <summary>Repair brings promises and floors too, and a hand-over removes them.</summary>
     public void OnCommitted(in Commit commit)
     {
+        if (commit.Set.IsNothing && _buckets.ContainsKey(commit.Key.Bucket)) Removals++;
         if (!RegisterRecords.IsSide(commit.Key.Bucket)) return;
         var marks = MarksOf(commit.Key.Bucket);
         if ((commit.Key == marks.Promise.Key ? marks.Promise : commit.Key == marks.Floor.Key ? marks.Floor : null) is not { } mark) return;
@@ -79,6 +88,8 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
     private ConsensusReply? Refuse(ConsensusRequest request, Marks marks) => Abstain(request)
         ?? (CasPaxos.Allows(marks.Promise.Ballot, marks.Floor.Ballot, request.Step, request.Ballot)
             ? null
+            // A promise that the store has refused belongs to no term, and is no reason to end one.
+            : marks.Promise.HasFailed && request.Ballot > 0 && request.Step != ConsensusStep.Prepare ? new(ConsensusStatus.StoreFailed)
             : new ConsensusReply(ConsensusStatus.Conflict, Math.Max(marks.Promise.Ballot, marks.Floor.Ballot)));
 
     private async Task LoadAsync(Marks marks)
@@ -103,6 +114,7 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
     private Task<WriteStatus> RaiseAsync(Mark mark, long ballot)
     {
         mark.Ballot = Math.Max(mark.Ballot, ballot);
+        if (mark.Raising is not { IsCompleted: false }) mark.RaisingSince = node.Time.GetTimestamp();
         if (mark.Raising is not { IsCompleted: false } || mark.RaisingTo < ballot)
             (mark.Raising, mark.RaisingTo) = (TrackAsync(StoreAsync()), ballot);
         return mark.Raising;
@@ -111,6 +123,7 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
         {
             await FlushAsync();
             var status = await Replica.AcceptAsync(mark.Key, RegisterRecords.MarkOf(ballot));
+            mark.HasFailed = status != WriteStatus.Stored;
             if (status == WriteStatus.Stored) mark.Durable = Math.Max(mark.Durable, ballot);
             return status;
         }
@@ -151,5 +164,9 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
         public Task<WriteStatus>? Raising { get; set; }
 
         public long RaisingTo { get; set; }
+
+        public long RaisingSince { get; set; }
+
+        public bool HasFailed { get; set; }
     }
 }

@@ -22,6 +22,7 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
     private Task<ConsensusStatus> _prepared = Task.FromResult(ConsensusStatus.Ok);
     private TimeSpan _roundTime = ShortestRound;
     private TimeSpan _restsUntil;
+    private ConsensusStatus _restsFor;
     private int _fruitlessTerms;
 
     private TimeSpan Elapsed => _time.GetElapsedTime(0);
@@ -59,18 +60,19 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
         _queues.Remove(key.Key);
     }
 
-    /// <summary>After a time-out the proposer refuses for as long, so that coordinators go on to the next one without a wait.</summary>
+    /// <summary>After a time-out or a full disk the proposer rests, so that coordinators go on to the next one without a wait.</summary>
     private ConsensusStatus Ended(ConsensusStatus status, TimeSpan began)
     {
         var (taken, most) = (Elapsed - began, range.Peers.Options.ReplicaTimeout);
-        if (status == ConsensusStatus.NoQuorum) _restsUntil = Elapsed + (taken < most ? taken : most);
+        if (status == ConsensusStatus.NoQuorum) (_restsUntil, _restsFor) = (Elapsed + (taken < most ? taken : most), status);
+        if (status == ConsensusStatus.StoreFull) (_restsUntil, _restsFor) = (Elapsed + (most / 2), status);
         return status;
     }
 
     /// <summary>Ok means that <see cref="_term"/> was won and is not over.</summary>
     private async ValueTask<ConsensusStatus> EnsureTermAsync(ConsensusRequest request)
     {
-        if (Elapsed < _restsUntil) return ConsensusStatus.NoQuorum;
+        if (Elapsed < _restsUntil) return _restsFor;
         if (_prepared.IsCompleted && !Serves()) _prepared = PrepareAsync(request);
         var prepared = _prepared;
         var status = await prepared;
@@ -85,7 +87,7 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
         _term = null;
         if (rival > 0 || _fruitlessTerms > 0) await Task.Delay(BackOff(), _time);
         var prepare = new ConsensusRequest(ConsensusStep.Prepare, request.Range, request.RingVersion, request.N, (request.Key.Bucket, ""));
-        // This loads the own promise, so that the own acceptor takes the prepare before any other does.
+        // The refusal of ballot 0 names the own promise.
         var own = await range.Links.CallAsync(
             range.Peers.Node, prepare with { Step = ConsensusStep.Confirm }, range.Peers.Options.ReplicaTimeout);
         if (own.Status is ConsensusStatus.Silent or ConsensusStatus.StoreFailed) return ConsensusStatus.StoreFailed;

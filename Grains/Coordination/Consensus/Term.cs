@@ -21,9 +21,10 @@ internal sealed class Term
     private readonly RangeConsensus _range;
     private readonly Peers _peers;
     private readonly Quorums _quorums;
-    private readonly NameScan _scan;
     private readonly bool _moves;
     private long _last;
+    private NameScan? _scan;
+    private long _removals;
 
     public Term(ConsensusRequest prepare, RangeConsensus range)
     {
@@ -31,9 +32,6 @@ internal sealed class Term
         var ring = _peers.Ring.Snapshot;
         var layout = ring.LayoutOf(prepare.Range);
         _quorums = new Quorums(_peers.Node, prepare.N, layout.ReadList, layout.OtherWriteList ?? []);
-        _scan = new NameScan(
-            _quorums, (acceptor, after) => AskAsync(acceptor, Step(ConsensusStep.List, prepare.Key with { Key = after })),
-            () => range.NamesOf(prepare.Key.Bucket));
         _moves = ring.Moves(prepare.Range);
     }
 
@@ -65,7 +63,14 @@ internal sealed class Term
         return _quorums.IsQuorum(up);
     }
 
-    public Task<ConsensusStatus> PrepareAsync() => MustWinAsync(_prepare);
+    /// <summary>The own promise is stored first, so that a node with a full or hung disk does not end the term of a working one.</summary>
+    public async Task<ConsensusStatus> PrepareAsync()
+    {
+        var own = (await AskAsync(0, _prepare)).Status;
+        if (own == ConsensusStatus.Ok) return await MustWinAsync(_prepare);
+        IsOver = true;
+        return own == ConsensusStatus.Silent ? ConsensusStatus.NoQuorum : own;
+    }
 
     public Task<ConsensusStatus> AcceptAsync(ObjectKey key, Proposal proposal) =>
         MustWinAsync(_prepare with { Step = ConsensusStep.Accept, Key = key, Ballot = proposal.Ballot, Proposal = proposal });
@@ -79,8 +84,10 @@ internal sealed class Term
     {
         var query = Step(ConsensusStep.Query, key);
         // Before the read: the scan relies on what the own replica held at its time.
-        var lacking = key.Bucket == _prepare.Key.Bucket ? _scan.Lacking(key.Key) : 0;
+        var scan = CurrentScan();
+        var lacking = key.Bucket == _prepare.Key.Bucket ? scan.Lacking(key.Key) : 0;
         var own = await AskAsync(0, query);
+        if (scan != CurrentScan() || _range.Acceptor.Replica.InFlight.Contains(key)) lacking = 0;
         if (own.Status != ConsensusStatus.Ok)
             return new Found(own.Status == ConsensusStatus.Silent ? ConsensusStatus.NoQuorum : own.Status);
         if (Owns(own.Accepted)) return new Found(ConsensusStatus.Ok, own.Accepted, IsStable: true);
@@ -88,7 +95,7 @@ internal sealed class Term
         {
             if (IsEverywhere(lacking) || (_quorums.IsQuorum(lacking) && !onlyReads(null)))
                 return new Found(ConsensusStatus.Ok, null, IsEverywhere(lacking));
-            _scan.Continue();
+            scan.Continue();
         }
 
         var round = Begin(query with { Known = own.Ballot });
@@ -96,6 +103,16 @@ internal sealed class Term
         if (!_moves && round.Same == round.Yes && onlyReads(own.Accepted))
             await Waits.EndsWithinAsync(round.AllReplied, _peers.Options.ReplicaTimeout / 2, _peers.Time);
         return new Found(ConsensusStatus.Ok, CasPaxos.Highest(own.Accepted, round.Highest), IsEverywhere(round.Same), IsConfirmed: true);
+    }
+
+    /// <summary>A scan skips the names that the own replica holds. If that reaps one, others may still have a later write of it.</summary>
+    private NameScan CurrentScan()
+    {
+        if (_scan is not null && _removals == _range.Acceptor.Removals) return _scan;
+        _removals = _range.Acceptor.Removals;
+        return _scan = new NameScan(
+            _quorums, (acceptor, after) => AskAsync(acceptor, Step(ConsensusStep.List, _prepare.Key with { Key = after })),
+            () => _range.NamesOf(_prepare.Key.Bucket));
     }
 
     /// <summary>While the range moves, a former replica may still hand over a half-accepted write.</summary>
@@ -115,7 +132,8 @@ internal sealed class Term
     {
         ConsensusMetrics.RoundBegan(request.Step);
         var round = new Round(_quorums, request.Known);
-        for (var i = 0; i < _quorums.Nodes.Length && !round.HasFailed; i++) _ = CountAsync(i);
+        if (request.Step == ConsensusStep.Prepare) round.Count(0, ConsensusReply.Ok);
+        for (var i = round.Yes == 0 ? 0 : 1; i < _quorums.Nodes.Length && !round.HasFailed; i++) _ = CountAsync(i);
         return round;
 
         async Task CountAsync(int acceptor) => round.Count(acceptor, await AskAsync(acceptor, request));

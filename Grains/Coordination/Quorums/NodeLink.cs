@@ -41,6 +41,8 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
 
     private ILinkGrain Grain => field ??= peers.Grains.GetGrain<ILinkGrain>(node);
 
+    private LinkSender Self => new(peers.Node, peers.Nodes.AddressOf(peers.Node)?.Generation ?? 0);
+
     private TimeSpan Now => peers.Time.GetElapsedTime(0);
 
     public bool IsUp()
@@ -60,7 +62,7 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
     /// <summary>True if the node is up, and its present process has said that it has links. It is asked on first use.</summary>
     public bool IsProven()
     {
-        if (peers.Nodes.AddressOf(node) is not { } silo) return false;
+        if (peers.Nodes.AddressOf(node) is not { } silo || !peers.Nodes.IsActive(peers.Node)) return false;
         bool isKnown;
         lock (_lock)
         {
@@ -122,7 +124,7 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
         }
         try
         {
-            if (peers.Nodes.IsActive(node)) await Grain.DeliverAsync(new LinkBatch(peers.Node, [.. batch]));
+            if (peers.Nodes.IsActive(node)) await Grain.DeliverAsync(new LinkBatch(Self, [.. batch]));
         }
         catch (Exception exception)
         {
@@ -168,7 +170,7 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
         CallFailed? failure = null;
         try
         {
-            await Grain.PingAsync().AsTask().WaitAsync(peers.Options.ReplicaTimeout, peers.Time);
+            await Grain.PingAsync(Self).AsTask().WaitAsync(peers.Options.ReplicaTimeout, peers.Time);
         }
         catch (Exception exception)
         {
@@ -184,6 +186,7 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
             [node], static (IRingAgreementGrain other) => other.IntroduceAsync(), peers.Options.ReplicaTimeout,
             (_, exception) => logger.NodeNotReached(node, exception.Reason()));
         if (!answers.TryGetValue(node, out var introduction)) return;
+        if (introduction.KnowsConsensus) await PingAsync();
         lock (_lock) _release = (silo, introduction.KnowsConsensus);
     }
 

@@ -35,6 +35,7 @@ internal sealed class QuorumWrite
     private WriteReply? _minted;
     private bool _mayBeMinted;
     private bool _lacksDelete;
+    private bool _isForgottenByMinter;
     private MergeCommand? _merge;
     private LateMints? _late;
     private long _bytes;
@@ -97,6 +98,9 @@ internal sealed class QuorumWrite
             if (!_quorum.IsMet && (!isDecided || _peers.Time.GetUtcNow() >= _target.Deadline)) return Expired();
         }
 
+        // A rival's condition may have held too, since the replica that orders them has forgotten this write.
+        if (_isForgottenByMinter && _intent.Precondition is not null && _quorum.IsMet)
+            return new(_quorum.Failure("The replica that checked the condition did not store the write. It exists on others."));
         return _quorum.IsMet
             ? new WriteOutcome(null, _minted.Set, _minted.Dot, _lacksDelete)
             : await MissedAsync("Too few replicas acknowledged the write. It exists on some of them and may become visible.", syncWait);
@@ -236,6 +240,7 @@ internal sealed class QuorumWrite
         try
         {
             var status = (await storing).Status;
+            _isForgottenByMinter = status != WriteStatus.Stored;
             Count(replica, status);
         }
         catch (Exception exception)

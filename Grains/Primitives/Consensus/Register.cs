@@ -32,7 +32,10 @@ internal sealed class Register(Proposal? accepted, long floor)
     /// <summary>Expiry is a change too. Otherwise a proposer with a slower clock could show the value again.</summary>
     public void Expire(DateTimeOffset now)
     {
+        // No client has written, so a later record of a backup may still replace it.
+        var restoredFrom = Notes.RestoredFrom;
         if (_content.HasExpired(now)) Set(RegisterRecords.Nothing, Notes.Revision, _content.ExpiresAt!.Value);
+        Notes.RestoredFrom = restoredFrom;
     }
 
     /// <summary>Applies an operation, unless it was applied before.</summary>

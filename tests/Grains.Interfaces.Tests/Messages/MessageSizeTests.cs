@@ -21,7 +21,7 @@ public sealed class MessageSizeTests
     private static readonly object[] Messages =
     [
         new BackupRecords(Content.Value),
-        new LinkBatch("node-1", [new Envelope(1, new MergeCall(0, new(Key, Set, ConflictPolicy.Siblings, 1)))]),
+        new LinkBatch(new("node-1", 1), [new Envelope(1, new MergeCall(0, new(Key, Set, ConflictPolicy.Siblings, 1)))]),
         new CallBatch(Content.Value),
         new PutRequest(Key, Content.Value, "text/plain", null, null, null, null),
         new GetResult(null, Set.Siblings, null, null),

@@ -90,10 +90,17 @@ public sealed partial class LinearizableKeyTests(LinearizableCluster cluster) : 
         IEnumerable<ObjectKey> Written() => cluster.Writes.Select(static write => write.Key);
     }
 
-    [Fact]
-    public async Task Missing_keys_need_no_query_after_the_scan_but_a_key_that_only_others_hold_is_found()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Missing_keys_need_no_query_after_the_scan_but_a_key_that_only_others_hold_is_found(bool reapsAfterScan)
     {
         var (key, homes) = await cluster.NewKeyAsync();
+        if (reapsAfterScan)
+        {
+            await _kv.PutAsync(key, "old");
+            await cluster.UntilAllHoldAsync(key, (await _kv.DeleteAsync(key)).Revision);
+        }
         cluster.Refuses = (node, written) => node == homes[0] && written == key;
         Assert.Equal(ConsensusStatus.Ok, (await cluster.ProposeAsync(homes[1], key, PutHalf)).Status);
         var neighbours = Enumerable.Range(0, int.MaxValue).Select(i => key with { Key = $"{i}" });
@@ -103,8 +110,10 @@ public sealed partial class LinearizableKeyTests(LinearizableCluster cluster) : 
         await Eventually.TrueAsync(
             async () => await _kv.ValuesAsync(missing) is [] && Interlocked.Exchange(ref queries, 0) == 0, "a read needs no query");
 
-        Assert.Null(await cluster.HeldAsync(homes[0], key));
         cluster.Refuses = null;
+        var reaper = cluster.ReplicaOf<IReplicaReapGrain>(homes[0], key);
+        await reaper.ReapAsync(1, (await reaper.ListEndedAsync(1, DateTimeOffset.MaxValue, 100)).Keys);
+        Assert.Null(await cluster.HeldAsync(homes[0], key));
         Assert.Equal(KvErrorCode.PreconditionFailed, (await _kv.PutAsync(key, "new", precondition: Absent)).Error?.Code);
     }
 
@@ -174,6 +183,18 @@ public sealed partial class LinearizableKeyTests(LinearizableCluster cluster) : 
         Assert.Equal(WriteStatus.NeedsConsensus, (await exchange.RepairAsync([copy])).Refusal);
         Assert.Null(await cluster.HeldAsync(homes[1], key));
         Assert.True((await _kv.PutAsync(key, "new", precondition: Absent)).Revision > deleted);
+    }
+
+    [Fact]
+    public async Task A_first_replica_that_cannot_store_does_not_end_the_term_of_the_next()
+    {
+        var (key, homes) = await cluster.NewKeyAsync();
+        cluster.Refuses = (node, _) => node == homes[0];
+
+        var first = (await _kv.PutAsync(key, "one")).Revision!.Value;
+
+        Assert.Equal(first + 1, (await _kv.PutAsync(key, "two")).Revision);
+        Assert.Equal(first + 2, (await _kv.PutAsync(key, "three")).Revision);
     }
 
     private async Task AcceptHalfAsync(ObjectKey key, string proposer)

@@ -116,6 +116,18 @@ public sealed class RegisterTests
     }
 
     [Fact]
+    public void A_restored_record_that_has_expired_gives_way_to_a_later_one()
+    {
+        Run(Put("old") with { Ttl = 1 });
+        var (old, latest, renewed) = (_state, Run(Put("new")).Revision, _state);
+        _state = null;
+
+        foreach (var record in new[] { old, renewed }) Run(new RegisterOperation(RegisterAction.Restore) { Restored = record }, now: 5);
+
+        Assert.Equal(latest, Run(RegisterOperation.Read, now: 5).Revision);
+    }
+
+    [Fact]
     public void Notes_are_read_as_they_were_written_and_refused_when_cut()
     {
         var random = new Random(4);

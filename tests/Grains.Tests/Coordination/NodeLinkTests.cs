@@ -102,6 +102,6 @@ public sealed class NodeLinkTests
             return ValueTask.CompletedTask;
         }
 
-        public ValueTask PingAsync() => new(Ping.Task);
+        public ValueTask PingAsync(LinkSender from) => new(Ping.Task);
     }
 }

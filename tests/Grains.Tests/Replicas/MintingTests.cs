@@ -84,6 +84,20 @@ public sealed class MintingTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_conditional_write_that_its_maker_has_told_of_and_then_forgotten_is_not_acknowledged()
+    {
+        var (kv, _) = await StartAsync(3);
+        var (key, homes) = await kv.FindKeyAsync(static homes => homes[0] == "Silo_0");
+        var (gate, _) = HoldWrites(key);
+
+        var put = Coordinator(kv).PutAsync(Put(key, "v") with { Precondition = new(true, []) }, CancellationToken.None).AsTask();
+        await Eventually.TrueAsync(async () => (await ReadAsync(kv, key, homes[1])).Status == ReadStatus.Found, "another has stored it");
+        gate.SetException(new StoreFullException("full"));
+
+        Assert.Equal(KvErrorCode.QuorumNotMet, (await put).Error?.Code);
+    }
+
+    [Fact]
     public async Task In_a_strong_last_write_wins_bucket_no_version_is_acknowledged_that_its_maker_has_not_stored()
     {
         var (kv, _) = await StartAsync(3, ConflictPolicy.LastWriteWins, Consistency.Strong);
