@@ -83,9 +83,16 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
 
     private async Task<ConsensusStatus> PrepareAsync(ConsensusRequest request)
     {
+        if (_term?.Rival > 0 || _fruitlessTerms > 0) await Task.Delay(BackOff(), _time);
+        var status = await TryPrepareAsync(request);
+        // Two rivals may have taken turns during the pause. After another pause the ballot would be too low again, for ever.
+        return status == ConsensusStatus.Conflict ? await TryPrepareAsync(request) : status;
+    }
+
+    private async Task<ConsensusStatus> TryPrepareAsync(ConsensusRequest request)
+    {
         var (rival, before) = (_term?.Rival ?? 0, _term?.Ballot ?? 0);
         _term = null;
-        if (rival > 0 || _fruitlessTerms > 0) await Task.Delay(BackOff(), _time);
         var prepare = new ConsensusRequest(ConsensusStep.Prepare, request.Range, request.RingVersion, request.N, (request.Key.Bucket, ""));
         // The refusal of ballot 0 names the own promise.
         var own = await range.Links.CallAsync(
