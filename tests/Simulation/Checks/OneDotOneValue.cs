@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Simulation.Histories;
@@ -36,7 +37,8 @@ internal sealed class OneDotOneValue : ICheck
     private static IEnumerable<(TimeSpan At, string Detail)> Stored(History history, Dictionary<(ObjectKey Key, Dot Dot), MintedVersion> minted)
     {
         var reported = new HashSet<(ObjectKey, Dot)>();
-        foreach (var stored in history.Stored)
+        // Registers have ballots in place of dots: see BallotsHold.
+        foreach (var stored in history.Stored.Where(static stored => !stored.Set.IsRegister()))
         {
             foreach (var sibling in stored.Set.Siblings)
             {

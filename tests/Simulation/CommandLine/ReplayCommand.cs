@@ -12,6 +12,8 @@ internal static class ReplayCommand
         var command = new StringBuilder().Append(CultureInfo.InvariantCulture, $"./kv sim --seed {options.Seed}");
         if (options.Faults is { } faults) Append("--faults", FaultNames.Format(faults));
         if (options.FixedRing) command.Append(" --fixed-ring");
+        if (options.Linearizable is { } only) command.Append(only ? " --linearizable" : " --linearizable false");
+        Append("--scenario", options.Scenario);
         Append("--nodes", options.Nodes);
         Append("--clients", options.Clients);
         Append("--operations", options.Operations);

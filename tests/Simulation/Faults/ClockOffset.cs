@@ -7,20 +7,19 @@ internal sealed class ClockOffset : IFault
 {
     public const string FaultName = "clock-offset";
 
-    private static readonly TimeSpan Most = TimeSpan.FromSeconds(4);
-
     public string Name => FaultName;
 
-    public string Description => "the time of day of a node jumps, forwards or backwards, and is wrong by up to 4 s; it may stay so for good";
+    public string Description => "the time of day of a node jumps, forwards or backwards; it may stay wrong for good";
 
     public bool LosesNothing => true;
 
     public async Task RunAsync(FaultContext context)
     {
+        var most = context.Plan.MaxClockOffset;
         while (await context.NextAsync())
         {
             var node = context.Random.Pick(context.World.Nodes);
-            node.Clock.Offset = context.Random.Between(-Most, Most) * context.Random.Pick([0.01, 0.2, 1]);
+            node.Clock.Offset = context.Random.Between(-most, most) * context.Random.Pick([0.01, 0.2, 1]);
             context.Injected($"{node.Name} by {node.Clock.Offset.TotalMilliseconds} ms", node.Name);
         }
 

@@ -2,6 +2,7 @@ using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Simulation.Faults;
+using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Versioning;
 
@@ -51,6 +52,17 @@ internal sealed class History(SimulationPlan plan)
 
     /// <summary>What is left of these values when the world has come to rest.</summary>
     public ImmutableArray<FinalValue> FinalData { get; set; } = [];
+
+    /// <summary>What clients did in buckets that are linearizable, or that somebody tried to make so.</summary>
+    public List<RegisterCall> Registers { get; } = [];
+
+    /// <summary>The buckets whose creation as linearizable was acknowledged.</summary>
+    public HashSet<string> LinearizableBuckets { get; } = [];
+
+    /// <summary>The calls in those buckets, and in all that have returned a revision.</summary>
+    public IEnumerable<RegisterCall> LinearizableCalls() => Registers.GroupBy(static call => call.Key.Bucket)
+        .Where(bucket => LinearizableBuckets.Contains(bucket.Key) || bucket.Any(static call => call.Result.Revision is not null))
+        .SelectMany(static bucket => bucket);
 
     /// <summary>The lists of keys that came to their end.</summary>
     public List<KeyList> Lists { get; } = [];

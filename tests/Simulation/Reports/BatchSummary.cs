@@ -26,6 +26,10 @@ internal sealed record BatchSummary
 
     public long Acknowledged { get; init; }
 
+    public long LinearizableCalls { get; init; }
+
+    public int LinearizableRuns { get; init; }
+
     public long Messages { get; init; }
 
     /// <summary>Checks made.</summary>
@@ -49,6 +53,8 @@ internal sealed record BatchSummary
             ThreadTime = ThreadTime + result.RealTime,
             Operations = Operations + result.Operations,
             Acknowledged = Acknowledged + result.Acknowledged,
+            LinearizableCalls = LinearizableCalls + result.LinearizableCalls,
+            LinearizableRuns = LinearizableRuns + Math.Sign(result.LinearizableCalls),
             Messages = Messages + result.Messages,
             Checks = Checks + result.Checks,
             Faults = Faults.SetItems(result.Faults.Select(fault => KeyValuePair.Create(fault.Key, Faults.GetValueOrDefault(fault.Key) + fault.Value))),

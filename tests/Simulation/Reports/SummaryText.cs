@@ -49,6 +49,7 @@ internal static class SummaryText
         ("real time", Durations.Format(summary.RealTime)),
         ("speed-up", $"{Ratio(summary.VirtualTime, summary.RealTime)} times real time, {Ratio(summary.VirtualTime, summary.ThreadTime)} on each core"),
         ("operations", $"{Count(summary.Operations)} started, {Count(summary.Acknowledged)} acknowledged"),
+        ("linearizable", $"{Count(summary.LinearizableCalls)} answers checked in {Count(summary.LinearizableRuns)} runs"),
         ("messages", Count(summary.Messages)),
         ("checks made", Count(summary.Checks)),
     ];

@@ -11,6 +11,12 @@ internal sealed record SimulationOptions
     /// <summary>True for a run whose seed may choose all faults but changes of the ring; the rest of it is as with them.</summary>
     public bool FixedRing { get; init; }
 
+    /// <summary>True if all clients use linearizable buckets, and false if none does. Null: the seed may add some that do.</summary>
+    public bool? Linearizable { get; init; }
+
+    /// <summary>The directed scenario that takes the place of random clients and faults; null for none.</summary>
+    public string? Scenario { get; init; }
+
     /// <summary>Nodes, 3 to 9; null: the seed decides.</summary>
     public int? Nodes { get; init; }
 

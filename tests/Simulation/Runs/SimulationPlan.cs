@@ -38,13 +38,21 @@ internal sealed record SimulationPlan
     /// <summary>Clients that use these.</summary>
     public required int DataClients { get; init; }
 
+    /// <summary>Clients of linearizable buckets.</summary>
+    public int RegisterClients { get; init; }
+
+    /// <summary>Whether those are the only clients.</summary>
+    public bool IsOnlyLinearizable => Buckets.IsEmpty;
+
+    public TimeSpan MaxClockOffset { get; init; } = TimeSpan.FromSeconds(4);
+
     /// <summary>
     /// Whether nodes forget the ids of operations within the run. Clients then send each operation once: more is promised only for as long
     /// as ids are remembered.
     /// </summary>
     public bool ForgetsSoon { get; init; }
 
-    /// <summary>Settings of the nodes' stores. All sync before they acknowledge: of what others promise nothing can be checked after a loss of power.</summary>
+    /// <summary>Settings of the nodes' stores. With plain clients they always sync, or nothing could be checked after a power loss.</summary>
     public required LogStoreOptions Store { get; init; }
 
     public required int Clients { get; init; }
@@ -146,11 +154,38 @@ internal sealed record SimulationPlan
         // Where no node misses a change of the ring all goes home by hints: there the look for copies without one must have nothing to mend.
         if (!plan.Faults.Overlaps([StaleRing.FaultName, ChangedRing.FaultName]))
             plan = plan with { NodeOptions = nodeOptions with { Handoff = nodeOptions.Handoff with { SweepInterval = TimeSpan.FromHours(1) } } };
-        plan = ChooseForgetting(plan);
+        plan = options.Linearizable == true ? OnlyLinearizable(plan) : AddRegisterClients(ChooseForgetting(plan), options);
         // Nodes that may join are there only where the ring changes.
         return !plan.Faults.Contains(ChangedRing.FaultName)
             ? plan
             : plan with { Spares = [.. Enumerable.Range(nodes + 1, changes.Next(1, 4)).Select(i => new RingMember($"n{i}", changes.Next(1, 3), $"zone-{i % zones}"))] };
+    }
+
+    /// <summary>They repeat requests much later, so nodes must not forget ids.</summary>
+    private static SimulationPlan AddRegisterClients(SimulationPlan plan, SimulationOptions options) =>
+        options.Linearizable is null && !plan.ForgetsSoon && Randomness.Stream(plan.Seed, "linearizable").Chance(0.5)
+            ? plan with { RegisterClients = 3 }
+            : plan;
+
+    /// <summary>Takes away what plain buckets rely on and consensus must not: close clocks, syncs, and patience before reaping.</summary>
+    private static SimulationPlan OnlyLinearizable(SimulationPlan plan)
+    {
+        var (random, node) = (Randomness.Stream(plan.Seed, "linearizable"), plan.NodeOptions);
+        node = node with
+        {
+            Ring = node.Ring with { KeyRanges = 8 },
+            Reaping = node.Reaping with { ConfirmedFor = TimeSpan.FromSeconds(1) },
+        };
+        return plan with
+        {
+            NodeOptions = node,
+            Ring = new HashRing(node.Members, node.Ring),
+            Buckets = plan.Buckets.Clear(),
+            DataClients = 0,
+            RegisterClients = plan.Clients,
+            MaxClockOffset = TimeSpan.FromSeconds(random.Pick([4, 120])),
+            Store = random.Chance(0.25) ? plan.Store with { Fsync = FsyncPolicy.Never } : plan.Store,
+        };
     }
 
     /// <summary>Ids are remembered by the clocks: these must not differ by more than that.</summary>

@@ -28,6 +28,9 @@ internal sealed record SimulationResult
 
     public required int Acknowledged { get; init; }
 
+    /// <summary>The operations with a definite answer that were checked for linearizability.</summary>
+    public int LinearizableCalls { get; init; }
+
     /// <summary>How often each kind of fault was injected.</summary>
     public required ImmutableSortedDictionary<string, int> Faults { get; init; }
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using OrleansKv.Simulation.Checks;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Histories;
+using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
 
@@ -22,6 +23,7 @@ internal sealed class SimulationRun
 
     private readonly SimulationOptions _options;
     private readonly SimulatedWorld _world;
+    private readonly RegisterWorkload _registers;
     private readonly List<Task> _tasks = [];
     private ImmutableArray<SimulatedClient> _clients;
 
@@ -29,6 +31,7 @@ internal sealed class SimulationRun
     {
         _options = options;
         _world = new SimulatedWorld(SimulationPlan.Create(options), sink);
+        _registers = new RegisterWorkload(_world);
     }
 
     /// <param name="options">The seed, and what is not left to it.</param>
@@ -56,8 +59,10 @@ internal sealed class SimulationRun
             RunSafetyPhase();
             RunLivenessPhase();
             RecordBeliefs();
-            _world.RecordClocks();
             _world.History.TimersAtRest = _world.Loop.LiveTimers;
+            Await(_registers.ReadAllAsync, LivenessLimit, "every linearizable key can be read after the reaping");
+            Await(_registers.WriteAllAsync, LivenessLimit, "every linearizable key can be written");
+            _world.RecordClocks();
             violations = CheckCatalog.Judge(_world.History);
         }
         catch (SimulationStalledException stalled)
@@ -84,6 +89,7 @@ internal sealed class SimulationRun
             var result = await node.Process!.Run(() => node.Coordinator.PutBucketAsync(name, bucket, CancellationToken.None).AsTask());
             if (result.Error is { } error) throw new SimulationStalledException($"bucket {name} could not be made: {error}");
         }
+        if (_world.Plan.RegisterClients > 0) await _registers.CreateAsync();
     }
 
     /// <summary>Clients at work while everything may fail.</summary>
@@ -92,10 +98,12 @@ internal sealed class SimulationRun
         _world.Start();
         var faults = FaultCatalog.All.Where(fault => _world.Plan.Faults.Contains(fault.Name)).ToList();
         foreach (var fault in faults) _tasks.Add(_world.Outside.Run(() => fault.RunAsync(new FaultContext(_world, fault))));
-        _clients = [.. Enumerable.Range(1, _world.Plan.Clients).Select(i => new SimulatedClient(_world, SimulatedClient.NameOf(i)))];
+        var plainClients = _world.Plan.IsOnlyLinearizable ? 0 : _world.Plan.Clients;
+        _clients = [.. Enumerable.Range(1, plainClients).Select(i => new SimulatedClient(_world, SimulatedClient.NameOf(i)))];
         foreach (var client in _clients) _tasks.Add(_world.Outside.Run(() => WorkAsync(client)));
         if (_world.Plan.DataClients > 0) _tasks.Add(_world.Outside.Run(() => new DataClients(_world).RunAsync()));
-        if (Lister.TakesPart(_world.Plan)) _tasks.Add(_world.Outside.Run(() => new Lister(_world).RunAsync()));
+        if (_world.Plan.RegisterClients > 0) _tasks.Add(_world.Outside.Run(_registers.RunAsync));
+        if (plainClients > 0 && Lister.TakesPart(_world.Plan)) _tasks.Add(_world.Outside.Run(() => new Lister(_world).RunAsync()));
         _world.Loop.RunUntil(() => _world.IsSafetyOver, TimeSpan.MaxValue);
     }
 
@@ -119,7 +127,8 @@ internal sealed class SimulationRun
         Await(() => Task.WhenAll(_tasks), LivenessLimit, "clients and faults come to their end");
         Await(_world.RestoreAsync, LivenessLimit, "every node that shall live is up");
         Await(_world.SettleRingAsync, LivenessLimit, "every change of the ring comes to its end");
-        Await(() => new FinalReads(_world, _clients).RunAsync(), LivenessLimit, "every key can be read and written");
+        Await(_registers.ReadAllAsync, LivenessLimit, "every linearizable key can be read");
+        if (!_clients.IsEmpty) Await(() => new FinalReads(_world, _clients).RunAsync(), LivenessLimit, "every key can be read and written");
         Await(() => new FinalData(_world).RunAsync(), LivenessLimit, "every value that merges by itself can be read");
         // Calls that the network lost are forgotten when the engine's own time-out comes: after that only periodic timers are left.
         Await(() => _world.DelayAsync(RestTime), LivenessLimit, "rest");
@@ -154,8 +163,10 @@ internal sealed class SimulationRun
         RealTime = realTime,
         Steps = _world.Loop.Steps,
         Messages = _world.Network.Messages,
-        Operations = _world.History.Operations.Count,
-        Acknowledged = _world.History.Operations.Count(static operation => operation.Outcome == OperationOutcome.Ok),
+        Operations = _world.History.Operations.Count + _world.History.Registers.Count,
+        Acknowledged = _world.History.Operations.Count(static operation => operation.Outcome == OperationOutcome.Ok)
+            + _world.History.Registers.Count(static call => call.Answers.Any()),
+        LinearizableCalls = _world.History.LinearizableCalls().Count(static call => call.Answers.Any()),
         Faults = _world.History.Faults.GroupBy(static fault => fault.Kind)
             .ToImmutableSortedDictionary(static kind => kind.Key, static kind => kind.Count(), StringComparer.Ordinal),
         Checks = CheckCatalog.All.Length - SwitchedOff.Reasons.Count,

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using OrleansKv.Consensus;
 using OrleansKv.Replicas;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Storage;
@@ -92,8 +93,9 @@ internal sealed class ObservedNodeStore : INodeStore
                 if (_new.Remove(sibling.Dot)) world.History.Add(new MintedVersion(world.Now, node, key, sibling, OperationOf()));
             var stored = new StoredSet(world.Now, node, life, key, set);
             world.History.Add(stored);
+            if (set.IsRegister()) world.Trace.Add(world.Now, "accept", node, $"{key.Bucket}/{key.Key}", RegisterRecords.BallotOf(set));
             // A cell's name has characters that no line should have.
-            world.Trace.Add(world.Now, "store", node, key.Key.Replace('\0', '/'), set.Siblings.Length);
+            else world.Trace.Add(world.Now, "store", node, key.Key.Replace('\0', '/'), set.Siblings.Length);
             try
             {
                 var digest = await range.WriteAsync(key, set);

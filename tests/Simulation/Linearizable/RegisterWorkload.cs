@@ -1,0 +1,66 @@
+using OrleansKv.Drill.Linearizability;
+using OrleansKv.Replicas;
+using OrleansKv.Simulation.Runs;
+using OrleansKv.Simulation.World;
+
+namespace OrleansKv.Simulation.Linearizable;
+
+/// <summary>A run's linearizable buckets: those that clients use from the start, and those that are created during the faults.</summary>
+internal sealed class RegisterWorkload(SimulatedWorld world)
+{
+    private const int Races = 4;
+
+    private readonly RegisterSender _sender = new(world);
+    private readonly Random _random = Randomness.Stream(world.Plan.Seed, "registers");
+    private ImmutableArray<string> _buckets = [];
+
+    public async Task CreateAsync()
+    {
+        int[] sizes = [.. new[] { 3, Math.Min(5, world.Plan.Ring.Members.Length) }.Distinct()];
+        _random.Shuffle(sizes);
+        foreach (var n in sizes)
+        {
+            _buckets = _buckets.Add($"lin{n}");
+            if (!await _sender.CreateAsync(world.Nodes[0], _buckets[^1], n))
+                throw new SimulationStalledException($"bucket {_buckets[^1]} could not be made");
+        }
+    }
+
+    public Task RunAsync() => Task.WhenAll(Enumerable.Range(1, world.Plan.RegisterClients)
+        .Select(number => new RegisterClient(world, _sender, _buckets, number).RunAsync())
+        .Concat(Enumerable.Range(1, Races).Select(i => AfterAsync(world.Plan.SafetyTime / i, () => RaceAsync($"late{i}")))));
+
+    /// <summary>Two creators race with writers, who do not know whether the bucket is linearizable yet.</summary>
+    public Task RaceAsync(string bucket)
+    {
+        var spread = TimeSpan.FromMilliseconds(_random.Pick([30, 100, 300, 3_000]));
+        return Task.WhenAll(
+            CreateAtAnyAsync(), AfterAsync(spread, CreateAtAnyAsync),
+            AfterAsync(spread, () => PutAsync("a")), AfterAsync(spread, () => PutAsync("b")));
+
+        Task CreateAtAnyAsync() => _sender.CreateAsync(_random.Pick(world.Nodes), bucket, 3);
+
+        Task PutAsync(string key) =>
+            _sender.SendAsync(_random.Pick(world.Nodes), new RegisterCall(new ObjectKey(bucket, key), new(CallKind.Put) { Value = key }));
+    }
+
+    /// <summary>After the faults every key must be readable.</summary>
+    public Task ReadAllAsync() => ForAllKeysAsync(new KeyCall(CallKind.Read));
+
+    /// <summary>The last revisions must be the highest, also of keys that were reaped meanwhile.</summary>
+    public Task WriteAllAsync() => ForAllKeysAsync(new KeyCall(CallKind.Put) { Value = "last" });
+
+    private async Task ForAllKeysAsync(KeyCall request)
+    {
+        var members = world.Nodes.Where(node => node.IsUp && world.Ring.Contains(node.Name)).ToList();
+        var keys = world.History.Registers.Select(static call => call.Key).Distinct().ToList();
+        foreach (var some in keys.Chunk(16))
+            await Task.WhenAll(some.Select(key => _sender.InsistAsync(_random.Pick(members), key, request)));
+    }
+
+    private async Task AfterAsync(TimeSpan atMost, Func<Task> run)
+    {
+        await world.DelayAsync(_random.Between(TimeSpan.Zero, atMost));
+        await run();
+    }
+}
