@@ -1,5 +1,6 @@
 using OrleansKv.Simulation.Checks;
 using OrleansKv.Simulation.Faults;
+using OrleansKv.Simulation.Scenarios;
 using OrleansKv.Simulation.Workloads;
 
 namespace OrleansKv.Simulation.Tests.Docs;
@@ -20,6 +21,9 @@ public sealed class SimulationPageTests
 
     [Fact]
     public void Every_workload_is_in_the_page() => AssertNamed(WorkloadCatalog.All.Select(static workload => workload.Name));
+
+    [Fact]
+    public void Every_scenario_is_in_the_page() => AssertNamed(DirectedScenario.All.Select(static scenario => scenario.Name));
 
     /// <summary>As the first cell of a row of a table: where it is explained.</summary>
     private static void AssertNamed(IEnumerable<string> names)

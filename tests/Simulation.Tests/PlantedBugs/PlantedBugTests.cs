@@ -11,9 +11,9 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
 {
     private static readonly ConcurrentDictionary<(ulong Seed, bool RingChanges, string? Faults), SimulationResult> Clean = new();
 
-    public static TheoryData<string> CommonBugs => [.. PlantedBug.Names.Where(static name => !HuntedBug.Of(name).IsRare)];
+    public static TheoryData<string> CommonBugs => [.. HuntedBug.All.Where(static bug => !bug.IsRare).Select(static bug => bug.Name)];
 
-    public static TheoryData<string> RareBugs => [.. PlantedBug.Names.Where(static name => HuntedBug.Of(name).IsRare)];
+    public static TheoryData<string> RareBugs => [.. HuntedBug.All.Where(static bug => bug.IsRare).Select(static bug => bug.Name)];
 
     [Theory]
     [MemberData(nameof(CommonBugs))]
@@ -57,7 +57,14 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     }
 
     private static SimulationResult Run(ulong seed, string? planted, HuntedBug? bug = null) =>
-        WorldThread.Start(() => SimulationRun.Execute(new SimulationOptions { Seed = seed, PlantedBug = planted, FixedRing = bug is not { RingChanges: true }, Faults = bug?.Faults })).GetAwaiter().GetResult();
+        WorldThread.Start(() => SimulationRun.Execute(new SimulationOptions
+        {
+            Seed = seed,
+            PlantedBug = planted,
+            FixedRing = bug is not { RingChanges: true },
+            Faults = bug?.Faults,
+            Linearizable = false,
+        })).GetAwaiter().GetResult();
 
     private static string Describe(Violation violation) => $"{violation.Check} at {Instants.Format(violation.At)}: {violation.Detail}";
 }

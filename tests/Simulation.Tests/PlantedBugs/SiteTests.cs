@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using OrleansKv.Simulation.Scenarios;
 
 namespace OrleansKv.PlantedBugs;
 
@@ -10,8 +11,8 @@ public sealed class SiteTests
     {
         var mutations = File.ReadAllText(MutationsPath());
         var constants = typeof(PlantedBug).GetFields().Where(field => field.IsLiteral).ToDictionary(field => (string)field.GetRawConstantValue()!, field => field.Name);
-        Assert.Equal(PlantedBug.Names.Order(), constants.Keys.Order());
-        Assert.Equal(PlantedBug.Names.Order(), HuntedBug.All.Select(bug => bug.Name).Order());
+        var directed = DirectedScenario.All.SelectMany(scenario => scenario.Finds);
+        Assert.Equal(PlantedBug.Names.Order(), HuntedBug.All.Select(bug => bug.Name).Union(directed).Order());
         Assert.All(constants.Values, constant => Assert.Contains($"{nameof(PlantedBug)}.{constant}", mutations, StringComparison.Ordinal));
     }
 

@@ -15,5 +15,5 @@ internal sealed class KeysAreLinearizable : ICheck
         group call.Result by call.Key into calls
         let counterexample = HistoryChecker.Check(calls)
         where counterexample is not null
-        select (history.Healed, $"{calls.Key.Bucket}/{calls.Key.Key}: {counterexample}");
+        select (TimeSpan.FromTicks(calls.Max(static each => each.End)), $"{calls.Key.Bucket}/{calls.Key.Key}: {counterexample}");
 }

@@ -3,6 +3,7 @@ using System.CommandLine.Invocation;
 using System.Globalization;
 using System.Security.Cryptography;
 using OrleansKv.Simulation.Runs;
+using OrleansKv.Simulation.Scenarios;
 
 namespace OrleansKv.Simulation.CommandLine;
 
@@ -27,6 +28,11 @@ internal sealed class SimArguments
     {
         Description = "All clients use linearizable buckets; with 'false', none does. Otherwise the seed may add some that do.",
     };
+    private readonly Option<string> _scenario = new("--scenario")
+    {
+        Description = "Runs fixed steps in place of random clients and faults. A planted bug of consensus chooses its own by default.",
+        HelpName = "NAME",
+    };
     private readonly Option<int?> _nodes = Number("--nodes", MinNodes, MaxNodes, $"Nodes, {MinNodes} to {MaxNodes}; otherwise the seed decides.");
     private readonly Option<int?> _clients = Number("--clients", 1, MaxClients, $"Clients, 1 to {MaxClients}; otherwise the seed decides.");
     private readonly Option<int?> _operations = Number("--operations", 1, MaxOperations, $"Operations of each client at most, 1 to {MaxOperations}; otherwise the seed decides.");
@@ -42,6 +48,7 @@ internal sealed class SimArguments
 
     public SimArguments()
     {
+        _scenario.AcceptOnlyFromAmong([.. DirectedScenario.All.Select(static scenario => scenario.Name)]);
         _faults.Validators.Add(result =>
         {
             if (result.Tokens is [var token] && !FaultNames.TryParse(token.Value, out _, out var error)) result.AddError(error!);
@@ -52,7 +59,7 @@ internal sealed class SimArguments
         });
         _root = new RootCommand("Runs and checks whole clusters in a simulated world, seed by seed. See docs/internals/simulation.md.")
         {
-            _seed, _runs, _minutes, _faults, _fixedRing, _linearizable, _nodes, _clients, _operations, _injections,
+            _seed, _runs, _minutes, _faults, _fixedRing, _linearizable, _scenario, _nodes, _clients, _operations, _injections,
             _planted, _trace, _hashes, _shrink, _shrinkMinutes, _jobs,
         };
     }
@@ -89,6 +96,7 @@ internal sealed class SimArguments
                 Faults = faults,
                 FixedRing = parsed.GetValue(_fixedRing),
                 Linearizable = parsed.GetValue(_linearizable),
+                Scenario = parsed.GetValue(_scenario) ?? (ShapesRandomRun(parsed) ? null : DirectedScenario.Finding(planted)?.Name),
                 Nodes = parsed.GetValue(_nodes),
                 Clients = parsed.GetValue(_clients),
                 Operations = parsed.GetValue(_operations),
@@ -111,6 +119,10 @@ internal sealed class SimArguments
         };
     }
 
+    private bool ShapesRandomRun(ParseResult parsed) =>
+        new Option[] { _faults, _fixedRing, _linearizable, _nodes, _clients, _operations, _injections, _shrink }
+            .Any(option => parsed.GetResult(option) is { Implicit: false });
+
     private List<string> ErrorsTogether(ParseResult parsed)
     {
         var seed = parsed.GetValue(_seed);
@@ -121,6 +133,8 @@ internal sealed class SimArguments
         if (trace && !isOne) errors.Add("--trace is for one run: it needs --seed, and neither --runs nor --minutes.");
         if (trace && parsed.GetValue(_hashes)) errors.Add("--trace and --hashes both write to standard output: choose one.");
         if (parsed.GetValue(_shrinkMinutes) is not null && !parsed.GetValue(_shrink)) errors.Add("--shrink-minutes needs --shrink.");
+        if (parsed.GetValue(_scenario) is not null && ShapesRandomRun(parsed))
+            errors.Add("--scenario has its own nodes, clients and faults, and cannot be shrunk.");
         if (seed > ulong.MaxValue - (ulong)(runs - 1)) errors.Add("--seed and --runs go beyond the last seed.");
         return errors;
     }

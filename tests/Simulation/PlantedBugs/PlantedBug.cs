@@ -106,16 +106,81 @@ internal static class PlantedBug
     /// <summary>An increment that two replicas made, as the first was slow, counts twice when the copy of the first comes late.</summary>
     public const string LateCopyCounts = "late-copy-counts";
 
+    /// <summary>A read neither finishes nor fences a half-accepted write.</summary>
+    public const string ReadSkipsAccept = "read-skips-accept";
+
+    /// <summary>A failed condition neither finishes nor fences a half-accepted write.</summary>
+    public const string ConditionSkipsAccept = "condition-skips-accept";
+
+    /// <summary>A write that missed its quorum is reported as not done.</summary>
+    public const string UnknownCalledNotDone = "unknown-called-not-done";
+
+    /// <summary>A proposer keeps its own record if the latest has the same checksum.</summary>
+    public const string ReadByHash = "read-by-hash";
+
+    /// <summary>A proposer answers a read without asking whether its term still holds.</summary>
+    public const string ReadNotConfirmed = "read-not-confirmed";
+
+    /// <summary>A proposer hides an expired value, and leaves it stored.</summary>
+    public const string ExpiryNotAgreed = "expiry-not-agreed";
+
+    /// <summary>Answers that have moved to pages are not found.</summary>
+    public const string AnswerPagesIgnored = "answer-pages-ignored";
+
+    /// <summary>A proposer that has lost its term prepares again at once.</summary>
+    public const string NoBackOff = "no-back-off";
+
+    /// <summary>A retry does not look whether its first attempt was chosen.</summary>
+    public const string RetryAppliedTwice = "retry-applied-twice";
+
+    /// <summary>Each read of a missing key stores a tombstone.</summary>
+    public const string MissingKeyStored = "missing-key-stored";
+
+    /// <summary>Phase 1 writes the record of the key again.</summary>
+    public const string PromiseRewritesValue = "promise-rewrites-value";
+
+    /// <summary>A replica votes before it is rebuilt.</summary>
+    public const string LostDiskVotes = "lost-disk-votes";
+
+    /// <summary>A replica takes a damaged record for a missing one, and goes on voting.</summary>
+    public const string DamagedDiskVotes = "damaged-disk-votes";
+
+    /// <summary>A store does not notice that it is a copy.</summary>
+    public const string RestoredDiskVotes = "restored-disk-votes";
+
+    /// <summary>Votes are synced only if the store syncs everything.</summary>
+    public const string VoteNotSynced = "vote-not-synced";
+
+    /// <summary>While a range moves, a majority of one list of replicas is enough.</summary>
+    public const string NoJointQuorum = "no-joint-quorum";
+
+    /// <summary>What a former replica hands over replaces a higher ballot.</summary>
+    public const string HandOverIgnoresBallots = "hand-over-ignores-ballots";
+
+    /// <summary>Promises and floors do not move with their range.</summary>
+    public const string PromisesStayBehind = "promises-stay-behind";
+
+    /// <summary>What an exchange brings replaces a higher ballot.</summary>
+    public const string RepairIgnoresBallots = "repair-ignores-ballots";
+
+    /// <summary>A record from a backup replaces a higher ballot.</summary>
+    public const string RestoreIgnoresBallots = "restore-ignores-ballots";
+
+    /// <summary>An acceptor takes a late accept for a key that it has forgotten.</summary>
+    public const string NoBallotFloor = "no-ballot-floor";
+
+    /// <summary>A replica takes a late repair of a key that it has forgotten.</summary>
+    public const string LateRepairTaken = "late-repair-taken";
+
+    /// <summary>A bucket becomes linearizable while some nodes have not heard of it.</summary>
+    public const string CreatedByMajority = "created-by-majority";
+
+    /// <summary>A node takes plain writes to a bucket that it has reserved.</summary>
+    public const string ReservationIgnored = "reservation-ignored";
+
     /// <summary>Every bug, by name.</summary>
     public static ImmutableArray<string> Names { get; } =
-    [
-        NoEpochAfterWipedDisk, AckBeforeSync, SyncDropsSibling, ReadRepairOverwrites, CounterRestarts, StaleRingAccepted, WriteCountedTwice,
-        ExpiredDeadlineAcks, ContextNotChecked, TombstoneAsAbsent, CorruptValueServed, FallbackCopyKept, HintDeletedBeforeAck,
-        MerkleLeafNotUpdated, ReapedWithHomeAway, ExpiredValueServed, SuspicionNeverRefuted, DownMovesTheRing, ReadRepairToWrongNode, HintReplayOverwrites,
-        ReadsFromIncomplete, HolderDropsTooEarly, LostResumeMark, OneSideOwns, LostDiskTakenForNew,
-        WriteTagNamesAll, SiblingContextCoversAll, FallbacksSayMissing, NChangesUnderKeys, RetriedIncrementCounts,
-        JoinTakesOne, PastIdsForgotten, LateCopyCounts,
-    ];
+        [.. typeof(PlantedBug).GetFields().Select(static constant => (string)constant.GetRawConstantValue()!)];
 
     // A simulated world lives on one thread; worlds side by side may have different bugs.
     [ThreadStatic]

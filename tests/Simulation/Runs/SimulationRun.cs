@@ -3,6 +3,7 @@ using OrleansKv.Simulation.Checks;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Linearizable;
+using OrleansKv.Simulation.Scenarios;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
 
@@ -30,7 +31,7 @@ internal sealed class SimulationRun
     private SimulationRun(SimulationOptions options, Action<string>? sink)
     {
         _options = options;
-        _world = new SimulatedWorld(SimulationPlan.Create(options), sink);
+        _world = new SimulatedWorld(DirectedScenario.Named(options.Scenario)?.PlanFor(options.Seed) ?? SimulationPlan.Create(options), sink);
         _registers = new RegisterWorkload(_world);
     }
 
@@ -56,14 +57,10 @@ internal sealed class SimulationRun
         try
         {
             Await(BootAsync, BootLimit, "the cluster starts");
-            RunSafetyPhase();
-            RunLivenessPhase();
-            RecordBeliefs();
-            _world.History.TimersAtRest = _world.Loop.LiveTimers;
-            Await(_registers.ReadAllAsync, LivenessLimit, "every linearizable key can be read after the reaping");
-            Await(_registers.WriteAllAsync, LivenessLimit, "every linearizable key can be written");
+            if (DirectedScenario.Named(_options.Scenario) is { } scenario) violations = Run(scenario);
+            else RunAtRandom();
             _world.RecordClocks();
-            violations = CheckCatalog.Judge(_world.History);
+            violations = [.. violations, .. CheckCatalog.Judge(_world.History)];
         }
         catch (SimulationStalledException stalled)
         {
@@ -78,6 +75,23 @@ internal sealed class SimulationRun
             violations = [new Violation("no-exception", _world.Now, exception.ToString())];
         }
         return Result(violations, Stopwatch.GetElapsedTime(started));
+    }
+
+    private ImmutableArray<Violation> Run(DirectedScenario scenario)
+    {
+        var stage = new Stage(_world, scenario);
+        Await(stage.RunAsync, LivenessLimit, "the scenario comes to its end");
+        return [.. stage.Violations];
+    }
+
+    private void RunAtRandom()
+    {
+        RunSafetyPhase();
+        RunLivenessPhase();
+        RecordBeliefs();
+        _world.History.TimersAtRest = _world.Loop.LiveTimers;
+        Await(_registers.ReadAllAsync, LivenessLimit, "every linearizable key can be read after the reaping");
+        Await(_registers.WriteAllAsync, LivenessLimit, "every linearizable key can be written");
     }
 
     private async Task BootAsync()

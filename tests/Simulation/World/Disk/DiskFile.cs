@@ -5,6 +5,9 @@ internal sealed class DiskFile
 {
     private readonly List<DiskWrite> _unsynced = [];
 
+    /// <summary>Tells the file from its copies, as an inode number does.</summary>
+    public uint Stamp { get; init; }
+
     /// <summary>What a loss of power cannot take.</summary>
     public FileBytes Durable { get; } = new();
 

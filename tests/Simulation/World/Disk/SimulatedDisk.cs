@@ -18,6 +18,7 @@ internal sealed class SimulatedDisk(EventLoop loop, Random random, string machin
     private readonly SortedDictionary<string, DiskFile> _durableNames = new(StringComparer.Ordinal);
     private readonly List<DirectoryChange> _unsynced = [];
     private long _sequence;
+    private uint _files;
 
     public string Machine => machine;
 
@@ -120,6 +121,8 @@ internal sealed class SimulatedDisk(EventLoop loop, Random random, string machin
         return NewError("sync");
     }
 
+    public DiskFile NewFile() => new() { Stamp = ++_files };
+
     public DiskWrite NewWrite(long offset, byte[]? bytes) => new(++_sequence, offset, bytes);
 
     public bool TryGet(string name, [NotNullWhen(true)] out DiskFile? file) => _names.TryGetValue(name, out file);
@@ -211,6 +214,25 @@ internal sealed class SimulatedDisk(EventLoop loop, Random random, string machin
         _unsynced.Clear();
         Holder = null;
         loop.Trace.Add(loop.Now, "wipe", machine);
+    }
+
+    /// <summary>Copies what is durable now.</summary>
+    public Dictionary<string, DiskFile> Copy() => _durableNames.ToDictionary(static named => named.Key, named =>
+    {
+        var (copy, bytes) = (NewFile(), new byte[named.Value.Durable.Written]);
+        named.Value.Durable.Read(0, bytes);
+        copy.Apply(NewWrite(named.Value.Durable.Length, null));
+        copy.Apply(NewWrite(0, bytes));
+        copy.Sync(copy.Completed());
+        return copy;
+    });
+
+    /// <summary>Replaces everything by a copy. No process may be running.</summary>
+    public void Restore(Dictionary<string, DiskFile> copy)
+    {
+        Wipe();
+        foreach (var (name, file) in copy) Change(name, file);
+        SyncNames(LastChange);
     }
 
     /// <summary>The first change that is lost when all from one on are; for a torn write one of bytes, if there is one.</summary>

@@ -29,7 +29,7 @@ internal sealed class SimulatedStoreDirectory(SimulatedDisk disk, SimulatedProce
     {
         await clock.DelayAsync(disk.NextAccess());
         if (disk.RefuseWrite(length) is { } refusal) throw refusal;
-        var file = new DiskFile();
+        var file = disk.NewFile();
         disk.Change(name, file);
         file.Apply(disk.NewWrite(length, null));
         return new SimulatedStoreFile(disk, file, clock);
@@ -49,6 +49,8 @@ internal sealed class SimulatedStoreDirectory(SimulatedDisk disk, SimulatedProce
         if (disk.RefuseWrite(0) is { } refusal and not StoreFullException) throw refusal;
         if (disk.TryGet(name, out _)) disk.Change(name, null);
     }
+
+    public ValueTask<uint> GetStampAsync(string name) => new(Find(name).Stamp);
 
     public ValueTask RunAsync(Func<ValueTask> work) => work();
 
