@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Versioning;
@@ -15,6 +16,12 @@ public interface INodeStore
 
     /// <summary>True when opening the store showed that it may lack something that was acknowledged. A store that is new need not say so: it holds nothing at all.</summary>
     bool MayHaveForgotten { get; }
+
+    /// <summary>Like <see cref="MayHaveForgotten"/>, for the records of linearizable buckets. A store always syncs those.</summary>
+    bool MayHaveLostVotes => MayHaveForgotten;
+
+    /// <summary>Stays the same across restarts, and differs in a copy of the store. Empty if the store cannot tell.</summary>
+    string Origin => "";
 
     /// <summary>
     /// True where the node's replicas mint under a new epoch after a crash: others may then have a version before it is durable here. Without that, later
@@ -90,6 +97,18 @@ public interface IRangeStore
     /// <summary>The keys that the range holds, without those that read as damaged, in no order: all whose writes completed before the call, and neither all nor none of later ones.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
     ValueTask<IReadOnlyList<StoredKey>> ListAsync();
+}
+
+/// <summary>The writes that a store syncs whatever its settings say, because consensus relies on them.</summary>
+internal static class SyncedWrites
+{
+    /// <summary>The node's own states, such as its ring and its bucket reservations. Clients cannot name this bucket.</summary>
+    public const string States = "$states";
+
+    /// <summary>Bucket properties and access keys.</summary>
+    public const string Buckets = "$buckets";
+
+    public static bool Include(ObjectKey key, VersionSet set) => set.IsRegister() || key.Bucket is States or Buckets;
 }
 
 /// <summary>A key that a range holds.</summary>

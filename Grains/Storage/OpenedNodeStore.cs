@@ -12,6 +12,10 @@ internal sealed class OpenedNodeStore(Func<ValueTask<INodeStore>> open) : INodeS
 
     public bool MayHaveForgotten => Store.MayHaveForgotten;
 
+    public bool MayHaveLostVotes => Store.MayHaveLostVotes;
+
+    public string Origin => Store.Origin;
+
     public bool BeginsEpochAfterCrash => Store.BeginsEpochAfterCrash;
 
     public IReadOnlyCollection<string> Losses => Store.Losses;

@@ -15,7 +15,7 @@ internal sealed class BucketLookup(
     Peers peers, QuorumReader reader, QuorumWriter writer, BucketCatalog catalog, ILogger<BucketLookup> logger)
 {
     /// <summary>Clients cannot name it: a bucket name has no dollar sign.</summary>
-    internal const string ReservedBucket = "$buckets";
+    internal const string ReservedBucket = Storage.SyncedWrites.Buckets;
 
     private static readonly TimeSpan DecisionPoll = TimeSpan.FromMilliseconds(20);
 

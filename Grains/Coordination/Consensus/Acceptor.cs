@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using OrleansKv.AntiEntropy;
 using OrleansKv.Listing;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
@@ -33,7 +34,7 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
     /// <summary>Why the replica cannot vote now; null if it can.</summary>
     public ConsensusReply? Abstain(ConsensusRequest request) =>
         node.Ring.Snapshot.VersionOf(request.Range) != request.RingVersion ? new(ConsensusStatus.StaleRing)
-        : node.Completeness.CompleteUpTo(request.Range, request.RingVersion) < request.N ? new(ConsensusStatus.NoVote)
+        : node.Completeness.CompleteUpTo(request.Range, request.RingVersion, RecordKinds.Votes) < request.N ? new(ConsensusStatus.NoVote)
         : null;
 
     public async ValueTask<ConsensusReply> VoteAsync(ConsensusRequest request)

@@ -50,6 +50,10 @@ internal static partial class AntiEntropyLog
 
     [LoggerMessage(1620, LogLevel.Warning, "Node {Node} is known to {Other} with another data directory than the one that it has: its disk was lost, or an older copy took its place")]
     public static partial void MetWithAnother(this ILogger logger, string node, string other);
+
+    [LoggerMessage(1625, LogLevel.Information,
+        "The store of {Node} is a copy, or from an earlier release. It has no vote in linearizable buckets until its ranges are compared")]
+    public static partial void StoreIsCopy(this ILogger logger, string node);
 }
 
 internal static class AntiEntropyMetrics

@@ -101,7 +101,7 @@ internal sealed class RangeFilling(
     {
         if (_hasEnded || !IsFilling || _ring is not { } ring) return;
         var (upTo, version) = (CompleteUpTo(pairs), ring.VersionOf(range));
-        if (upTo > completeness.CompleteUpTo(range, version)) completeness.Completed(range, upTo, version);
+        if (upTo > completeness.CompleteUpTo(range, version, RecordKinds.All)) completeness.Completed(range, upTo, version);
     }
 
     /// <summary>Keeps that another node is there, and says whom this one knows.</summary>
@@ -147,12 +147,14 @@ internal sealed class RangeFilling(
         completeness.Set(ImmutableDictionary<int, (int, long)>.Empty);
     }
 
-    /// <summary>Has all ranges filled. Until that is done, nobody may rely on what the node has.</summary>
-    private void FillAll()
+    /// <summary>Has all ranges filled. Until that is done, nobody may rely on the suspect records.</summary>
+    private void FillAll(RecordKinds suspect = RecordKinds.All)
     {
         (_isFilled, _since, _ring) = (false, Now, null);
         completeness.Set(null);
-        logger.FillingBegan(node);
+        completeness.Suspect = suspect;
+        if (suspect == RecordKinds.Votes) logger.StoreIsCopy(node);
+        else logger.FillingBegan(node);
     }
 
     /// <summary>Also while it is filled: that may be for damage to a few ranges.</summary>
@@ -180,20 +182,24 @@ internal sealed class RangeFilling(
         var place = own.IndexOf(identity);
         var hadAnother = own.Index().Any(each => each.Index != place && (each.Item != RememberedNodes.Unknown || each.Index > place));
         var isOwn = state.Nodes is null || state.Nodes.GetValueOrDefault(node, []).Contains(identity);
-        var isWhole = isOwn && !store.MayHaveForgotten && _losses.All(state.Losses.Contains);
         // What this life of the node has learnt may not have been kept.
         var isNews = completeness.LostDisk == true && !hadAnother;
-        if (state.IsFilled && isWhole && !isNews)
+        var isIntact = isOwn && !isNews && _losses.All(state.Losses.Contains);
+        var isWhole = isIntact && !store.MayHaveForgotten;
+        var hasVotes = isIntact && !store.MayHaveLostVotes && state.Origin == store.Origin;
+        if (state.IsFilled && isWhole)
         {
             completeness.LostDisk ??= false;
-            SetFilled();
+            if (hasVotes) SetFilled();
+            else FillAll(RecordKinds.Votes);
             return;
         }
 
         // Such a version kept the name alone of a node, too, that it was about to fill.
         var wasFilling = !state.IsFilled && state.Filled.Contains(node);
         if (hadAnother || wasFilling) completeness.LostDisk = true;
-        if (hadAnother || wasFilling || state.HasForgotten || keeper.WasDamaged || !isWhole || isNews) FillAll();
+        if (hadAnother || wasFilling || state.HasForgotten || keeper.WasDamaged || !isWhole || (state.Nodes is not null && !hasVotes))
+            FillAll(hasVotes ? RecordKinds.Plain : RecordKinds.All);
     }
 
     /// <summary>Learns what earlier lives of the node have kept, and returns what is to be kept now.</summary>
@@ -202,11 +208,13 @@ internal sealed class RangeFilling(
         // What is kept before the identity would be another directory's after a crash. And another activation has kept more since.
         if (_hasEnded || journal.DurableIdentity is not { } identity) return stored;
         if (!_hasRead) Take(stored, identity);
-        var isFilled = _isFilled && !completeness.IsDoubted;
+        var suspect = completeness.IsDoubted ? RecordKinds.All : IsFilling ? completeness.Suspect : default;
+        var isFilled = (_isFilled || IsFilling) && !suspect.HasFlag(RecordKinds.Plain);
         return new FillState
         {
             IsFilled = isFilled,
-            HasForgotten = IsFilling || completeness.IsDoubted,
+            HasForgotten = suspect.HasFlag(RecordKinds.Plain),
+            Origin = suspect.HasFlag(RecordKinds.Votes) ? null : store.Origin,
             IsRemembered = completeness.IsRemembered,
             Losses = isFilled ? _losses : stored.Losses,
             Nodes = _remembered.All,
@@ -222,6 +230,9 @@ internal sealed class FillState
 
     /// <summary>True when it lacks something for sure, whatever the others say. One that does not, and is not filled, is new.</summary>
     public bool HasForgotten { get; init; }
+
+    /// <summary>The <see cref="INodeStore.Origin"/> of the store that has all of the node's votes; null while they are rebuilt.</summary>
+    public string? Origin { get; init; }
 
     /// <summary>True when most of the others have kept that this node is there: see <see cref="RangeCompleteness.IsRemembered"/>. Null in states of versions that did not ask for that: they told the others once the node was filled.</summary>
     public bool? IsRemembered { get; init; }

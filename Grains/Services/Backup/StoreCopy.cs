@@ -78,6 +78,9 @@ public sealed class StoreCopy(string source, string target)
     {
         do _newest = TakeClosed();
         while (!TryTakeWritten(_newest));
+        // If the backup is copied over the node's files, the node notices it by this one.
+        File.WriteAllBytes(Path.Combine(target, SystemStoreDirectory.LockName), []);
+        AddCopied(SystemStoreDirectory.LockName);
     }
 
     /// <summary>Makes the copy durable.</summary>

@@ -15,7 +15,7 @@ namespace OrleansKv.Listing;
 
 /// <summary>A replica's side of listings. Used in the replica's turns only.</summary>
 internal sealed class ReplicaListing(
-    KeyRangeId id, ReplicaReads reads, ReplicaIndexes indexes, RangeCompleteness completeness, ILogger logger)
+    KeyRangeId id, ReplicaReads reads, ReplicaIndexes indexes, RangeCompleteness completeness, BucketLookup buckets, ILogger logger)
 {
     /// <summary>The most bytes of names in an answer, but for the last one.</summary>
     private const int MaxBytes = 1 << 20;
@@ -29,10 +29,11 @@ internal sealed class ReplicaListing(
     public async ValueTask<HeldNames> ListAsync(HeldNamesRequest request, bool withCells)
     {
         if (reads.IsStale(request.RingVersion)) return Without(ExchangeStatus.StaleRing);
+        var kinds = buckets.StateOf(request.Bucket) == BucketState.Linearizable ? RecordKinds.Votes : RecordKinds.Plain;
         try
         {
             // As for reads: before and after, since what is lacking may be filled, or damage be found, in between.
-            var before = completeness.CompleteUpTo(id.Range, request.RingVersion);
+            var before = completeness.CompleteUpTo(id.Range, request.RingVersion, kinds);
             var (keys, isLast) = (ImmutableArray<byte>.Empty, !withCells);
             if (withCells)
             {
@@ -66,7 +67,7 @@ internal sealed class ReplicaListing(
 
             if (reads.IsStale(request.RingVersion)) return Without(ExchangeStatus.StaleRing);
             return new HeldNames(
-                ExchangeStatus.Ok, keys, isLast, Math.Min(before, completeness.CompleteUpTo(id.Range, request.RingVersion)));
+                ExchangeStatus.Ok, keys, isLast, Math.Min(before, completeness.CompleteUpTo(id.Range, request.RingVersion, kinds)));
         }
         catch (IOException exception)
         {

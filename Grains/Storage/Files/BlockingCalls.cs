@@ -85,6 +85,9 @@ internal static class Posix
     private const int NoSuchCall = 38;
     private const int NotSupported = 95;
     private const int NoWait = 8;
+    private const int WorkingDirectory = -100;
+    private const int NoFollow = 0x100;
+    private const uint BasicsBirthAndMount = 0x1FFF;
 
     /// <summary>Linux only; false also once the system, its C library or a file system has said that it has no such reads.</summary>
     private static volatile bool _canReadCached = OperatingSystem.IsLinux() && Environment.Is64BitProcess;
@@ -133,6 +136,22 @@ internal static class Posix
         }
     }
 
+    /// <summary>A file's <c>struct statx</c>, which has one layout on all processors. Null if the system does not tell.</summary>
+    internal static byte[]? StatusOf(string path, bool followLinks)
+    {
+        if (!OperatingSystem.IsLinux()) return null;
+        var (name, status) = (Encoding.UTF8.GetBytes(path + '\0'), new byte[256]);
+        try
+        {
+            return Statx(WorkingDirectory, name, followLinks ? 0 : NoFollow, BasicsBirthAndMount, status) == 0 ? status : null;
+        }
+        catch (EntryPointNotFoundException)
+        {
+            // Older C libraries lack the call.
+            return null;
+        }
+    }
+
     /// <summary>Calls the system until no signal interrupts it.</summary>
     private static int Call<T>(Func<T, int> call, T argument, string what)
     {
@@ -147,6 +166,9 @@ internal static class Posix
 
     [DllImport("libc", EntryPoint = "open", SetLastError = true)]
     private static extern int Open(byte[] path, int flags);
+
+    [DllImport("libc", EntryPoint = "statx")]
+    private static extern int Statx(int directory, byte[] path, int flags, uint mask, [Out] byte[] status);
 
     [DllImport("libc", EntryPoint = "fsync", SetLastError = true)]
     private static extern int Sync(int descriptor);

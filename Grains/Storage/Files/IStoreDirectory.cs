@@ -25,6 +25,13 @@ public interface IStoreDirectory
     /// <exception cref="IOException">The file cannot be renamed.</exception>
     ValueTask RenameAsync(string name, string newName);
 
+    /// <summary>
+    /// A number that stays the same while a file is written or renamed, and differs in a copy. Always 0 if the directory cannot tell.
+    /// The caller holds the lock.
+    /// </summary>
+    /// <exception cref="IOException">The file cannot be examined.</exception>
+    ValueTask<uint> GetStampAsync(string name) => default;
+
     /// <summary>Deletes a file.</summary>
     /// <exception cref="IOException">The file cannot be deleted.</exception>
     ValueTask DeleteAsync(string name);

@@ -1,12 +1,13 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Files;
 
 /// <summary>A directory of the operating system, made when it is not there.</summary>
 public sealed class SystemStoreDirectory : IStoreDirectory
 {
-    private const string LockName = "lock";
+    internal const string LockName = "lock";
 
     /// <summary>COR_E_IO: an exception that no error number was given to.</summary>
     private const int GenericError = unchecked((int)0x80131620);
@@ -53,6 +54,14 @@ public sealed class SystemStoreDirectory : IStoreDirectory
         await BlockingCalls.RunAsync(() => File.Move(PathOf(name), PathOf(newName), overwrite: true));
 
     /// <inheritdoc/>
+    public async ValueTask<uint> GetStampAsync(string name) => await BlockingCalls.RunAsync(() =>
+    {
+        // A copy over the existing files keeps their inodes. But it changes the lock file, which the store never writes.
+        byte[] identity = [.. IdentityOf(name, withLastChange: false), .. IdentityOf(LockName, withLastChange: true)];
+        return Math.Max(1, Crc32C.Append(uint.MaxValue, identity));
+    });
+
+    /// <inheritdoc/>
     public async ValueTask DeleteAsync(string name) => await BlockingCalls.RunAsync(() => File.Delete(PathOf(name)));
 
     /// <inheritdoc/>
@@ -97,6 +106,14 @@ public sealed class SystemStoreDirectory : IStoreDirectory
     /// <summary>EWOULDBLOCK: 11 on Linux, 35 on macOS; a sharing or lock violation on Windows.</summary>
     private static bool IsTaken(IOException exception) =>
         (exception.HResult & 0xFFFF) is var error && (OperatingSystem.IsWindows() ? error is 32 or 33 : error == (OperatingSystem.IsLinux() ? 11 : 35));
+
+    private byte[] IdentityOf(string name, bool withLastChange)
+    {
+        // In struct statx: the inode, then the times of birth and of the last change. No copy can set them.
+        if (Posix.StatusOf(PathOf(name), followLinks: true) is { } status)
+            return [.. status[32..40], .. status[80..(withLastChange ? 112 : 96)]];
+        return withLastChange ? BitConverter.GetBytes(File.GetCreationTimeUtc(PathOf(name)).Ticks) : [];
+    }
 
     private string PathOf(string name) => Path.Combine(_path, name);
 }

@@ -64,6 +64,12 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     public bool MayHaveForgotten => Recovery.HasLost;
 
     /// <inheritdoc/>
+    public bool MayHaveLostVotes => _recovered.HasNewDamage;
+
+    /// <inheritdoc/>
+    public string Origin => Segment.NameOf(_log.LastCopied);
+
+    /// <inheritdoc/>
     public bool BeginsEpochAfterCrash => true;
 
     /// <inheritdoc/>
@@ -245,6 +251,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     /// </summary>
     private async ValueTask BeginAsync()
     {
+        await _log.DetectCopyAsync();
         try
         {
             await _log.WriteAsync([]);

@@ -220,6 +220,7 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
         log.Damage.AddRange(found.Select(damage => damage.Extent));
         log.Damage.AddRange(_known.Where(extent => !log.Removed.Contains(extent.Segment)));
         var isNotDurable = isRelaxed && !_isClosed;
+        log.HasNewDamage = found.Count > 0 || isCutShort;
         log.Recovery = new LogStoreRecovery(
             Segments: segments.Count,
             CoveredSegments: segments.Count(segment => segment.Number <= log.Covers),
@@ -233,7 +234,7 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
             MissingSegments: _damage.Count(static damage => damage.Reason == LogStoreDamageReason.MissingSegment),
             IsCutShort: isCutShort,
             WasClosed: _isClosed,
-            HasLost: found.Count > 0 || isCutShort || isNotDurable,
+            HasLost: log.HasNewDamage || isNotDurable,
             NewEpoch: !_isClosed || found.Count > 0 || _tornBytes > 0);
     }
 

@@ -1,4 +1,3 @@
-using OrleansKv.Consensus;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
@@ -23,7 +22,7 @@ internal sealed class PendingRecord : QueuedWrite
     internal PendingRecord(RangeIndex range, ObjectKey key, VersionSet set, int maxBytes)
     {
         (_range, _key, _set) = (range, key, set);
-        MustSync = set.IsRegister();
+        MustSync = SyncedWrites.Include(key, set);
         (_buffer, Length) = RecordCodec.Set(range.Range, key, set, maxBytes);
         Digest = RecordCodec.DigestOf(_buffer, set);
     }

@@ -41,6 +41,9 @@ internal sealed class RecoveredLog(ulong? storeId, long cacheBytes)
 
     public LogStoreRecovery Recovery { get; set; } = null!;
 
+    /// <summary>True when records were lost although they were synced.</summary>
+    public bool HasNewDamage { get; set; }
+
     public RangeIndex IndexOf(int range) => Indexes.GetOrAdd(range, number => new RangeIndex(number, _cache, Usage, _buckets));
 
     public void Observe(ulong epoch, ulong mark)

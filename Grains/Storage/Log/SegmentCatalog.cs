@@ -25,6 +25,13 @@ internal sealed record SegmentHeader(
     internal const int MaxNodeBytes = BlockBytes - NameOffset;
     private const int BlockBytes = 512;
     private const int NameOffset = 52;
+    private const int StampOffset = BlockBytes - 8;
+
+    /// <summary>The file's <see cref="IStoreDirectory.GetStampAsync">stamp</see> when it was made; 0 in earlier releases.</summary>
+    internal uint Stamp { get; init; }
+
+    /// <summary>The newest segment that a start has found to be a copy; 0 if none has.</summary>
+    internal int LastCopied { get; init; }
 
     internal byte[] Encode()
     {
@@ -38,6 +45,9 @@ internal sealed record SegmentHeader(
         BinaryPrimitives.WriteInt32LittleEndian(block[36..], PreviousEnd);
         BinaryPrimitives.WriteInt32LittleEndian(block[40..], Capacity);
         BinaryPrimitives.WriteInt32LittleEndian(block[44..], IsRelaxed ? 1 : 0);
+        // The longest names overwrite these two. Such a store counts as a copy at each start.
+        BinaryPrimitives.WriteUInt32LittleEndian(block[StampOffset..], Stamp);
+        BinaryPrimitives.WriteInt32LittleEndian(block[(StampOffset + 4)..], LastCopied);
         BinaryPrimitives.WriteInt32LittleEndian(block[48..], Encoding.UTF8.GetBytes(Node, block[NameOffset..]));
         BinaryPrimitives.WriteUInt32LittleEndian(block[12..], Checksum(block));
         block.CopyTo(bytes.AsSpan(BlockBytes));
@@ -67,7 +77,11 @@ internal sealed record SegmentHeader(
             BinaryPrimitives.ReadInt32LittleEndian(block[32..]),
             BinaryPrimitives.ReadInt32LittleEndian(block[36..]),
             BinaryPrimitives.ReadInt32LittleEndian(block[40..]),
-            BinaryPrimitives.ReadInt32LittleEndian(block[44..]) != 0);
+            BinaryPrimitives.ReadInt32LittleEndian(block[44..]) != 0)
+        {
+            Stamp = BinaryPrimitives.ReadUInt32LittleEndian(block[StampOffset..]),
+            LastCopied = BinaryPrimitives.ReadInt32LittleEndian(block[(StampOffset + 4)..]),
+        };
     }
 
     private static uint Checksum(ReadOnlySpan<byte> block) => ~Crc32C.Append(Crc32C.Append(uint.MaxValue, block[..12]), block[16..]);

@@ -17,6 +17,17 @@ internal sealed class SegmentLog(
 
     public ulong StoreId { get; } = storeId;
 
+    /// <inheritdoc cref="SegmentHeader.LastCopied"/>
+    internal int LastCopied { get; private set; }
+
+    /// <summary>Finds out whether the newest segment is the file that the store made. Called once, before the first write.</summary>
+    internal async ValueTask DetectCopyAsync()
+    {
+        if (_newest is not { } last) return;
+        var stamp = await directory.GetStampAsync(last.Name);
+        LastCopied = last.Header is { } header && header.Stamp == stamp ? header.LastCopied : last.Number;
+    }
+
     /// <summary>Takes over a segment that was there; in ascending order of numbers. Nothing is appended to it.</summary>
     internal void Add(Segment segment)
     {
@@ -210,8 +221,11 @@ internal sealed class SegmentLog(
             file = await directory.CreateAsync(unfinished, capacity = least);
         }
 
-        var header = new SegmentHeader(
-            StoreId, node, epochs.Actor.Epoch, number, previous?.End ?? 0, capacity, options.Fsync.IsRelaxed);
+        var header = new SegmentHeader(StoreId, node, epochs.Actor.Epoch, number, previous?.End ?? 0, capacity, options.Fsync.IsRelaxed)
+        {
+            Stamp = await directory.GetStampAsync(unfinished),
+            LastCopied = LastCopied,
+        };
         var buffers = Place(controls, number, SegmentHeader.Bytes, allBeforeIsDurable: true);
         buffers.Insert(0, header.Encode());
         try

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Npgsql;
+using OrleansKv.Consensus;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;
@@ -29,6 +30,7 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
     /// <summary>The server of the session that had the lock last.</summary>
     private ServerState? _predecessor;
     private bool _isInDoubt;
+    private bool _hasVoted;
     private bool _isDisposed;
 
     private PostgresNodeStore(string node, PostgresStoreOptions options, TimeProvider time, Random random, ILogger logger)
@@ -51,6 +53,9 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
 
     /// <inheritdoc/>
     public bool MayHaveForgotten { get; private set; }
+
+    /// <inheritdoc/>
+    public string Origin { get; private set; } = "";
 
     /// <summary>Why the store does nothing more; null while it does.</summary>
     public Exception? Failure => Writes.Failure;
@@ -159,6 +164,7 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
     {
         if (await RetryAsync(SendAsync, FailedAsync) is { } written) Epochs.Confirm(written);
         Known.Apply(batch);
+        _hasVoted = _hasVoted || batch.Any(static write => write.Set?.IsRegister() == true);
 
         async ValueTask<PendingControl?> SendAsync()
         {
@@ -216,6 +222,7 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
                     $"The schema {Quoted} is in use by another process. Give every node a name of its own, and every cluster in the database a schema prefix of its own.");
             }
 
+            var synced = _predecessor?.Syncs == true;
             _predecessor = session.Server;
             await using var transaction = await session.Connection.BeginTransactionAsync();
             if (!isOpen) await SchemaFormat.EnsureAsync(session.Connection, Schema);
@@ -225,6 +232,12 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
             {
                 Epochs = new DotEpochs(_node, meta?.Epoch ?? 0, reason is null ? meta!.Mark : null, _time, _random);
                 MayHaveForgotten = reason is not null;
+                Origin = await session.ReadOriginAsync();
+            }
+            else if (_hasVoted && reason is not null && (!synced || meta!.History != session.Server.History))
+            {
+                // The replicas' hash trees still list the lost records, so only a restart can rebuild them.
+                throw new StoreFailedException($"Writes to linearizable buckets may be lost here: {reason}. Start the node again.");
             }
             else if (reason is not null)
             {

@@ -36,8 +36,7 @@ internal sealed record StoreMeta(string Node, ulong Epoch, ulong Mark, long Owne
     /// <summary>Puts the rows in place of those that are there, within the caller's transaction.</summary>
     internal async ValueTask WriteAsync(NpgsqlConnection connection, string schema)
     {
-        // Durable even where writes need not be.
-        await connection.ExecuteAsync("SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'");
+        await connection.ExecuteAsync(WriterSession.ForceSync);
         await connection.ExecuteAsync($"DELETE FROM {schema}.opened");
         await connection.ExecuteAsync($"INSERT INTO {schema}.opened VALUES ($1)", Owner);
         await connection.ExecuteAsync(

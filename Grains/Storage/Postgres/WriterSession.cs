@@ -11,6 +11,10 @@ namespace OrleansKv.Storage.Postgres;
 /// </summary>
 internal sealed class WriterSession(NpgsqlConnection connection, string schema, ServerState server) : IAsyncDisposable
 {
+    /// <summary>Makes one transaction wait for the disk. A stricter setting stays.</summary>
+    internal const string ForceSync =
+        "SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'";
+
     private readonly string _quoted = SchemaName.Quote(schema);
 
     /// <summary>What the server said of itself when the session began.</summary>
@@ -97,8 +101,18 @@ internal sealed class WriterSession(NpgsqlConnection connection, string schema, 
             batch.BatchCommands.Add(command);
         }
 
+        if (last.Exists(static write => SyncedWrites.Include(write.Key, write.Set!))) batch.BatchCommands.Add(new(ForceSync));
         // Several statements without a transaction around them are one, as they go out with one Sync message.
         if (batch.BatchCommands.Count > 0) await batch.ExecuteNonQueryAsync();
+    }
+
+    /// <summary>A restored dump has new tables or new rows. A promoted standby and a point-in-time recovery have a new history.</summary>
+    internal async ValueTask<string> ReadOriginAsync()
+    {
+        await using var command = new NpgsqlCommand(
+            $"SELECT concat_ws('/', d.oid, f.tableoid, f.xmin) FROM {_quoted}.format f, pg_database d WHERE d.datname = current_database()",
+            Connection);
+        return $"{server.History}/{await command.ExecuteScalarAsync()}";
     }
 
     public ValueTask DisposeAsync() => Connection.DisposeAsync();

@@ -88,8 +88,7 @@ internal sealed class NodeStates(INodeStore store, HybridLogicalClock clock, Tim
     /// </summary>
     private async Task<VersionedValue?> UseAsync(string name, GrainId grain, Func<IRangeStore, ObjectKey, Task<VersionedValue?>> use)
     {
-        // No bucket's name has a dollar sign.
-        var key = new ObjectKey("$states", $"{name}/{grain}");
+        var key = new ObjectKey(SyncedWrites.States, $"{name}/{grain}");
         // By a hash of the project's own, which no version of Orleans changes: it says where a state is.
         var number = (int)(KeyHash.Of(key) % Ranges);
         await _turns[number].WaitAsync();

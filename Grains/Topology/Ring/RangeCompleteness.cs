@@ -14,15 +14,24 @@ public sealed class RangeCompleteness
 
     /// <summary>Ranges in which damage was found, and is not being made good yet.</summary>
     private ImmutableHashSet<int> _doubted = [];
+    private volatile RecordKinds _suspect = RecordKinds.All;
 
     /// <summary>The largest N for which the node's replica of a range has all that it acknowledged to buckets of that N and of smaller ones: 0 when nothing is known, or sure.</summary>
     /// <param name="range">The range.</param>
     /// <param name="version">
     /// The version of the range that the question goes by. A node that lost its disk may have forgotten a newer ring with it, by which it was home of more: what it knows by another version says nothing.
     /// </param>
-    public int CompleteUpTo(int range, long version)
+    public int CompleteUpTo(int range, long version) => CompleteUpTo(range, version, RecordKinds.Plain);
+
+    /// <summary>What the ranges that are being filled may lack. Other records count as complete meanwhile.</summary>
+    internal RecordKinds Suspect { get => _suspect; set => _suspect = value; }
+
+    /// <summary>Like <see cref="CompleteUpTo(int, long)"/>, for the given kinds of records.</summary>
+    internal int CompleteUpTo(int range, long version, RecordKinds kinds)
     {
-        if (!IsRemembered || _filling is not { } filling || (!_doubted.IsEmpty && _doubted.Contains(range))) return 0;
+        if (!IsRemembered || (!_doubted.IsEmpty && _doubted.Contains(range))) return 0;
+        if ((Suspect & kinds) == 0) return int.MaxValue;
+        if (_filling is not { } filling) return 0;
         if (filling.IsEmpty || !filling.TryGetValue(range, out var known)) return int.MaxValue;
         return known.Version == version ? known.UpTo : 0;
     }
@@ -55,6 +64,7 @@ public sealed class RangeCompleteness
     internal ImmutableHashSet<int> TakeDoubted()
     {
         var taken = _doubted;
+        if (!taken.IsEmpty) Suspect = RecordKinds.All;
         foreach (var range in taken) Completed(range, 0, 0);
         ImmutableInterlocked.Update(ref _doubted, static (doubted, taken) => doubted.Except(taken), taken);
         return taken;
@@ -68,4 +78,16 @@ public sealed class RangeCompleteness
     {
         if (_filling is { } filling) _filling = filling.SetItem(range, (upTo, version));
     }
+}
+
+/// <summary>The kinds of records that a node may have to rebuild.</summary>
+[Flags]
+internal enum RecordKinds
+{
+    /// <summary>Those of eventual and strong buckets. A crash can take them if the store does not sync each write.</summary>
+    Plain = 1,
+
+    /// <summary>Those of linearizable buckets. A copy of a store is not trusted with them, because it may be an old one.</summary>
+    Votes = 2,
+    All = Plain | Votes,
 }

@@ -20,6 +20,8 @@ internal sealed class KillableDirectory(IStoreDirectory directory) : IStoreDirec
 
     public ValueTask RenameAsync(string name, string newName) => Alive().RenameAsync(name, newName);
 
+    public ValueTask<uint> GetStampAsync(string name) => directory.GetStampAsync(name);
+
     public ValueTask DeleteAsync(string name) => Alive().DeleteAsync(name);
 
     public ValueTask SyncAsync() => Alive().SyncAsync();

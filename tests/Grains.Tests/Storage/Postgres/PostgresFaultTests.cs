@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;
 
@@ -237,6 +238,33 @@ public sealed class PostgresFaultTests(PostgresServer server) : IAsyncLifetime
         epoch = store.Actor.Epoch;
         await store.DisposeAsync();
         Assert.Equal(epoch, (await _stores.OpenAsync()).Actor.Epoch);
+    }
+
+    [Fact]
+    public async Task A_failover_ends_a_store_that_has_voted()
+    {
+        var store = await _stores.OpenAsync();
+        var range = await store.RangeAsync();
+        await range.WriteAsync(LogStores.Key(1), RegisterRecords.MarkOf(1));
+        await _stores.KillConnectionsAsync();
+        await range.PutAsync(LogStores.Key(2), "a lost connection does not");
+        await server.ExecuteAsync($"UPDATE {_stores.SchemaOf()}.meta SET history = 'before the failover'");
+        await _stores.KillConnectionsAsync();
+        await Assert.ThrowsAsync<StoreFailedException>(() => range.PutAsync(LogStores.Key(2), "refused"));
+        await store.DisposeAsync();
+        Assert.True(((INodeStore)await _stores.OpenAsync()).MayHaveLostVotes);
+    }
+
+    [Theory]
+    [InlineData("VACUUM (FULL, FREEZE) @.format", false)]
+    [InlineData("TRUNCATE @.format; INSERT INTO @.format VALUES (1)", true)]
+    [InlineData("ALTER TABLE @.format RENAME TO old; CREATE TABLE @.format AS TABLE @.old", true)]
+    public async Task The_origin_changes_only_when_the_tables_are_loaded_again(string sql, bool isCopy)
+    {
+        var store = await _stores.OpenAsync();
+        await store.DisposeAsync();
+        await server.ExecuteAsync(sql.Replace("@", _stores.SchemaOf(), StringComparison.Ordinal));
+        Assert.Equal(isCopy, (await _stores.OpenAsync()).Origin != store.Origin);
     }
 
     private async Task<Npgsql.NpgsqlTransaction> HoldWritesAsync(Npgsql.NpgsqlConnection connection)

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OrleansKv.Consensus;
 using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;
 
@@ -109,6 +110,16 @@ public sealed class PostgresServerCrashTests : IAsyncLifetime
         await _server.KillAsync();
         await _server.StartAsync();
         Assert.True((await _stores.OpenAsync(options)).Actor.Epoch > epoch);
+    }
+
+    [PrivateServerFact]
+    public async Task Without_synchronous_commit_a_vote_survives_a_crash()
+    {
+        var range = await (await _stores.OpenAsync(Patient with { SynchronousCommit = false })).RangeAsync();
+        for (var ballot = 1; ballot <= 3; ballot++) await range.WriteAsync(LogStores.Key(1), RegisterRecords.MarkOf(ballot));
+        await _server.KillAsync();
+        await _server.StartAsync();
+        Assert.Equal(3, RegisterRecords.BallotOf(await range.ReadAsync(LogStores.Key(1)) ?? VersionSet.Empty));
     }
 
     private PostgresStoreOptions Patient => _stores.Options with { RetryTime = TimeSpan.FromSeconds(30) };

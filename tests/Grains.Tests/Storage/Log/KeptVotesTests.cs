@@ -1,0 +1,61 @@
+using OrleansKv.Backup;
+using OrleansKv.Consensus;
+using OrleansKv.Replicas;
+using OrleansKv.Storage.Files;
+
+namespace OrleansKv.Storage.Log;
+
+/// <summary>A log store keeps what consensus relies on, or says that it may have lost it.</summary>
+public sealed class KeptVotesTests : IDisposable
+{
+    private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("orleanskv-");
+
+    public void Dispose() => _root.Delete(recursive: true);
+
+    [Theory]
+    [InlineData("names", true, true)]
+    [InlineData("$states", false, true)]
+    [InlineData("$buckets", false, true)]
+    [InlineData("carts", false, false)]
+    public async Task With_fsync_never_a_power_loss_takes_only_plain_writes(string bucket, bool isVote, bool survives)
+    {
+        var (directory, key) = (new FakeDirectory(), new ObjectKey(bucket, "k"));
+        var crashed = await LogStores.OpenAsync(directory, LogStores.Small with { Fsync = FsyncPolicy.Never });
+        await (await crashed.RangeAsync()).WriteAsync(key, isVote ? RegisterRecords.MarkOf(1) : LogStores.SetOf("value"));
+        directory.Crash();
+
+        await using var store = await LogStores.OpenAsync(directory);
+        Assert.Equal(survives, await (await store.RangeAsync()).ReadAsync(key) is not null);
+        Assert.Equal((true, false, crashed.Origin), (store.MayHaveForgotten, store.MayHaveLostVotes, store.Origin));
+    }
+
+    [Theory]
+    [InlineData("true", false)]
+    [InlineData("mv data moved && ln -s moved data", false)]
+    [InlineData("rm -r data && mv copy data", true)]
+    [InlineData("cp -a copy/. data", true)]
+    [InlineData("rm data/*.log && cp -a copy/*.log data", true)]
+    [InlineData("rm -r data && mv backup data", true)]
+    [InlineData("cp backup/* data", true)]
+    [InlineData("rm data/lock", true)]
+    public async Task The_origin_changes_once_when_files_are_put_back(string command, bool isCopy)
+    {
+        var directory = new SystemStoreDirectory(Path.Combine(_root.FullName, "data"));
+        var first = await LogStores.OpenAsync(directory);
+        var range = await first.RangeAsync();
+        for (var i = 0; i < 3; i++) await range.PutAsync(LogStores.Key(i), new string('v', 2000));
+        await RunAsync("cp -a data copy");
+        new StoreCopy(directory.Name, Path.Combine(_root.FullName, "backup")).TakeAll();
+        await range.WriteAsync(LogStores.Key(9), RegisterRecords.MarkOf(1));
+        await first.DisposeAsync();
+
+        await RunAsync(command);
+        var second = await LogStores.OpenAsync(directory);
+        await second.DisposeAsync();
+        Assert.Equal(isCopy, second.Origin != first.Origin);
+        await using var third = await LogStores.OpenAsync(directory);
+        Assert.Equal(second.Origin, third.Origin);
+    }
+
+    private Task<string> RunAsync(string command) => new ChildProgram("sh", "-c", command) { Directory = _root.FullName }.SucceedAsync();
+}
