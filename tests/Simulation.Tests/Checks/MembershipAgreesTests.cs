@@ -47,7 +47,7 @@ public sealed class MembershipAgreesTests
     {
         var builder = new HistoryBuilder().End();
         builder.History.Beliefs.Clear();
-        builder.History.HasStalled = true;
+        builder.History.NeverRested = true;
         Assert.Empty(builder.Judge<MembershipAgrees>());
     }
 }

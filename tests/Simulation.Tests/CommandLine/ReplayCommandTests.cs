@@ -29,12 +29,21 @@ public sealed class ReplayCommandTests
             }));
 
     [Fact]
+    public void A_planted_bug_of_consensus_chooses_its_scenario() =>
+        Assert.Equal(
+            "./kv sim --seed 1 --scenario three-proposers --planted no-back-off",
+            ReplayCommand.For(SimArgumentsTests.Read(["--seed", "1", "--planted", "no-back-off"]).First));
+
+    [Fact]
     public void The_command_asks_for_the_same_run()
     {
         var all = FaultCatalog.All.Select(static fault => fault.Name).ToImmutableSortedSet(StringComparer.Ordinal);
         SimulationOptions[] asked =
         [
             new() { Seed = 0 },
+            new() { Seed = 1, Linearizable = true, PlantedBug = "no-back-off" },
+            new() { Seed = 1, Linearizable = false },
+            new() { Seed = 2, Scenario = "failover" },
             new() { Seed = ulong.MaxValue, Nodes = 9 },
             new() { Seed = 3, Faults = None, Clients = 1 },
             new() { Seed = 4, Faults = all, Operations = 10_000 },

@@ -21,6 +21,7 @@ internal static class Results
         Messages = 2_000,
         Operations = 600,
         Acknowledged = 500,
+        LinearizableCalls = 40,
         Faults = ImmutableSortedDictionary<string, int>.Empty.Add("crash", 2).Add("loss", 7),
         Checks = 15,
     };

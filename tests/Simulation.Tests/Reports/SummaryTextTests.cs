@@ -22,6 +22,7 @@ public sealed class SummaryTextTests
             real time     0.1 s
             speed-up      900 times real time, 500 on each core
             operations    1,200 started, 1,000 acknowledged
+            linearizable  80 answers checked in 2 runs
             messages      4,000
             checks made   30
 

@@ -50,6 +50,24 @@ public sealed class SeedTests(FixedSeeds fixedSeeds, ITestOutputHelper output)
         Assert.True(summary.Acknowledged > summary.Operations / 2, $"{summary.Acknowledged} of {summary.Operations} operations were acknowledged");
     }
 
+    [Fact]
+    public void Some_fixed_seeds_have_linearizable_histories() =>
+        Assert.InRange(FixedSeeds.Sum(fixedSeeds.Results.Values).LinearizableRuns, 5, FixedSeeds.Count - 5);
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task A_run_with_only_linearizable_clients_passes_and_is_the_same_each_time(ulong seed)
+    {
+        var options = new SimulationOptions { Seed = seed, Linearizable = true };
+        var result = await WorldThread.Start(() => SimulationRun.Execute(options));
+
+        AssertKept([result]);
+        Assert.True(result.LinearizableCalls > 50, $"{result.LinearizableCalls} answers");
+        Assert.Equal(result.TraceHash, (await WorldThread.Start(() => SimulationRun.Execute(options))).TraceHash);
+    }
+
     private void AssertKept(IEnumerable<SimulationResult> results)
     {
         var failures = string.Join('\n', FixedSeeds.Sum(results).Failures.Values.Select(SummaryText.Format));

@@ -12,7 +12,7 @@ internal sealed class MembershipAgrees : ICheck
 
     public IEnumerable<(TimeSpan At, string Detail)> Judge(History history, Lineages lineages)
     {
-        if (history.HasStalled) yield break;
+        if (history.NeverRested) yield break;
         var members = history.Plan.NodeOptions.Members.Length + history.Plan.Spares.Length;
         // A dead node that was given up is forgotten.
         var isForgotten = history.DeadNode is { } dead && history.Rings[^1].Ring.IsRemoved(dead);

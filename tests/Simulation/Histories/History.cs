@@ -44,8 +44,8 @@ internal sealed class History(SimulationPlan plan)
     /// <summary>When the faults stopped and the liveness phase began.</summary>
     public TimeSpan Healed { get; set; }
 
-    /// <summary>True when the run stalled, so that the world never came to rest.</summary>
-    public bool HasStalled { get; set; }
+    /// <summary>True when the run stalled or was a directed scenario, so that the world never came to rest.</summary>
+    public bool NeverRested { get; set; }
 
     /// <summary>What clients did to values that merge by themselves.</summary>
     public List<DataRecord> Data { get; } = [];

@@ -154,7 +154,7 @@ internal sealed record SimulationPlan
         // Where no node misses a change of the ring all goes home by hints: there the look for copies without one must have nothing to mend.
         if (!plan.Faults.Overlaps([StaleRing.FaultName, ChangedRing.FaultName]))
             plan = plan with { NodeOptions = nodeOptions with { Handoff = nodeOptions.Handoff with { SweepInterval = TimeSpan.FromHours(1) } } };
-        plan = options.Linearizable == true ? OnlyLinearizable(plan) : AddRegisterClients(ChooseForgetting(plan), options);
+        plan = options.Linearizable == true ? OnlyLinearizable(plan, options) : AddRegisterClients(ChooseForgetting(plan), options);
         // Nodes that may join are there only where the ring changes.
         return !plan.Faults.Contains(ChangedRing.FaultName)
             ? plan
@@ -164,11 +164,11 @@ internal sealed record SimulationPlan
     /// <summary>They repeat requests much later, so nodes must not forget ids.</summary>
     private static SimulationPlan AddRegisterClients(SimulationPlan plan, SimulationOptions options) =>
         options.Linearizable is null && !plan.ForgetsSoon && Randomness.Stream(plan.Seed, "linearizable").Chance(0.5)
-            ? plan with { RegisterClients = 3 }
+            ? plan with { RegisterClients = 2 }
             : plan;
 
     /// <summary>Takes away what plain buckets rely on and consensus must not: close clocks, syncs, and patience before reaping.</summary>
-    private static SimulationPlan OnlyLinearizable(SimulationPlan plan)
+    private static SimulationPlan OnlyLinearizable(SimulationPlan plan, SimulationOptions options)
     {
         var (random, node) = (Randomness.Stream(plan.Seed, "linearizable"), plan.NodeOptions);
         node = node with
@@ -176,13 +176,20 @@ internal sealed record SimulationPlan
             Ring = node.Ring with { KeyRanges = 8 },
             Reaping = node.Reaping with { ConfirmedFor = TimeSpan.FromSeconds(1) },
         };
+        var (clients, operations) = (Chosen(options.Clients, random.Next(3, 7)), random.Next(60, 121));
         return plan with
         {
+            // Half as long with as many faults, so that a thousand runs take minutes.
+            SafetyTime = plan.SafetyTime / 2,
+            FaultInterval = plan.FaultInterval / 2,
+            Clients = clients,
+            Operations = Chosen(options.Operations, operations),
+            ThinkTime = plan.SafetyTime / 2 / Math.Max(operations, options.Operations ?? 0),
             NodeOptions = node,
             Ring = new HashRing(node.Members, node.Ring),
             Buckets = plan.Buckets.Clear(),
             DataClients = 0,
-            RegisterClients = plan.Clients,
+            RegisterClients = clients,
             MaxClockOffset = TimeSpan.FromSeconds(random.Pick([4, 120])),
             Store = random.Chance(0.25) ? plan.Store with { Fsync = FsyncPolicy.Never } : plan.Store,
         };

@@ -19,6 +19,9 @@ internal sealed class SimulationRun
 
     private static readonly TimeSpan RestTime = TimeSpan.FromSeconds(31);
 
+    /// <summary>Runs with only linearizable clients rest for less, and leave the count of timers to the mixed runs.</summary>
+    private static readonly TimeSpan ReapTime = TimeSpan.FromSeconds(5);
+
     private const int BeliefLooks = 5;
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromSeconds(1);
 
@@ -66,7 +69,7 @@ internal sealed class SimulationRun
         {
             // What was recorded until then may say why. Without the clocks' errors, right expiries would be reported as wrong.
             _world.RecordClocks();
-            _world.History.HasStalled = true;
+            _world.History.NeverRested = true;
             violations = [.. CheckCatalog.Judge(_world.History), new Violation("liveness", _world.Now, stalled.Message)];
         }
         catch (Exception exception)
@@ -79,6 +82,7 @@ internal sealed class SimulationRun
 
     private ImmutableArray<Violation> Run(DirectedScenario scenario)
     {
+        _world.History.NeverRested = true;
         var stage = new Stage(_world, scenario);
         Await(stage.RunAsync, LivenessLimit, "the scenario comes to its end");
         return [.. stage.Violations];
@@ -89,7 +93,7 @@ internal sealed class SimulationRun
         RunSafetyPhase();
         RunLivenessPhase();
         RecordBeliefs();
-        _world.History.TimersAtRest = _world.Loop.LiveTimers;
+        if (!_world.Plan.IsOnlyLinearizable) _world.History.TimersAtRest = _world.Loop.LiveTimers;
         Await(_registers.ReadAllAsync, LivenessLimit, "every linearizable key can be read after the reaping");
         Await(_registers.WriteAllAsync, LivenessLimit, "every linearizable key can be written");
     }
@@ -145,7 +149,7 @@ internal sealed class SimulationRun
         if (!_clients.IsEmpty) Await(() => new FinalReads(_world, _clients).RunAsync(), LivenessLimit, "every key can be read and written");
         Await(() => new FinalData(_world).RunAsync(), LivenessLimit, "every value that merges by itself can be read");
         // Calls that the network lost are forgotten when the engine's own time-out comes: after that only periodic timers are left.
-        Await(() => _world.DelayAsync(RestTime), LivenessLimit, "rest");
+        Await(() => _world.DelayAsync(_world.Plan.IsOnlyLinearizable ? ReapTime : RestTime), LivenessLimit, "rest");
     }
 
     /// <summary>Impatient nodes suspect others for a moment now and then: what is wrong must stay so.</summary>

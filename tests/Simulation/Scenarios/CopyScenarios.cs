@@ -53,6 +53,7 @@ internal static class CopyScenarios
     public static async Task OldBackupAsync(Stage stage)
     {
         var (buffer, length) = RecordCodec.Set(stage.Range, Key, await WriteRecordAsync(stage), maxBytes: 1 << 20);
+        RecordFormat.Place(buffer, storeId: 0, position: 0, allBeforeIsDurable: false);
         await stage.DoAsync(stage.A, Put("new"));
         var restore = stage.B.Service<IGrainFactory>().GetGrain<IRestoreGrain>(0);
         var error = await stage.B.Process!.Run(() => restore.RestoreAsync(new BackupRecords([.. buffer[..length]])).AsTask());

@@ -53,7 +53,7 @@ internal static class RoundScenarios
 
     public static async Task OldRepeatsAsync(Stage stage)
     {
-        var calls = Enumerable.Range(0, 3 * AnswerPages.PageSize)
+        var calls = Enumerable.Range(0, 8 * AnswerPages.PageSize)
             .Select(static i => new RegisterCall(Key, Increment) { IdempotencyKey = $"id{i}" }).ToList();
         await SendAllAsync();
         stage.A.Kill();

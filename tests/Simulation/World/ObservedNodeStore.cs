@@ -34,6 +34,10 @@ internal sealed class ObservedNodeStore : INodeStore
 
     public bool MayHaveForgotten => _store.MayHaveForgotten;
 
+    public bool MayHaveLostVotes => _store.MayHaveLostVotes;
+
+    public string Origin => _store.Origin;
+
     public bool BeginsEpochAfterCrash => _store.BeginsEpochAfterCrash;
 
     public IReadOnlyCollection<string> Losses => _store.Losses;
