@@ -49,7 +49,7 @@ public sealed class KeyRangeGrain(
         acceptor.Replica = _replica = new Replica(id, range, node, merging, buckets.HasType, observers: [Indexes, hints, acceptor], logger);
         _batches = new BatchReceiver(replicas, Get<Peers>());
         _check = new(_replica, Indexes, ring, buckets, Get<QuorumReader>(), Get<AntiEntropyOptions>().CallTimeout, time, logger);
-        _exchange = new ReplicaExchange(_replica, Indexes, _check, acceptor);
+        _exchange = new ReplicaExchange(_replica, Indexes, _check, acceptor, new(_replica, completeness, buckets, Get<Peers>(), logger));
         _handOver = new ReplicaHandOver(_replica, Indexes, _check, hints, ring);
         var registers = new RegisterReaping(acceptor, buckets, Get<Registers>(), Get<Peers>(), Get<DataTypeOptions>());
         _reaping = new ReplicaReaping(_replica, Indexes, _check, registers, logger);

@@ -194,16 +194,18 @@ internal sealed class Replica(
     /// Removes keys, all at once, so that this is durable with one or a few batches of the store; returns of how many it is.
     /// </summary>
     public async Task<int> RemoveAsync(IEnumerable<ObjectKey> keys) =>
-        (await Task.WhenAll(keys.Select(RemoveAsync))).Count(static isRemoved => isRemoved);
+        (await Task.WhenAll(keys.Select(key => RemoveAsync(key)))).Count(static isRemoved => isRemoved);
 
     /// <summary>
     /// Removes what is stored of a key, from this turn on: what comes after it builds on nothing. False when the store did not take it.
+    /// With a ballot, a register that has another one by now stays.
     /// </summary>
-    private async Task<bool> RemoveAsync(ObjectKey key)
+    public async Task<bool> RemoveAsync(ObjectKey key, long? ballot = null)
     {
         var flight = Enter(key);
         try
         {
+            if (ballot is not null && RegisterRecords.BallotOf(flight.Newest ?? await LoadAsync(key, flight)) != ballot) return false;
             await CommitAsync(key, flight, VersionSet.Empty, standIn: null);
             return true;
         }
