@@ -45,15 +45,22 @@ internal sealed class RegisterWorkload(SimulatedWorld world)
     }
 
     /// <summary>After the faults every key must be readable.</summary>
-    public Task ReadAllAsync() => ForAllKeysAsync(new KeyCall(CallKind.Read));
+    public Task ReadAllAsync() => ForKeysOfAsync(world.History.Registers, new KeyCall(CallKind.Read));
 
     /// <summary>The last revisions must be the highest, also of keys that were reaped meanwhile.</summary>
-    public Task WriteAllAsync() => ForAllKeysAsync(new KeyCall(CallKind.Put) { Value = "last" });
+    public async Task WriteAllAsync()
+    {
+        var put = new KeyCall(CallKind.Put) { Value = "last" };
+        await ForKeysOfAsync(world.History.LinearizableCalls(), put);
+        // A bucket whose creation failed must take plain writes again. Their deadlines need clocks that roughly agree.
+        foreach (var node in world.Nodes) node.Clock.Offset = TimeSpan.Zero;
+        await ForKeysOfAsync(world.History.Registers.Except(world.History.LinearizableCalls()), put);
+    }
 
-    private async Task ForAllKeysAsync(KeyCall request)
+    private async Task ForKeysOfAsync(IEnumerable<RegisterCall> calls, KeyCall request)
     {
         var members = world.Nodes.Where(node => node.IsUp && world.Ring.Contains(node.Name)).ToList();
-        var keys = world.History.Registers.Select(static call => call.Key).Distinct().ToList();
+        var keys = calls.Select(static call => call.Key).Distinct().ToList();
         foreach (var some in keys.Chunk(16))
             await Task.WhenAll(some.Select(key => _sender.InsistAsync(_random.Pick(members), key, request)));
     }

@@ -148,6 +148,9 @@ internal static class PlantedBug
     /// <summary>A store does not notice that it is a copy.</summary>
     public const string RestoredDiskVotes = "restored-disk-votes";
 
+    /// <summary>A restored replica passes on a key that the others have reaped.</summary>
+    public const string OldDiskRevivesKey = "old-disk-revives-key";
+
     /// <summary>Votes are synced only if the store syncs everything.</summary>
     public const string VoteNotSynced = "vote-not-synced";
 

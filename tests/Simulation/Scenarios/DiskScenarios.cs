@@ -40,6 +40,25 @@ internal static class DiskScenarios
         });
     }
 
+    /// <summary>The copy has a key that was reaped, and must go. Its other keys must stay.</summary>
+    public static async Task RestoredAfterReapingAsync(Stage stage)
+    {
+        var others = Enumerable.Range(0, 16).Select(static i => Key with { Key = $"k{i}" }).ToList();
+        foreach (var key in others) await stage.Sender.InsistAsync(stage.A, key, Put("stays"));
+        await stage.DoAsync(stage.A, Put("deleted"));
+        var copy = stage.B.Disk.Copy();
+        await stage.ReapAsync();
+        stage.B.Kill();
+        stage.B.Disk.Restore(copy);
+        stage.Isolate(stage.C);
+        await stage.B.EnsureRunningAsync();
+        await stage.PassAsync(5);
+        stage.Isolate();
+        await stage.PassAsync(15);
+        stage.A.Kill();
+        foreach (var key in others.Append(Key)) await stage.Sender.InsistAsync(stage.B, key, Read);
+    }
+
     public static async Task PowerLossAsync(Stage stage)
     {
         for (var i = 0; i < 3; i++)
