@@ -130,6 +130,9 @@ internal static class PlantedBug
     /// <summary>A proposer that has lost its term prepares again at once.</summary>
     public const string NoBackOff = "no-back-off";
 
+    /// <summary>A proposer pauses after each refused prepare, so its next ballot is out of date too.</summary>
+    public const string BallotAlwaysStale = "ballot-always-stale";
+
     /// <summary>A retry does not look whether its first attempt was chosen.</summary>
     public const string RetryAppliedTwice = "retry-applied-twice";
 
