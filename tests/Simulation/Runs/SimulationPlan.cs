@@ -52,7 +52,7 @@ internal sealed record SimulationPlan
     /// </summary>
     public bool ForgetsSoon { get; init; }
 
-    /// <summary>Settings of the nodes' stores. With plain clients they always sync, or nothing could be checked after a power loss.</summary>
+    /// <summary>Settings of the nodes' stores. With plain clients they always sync, or a power loss would excuse anything.</summary>
     public required LogStoreOptions Store { get; init; }
 
     public required int Clients { get; init; }

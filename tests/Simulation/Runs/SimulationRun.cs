@@ -34,7 +34,8 @@ internal sealed class SimulationRun
     private SimulationRun(SimulationOptions options, Action<string>? sink)
     {
         _options = options;
-        _world = new SimulatedWorld(DirectedScenario.Named(options.Scenario)?.PlanFor(options.Seed) ?? SimulationPlan.Create(options), sink);
+        _world = new SimulatedWorld(
+            DirectedScenario.Named(options.Scenario)?.PlanFor(options.Seed) ?? SimulationPlan.Create(options), sink);
         _registers = new RegisterWorkload(_world);
     }
 
