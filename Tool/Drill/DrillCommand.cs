@@ -20,7 +20,15 @@ internal static class DrillCommand
     public static Command Create(TextWriter output, TextWriter error)
     {
         var defaults = new DrillSettings();
-        var story = new Option<DrillTale>("--story") { Description = "failures: nodes fail one after the other; changes: nodes join, leave, are replaced and weighed anew.", DefaultValueFactory = _ => defaults.Tale };
+        var story = new Option<DrillTale>("--story")
+        {
+            Description = "failures: nodes fail one after the other; changes: nodes join, leave, are replaced and weighed anew; "
+                + "linearizable: checks a linearizable bucket while links and nodes fail.",
+            DefaultValueFactory = _ => defaults.Tale,
+        };
+        var minutes = Number("--minutes", "How long the linearizable story lasts, 1 to 60.", (int)defaults.Duration.TotalMinutes, 1, 60);
+        var history = Value<string>("--history", "FILE", "Writes the calls of the linearizable story as JSON lines.")
+            .Refusing(string.IsNullOrWhiteSpace, "the name of a file");
         var nodes = Number("--nodes", $"How many nodes, 3 to {UpSettings.MaxNodes}.", defaults.Nodes, 3, UpSettings.MaxNodes);
         var connections = Number("--connections", $"How many connections make the load, 1 to {DrillSettings.MaxConnections}.", defaults.Connections, 1, DrillSettings.MaxConnections);
         var seconds = Number("--seconds-per-step", "How long each step lasts, after a change the load runs on so long; 2 to 3600 seconds; the pause of a node is 10 s in any case.", (int)defaults.StepTime.TotalSeconds, LeastStepSeconds, 3_600);
@@ -35,14 +43,23 @@ internal static class DrillCommand
 
         var command = new Command("drill", "Runs a cluster under load, lets its nodes fail one after the other or changes its ring, and checks that no client saw an error and no write is lost.")
         {
-            story, nodes, connections, seconds, seed, faults, plain,
+            story, nodes, connections, seconds, seed, faults, minutes, history, plain,
         };
         command.Validators.Add(result =>
         {
             // What is no story is refused by the parser already.
-            if (result.GetResult(story) is not { Tokens: [var token] } || !Enum.TryParse(token.Value, ignoreCase: true, out DrillTale tale) || tale != DrillTale.Changes) return;
-            foreach (Option option in new Option[] { nodes, faults })
-                if (result.GetResult(option) is { Implicit: false }) result.AddError($"{option.Name} is for --story failures only: the story of changes begins with {ChangeStory.Nodes} nodes, and none of them fails.");
+            var tale = defaults.Tale;
+            if (result.GetResult(story) is { Tokens: [var token] } && !Enum.TryParse(token.Value, ignoreCase: true, out tale)) return;
+            OnlyFor(nodes, DrillTale.Failures, DrillTale.Linearizable);
+            OnlyFor(faults, DrillTale.Failures);
+            OnlyFor(minutes, DrillTale.Linearizable);
+            OnlyFor(history, DrillTale.Linearizable);
+
+            void OnlyFor(Option option, params DrillTale[] tales)
+            {
+                if (result.GetResult(option) is { Implicit: false } && !tales.Contains(tale))
+                    result.AddError($"{option.Name} is for --story {string.Join(" or ", tales).ToLowerInvariant()} only.");
+            }
         });
         command.SetAction((parsed, cancellationToken) =>
         {
@@ -56,6 +73,8 @@ internal static class DrillCommand
                 StepTime = TimeSpan.FromSeconds(parsed.GetValue(seconds)),
                 Seed = parsed.GetValue(seed),
                 Faults = parsed.GetValue(faults)!,
+                Duration = TimeSpan.FromMinutes(parsed.GetValue(minutes)),
+                History = parsed.GetValue(history),
             };
             IDrillView view = parsed.GetValue(plain) || output != Console.Out || Console.IsOutputRedirected ? new PlainView(output) : new LiveView(output);
             return RunAsync(settings, view, error, cancellationToken);
@@ -73,12 +92,19 @@ internal static class DrillCommand
         var isWell = false;
         try
         {
+            view.Write($"Starting {settings.Nodes} nodes; their data is in {directory.FullName}");
+            if (settings.Tale == DrillTale.Linearizable)
+            {
+                isWell = await RunLinearizableAsync(settings, view, directory, stop.Token);
+                return isWell ? 0 : 1;
+            }
+
             var report = await RunAsync(settings, view, directory, stop);
             foreach (var line in report.Lines()) view.Write(line);
             isWell = report.IsWell;
             return report.ExitCode;
         }
-        catch (CommandException exception)
+        catch (Exception exception) when (exception is CommandException or IOException or UnauthorizedAccessException)
         {
             await error.WriteLineAsync($"The drill could not be run: {exception.Message}");
             return 1;
@@ -90,14 +116,13 @@ internal static class DrillCommand
         }
         finally
         {
-            if (isWell) directory.Delete(recursive: true);
+            if (isWell || !directory.EnumerateFileSystemInfos().Any()) directory.Delete(recursive: true);
             else await error.WriteLineAsync($"The cluster's log and data are in {directory.FullName}");
         }
     }
 
     private static async Task<DrillReport> RunAsync(DrillSettings settings, IDrillView view, DirectoryInfo directory, CancellationTokenSource stop)
     {
-        view.Write($"Starting {settings.Nodes} nodes; their data is in {directory.FullName}");
         await using var cluster = await ChildCluster.StartAsync(settings.Nodes, settings.Tale == DrillTale.Failures, directory, stop.Token);
         using var load = Http(cluster.Url, settings.Connections, RequestTime);
         using var control = Http(cluster.Url, 2 * Environment.ProcessorCount + 16, ControlTime);
@@ -111,6 +136,17 @@ internal static class DrillCommand
             throw new CommandException("The cluster's process ended in the middle of the drill.");
         }
         return await run;
+    }
+
+    private static async Task<bool> RunLinearizableAsync(
+        DrillSettings settings, IDrillView view, DirectoryInfo directory, CancellationToken cancellationToken)
+    {
+        await using var history = settings.History is null ? null : File.Create(settings.History);
+        await using var nodes = new DrillNodes(settings.Nodes, directory);
+        await Parallel.ForAsync(0, settings.Nodes, cancellationToken, async (node, token) => await nodes.StartAsync(node, token));
+        var report = await new ConsensusDrill(nodes, settings, view.Write).RunAsync(history, cancellationToken);
+        foreach (var line in report.Lines) view.Write(line);
+        return report.IsWell;
     }
 
     private static HttpClient Http(Uri url, int connections, TimeSpan timeout) =>

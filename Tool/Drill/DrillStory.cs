@@ -115,6 +115,15 @@ internal sealed record DrillSettings
     /// <summary>How long each step lasts at least.</summary>
     public TimeSpan StepTime { get; init; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>How long the linearizable story lasts at least.</summary>
+    public TimeSpan Duration { get; init; } = TimeSpan.FromMinutes(2);
+
+    /// <summary>How many names its creators race for.</summary>
+    public int Names { get; init; } = 1_000;
+
+    /// <summary>The file for its history, if any.</summary>
+    public string? History { get; init; }
+
     /// <summary>How long the paused node stands still.</summary>
     public TimeSpan PauseTime { get; init; } = TimeSpan.FromSeconds(10);
 
@@ -139,6 +148,9 @@ internal enum DrillTale
 
     /// <summary>The ring changes: nodes join, leave, are replaced and weighed anew.</summary>
     Changes,
+
+    /// <summary>Clients of all nodes share the keys of a linearizable bucket, while links and nodes fail.</summary>
+    Linearizable,
 }
 
 /// <summary>What happens to a node in the story.</summary>

@@ -53,6 +53,7 @@ internal sealed class BreakableConnections
 internal sealed class SeverableNetwork
 {
     private volatile TaskCompletionSource? _cut;
+    private volatile LinkCuts _links = new([], []);
 
     /// <summary>Completes when there is no cut.</summary>
     public Task Whole => _cut?.Task ?? Task.CompletedTask;
@@ -70,17 +71,24 @@ internal sealed class SeverableNetwork
 
     public void Heal() => Interlocked.Exchange(ref _cut, null)?.SetResult();
 
+    /// <summary>
+    /// Cuts only what goes to some silo ports or comes from them, and heals all other links. Only the silo that opened a connection knows
+    /// the other's port, so both ends of a link must be told.
+    /// </summary>
+    public void CutLinks(int[] to, int[] from) => Interlocked.Exchange(ref _links, new LinkCuts(to, from)).Replaced.SetResult();
+
     private void Add(IConnectionBuilder builder) => builder.Use(next => connection =>
     {
         var outside = connection.Transport;
         var (incoming, outgoing) = (new Pipe(), new Pipe());
         connection.Transport = new DuplexPipe(incoming.Reader, outgoing.Writer);
-        _ = CopyAsync(outside.Input, incoming.Writer);
-        _ = CopyAsync(outgoing.Reader, outside.Output);
+        var port = (connection.RemoteEndPoint as IPEndPoint)?.Port ?? 0;
+        _ = CopyAsync(outside.Input, incoming.Writer, links => links.From.Contains(port));
+        _ = CopyAsync(outgoing.Reader, outside.Output, links => links.To.Contains(port));
         return next(connection);
     });
 
-    private async Task CopyAsync(PipeReader from, PipeWriter to)
+    private async Task CopyAsync(PipeReader from, PipeWriter to, Func<LinkCuts, bool> isCut)
     {
         try
         {
@@ -88,6 +96,7 @@ internal sealed class SeverableNetwork
             {
                 var read = await from.ReadAsync();
                 await Whole;
+                for (var links = _links; isCut(links); links = _links) await links.Replaced.Task;
                 foreach (var part in read.Buffer) await to.WriteAsync(part);
                 from.AdvanceTo(read.Buffer.End);
                 if (read.IsCompleted || read.IsCanceled) break;
@@ -102,5 +111,10 @@ internal sealed class SeverableNetwork
             await to.CompleteAsync();
             await from.CompleteAsync();
         }
+    }
+
+    private sealed record LinkCuts(int[] To, int[] From)
+    {
+        public TaskCompletionSource Replaced { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 }

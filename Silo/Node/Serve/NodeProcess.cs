@@ -173,6 +173,9 @@ internal sealed class ParentLink(IServiceProvider services, SeverableNetwork net
     /// <summary>Mends that.</summary>
     public const string Heal = "heal";
 
+    /// <summary>Is followed by the two lists of <see cref="SeverableNetwork.CutLinks"/>, with commas between the ports.</summary>
+    public const string CutLinks = "links";
+
     /// <summary>Is answered when client requests may enter through the node.</summary>
     public const string Ready = "ready";
 
@@ -204,11 +207,15 @@ internal sealed class ParentLink(IServiceProvider services, SeverableNetwork net
         {
             if (word == Cut) network.Cut();
             if (word == Heal) network.Heal();
+            if (word.Split(' ') is [CutLinks, var to, var from]) network.CutLinks(Ports(to), Ports(from));
             if (word == Ready) await NodeReadiness.WaitAsync(services, services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping);
             await output.WriteLineAsync(Done);
         }
         network.Heal();
+        network.CutLinks([], []);
     }
+
+    private static int[] Ports(string list) => [.. list.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(int.Parse)];
 
     /// <summary>A read of the console blocks its thread, even an asynchronous one. The pool has too few threads for that.</summary>
     private Task<string?> ReadWordAsync() =>

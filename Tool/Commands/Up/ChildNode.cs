@@ -17,10 +17,10 @@ internal sealed class ChildNode : IRunningNode
     private string _lastLine = "";
     private FrozenProcess? _frozen;
 
-    private ChildNode(ProcessStartInfo start)
+    private ChildNode(ProcessStartInfo start, TextWriter log)
     {
         _process = Process.Start(start)!;
-        _log = CopyLogAsync();
+        _log = CopyLogAsync(log);
     }
 
     public Task<NodeEnding> Ending => _ending.Task;
@@ -31,24 +31,28 @@ internal sealed class ChildNode : IRunningNode
     /// <exception cref="IOException">It did not start; the message says why.</exception>
     /// <exception cref="NodeRemovedException">It was removed from the cluster.</exception>
     public static async Task<IRunningNode> StartAsync(
-        UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds, CancellationToken cancellationToken)
+        UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds, CancellationToken cancellationToken) =>
+        await StartAsync(node.Name, StartInfo(node, options, store, seeds), Console.Error, cancellationToken);
+
+    /// <summary>The same, from an adjusted <see cref="StartInfo"/> and with a log of its own.</summary>
+    public static async Task<ChildNode> StartAsync(string name, ProcessStartInfo start, TextWriter log, CancellationToken cancellationToken)
     {
-        var started = new ChildNode(StartInfo(node, options, store, seeds));
+        var started = new ChildNode(start, log);
         try
         {
             var said = await started._process.StandardOutput.ReadLineAsync(cancellationToken).AsTask().WaitAsync(StartTime, cancellationToken);
-            if (ParentLink.RemovalIn(said) is { } version) throw new NodeRemovedException(new RemovedNode(node.Name, version));
+            if (ParentLink.RemovalIn(said) is { } version) throw new NodeRemovedException(new RemovedNode(name, version));
             if (said != ParentLink.Done)
             {
                 await started._process.WaitForExitAsync(cancellationToken);
                 await started._log;
-                throw new IOException($"{node.Name} has ended with {started._process.ExitCode}: {started._lastLine}");
+                throw new IOException($"{name} has ended with {started._process.ExitCode}: {started._lastLine}");
             }
         }
         catch (Exception exception)
         {
             await started.KillAsync();
-            if (exception is TimeoutException) throw new IOException($"{node.Name} did not start within {StartTime.TotalSeconds:0} s.", exception);
+            if (exception is TimeoutException) throw new IOException($"{name} did not start within {StartTime.TotalSeconds:0} s.", exception);
             throw;
         }
         _ = started.FollowAsync();
@@ -58,6 +62,9 @@ internal sealed class ChildNode : IRunningNode
     public Task AwaitReadyAsync() => TellAsync(ParentLink.Ready);
 
     public Task CutAsync() => TellAsync(ParentLink.Cut);
+
+    public Task CutLinksAsync(IEnumerable<int> to, IEnumerable<int> from) =>
+        TellAsync($"{ParentLink.CutLinks} {string.Join(',', to)} {string.Join(',', from)}");
 
     public Task HealAsync() => TellAsync(ParentLink.Heal);
 
@@ -110,17 +117,16 @@ internal sealed class ChildNode : IRunningNode
         });
     }
 
-    /// <summary>What it logs goes where this process logs.</summary>
-    private async Task CopyLogAsync()
+    private async Task CopyLogAsync(TextWriter log)
     {
         while (await _process.StandardError.ReadLineAsync() is { } line)
         {
             if (line.Length > 0) _lastLine = line;
-            await Console.Error.WriteLineAsync(line);
+            await log.WriteLineAsync(line);
         }
     }
 
-    private static ProcessStartInfo StartInfo(UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds)
+    public static ProcessStartInfo StartInfo(UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds)
     {
         var start = Programs.Piped("dotnet", Programs.Node, "serve", ServeCommand.WithParent, ServeCommand.Run, seeds.Scope);
         // A directory without an appsettings.json, which would not be meant for this node.

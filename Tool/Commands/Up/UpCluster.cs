@@ -69,6 +69,9 @@ internal sealed partial class UpCluster : IAsyncDisposable
     public static ImmutableArray<RingMember> Members(int nodes) =>
         [.. Enumerable.Range(1, nodes).Select(i => new RingMember($"node-{i}", 1, $"zone-{i}"))];
 
+    public static RunSeeds SeedsOf(IEnumerable<NodePorts> nodes, string run) =>
+        new([.. nodes.Select(static ports => new Seed("127.0.0.1", ports.Silo))], run);
+
     /// <summary>Starts every node that was not removed.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
@@ -165,7 +168,7 @@ internal sealed partial class UpCluster : IAsyncDisposable
 
     private async Task StartAsync(UpNode node, CancellationToken cancellationToken)
     {
-        var seeds = new RunSeeds([.. _nodes.Select(static each => new Seed("127.0.0.1", each.Ports.Silo))], _run);
+        var seeds = SeedsOf(_nodes.Select(static each => each.Ports), _run);
         var running = node.Running = HasFaults
             ? await ChildNode.StartAsync(node, _options, _store, seeds, cancellationToken)
             : await LocalNode.StartAsync(node, _options, _store, seeds, _links, Load, cancellationToken);

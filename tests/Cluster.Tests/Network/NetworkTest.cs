@@ -56,13 +56,18 @@ public abstract class NetworkTest : IAsyncLifetime
     /// <param name="zones">A letter for each node.</param>
     internal async Task StartAsync(string zones = "aaaaa")
     {
+        await StartNodesAsync(zones);
+        _writing = Task.Run(WriteAsync);
+        await PassAsync(seconds: 1);
+    }
+
+    internal async Task StartNodesAsync(string zones = "aaaaa")
+    {
         _members = string.Join(',', zones.Select(static (zone, i) => $"node-{i + 1}/{zone}"));
         _watched = Nodes = [.. zones.Select((_, i) => AddNode($"node-{i + 1}", $"node-{i + 1}"))];
         PublishNames();
         foreach (var node in Nodes) node.Start();
         await AwaitWholeAsync("the start");
-        _writing = Task.Run(WriteAsync);
-        await PassAsync(seconds: 1);
     }
 
     internal Server AddNode(string host, string name) => Add(host, address =>

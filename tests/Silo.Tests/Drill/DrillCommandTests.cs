@@ -16,6 +16,12 @@ public sealed class DrillCommandTests
     [InlineData("--seed", "x")]
     [InlineData("--faults", "fire")]
     [InlineData("--story", "fire")]
+    [InlineData("--minutes", "1")]
+    [InlineData("--history", "calls.jsonl")]
+    [InlineData("--story", "linearizable", "--minutes", "0")]
+    [InlineData("--story", "linearizable", "--minutes", "61")]
+    [InlineData("--story", "linearizable", "--history", "")]
+    [InlineData("--story", "linearizable", "--faults", "kill")]
     [InlineData("--story", "changes", "--nodes", "3")]
     [InlineData("--nodes", "5", "--story", "changes")]
     [InlineData("--story", "changes", "--faults", "kill")]
@@ -33,7 +39,39 @@ public sealed class DrillCommandTests
     {
         var error = new StringWriter();
         Assert.Equal(2, await KvCommandLine.RunAsync(new RootCommand { DrillCommand.Create(TextWriter.Null, error) }, ["drill", "--story", "changes", .. option], TextWriter.Null, error));
-        Assert.Contains($"{option[0]} is for --story failures only", error.ToString());
+        Assert.Contains($"{option[0]} is for --story failures ", error.ToString());
+    }
+
+    [Theory]
+    [InlineData("1")]
+    [InlineData("60")]
+    public async Task A_history_file_that_cannot_be_written_ends_the_drill_before_a_node_starts(string minutes)
+    {
+        var error = new StringWriter();
+        string[] args = ["drill", "--story", "linearizable", "--minutes", minutes, "--history", Path.GetTempPath()];
+        var root = new RootCommand { DrillCommand.Create(TextWriter.Null, error) };
+        Assert.Equal(1, await KvCommandLine.RunAsync(root, args, TextWriter.Null, error));
+        Assert.StartsWith("The drill could not be run", Assert.Single(error.ToString().Trim().Split('\n')));
+    }
+
+    [Fact]
+    [Trait("Part", "slow")]
+    public async Task A_short_linearizable_drill_passes_and_its_cuts_make_requests_fail()
+    {
+        var settings = new DrillSettings
+        {
+            Tale = DrillTale.Linearizable,
+            Nodes = 3,
+            Connections = 9,
+            Names = 100,
+            StepTime = TimeSpan.FromSeconds(3),
+            Duration = TimeSpan.FromSeconds(20),
+        };
+        var output = new StringWriter();
+        Assert.True(await DrillCommand.RunAsync(settings, new PlainView(output), output, CancellationToken.None) == 0, output.ToString());
+        Assert.All(
+            ["split from", "nothing from", "nothing reaches"],
+            cut => Assert.Matches($@"{cut}.* [1-9]\d* answered, (?!0 not done, 0 unknown)", output.ToString()));
     }
 
     [Fact]

@@ -1,0 +1,74 @@
+using System.Globalization;
+using OrleansKv.Drill;
+using OrleansKv.Drill.Linearizability;
+using Xunit.Abstractions;
+
+namespace OrleansKv.Cluster.Network;
+
+public sealed class LinearizableTests(ITestOutputHelper output) : NetworkTest(output)
+{
+    [NetworkFact]
+    [Trait("Part", "slow")]
+    public async Task Calls_are_linearizable_under_splits_one_way_cuts_kills_and_freezes()
+    {
+        var settings = new DrillSettings
+        {
+            Duration = TimeSpan.FromSeconds(Number("KV_TEST_SECONDS") ?? 100),
+            Seed = Number("KV_TEST_SEED") ?? 1,
+        };
+        await using var history = Environment.GetEnvironmentVariable("KV_TEST_HISTORY") is { Length: > 0 } path ? File.Create(path) : null;
+        await StartNodesAsync();
+
+        var report = await new ConsensusDrill(new Hosts(Nodes, Router), settings, Say).RunAsync(history, CancellationToken.None);
+
+        foreach (var line in report.Lines) Say(line);
+        foreach (var node in Nodes) node.AssertNotEnded();
+        Assert.True(report.IsWell, string.Join('\n', report.Lines));
+    }
+
+    [NetworkFact]
+    [Trait("Part", "slow")]
+    public async Task Sixty_four_clients_that_increment_one_key_get_each_number_once_and_no_error()
+    {
+        const int Clients = 64, Each = 200;
+        await StartNodesAsync();
+        var recorder = new CallRecorder([.. Nodes.Select(static node => node.Http)]) { Timeout = TimeSpan.FromSeconds(5) };
+        await recorder.CreateBucketAsync(CancellationToken.None);
+
+        await Task.WhenAll(Enumerable.Range(0, Clients).Select(async client =>
+        {
+            var sending = client % 2 == 0 ? Sending.Once : Sending.OnceWithKey;
+            for (var i = 0; i < Each; i++)
+                await recorder.CallAsync("counter", new KeyCall(CallKind.Increment) { Client = client }, client % Nodes.Length, sending);
+        }));
+
+        Say(ConsensusReport.Outcomes(recorder.Calls));
+        var calls = recorder.Calls.Select(static recorded => recorded.Call).ToList();
+        Assert.Empty(recorder.Problems);
+        Assert.DoesNotContain(calls, static call => call.Outcome != CallOutcome.Ok);
+        Assert.Equal(Enumerable.Range(1, Clients * Each), calls.Select(static call => (int)KeyModel.Number(call.Value)!).Order());
+        Assert.Null(HistoryChecker.Check(calls));
+    }
+
+    private static int? Number(string variable) =>
+        Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
+
+    private sealed class Hosts(Server[] nodes, Router router) : IFaultyNodes
+    {
+        public IReadOnlyList<HttpClient> Doors { get; } = [.. nodes.Select(static node => node.Http)];
+
+        public Task CutAsync(IReadOnlyList<(int From, int To)> links) => Task.Run(() =>
+        {
+            router.Heal();
+            foreach (var from in links.GroupBy(link => nodes[link.From], link => nodes[link.To])) router.Drop([from.Key], [.. from]);
+        });
+
+        public Task KillAsync(int node) => Task.Run(nodes[node].Kill);
+
+        public Task StartAsync(int node, CancellationToken cancellationToken) => Task.Run(nodes[node].Start, cancellationToken);
+
+        public Task FreezeAsync(int node) => Task.Run(nodes[node].Freeze);
+
+        public Task ThawAsync(int node) => Task.Run(nodes[node].Thaw);
+    }
+}
