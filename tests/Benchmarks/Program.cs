@@ -10,7 +10,7 @@ Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
     ["http"] = args => AloneAsync(args, HttpBenchmark.RunAsync),
     ["https"] = args => AloneAsync(args, HttpsBenchmark.RunAsync),
     ["cache"] = args => AloneAsync(args, CacheBenchmark.RunAsync),
-    ["peers"] = args => AloneAsync(args, PeersBenchmark.RunAsync),
+    ["peers"] = PeersBenchmark.RunAsync,
     ["start"] = args => AloneAsync(args, StartBenchmark.RunAsync),
     ["growth"] = args => AloneAsync(args, GrowthBenchmark.RunAsync),
     ["background"] = args => AloneAsync(args, BackgroundBenchmark.RunAsync),

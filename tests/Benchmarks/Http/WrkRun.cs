@@ -7,7 +7,7 @@ namespace OrleansKv.Benchmarks.Http;
 /// <summary>One run of <c>wrk</c>, in a process of its own, and what it reported.</summary>
 internal sealed partial record WrkRun(long Requests, double RequestsPerSecond, TimeSpan P50, TimeSpan P99, long Errors)
 {
-    public static async Task<WrkRun> RunAsync(string url, string script, int connections, TimeSpan time, int threads = 1)
+    public static async Task<WrkRun> RunAsync(string url, string script, int connections, TimeSpan time)
     {
         var file = Path.GetTempFileName();
         try
@@ -15,7 +15,7 @@ internal sealed partial record WrkRun(long Requests, double RequestsPerSecond, T
             await File.WriteAllTextAsync(file, script);
             using var wrk = Process.Start(new ProcessStartInfo("wrk")
             {
-                ArgumentList = { $"-t{threads}", $"-c{connections}", $"-d{time.TotalSeconds:0}s", "--latency", "-s", file, url },
+                ArgumentList = { "-t1", $"-c{connections}", $"-d{time.TotalSeconds:0}s", "--latency", "-s", file, url },
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,
             }) ?? throw new InvalidOperationException("wrk could not be started.");

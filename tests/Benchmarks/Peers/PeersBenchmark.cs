@@ -1,21 +1,40 @@
+using System.CommandLine;
+using System.IO.Compression;
 using System.Runtime.InteropServices;
+using OrleansKv.Silo;
+using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Benchmarks.Peers;
 
 /// <summary>
-/// This store beside etcd and Redis, with three processes each and the same promise: who is told that a value is written can read it after the loss of one. Rounds are interleaved, so that
-/// a machine that slows down slows all.
+/// This store beside etcd and Redis, with three processes each. Every row has new clusters, so that it does not depend on the rows before.
+/// Rounds are interleaved, so that a machine that slows down slows all.
 /// </summary>
-internal static class PeersBenchmark
+internal sealed class PeersBenchmark(int rounds, TimeSpan roundTime)
 {
-    private const int Rounds = 5;
-    private const int Connections = 64;
-    private static readonly TimeSpan RoundTime = TimeSpan.FromSeconds(5);
+    /// <summary>.NET needs so long to optimize the code that a load runs. The other stores get one round.</summary>
+    private const int WarmUpRounds = 4;
 
-    /// <summary>Most of the code that a load runs is compiled for good after that time.</summary>
-    private static readonly TimeSpan WarmUpTime = TimeSpan.FromSeconds(20);
+    private long _errors;
 
-    public static Task<int> RunAsync() => RunAsync(RunAsync);
+    public static async Task<int> RunAsync(string[] args)
+    {
+        var names = new Argument<string[]>("ROW") { Description = "All when left out." };
+        names.AcceptOnlyFromAmong([.. PeerRow.All.Select(static row => row.Name)]);
+        var rounds = Symbols.Number("--rounds", "How many rounds each row has.", 3, 1, 99);
+        var seconds = Symbols.Number("--seconds", "How long a round lasts.", 5, 1, 60);
+        var command = new RootCommand("Three nodes beside etcd and Redis.") { names, rounds, seconds };
+        command.SetAction((parsed, _) =>
+        {
+            var chosen = parsed.GetValue(names) ?? [];
+            var rows = Array.FindAll(PeerRow.All, row => chosen is [] || chosen.Contains(row.Name));
+            var benchmark = new PeersBenchmark(parsed.GetValue(rounds), TimeSpan.FromSeconds(parsed.GetValue(seconds)));
+            return RunAsync((data, token) => benchmark.CompareAsync(rows, data, token));
+        });
+        var line = command.Parse(args);
+        var code = await line.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null });
+        return line.Errors.Count > 0 ? 2 : code;
+    }
 
     /// <summary>Runs a benchmark with a directory of its own, and ends it when this process is told to end.</summary>
     internal static async Task<int> RunAsync(Func<DirectoryInfo, CancellationToken, Task<int>> benchmark)
@@ -43,47 +62,92 @@ internal static class PeersBenchmark
         }
     }
 
-    private static async Task<int> RunAsync(DirectoryInfo data, CancellationToken cancellationToken)
+    private async Task<int> CompareAsync(PeerRow[] rows, DirectoryInfo data, CancellationToken token)
     {
-        await using var kv = await KvPeer.StartAsync(data, cancellationToken);
-        await using var etcd = await EtcdPeer.StartAsync(data, cancellationToken);
-        await using var redis = await RedisPeer.StartAsync(data, cancellationToken);
-        Console.WriteLine($"peers: three processes each, synced logs, {Connections} connections, {PeerValues.ValueBytes}-byte values, {Rounds} interleaved rounds of {RoundTime.TotalSeconds:0} s");
+        var package = Environment.GetEnvironmentVariable("KV_PACKAGE")
+            ?? throw new InvalidOperationException("KV_PACKAGE must name the tool's package. ./kv bench peers builds it.");
+        await ZipFile.ExtractToDirectoryAsync(package, Path.Combine(data.FullName, "tool"), token);
+        var tool = data.GetFiles("kv.dll", SearchOption.AllDirectories).Single().FullName;
+        Console.WriteLine($"peers: three processes each on {Environment.ProcessorCount} cores, synced logs, "
+            + $"{Workload.ValueBytes}-byte values, medians of {rounds} interleaved rounds of {roundTime.TotalSeconds:0} s");
+        Console.WriteLine($"{Path.GetFileName(package)} on {RuntimeInformation.FrameworkDescription}");
+        foreach (var program in new[] { "etcd", RedisPeer.Program })
+            Console.WriteLine((await Programs.RunAsync(Programs.Piped(program, "--version"), token)).Said.Split('\n')[0]);
         Console.WriteLine();
+        PeersTable.PrintHead();
 
-        Measure[] measures =
-        [
-            new(kv, "PUT", kv.PutAsync), new(etcd, "PUT", etcd.PutAsync), new(redis, "PUT", redis.PutAsync),
-            new(kv, "GET", kv.GetAsync), new(etcd, "GET", etcd.GetAsync),
-        ];
-        foreach (var measure in measures) await measure.RunAsync(measure.Peer == kv ? WarmUpTime : RoundTime, cancellationToken);
-        foreach (var measure in measures) measure.Rounds.Clear();
-        for (var round = 0; round < Rounds; round++)
-            foreach (var measure in measures)
-                await measure.RunAsync(RoundTime, cancellationToken);
-        return PeersTable.Print(measures, Console.Out);
-    }
-
-    /// <summary>A load of one store, and its rounds.</summary>
-    internal sealed record Measure(IPeer Peer, string Request, Func<int, TimeSpan, Task<LoadReport>> Load)
-    {
-        public List<PeerRound> Rounds { get; } = [];
-
-        public async Task RunAsync(TimeSpan time, CancellationToken cancellationToken)
+        var ratios = new List<double>();
+        foreach (var row in rows)
         {
-            var before = ProcessorTime;
-            var report = await Load(Connections, time).WaitAsync(cancellationToken);
-            Rounds.Add(new PeerRound(report.Rate, report.P50, report.P99, (ProcessorTime - before) / Math.Max(1, report.Answers), report.Errors));
+            var directory = data.CreateSubdirectory(row.Name);
+            ratios.Add(await MeasureAsync(row, tool, directory, token));
+            directory.Delete(recursive: true);
         }
 
-        private TimeSpan ProcessorTime => Peer.Servers.Aggregate(TimeSpan.Zero, static (sum, server) => sum + server.ProcessorTime);
+        Console.WriteLine();
+        var isWell = _errors == 0;
+        foreach (var (row, ratio) in rows.Zip(ratios))
+            if (row.Target is { } target) isWell &= Target.Judge($"{row.Name}, of etcd's rate", ratio, target, isLeast: true);
+        return isWell ? 0 : 1;
+    }
+
+    /// <summary>Prints a row, and returns the ratio of this store's rate to etcd's.</summary>
+    private async Task<double> MeasureAsync(PeerRow row, string tool, DirectoryInfo data, CancellationToken token)
+    {
+        await using var kv = new KvNodes(data, tool);
+        await kv.StartAsync(token);
+        await kv.ConfigureAsync(row.Bucket, token);
+        await using var etcd = new EtcdPeer(data);
+        await etcd.StartAsync(token);
+        await using var redis = new RedisPeer(data);
+        if (row.HasRedis) await redis.StartAsync(token);
+        Peer[] peers = row.HasRedis ? [kv, etcd, redis] : [kv, etcd];
+
+        var workloads = peers.ToDictionary(static peer => peer, _ => row.NewWorkload());
+        var results = peers.ToDictionary(static peer => peer, static _ => new List<PeerRound>());
+        foreach (var peer in peers) await FillAsync(peer, workloads[peer].Existing).WaitAsync(token);
+        for (var round = 0; round < rounds; round++)
+        {
+            // A server that was killed starts cold again.
+            foreach (var peer in round == 0 || row.Kills ? peers : [])
+            {
+                var load = new SocketLoad(peer.Doors, peer.NewWire, workloads[peer]);
+                await load.RunAsync(row.Connections, roundTime * (peer == kv ? WarmUpRounds : 1)).WaitAsync(token);
+            }
+
+            foreach (var peer in peers) results[peer].Add(await RunRoundAsync(row, peer, workloads[peer], round, token));
+            foreach (var peer in row.Kills ? peers : []) await peer.RestartAsync(round % Peer.Nodes, token);
+        }
+
+        foreach (var peer in peers) PeersTable.Print(row, peer.Name, results[peer], results[etcd]);
+        return PeersTable.Ratio(results[kv], results[etcd]);
+    }
+
+    private static async Task FillAsync(Peer peer, int keys)
+    {
+        var load = new SocketLoad(peer.Doors, peer.NewWire, Workload.NewKeys(Operation.Put));
+        var report = await load.RunAsync(2 * Peer.Nodes, Timeout.InfiniteTimeSpan, keys);
+        if (report.Errors > 0) throw new InvalidOperationException($"{peer.Name} refused {report.Errors} of the first {keys} writes.");
+    }
+
+    private async Task<PeerRound> RunRoundAsync(PeerRow row, Peer peer, Workload workload, int round, CancellationToken token)
+    {
+        // A single caller gets another server in each round: etcd's leader is faster than its followers.
+        var first = round % peer.Doors.Length;
+        var load = new SocketLoad([.. peer.Doors[first..], .. peer.Doors[..first]], peer.NewWire, workload) { Rate = row.Rate };
+        var (servers, own) = (ServerTime(), Environment.CpuUsage.TotalTime);
+        // A p99.9 needs more samples than a fixed rate gives in one round's time.
+        var running = load.RunAsync(row.Connections, row.Rate is null ? roundTime : 3 * roundTime);
+        if (row.Kills)
+        {
+            await Task.Delay(roundTime, token);
+            peer.Servers[round % Peer.Nodes].Kill();
+        }
+
+        var report = await running.WaitAsync(token);
+        _errors += report.Errors;
+        return new PeerRound(report, row.Kills ? null : ServerTime() - servers, Environment.CpuUsage.TotalTime - own);
+
+        TimeSpan ServerTime() => TimeSpan.FromTicks(peer.Servers.Sum(static server => server.ProcessorTime.Ticks));
     }
 }
-
-/// <summary>The figures of one round.</summary>
-/// <param name="Rate">Answers a second.</param>
-/// <param name="P50">Half of the answers took no longer.</param>
-/// <param name="P99">99 % of them took no longer.</param>
-/// <param name="ProcessorTime">Of the store's processes, for each answer.</param>
-/// <param name="Errors">Requests that failed.</param>
-internal sealed record PeerRound(double Rate, TimeSpan P50, TimeSpan P99, TimeSpan ProcessorTime, long Errors);

@@ -47,6 +47,9 @@ internal sealed class ServerProcess : IAsyncDisposable
     public static ServerProcess Start(string log, IEnumerable<string> command, IReadOnlyDictionary<string, string>? environment = null)
     {
         var start = new ProcessStartInfo("bash", ["-c", Keeper, log, .. command]) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        // No tuning comes from the caller's environment.
+        foreach (var name in start.Environment.Keys.Except(["PATH", "HOME", "TMPDIR", "DOTNET_ROOT"]).ToList())
+            start.Environment.Remove(name);
         foreach (var (name, value) in environment ?? new Dictionary<string, string>()) start.Environment[name] = value;
         var keeper = Process.Start(start)!;
         var server = int.Parse(keeper.StandardOutput.ReadLine()!, CultureInfo.InvariantCulture);
@@ -75,9 +78,12 @@ internal sealed class ServerProcess : IAsyncDisposable
         await _server.WaitForExitAsync().WaitAsync(Patience);
     }
 
+    /// <summary>Ends it as a crash would.</summary>
+    public void Kill() => _keeper.StandardInput.Close();
+
     public async ValueTask DisposeAsync()
     {
-        _keeper.StandardInput.Close();
+        Kill();
         await _keeper.WaitForExitAsync();
         _keeper.Dispose();
         _server.Dispose();

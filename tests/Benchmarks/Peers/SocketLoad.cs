@@ -4,100 +4,152 @@ using System.Net.Sockets;
 
 namespace OrleansKv.Benchmarks.Peers;
 
-/// <summary>What has come in of an answer.</summary>
-internal enum Answer
+/// <summary>One run of the load generator of all stores: one thread, with its connections spread evenly over the servers.</summary>
+internal sealed class SocketLoad(IReadOnlyList<IPEndPoint> servers, Func<Wire> newWire, Workload workload)
 {
-    /// <summary>More is to come.</summary>
-    Partial,
+    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
-    /// <summary>All of it.</summary>
-    Whole,
+    private readonly Dictionary<Socket, Client> _busy = [];
+    private readonly Queue<Client> _idle = [];
+    private readonly List<TimeSpan> _latencies = [];
+    private readonly Stopwatch _clock = new();
+    private long _errors, _retries;
 
-    /// <summary>A refusal.</summary>
-    Refused,
-}
+    /// <summary>
+    /// Operations a second of an open loop. Latency counts from when one was due, so a stall cannot hide the operations that it holds up.
+    /// A request that fails or takes a second goes to the next server. Null is a closed loop without retries.
+    /// </summary>
+    public int? Rate { get; init; }
 
-/// <summary>Looks at what has come in of an answer.</summary>
-internal delegate Answer AnswerReader(ReadOnlySpan<byte> received);
-
-/// <summary>
-/// Connections that each send the next request when they have the answer to the last one, on one thread: a load that costs the machine little of what it measures.
-/// </summary>
-internal sealed class SocketLoad(IReadOnlyList<IPEndPoint> servers, Func<int, byte[]> request, AnswerReader read)
-{
-    private const int MostBytes = 64 * 1024;
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(100);
-
-    /// <summary>Spreads the connections evenly over the servers, until the time is over or so many requests are answered.</summary>
-    public Task<LoadReport> RunAsync(int connections, TimeSpan time, int most = int.MaxValue) => Task.Factory.StartNew(() => Run(connections, time, most), TaskCreationOptions.LongRunning);
+    /// <summary>Begins operations until the time is over or there were so many, and waits for the last one.</summary>
+    public Task<LoadReport> RunAsync(int connections, TimeSpan time, int most = int.MaxValue) => Task.Factory.StartNew(
+        () => Run(connections, time == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : time, most), TaskCreationOptions.LongRunning);
 
     private LoadReport Run(int connections, TimeSpan time, int most)
     {
-        var clients = Enumerable.Range(0, connections).Select(i => new Client(servers[i % servers.Count])).ToDictionary(static client => client.Socket);
         try
         {
-            return Run(clients, time == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : time, most);
+            for (var i = 0; i < connections; i++) _idle.Enqueue(Connect(i, i));
+            _clock.Start();
+            for (var begun = 0; ;)
+            {
+                var due = Rate is { } rate ? TimeSpan.FromSeconds((double)begun / rate) : _clock.Elapsed;
+                var hasMore = begun < most && due < time;
+                if (!hasMore && _busy.Count == 0) return LoadReport.Of(_clock.Elapsed, _latencies, _errors, _retries);
+                if (hasMore && due <= _clock.Elapsed && _idle.TryDequeue(out var client))
+                {
+                    begun++;
+                    Send(client, workload.Next(client.Number), due);
+                }
+                else
+                {
+                    Poll();
+                }
+            }
         }
         finally
         {
-            foreach (var socket in clients.Keys) socket.Dispose();
+            foreach (var client in _idle.Concat(_busy.Values)) client.Wire.Dispose();
         }
     }
 
-    private LoadReport Run(Dictionary<Socket, Client> clients, TimeSpan time, int most)
+    private void Poll()
     {
-        var (latencies, errors, next) = (new List<TimeSpan>(), 0L, 0);
-        var started = Stopwatch.GetTimestamp();
-        foreach (var client in clients.Values.Take(most)) client.Send(request(next++));
-        var readable = new List<Socket>();
-        while (latencies.Count + errors < most && Stopwatch.GetElapsedTime(started) < time)
+        var (readable, wait) = (_busy.Keys.ToList(), TimeSpan.FromMilliseconds(Rate is null ? 100 : 1));
+        if (readable.Count == 0) Thread.Sleep(wait);
+        else Socket.Select(readable, null, null, wait);
+        foreach (var client in readable.Select(socket => _busy[socket]))
+            if (Receive(client.Wire) is { } reply) Finish(client, reply);
+        var overdue = _clock.Elapsed - (Rate is null ? Deadline : RetryAfter);
+        foreach (var client in _busy.Values.Where(client => client.Sent < overdue).ToList()) Finish(client, new Reply(false));
+    }
+
+    private static Reply? Receive(Wire wire)
+    {
+        try
         {
-            readable.Clear();
-            readable.AddRange(clients.Keys);
-            Socket.Select(readable, null, null, Look);
-            foreach (var socket in readable)
+            return wire.Receive();
+        }
+        catch (SocketException)
+        {
+            return new Reply(false);
+        }
+    }
+
+    private void Send(Client client, Request request, TimeSpan due)
+    {
+        (client.Request, client.Due, client.Sent) = (request, due, _clock.Elapsed);
+        _busy.Add(client.Wire.Socket, client);
+        try
+        {
+            client.Wire.Send(request);
+        }
+        catch (SocketException)
+        {
+            Finish(client, new Reply(false));
+        }
+    }
+
+    private void Finish(Client client, Reply reply)
+    {
+        _busy.Remove(client.Wire.Socket);
+        workload.Observe?.Invoke(client.Request, reply);
+        if (!reply.IsSuccess)
+        {
+            Fail(client);
+        }
+        else if (client.Request.Then is { } write)
+        {
+            Send(client, new Request(write, client.Request.Key, reply.Revision), client.Due);
+        }
+        else
+        {
+            _latencies.Add(_clock.Elapsed - client.Due);
+            _idle.Enqueue(client);
+        }
+    }
+
+    private void Fail(Client client)
+    {
+        // More of the failed reply may still come.
+        client.Wire.Dispose();
+        if (Rate is not null && _clock.Elapsed - client.Due < Deadline)
+        {
+            _retries++;
+            Send(Connect(client.Number, client.Server + 1), client.Request, client.Due);
+            return;
+        }
+
+        _errors++;
+        _idle.Enqueue(Connect(client.Number, client.Server));
+    }
+
+    /// <summary>Only an open loop passes over a server that is down.</summary>
+    private Client Connect(int number, int first)
+    {
+        for (var server = first; ; server++)
+        {
+            var wire = newWire();
+            try
             {
-                var client = clients[socket];
-                var answer = client.Receive(read);
-                if (answer == Answer.Partial) continue;
-                if (answer == Answer.Whole) latencies.Add(client.Waited);
-                else errors++;
-                if (next < most) client.Send(request(next++));
+                wire.Connect(servers[server % servers.Count]);
+                return new Client(number, server, wire);
+            }
+            catch (SocketException)
+            {
+                wire.Dispose();
+                if (Rate is null || server - first == servers.Count - 1) throw;
             }
         }
-
-        return LoadReport.Of(Stopwatch.GetElapsedTime(started), latencies, errors);
     }
 
-    private sealed class Client
+    private sealed record Client(int Number, int Server, Wire Wire)
     {
-        private readonly byte[] _received = new byte[MostBytes];
-        private int _length;
-        private long _sent;
+        public Request Request { get; set; }
 
-        public Client(IPEndPoint server)
-        {
-            Socket = new Socket(server.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-            Socket.Connect(server);
-        }
+        public TimeSpan Due { get; set; }
 
-        public Socket Socket { get; }
-
-        /// <summary>Since the last request was sent.</summary>
-        public TimeSpan Waited => Stopwatch.GetElapsedTime(_sent);
-
-        public void Send(byte[] request)
-        {
-            (_sent, _length) = (Stopwatch.GetTimestamp(), 0);
-            Socket.Send(request);
-        }
-
-        public Answer Receive(AnswerReader read)
-        {
-            var count = Socket.Receive(_received.AsSpan(_length));
-            if (count == 0) throw new IOException($"{Socket.RemoteEndPoint} closed a connection.");
-            _length += count;
-            return read(_received.AsSpan(0, _length));
-        }
+        public TimeSpan Sent { get; set; }
     }
 }

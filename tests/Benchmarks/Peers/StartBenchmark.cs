@@ -19,28 +19,36 @@ internal static class StartBenchmark
         Console.WriteLine();
         Console.WriteLine("| | ready after, s | requests/s 5 s later | of others after a minute | ratio | errors |");
         Console.WriteLine("|---|---:|---:|---:|---:|---:|");
-        var get = await MeasureAsync(data, "GET", static (kv, time) => kv.GetAsync(Connections, time), cancellationToken);
-        var put = await MeasureAsync(data, "PUT", static (kv, time) => kv.PutAsync(Connections, time), cancellationToken);
+        var get = await MeasureAsync(
+            data, "GET", static (kv, time) => kv.GetAsync(KvNodes.Bucket, Workload.Keys, Connections, time), cancellationToken);
+        var buckets = 0;
+        var put = await MeasureAsync(
+            data, "PUT", (kv, time) => kv.PutAsync($"new-{buckets++}", Workload.ValueBytes, Connections, time), cancellationToken);
         Console.WriteLine();
         Console.WriteLine(FormattableString.Invariant($"Medians: GET {get.Ratio:0.00}, PUT {put.Ratio:0.00}; target: at least {Least}."));
         return Math.Min(get.Ratio, put.Ratio) >= Least && get.Errors + put.Errors == 0 ? 0 : 1;
     });
 
     private static async Task<(double Ratio, long Errors)> MeasureAsync(
-        DirectoryInfo data, string request, Func<KvPeer, TimeSpan, Task<LoadReport>> load, CancellationToken cancellationToken)
+        DirectoryInfo data, string request, Func<KvNodes, TimeSpan, Task<LoadReport>> load, CancellationToken cancellationToken)
     {
-        await using var warm = await KvPeer.StartAsync(data.CreateSubdirectory($"{request}-warm"), cancellationToken);
+        await using var warm = await KvNodes.StartAsync(data.CreateSubdirectory($"{request}-warm"), cancellationToken);
         var (ratios, errors) = (new List<double>(), 0L);
+        await FillAsync(warm);
         await RateAsync(warm, Late);
         for (var start = 1; start <= Starts; start++)
         {
             var directory = data.CreateSubdirectory($"{request}-{start}");
             // Other processes write the keys to read, so that those which are measured have run no request.
-            await using (var first = await KvPeer.StartAsync(directory, cancellationToken)) await first.StopAsync();
-            var nodes = await KvNodes.StartAsync(directory, cancellationToken);
-            await using var fresh = new KvPeer(nodes);
-            await RateAsync(fresh, Early);
-            var early = await RateAsync(fresh, RoundTime);
+            await using (var first = await KvNodes.StartAsync(directory, cancellationToken))
+            {
+                await FillAsync(first);
+                await first.StopAsync();
+            }
+
+            await using var nodes = await KvNodes.StartAsync(directory, cancellationToken);
+            await RateAsync(nodes, Early);
+            var early = await RateAsync(nodes, RoundTime);
             // They may still compile, which would slow the others.
             await nodes.StopAsync();
             // The others have been idle, and get the same lead-in.
@@ -53,7 +61,9 @@ internal static class StartBenchmark
 
         return (ratios.Order().ElementAt(Starts / 2), errors);
 
-        async Task<double> RateAsync(KvPeer kv, TimeSpan time)
+        static Task FillAsync(KvNodes kv) => kv.PutAsync(KvNodes.Bucket, Workload.ValueBytes, 1, Timeout.InfiniteTimeSpan, Workload.Keys);
+
+        async Task<double> RateAsync(KvNodes kv, TimeSpan time)
         {
             var report = await load(kv, time).WaitAsync(cancellationToken);
             errors += report.Errors;

@@ -1,0 +1,108 @@
+using System.Buffers.Text;
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+
+namespace OrleansKv.Benchmarks.Peers;
+
+/// <summary>
+/// A connection that carries one request at a time. Client libraries would take unequal shares of the cores that the servers need.
+/// </summary>
+internal abstract class Wire : IDisposable
+{
+    private readonly byte[] _received = new byte[64 * 1024];
+    private int _length;
+
+    public Socket Socket { get; } = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+
+    public virtual void Connect(IPEndPoint server) => Socket.Connect(server);
+
+    public abstract void Send(Request request);
+
+    /// <summary>Takes in what has arrived. Null if the reply is not complete yet.</summary>
+    public Reply? Receive()
+    {
+        var count = Socket.Receive(_received.AsSpan(_length));
+        if (count == 0) throw new SocketException((int)SocketError.ConnectionReset);
+        ReadOnlySpan<byte> unread = _received.AsSpan(0, _length + count);
+        var reply = Read(ref unread);
+        unread.CopyTo(_received);
+        _length = unread.Length;
+        return reply;
+    }
+
+    public void Dispose() => Socket.Dispose();
+
+    protected static byte[] Ascii(string text) => Encoding.ASCII.GetBytes(text);
+
+    /// <summary>Parses what it can, and leaves the rest in <paramref name="unread"/>.</summary>
+    protected abstract Reply? Read(ref ReadOnlySpan<byte> unread);
+}
+
+/// <summary>This store's HTTP/1.1.</summary>
+internal sealed class HttpWire(string bucket, int valueBytes = Workload.ValueBytes) : Wire
+{
+    private bool _isRead;
+
+    public override void Send(Request request)
+    {
+        _isRead = request.Operation == Operation.Read;
+        var head = $"/v1/buckets/{bucket}/keys/{request.Key} HTTP/1.1\r\nHost: localhost\r\n" + request.Operation switch
+        {
+            Operation.Create => "If-None-Match: *\r\n",
+            Operation.CompareAndSet => $"If-Match: \"{request.Revision}\"\r\n",
+            _ => "",
+        };
+        Socket.Send(_isRead ? Ascii($"GET {head}\r\n") :
+        [
+            .. Ascii($"PUT {head}Content-Type: text/plain\r\nContent-Length: {valueBytes}\r\n\r\n"),
+            .. Workload.Value.AsSpan(0, valueBytes),
+        ]);
+    }
+
+    protected override Reply? Read(ref ReadOnlySpan<byte> unread)
+    {
+        var end = unread.IndexOf("\r\n\r\n"u8);
+        if (end < 0) return null;
+        var head = unread[..(end + 4)];
+        if (unread.Length < head.Length + Number(head, "Content-Length: "u8)) return null;
+        unread = [];
+        return new Reply(head.StartsWith(_isRead ? "HTTP/1.1 200"u8 : "HTTP/1.1 204"u8), Number(head, "X-Kv-Revision: "u8));
+    }
+
+    private static long Number(ReadOnlySpan<byte> head, ReadOnlySpan<byte> name) =>
+        head.IndexOf(name) is >= 0 and var at && Utf8Parser.TryParse(head[(at + name.Length)..], out long number, out _) ? number : 0;
+}
+
+/// <summary>RESP. A write is followed by <c>WAIT 1</c>, so that a replica acknowledges it.</summary>
+internal sealed class RedisWire : Wire
+{
+    public override void Send(Request request)
+    {
+        var key = $"{request.Key}";
+        Socket.Send(request.Operation switch
+        {
+            Operation.Read => Ascii($"*2\r\n$3\r\nGET\r\n${key.Length}\r\n{key}\r\n"),
+            Operation.Put => Set(3, ""),
+            Operation.Create => Set(4, "$2\r\nNX\r\n"),
+            _ => throw new NotSupportedException("Redis has no revisions."),
+        });
+
+        byte[] Set(int words, string option) =>
+        [
+            .. Ascii($"*{words}\r\n$3\r\nSET\r\n${key.Length}\r\n{key}\r\n${Workload.ValueBytes}\r\n"),
+            .. Workload.Value,
+            .. Ascii($"\r\n{option}*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$1\r\n0\r\n"),
+        ];
+    }
+
+    /// <summary>A success has two lines: a length and the value, or OK and the number of replicas.</summary>
+    protected override Reply? Read(ref ReadOnlySpan<byte> unread)
+    {
+        if (unread.StartsWith("-"u8) || unread.StartsWith("$-"u8)) return new Reply(false);
+        if (unread.Count("\r\n"u8) < 2) return null;
+        var isSuccess = unread[0] == '$' || (unread.StartsWith("+OK\r\n:"u8) && !unread.EndsWith(":0\r\n"u8));
+        unread = [];
+        return new Reply(isSuccess);
+    }
+}
