@@ -52,7 +52,8 @@ internal sealed class ChildNode : IRunningNode
         catch (Exception exception)
         {
             await started.KillAsync();
-            if (exception is TimeoutException) throw new IOException($"{name} did not start within {StartTime.TotalSeconds:0} s.", exception);
+            if (exception is TimeoutException)
+                throw new IOException($"{name} did not start within {StartTime.TotalSeconds:0} s.", exception);
             throw;
         }
         _ = started.FollowAsync();

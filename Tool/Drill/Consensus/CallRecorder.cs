@@ -33,9 +33,6 @@ internal sealed class CallRecorder(IReadOnlyList<HttpClient> doors)
     /// <summary>Broken promises that the history does not show.</summary>
     public ConcurrentQueue<string> Problems { get; } = new();
 
-    /// <summary>What the nodes are given for a request. Its client waits a second longer.</summary>
-    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(1);
-
     private long Microseconds => _clock.Elapsed.Ticks / TimeSpan.TicksPerMicrosecond;
 
     public async Task CreateBucketAsync(CancellationToken cancellationToken)
@@ -52,21 +49,22 @@ internal sealed class CallRecorder(IReadOnlyList<HttpClient> doors)
         }
     }
 
-    public async Task<KeyCall> CallAsync(string key, KeyCall call, int node, Sending sending)
+    /// <summary>The node gets <paramref name="seconds"/> for each request, and the client waits one more.</summary>
+    public async Task<KeyCall> CallAsync(string key, KeyCall call, int node, Sending sending, int seconds = 5)
     {
         if (call.Kind == CallKind.Read) sending = Sending.Once;
         var (id, start) = (sending == Sending.Once ? null : Guid.NewGuid().ToString("N"), Microseconds);
-        var answer = await SendAsync(key, call, node, id);
+        var answer = await SendAsync(key, call, node, id, seconds);
         for (var attempt = 1; sending == Sending.Repeated && attempt < Attempts && !IsAnswered(answer); attempt++)
         {
             // "Not done" is true of one request only. An earlier one may still take effect.
-            if (await SendAsync(key, call, node + attempt, id) is { Outcome: not CallOutcome.NotDone } next) answer = next;
+            if (await SendAsync(key, call, node + attempt, id, seconds) is { Outcome: not CallOutcome.NotDone } next) answer = next;
         }
 
         Calls.Enqueue(new RecordedCall(key, node, sending, answer with { Start = start, End = Microseconds }));
         if (sending == Sending.Repeated && IsAnswered(answer) && start % 10 == 0)
         {
-            var again = await SendAsync(key, call, node + 1, id);
+            var again = await SendAsync(key, call, node + 1, id, seconds);
             if (IsAnswered(again) && again != answer) Problems.Enqueue($"{key}: a repeat got another answer: {answer}, then {again}");
         }
 
@@ -75,11 +73,11 @@ internal sealed class CallRecorder(IReadOnlyList<HttpClient> doors)
 
     public static bool IsAnswered(KeyCall call) => call.Outcome is not (CallOutcome.NotDone or CallOutcome.Unknown);
 
-    private async Task<KeyCall> SendAsync(string key, KeyCall call, int node, string? id)
+    private async Task<KeyCall> SendAsync(string key, KeyCall call, int node, string? id, int seconds)
     {
-        using var request = RequestOf(key, call);
+        using var request = RequestOf(key, call, seconds);
         if (id is not null) request.Headers.Add("Idempotency-Key", id);
-        using var patience = new CancellationTokenSource(Timeout + TimeSpan.FromSeconds(1));
+        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(seconds + 1));
         try
         {
             using var response = await doors[node % doors.Count].SendAsync(request, patience.Token);
@@ -92,10 +90,10 @@ internal sealed class CallRecorder(IReadOnlyList<HttpClient> doors)
         }
     }
 
-    private HttpRequestMessage RequestOf(string key, KeyCall call)
+    private static HttpRequestMessage RequestOf(string key, KeyCall call, int seconds)
     {
-        var path = $"{Bucket}/keys/{key}{(call.Kind == CallKind.Touch ? "/touch" : "")}?timeout={Timeout.TotalMilliseconds:0}"
-            + (call.Expires ? "&ttl=50ms" : call.Kind == CallKind.Touch ? "&ttl=none" : "");
+        var path = $"{Bucket}/keys/{key}{(call.Kind == CallKind.Touch ? "/touch" : "")}?timeout={seconds}s"
+            + (call.Expires ? "&ttl=1s" : call.Kind == CallKind.Touch ? "&ttl=none" : "");
         // Every write has content: HttpClient may send a request without any again by itself.
         HttpRequestMessage request = call.Kind switch
         {

@@ -32,7 +32,8 @@ internal sealed class ConsensusDrill
             if (await InjectFaultsAsync(cancellationToken)) await races;
             await stop.CancelAsync();
             await clients;
-            if (!await _load.ReadBackAsync(_order, cancellationToken)) _recorder.Problems.Enqueue("Some keys could not be read in the end.");
+            if (!await _load.ReadBackAsync(_order, cancellationToken))
+                _recorder.Problems.Enqueue("Some keys could not be read in the end.");
         }
         finally
         {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using OrleansKv.Drill.Linearizability;
 
 namespace OrleansKv.Drill;
@@ -10,6 +11,9 @@ internal sealed class ConsensusLoad(CallRecorder recorder, DrillSettings setting
     // The keys in use at one time. Only a few have values that expire, because expiry would excuse a lost write.
     private const int Slots = 16, Counters = 2, Expiring = 2;
 
+    /// <summary>So many that a key is often left alone for the second that its value lives.</summary>
+    private const int ExpiringKeysPerSlot = 24;
+
     /// <summary>A key is then left for a new one, so that general checkers can cope with its history.</summary>
     private const int CallsPerKey = 1_000;
 
@@ -17,7 +21,7 @@ internal sealed class ConsensusLoad(CallRecorder recorder, DrillSettings setting
     private const int PauseMilliseconds = 100;
 
     private readonly int[] _calls = new int[Slots];
-    private readonly Sighting?[] _seen = new Sighting?[Slots];
+    private readonly ConcurrentDictionary<string, long> _revisions = new();
     private int _clients = settings.Connections;
 
     /// <summary>Calls from all nodes on a few shared keys, until it is stopped.</summary>
@@ -27,11 +31,14 @@ internal sealed class ConsensusLoad(CallRecorder recorder, DrillSettings setting
         for (var number = 0; !stop.IsCancellationRequested; number++)
         {
             var slot = random.Next(Slots);
-            var kind = slot < Counters ? "counter" : slot < Counters + Expiring ? "expiring" : "register";
-            var key = $"{kind}-{slot}-{Interlocked.Increment(ref _calls[slot]) / CallsPerKey}";
+            var name = $"{slot}-{Interlocked.Increment(ref _calls[slot]) / CallsPerKey}";
+            var key = slot < Counters ? $"counter-{name}"
+                : slot < Counters + Expiring ? $"expiring-{name}-{random.Next(ExpiringKeysPerSlot)}"
+                : $"register-{name}";
             var call = Choose(random, slot, key, $"{client}.{number}") with { Client = client };
-            var answer = await recorder.CallAsync(key, call, client % settings.Nodes, SendingOf(client / settings.Nodes));
-            if (answer.Revision is { } revision) _seen[slot] = new Sighting(key, revision);
+            // With a longer timeout, all clients would spend a fault waiting for the keys that have no majority.
+            var answer = await recorder.CallAsync(key, call, client % settings.Nodes, SendingOf(client / settings.Nodes), seconds: 2);
+            if (answer.Revision is { } revision) _revisions[key] = revision;
             await Task.Delay(random.Next(PauseMilliseconds), CancellationToken.None);
         }
     }));
@@ -87,7 +94,7 @@ internal sealed class ConsensusLoad(CallRecorder recorder, DrillSettings setting
 
     private KeyCall Choose(Random random, int slot, string key, string value)
     {
-        long? revision = _seen[slot] is { } seen && seen.Key == key ? seen.Revision : null;
+        long? revision = _revisions.TryGetValue(key, out var seen) ? seen : null;
         var mayExpire = slot < Counters + Expiring;
         var put = new KeyCall(CallKind.Put) { Value = value, Expires = mayExpire && random.Next(2) == 0 };
         return random.Next(100) switch
@@ -102,6 +109,4 @@ internal sealed class ConsensusLoad(CallRecorder recorder, DrillSettings setting
             _ => new KeyCall(CallKind.Delete),
         };
     }
-
-    private sealed record Sighting(string Key, long Revision);
 }

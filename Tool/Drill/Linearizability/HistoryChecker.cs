@@ -26,7 +26,9 @@ internal static class HistoryChecker
         return stuck is null ? null : Explain(all, stuck);
     }
 
-    /// <summary>Drops what says nothing. Unknown puts that nobody read get one value, so that the search need not tell them apart.</summary>
+    /// <summary>
+    /// Drops what says nothing. Unknown puts that nobody read get one value, so that the search need not tell them apart.
+    /// </summary>
     private static List<KeyCall> Simplify(List<KeyCall> all)
     {
         var read = all.Where(call => call is { Kind: CallKind.Read, Outcome: CallOutcome.Ok }).Select(call => call.Value).ToHashSet();

@@ -32,7 +32,7 @@ public sealed class LinearizableTests(ITestOutputHelper output) : NetworkTest(ou
     {
         const int Clients = 64, Each = 200;
         await StartNodesAsync();
-        var recorder = new CallRecorder([.. Nodes.Select(static node => node.Http)]) { Timeout = TimeSpan.FromSeconds(5) };
+        var recorder = new CallRecorder([.. Nodes.Select(static node => node.Http)]);
         await recorder.CreateBucketAsync(CancellationToken.None);
 
         await Task.WhenAll(Enumerable.Range(0, Clients).Select(async client =>

@@ -41,9 +41,9 @@ public sealed class ConsensusReportTests
     {
         using var first = Refusing(firstError);
         using var others = Refusing("""{"outcome":"not-done"}""");
-        var recorder = new CallRecorder([first, others, others]) { Timeout = TimeSpan.FromMinutes(1) };
+        var recorder = new CallRecorder([first, others, others]);
 
-        await recorder.CallAsync("k", Create, 0, Sending.Repeated);
+        await recorder.CallAsync("k", Create, 0, Sending.Repeated, seconds: 60);
 
         Assert.Equal(outcome, Assert.Single(recorder.Calls).Call.Outcome.ToString());
         Assert.Equal(passes, new ConsensusReport(recorder.Calls, [], recorder.Problems).IsWell);

@@ -108,7 +108,8 @@ public sealed class HistoryCheckerTests
     {
         CallKind[] kinds = [.. mix.Split(' ').Select(Enum.Parse<CallKind>)];
         var calls = Simulate(new Random(1), 5_000, overlap: 16, unknown: 0.1, kinds, static i => $"v{i}");
-        var stale = calls.First(static call => call is { Kind: CallKind.Read, Outcome: CallOutcome.Ok }) with { Start = 4_900, End = 4_901 };
+        var stale =
+            calls.First(static call => call is { Kind: CallKind.Read, Outcome: CallOutcome.Ok }) with { Start = 4_900, End = 4_901 };
 
         await Task.Run(() =>
         {
@@ -135,7 +136,8 @@ public sealed class HistoryCheckerTests
             && state.After(call) is { } next && HasOrder(next, left.FindAll(other => !ReferenceEquals(other, call))));
 
     /// <summary>A history of a correct register, made without the checker's model. Call i takes effect at time i.</summary>
-    private static List<KeyCall> Simulate(Random random, int count, int overlap, double unknown, CallKind[] kinds, Func<int, string> valueOf)
+    private static List<KeyCall> Simulate(
+        Random random, int count, int overlap, double unknown, CallKind[] kinds, Func<int, string> valueOf)
     {
         var calls = new List<KeyCall>();
         (string? Value, long Revision, bool Expires) key = default;
@@ -150,7 +152,8 @@ public sealed class HistoryCheckerTests
                 End = i + random.Next(overlap),
                 Value = kind == CallKind.Put ? valueOf(i) : null,
                 IfAbsent = kind == CallKind.Put && condition == 0,
-                IfRevision = kind is CallKind.Put or CallKind.Delete && condition == 1 ? calls.FindLast(c => c.End < start)?.Revision : null,
+                IfRevision =
+                    kind is CallKind.Put or CallKind.Delete && condition == 1 ? calls.FindLast(c => c.End < start)?.Revision : null,
                 Expires = kind is CallKind.Put or CallKind.Touch && random.Next(4) == 0,
             };
             var isUnknown = kind != CallKind.Read && random.NextDouble() < unknown;
