@@ -7,7 +7,8 @@ namespace OrleansKv.Benchmarks.Peers;
 /// <param name="Target">The least ratio to etcd's rate, if there is one.</param>
 internal sealed record PeerRow(string Name, string Bucket, Func<Workload> NewWorkload, double? Target = null)
 {
-    private const int Many = 64, FixedRate = 1_000;
+    public const int Many = 64;
+    private const int FixedRate = 1_000;
     private const string Siblings = "\"conflict\":\"siblings\"", Lww = "\"conflict\":\"lww\"";
     private const string Strong = Lww + ",\"consistency\":\"strong\"", Linearizable = "\"consistency\":\"linearizable\"";
 

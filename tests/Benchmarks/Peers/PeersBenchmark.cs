@@ -112,7 +112,7 @@ internal sealed class PeersBenchmark(int rounds, TimeSpan roundTime)
             foreach (var peer in round == 0 || row.Kills ? peers : [])
             {
                 var load = new SocketLoad(peer.Doors, peer.NewWire, workloads[peer]);
-                await load.RunAsync(row.Connections, roundTime * (peer == kv ? WarmUpRounds : 1)).WaitAsync(token);
+                await load.RunAsync(PeerRow.Many, roundTime * (peer == kv ? WarmUpRounds : 1)).WaitAsync(token);
             }
 
             foreach (var peer in peers) results[peer].Add(await RunRoundAsync(row, peer, workloads[peer], round, token));
