@@ -25,6 +25,9 @@ public static class KvConsistency
 
     /// <summary>A read sees all writes acknowledged before it, or fails.</summary>
     public const Consistency Strong = Consistency.Strong;
+
+    /// <summary>Each key behaves like a single copy. Choose it before the bucket's first write.</summary>
+    public const Consistency Linearizable = Consistency.Linearizable;
 }
 
 /// <summary>

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Client.Batches;
+using OrleansKv.Client.Buckets;
 using OrleansKv.Client.Requests;
 using OrleansKv.Client.Routing;
 using OrleansKv.Client.Transport;
@@ -12,22 +13,23 @@ namespace OrleansKv.Client;
 /// <summary>What the clients have in common, whichever way their requests go: <c>KvHttpClient</c> and, in the package OrleansKv.Client, <c>KvClient</c>.</summary>
 public abstract class KvClientBase : IKvClient, IAsyncDisposable, IDisposable
 {
-    private static readonly TimeSpan LeastTtl = TimeSpan.FromSeconds(1);
-
     private readonly KvClientOptions _options;
     private readonly IKvTransport _transport;
     private readonly RequestRunner _runner;
-    private readonly TimeProvider _time;
 
     internal KvClientBase(KvClientOptions options, IKvTransport transport, ILogger? logger, TimeProvider? time, Func<double>? random = null)
     {
         (_options, _transport) = (options, transport);
         logger ??= NullLogger.Instance;
-        _time = time ??= TimeProvider.System;
+        Time = time ??= TimeProvider.System;
         var unreachable = new UnreachableAddresses(options.UnreachableFor, time);
         var ring = new RingCache(transport, options, unreachable, time, logger);
         _runner = new RequestRunner(options, transport, ring, unreachable, new Backoff(options, random ?? Random.Shared.NextDouble), time, logger);
     }
+
+    internal TimeProvider Time { get; }
+
+    internal BucketKinds Buckets => _runner.Buckets;
 
     /// <inheritdoc/>
     public async Task<KvGetResult> GetAsync(string bucket, string key, KvGetOptions? options = null, CancellationToken cancellationToken = default)
@@ -54,6 +56,7 @@ public abstract class KvClientBase : IKvClient, IAsyncDisposable, IDisposable
             Context = RequestCheck.Context(options.Context),
             Timeout = RequestCheck.Timeout(options.Timeout),
             Ttl = RequestCheck.Ttl(options.Ttl),
+            IdempotencyKey = RequestCheck.Id(options.IdempotencyKey),
         };
 
         // A put with a context alone is not repeated: the first try's version is not in the context, and both would stay, as siblings with the same value.
@@ -68,7 +71,12 @@ public abstract class KvClientBase : IKvClient, IAsyncDisposable, IDisposable
         var name = RequestCheck.Key(bucket, key);
         if (options.Condition == KvCondition.Absent)
             throw KvErrors.Invalid("A delete of a key that must have no value has no meaning.");
-        var sent = options with { Context = RequestCheck.Context(options.Context), Timeout = RequestCheck.Timeout(options.Timeout) };
+        var sent = options with
+        {
+            Context = RequestCheck.Context(options.Context),
+            Timeout = RequestCheck.Timeout(options.Timeout),
+            IdempotencyKey = RequestCheck.Id(options.IdempotencyKey),
+        };
 
         // With a context the same versions go, however often it is tried; without one a second try would take along what was written meanwhile.
         var call = new Call("delete", name, sent.Timeout, IsWrite: true, MayRepeat: options.Condition?.EndsWithWrite ?? options.Context is not null);
@@ -82,7 +90,11 @@ public abstract class KvClientBase : IKvClient, IAsyncDisposable, IDisposable
         options ??= new KvTouchOptions();
         var name = RequestCheck.Key(bucket, key);
         var life = RequestCheck.Ttl(ttl)!.Value;
-        var sent = options with { Timeout = RequestCheck.Timeout(options.Timeout) };
+        var sent = options with
+        {
+            Timeout = RequestCheck.Timeout(options.Timeout),
+            IdempotencyKey = RequestCheck.Id(options.IdempotencyKey),
+        };
 
         // The second time the value lives long enough already.
         var call = new Call("touch", name, sent.Timeout, IsWrite: true, MayRepeat: true);
@@ -100,7 +112,7 @@ public abstract class KvClientBase : IKvClient, IAsyncDisposable, IDisposable
         RequestCheck.Operation(operation);
         var sent = options with
         {
-            Id = RequestCheck.Id(options.Id) ?? Guid.NewGuid().ToString("N"),
+            Id = RequestCheck.Id(options.Id),
             Timeout = RequestCheck.Timeout(options.Timeout),
         };
 
@@ -202,12 +214,8 @@ public abstract class KvClientBase : IKvClient, IAsyncDisposable, IDisposable
         var value = new KvValue(resolution.Bytes, resolution.ContentType ?? KvValue.DefaultContentType, latest, expires);
         if (!options.WriteBack)
             return read with { Siblings = [value] };
-        var put = new KvPutOptions { ContentType = resolution.ContentType, Context = read.Context, Sloppy = options.Sloppy, Timeout = options.Timeout, Ttl = resolution.Ttl ?? Left(expires, read.ReadAt) ?? TimeSpan.Zero };
+        var put = new KvPutOptions { ContentType = resolution.ContentType, Context = read.Context, Sloppy = options.Sloppy, Timeout = options.Timeout, Ttl = resolution.Ttl ?? value.TtlAt(read.ReadAt ?? Time.GetUtcNow()) };
         var written = await PutAsync(key.Bucket, key.Key, resolution.Bytes, put, cancellationToken);
         return new KvGetResult([value], written.Context, written.ETag);
     }
-
-    /// <summary>How long a value still lives, by the cluster's clock where that is known; the least that the store takes is a second.</summary>
-    private TimeSpan? Left(DateTimeOffset? expires, DateTimeOffset? readAt) =>
-        expires - (readAt ?? _time.GetUtcNow()) is not { } left ? null : left < LeastTtl ? LeastTtl : left;
 }

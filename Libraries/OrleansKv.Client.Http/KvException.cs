@@ -47,6 +47,12 @@ public sealed class KvException : Exception
     /// </summary>
     public bool IsCertainlyUndone { get; init; }
 
+    /// <summary>What became of a write, over all attempts of this call. It says nothing of other calls with its idempotency key.</summary>
+    public FailureOutcome Outcome => IsCertainlyUndone ? FailureOutcome.NotDone : FailureOutcome.Unknown;
+
+    /// <summary>A linearizable bucket found the condition false. It gives that answer to all attempts with the idempotency key.</summary>
+    internal bool IsFinalRefusal => Code == KvCodes.PreconditionFailed && IsCertainlyUndone;
+
     /// <summary>True for a failure that may pass: another try can succeed.</summary>
     internal bool MayPass { get; init; }
 
@@ -55,6 +61,16 @@ public sealed class KvException : Exception
 
     /// <summary>The ring that the coordinator goes by; 0 when the answer does not tell.</summary>
     internal long RingVersion { get; init; }
+
+    /// <summary>The same failure, as that of a larger operation.</summary>
+    internal KvException Restate(string message, bool isUndone) => new(Status, Code, message, this)
+    {
+        Needed = Needed,
+        Got = Got,
+        Replicas = Replicas,
+        RetryAfter = RetryAfter,
+        IsCertainlyUndone = isUndone,
+    };
 }
 
 /// <summary>The codes of <see cref="KvException.Code"/>; docs/reference/errors.md tells when each occurs.</summary>

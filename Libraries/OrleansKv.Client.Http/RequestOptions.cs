@@ -54,6 +54,12 @@ public sealed record KvPutOptions
     /// How long the value lives, from 1 s to 3,650 days unless the cluster is configured otherwise; rounded up to a whole millisecond, from 11 days on to a whole second. Zero: for ever. Null: as the bucket says.
     /// </summary>
     public TimeSpan? Ttl { get; init; }
+
+    /// <summary>
+    /// 1 to 64 printable ASCII characters. In a linearizable bucket, a repeat with the same key gets the first answer and changes nothing.
+    /// Other buckets ignore it. Null: the client makes one for each call, so that its own retries count once.
+    /// </summary>
+    public string? IdempotencyKey { get; init; }
 }
 
 /// <summary>How to delete.</summary>
@@ -75,6 +81,9 @@ public sealed record KvDeleteOptions
     /// How long the cluster may take for it, from 1 ms up to the cluster's bound; rounded up to a whole millisecond. Null: the cluster's default. It holds for each try.
     /// </summary>
     public TimeSpan? Timeout { get; init; }
+
+    /// <inheritdoc cref="KvPutOptions.IdempotencyKey"/>
+    public string? IdempotencyKey { get; init; }
 }
 
 /// <summary>How to renew a value's time to live.</summary>
@@ -93,6 +102,9 @@ public sealed record KvTouchOptions
     /// default. It holds for each try.
     /// </summary>
     public TimeSpan? Timeout { get; init; }
+
+    /// <inheritdoc cref="KvPutOptions.IdempotencyKey"/>
+    public string? IdempotencyKey { get; init; }
 }
 
 /// <summary>How to list keys.</summary>
@@ -132,7 +144,7 @@ public sealed record KvUpdateOptions
     public TimeSpan? Timeout { get; init; }
 }
 
-/// <summary>What must hold of a key for a write to be made. It is checked against what a quorum knows, at the replica that makes the version: no lock across a partition.</summary>
+/// <summary>What must hold of a key for a write to be made. Only in a linearizable bucket is there one winner during failures.</summary>
 public sealed class KvCondition
 {
     private KvCondition(bool mustBeAbsent, ImmutableArray<string> etags) => (MustBeAbsent, ETags) = (mustBeAbsent, etags);
@@ -151,6 +163,13 @@ public sealed class KvCondition
 
     /// <summary>True when a write that was made makes the condition false: a second try cannot write again.</summary>
     internal bool EndsWithWrite => this != Present;
+
+    /// <summary>The key has a value of this revision, in a linearizable bucket.</summary>
+    /// <param name="revision">The revision of a read or a write.</param>
+    public static KvCondition HasRevision(long revision) => Matches(revision.ToString(CultureInfo.InvariantCulture));
+
+    /// <summary>The key is as a read with this entity tag found it.</summary>
+    internal static KvCondition Unchanged(string? etag) => etag is null ? Absent : Matches(etag);
 
     /// <summary>The key's entity tag is one of these: <c>If-Match</c>.</summary>
     /// <param name="etags">Entity tags without quotes, as results have them.</param>

@@ -4,7 +4,8 @@ namespace OrleansKv.Client;
 
 /// <summary>What a read found. Two are equal when they found the same; as text it has the sizes of the values, and no bytes.</summary>
 /// <param name="Siblings">The values: none when the key is absent, deleted or expired; several when concurrent writes left several.</param>
-/// <param name="Context">The context to send with the write that replaces what was read; null when nothing is known of the key. A deleted key has one.</param>
+/// <param name="Context">The context to send with the write that replaces what was read; null when nothing is known of the key. A deleted key has one.
+/// Always null in a linearizable bucket: use a <see cref="KvCondition"/> there.</param>
 /// <param name="ETag">The entity tag of the key's version set, without quotes; null when there is no value.</param>
 public sealed record KvGetResult(ImmutableArray<KvValue> Siblings, string? Context, string? ETag)
 {
@@ -28,6 +29,9 @@ public sealed record KvGetResult(ImmutableArray<KvValue> Siblings, string? Conte
     /// <see cref="KvValue.ExpiresAt"/> is beyond it is how long the value still lives, whatever the time is here.
     /// </summary>
     public DateTimeOffset? ReadAt { get; init; }
+
+    /// <summary>In a linearizable bucket, a number that rises with each write of the key. Null elsewhere, or for a missing key.</summary>
+    public long? Revision { get; init; }
 
     /// <summary>The ring that the coordinator goes by; 0 when the answer does not tell.</summary>
     internal long RingVersion { get; init; }
@@ -56,6 +60,10 @@ public sealed record KvValue(ReadOnlyMemory<byte> Bytes, string ContentType, Dat
     /// <summary>What a value without a media type is read with.</summary>
     internal const string DefaultContentType = "application/octet-stream";
 
+    /// <summary>The time to live with which a write keeps this expiry. Zero is for ever, and the store takes at least a second.</summary>
+    internal TimeSpan TtlAt(DateTimeOffset now) =>
+        ExpiresAt - now is { } left ? TimeSpan.FromTicks(Math.Max(left.Ticks, TimeSpan.TicksPerSecond)) : TimeSpan.Zero;
+
     /// <inheritdoc/>
     public bool Equals(KvValue? other) => other is not null && Bytes.Span.SequenceEqual(other.Bytes.Span)
         && (ContentType, LastModified, ExpiresAt) == (other.ContentType, other.LastModified, other.ExpiresAt);
@@ -76,6 +84,9 @@ public sealed record KvValue(ReadOnlyMemory<byte> Bytes, string ContentType, Dat
 /// <param name="ETag">The entity tag of the key's version set after the write, without quotes; null after a delete.</param>
 public sealed record KvWriteResult(string? Context, string? ETag)
 {
+    /// <summary>In a linearizable bucket, a number that rises with each write of the key. Null elsewhere, or for a missing key.</summary>
+    public long? Revision { get; init; }
+
     /// <summary>The ring that the coordinator goes by; 0 when the answer does not tell.</summary>
     internal long RingVersion { get; init; }
 
@@ -93,6 +104,9 @@ public sealed class KvUpdateResult(ReadOnlyMemory<byte>? json = null)
 {
     /// <summary>The value as it is after the operation, as JSON; null when it was not asked for, or there is none.</summary>
     public ReadOnlyMemory<byte>? Json { get; } = json;
+
+    /// <summary>In a linearizable bucket, a number that rises with each write of the key. Null elsewhere, or for a missing key.</summary>
+    public long? Revision { get; init; }
 
     /// <summary>The ring that the coordinator goes by; 0 when the answer does not tell.</summary>
     internal long RingVersion { get; init; }

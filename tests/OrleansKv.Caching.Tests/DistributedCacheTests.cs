@@ -20,6 +20,22 @@ public sealed class DistributedCacheTests(CacheCluster cluster)
 
     private readonly string _key = Guid.NewGuid().ToString();
 
+    [Fact]
+    public async Task A_cache_works_in_a_linearizable_bucket()
+    {
+        var properties = await cluster.Client.GetBucketAsync(_key) with { Consistency = Consistency.Linearizable };
+        await cluster.Client.PutBucketAsync(_key, properties);
+        var cache = cluster.Host(configure: options => options with { Bucket = _key });
+        await cache.SetAsync(_key, [1], new DistributedCacheEntryOptions { SlidingExpiration = TimeSpan.FromMinutes(10) });
+        for (var i = 0; i < 2; i++)
+        {
+            cluster.Pass(TimeSpan.FromMinutes(7));
+            Assert.Equal([1], await cache.GetAsync(_key));
+        }
+        await cache.RemoveAsync(_key);
+        Assert.Null(await cache.GetAsync(_key));
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -48,7 +48,9 @@ internal sealed partial class KvXmlRepository(IKvClient client, string bucket, I
         var (key, value) = ($"{friendlyName}-{Guid.NewGuid():N}", Encoding.UTF8.GetBytes(element.ToString(SaveOptions.DisableFormatting)));
         // With the condition the client tries for longer.
         var options = new KvPutOptions { ContentType = "application/xml", Sloppy = false, Condition = KvCondition.Absent };
-        await client.PutAgainIfUnsureAsync(bucket, key, value, options, CancellationToken.None);
+        // In a linearizable bucket the client's own retries find out what became of the write.
+        if (_bucket.IsLinearizable) await client.PutAsync(bucket, key, value, options);
+        else await client.PutAgainIfUnsureAsync(bucket, key, value, options, CancellationToken.None);
         return true;
     });
 
@@ -63,7 +65,7 @@ internal sealed partial class KvXmlRepository(IKvClient client, string bucket, I
             {
                 try
                 {
-                    await client.DeleteAsync(bucket, chosen.Key, new KvDeleteOptions { Context = chosen.Context, Sloppy = false });
+                    await client.DeleteAsync(bucket, chosen.Key, chosen.AsRead);
                 }
                 catch (KvException failure)
                 {
@@ -86,7 +88,7 @@ internal sealed partial class KvXmlRepository(IKvClient client, string bucket, I
             var read = outcome.ResultOrThrow();
             // It may have been deleted since. Siblings are the same element, written twice.
             if (!read.IsFound) continue;
-            all.Add(new KeptElement(key.Key, read.Context, XElement.Parse(Encoding.UTF8.GetString(read.Siblings[0].Bytes.Span))));
+            all.Add(new KeptElement(key.Key, read, XElement.Parse(Encoding.UTF8.GetString(read.Siblings[0].Bytes.Span))));
         }
         return all;
     }
@@ -125,11 +127,14 @@ internal sealed partial class KvXmlRepository(IKvClient client, string bucket, I
         + "The application goes on without them, and tries again when it needs one.")]
     private static partial void FoundAway(ILogger logger);
 
-    private sealed class KeptElement(string key, string? context, XElement element) : IDeletableElement
+    private sealed class KeptElement(string key, KvGetResult read, XElement element) : IDeletableElement
     {
         public string Key => key;
 
-        public string? Context => context;
+        /// <summary>Deletes only what was read. A linearizable bucket has a revision for that, and no context.</summary>
+        public KvDeleteOptions AsRead { get; } = read.Revision is { } revision
+            ? new() { Condition = KvCondition.HasRevision(revision) }
+            : new() { Context = read.Context, Sloppy = false };
 
         public XElement Element => element;
 

@@ -15,6 +15,9 @@ internal sealed class PackageBucket(IKvClient client, string name, Func<BucketPr
     /// <summary>Whether this process has prepared it.</summary>
     public bool IsPrepared => _isPrepared;
 
+    /// <summary>Known once it is prepared.</summary>
+    public bool IsLinearizable { get; private set; }
+
     /// <summary>Prepares it, unless that was done. Callers and hosts that come at the same time all write the same.</summary>
     public async ValueTask PrepareAsync(CancellationToken cancellationToken)
     {
@@ -23,7 +26,10 @@ internal sealed class PackageBucket(IKvClient client, string name, Func<BucketPr
         var found = await client.GetBucketAsync(name, cancellationToken);
         if (found.Type is not null)
             throw new KvException(KvCodes.BucketInUse, $"The bucket '{name}' is for values of a data type. Choose another bucket.");
-        if (change(found) is var needed && needed != found)
+        IsLinearizable = found.Consistency == Consistency.Linearizable;
+        // A linearizable bucket has no concurrent versions and no stale reads, which suits every package.
+        var needed = IsLinearizable ? found with { Ttl = change(found).Ttl } : change(found);
+        if (needed != found)
             await ChangeAsync(needed, cancellationToken);
         _isPrepared = true;
     }

@@ -29,7 +29,10 @@ public static class KvDataExtensions
     /// <param name="amount">By how much; below 0 it falls.</param>
     /// <param name="options">How to do it; null: as the bucket says.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
-    /// <returns>What it is now. Two callers at once may both get the number that has both increments in it.</returns>
+    /// <returns>
+    /// What it is now. In a linearizable bucket the increment is atomic, and each caller gets its own number. In a bucket of counters, two
+    /// callers may get the same one.
+    /// </returns>
     /// <exception cref="KvException">The operation was refused or failed.</exception>
     public static async Task<long> IncrementAndGetAsync(
         this IKvClient client, string bucket, string key, long amount = 1, KvUpdateOptions? options = null,

@@ -25,7 +25,9 @@ internal static class HttpErrors
             Replicas = replicas,
             RetryAfter = response.Headers.RetryAfter?.Delta,
             RingVersion = ringVersion,
-            IsCertainlyUndone = problem is not null && KvErrors.IsUndone(code, replicas.Length),
+            IsCertainlyUndone = problem?.Outcome is { } outcome
+                ? EnumText.Find<FailureOutcome>(outcome) == FailureOutcome.NotDone
+                : problem is not null && KvErrors.IsUndone(code, replicas.Length),
             MayPass = KvErrors.MayPassLater(status, code, replicas.Length),
         };
     }

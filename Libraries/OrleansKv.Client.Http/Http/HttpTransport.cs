@@ -17,6 +17,7 @@ internal sealed class HttpTransport : IKvTransport
     private const string ExpiresHeader = "X-Kv-Expires";
     private const string ReadAtHeader = "X-Kv-Read-At";
     private const string RingVersionHeader = "X-Kv-Ring-Version";
+    private const string RevisionHeader = "X-Kv-Revision";
     private const string IdHeader = "Idempotency-Key";
     private const string KeyNotFound = "key-not-found";
     private static readonly Uri DefaultEndpoint = new("http://127.0.0.1:8080");
@@ -61,7 +62,12 @@ internal sealed class HttpTransport : IKvTransport
         switch (response.StatusCode)
         {
             case HttpStatusCode.OK:
-                return new KvGetResult([await ValueOfAsync(response, cancellationToken)], context, ETagOf(response)) { RingVersion = ring, ReadAt = TimeOf(response, ReadAtHeader) };
+                return new KvGetResult([await ValueOfAsync(response, cancellationToken)], context, ETagOf(response))
+                {
+                    RingVersion = ring,
+                    ReadAt = TimeOf(response, ReadAtHeader),
+                    Revision = RevisionOf(response),
+                };
             case HttpStatusCode.MultipleChoices:
                 var document = await ReadAsync(response, ClientJson.Default.SiblingsDocument, cancellationToken);
                 return new KvGetResult([.. document.Siblings.Select(ValueOf)], context, ETagOf(response)) { RingVersion = ring, ReadAt = TimeOf(response, ReadAtHeader) };
@@ -76,15 +82,13 @@ internal sealed class HttpTransport : IKvTransport
         message.Content = new ReadOnlyMemoryContent(value.AsMemory());
         if (options.ContentType is { } type)
             Add(message.Content.Headers, "Content-Type", type);
-        return await WriteAsync(message, options.Context, options.Condition, cancellationToken);
+        return await WriteAsync(message, options.Context, options.Condition, options.IdempotencyKey, cancellationToken);
     }
 
     public async Task<KvWriteResult> DeleteAsync(string address, ObjectKey key, KvDeleteOptions options, CancellationToken cancellationToken)
     {
         using var message = new HttpRequestMessage(HttpMethod.Delete, TargetWriter.Object(address, key, 'w', options.W, options.Timeout, options.Sloppy));
-        // The handler sends a request without a body again by itself when a connection in use is closed before the answer; the server may have carried the first one out.
-        message.Content = new ByteArrayContent([]);
-        return await WriteAsync(message, options.Context, options.Condition, cancellationToken);
+        return await WriteAsync(message, options.Context, options.Condition, options.IdempotencyKey, cancellationToken);
     }
 
     public async Task<KvWriteResult?> TouchAsync(string address, ObjectKey key, TimeSpan ttl, KvTouchOptions options, CancellationToken cancellationToken)
@@ -92,7 +96,7 @@ internal sealed class HttpTransport : IKvTransport
         using var message = new HttpRequestMessage(HttpMethod.Post, TargetWriter.Touch(address, key, ttl, options));
         try
         {
-            return await WriteAsync(message, null, null, cancellationToken);
+            return await WriteAsync(message, null, null, options.IdempotencyKey, cancellationToken);
         }
         catch (KvException exception) when (exception.Code == KeyNotFound)
         {
@@ -111,7 +115,11 @@ internal sealed class HttpTransport : IKvTransport
         var ring = RingVersionOf(response);
         return response.StatusCode switch
         {
-            HttpStatusCode.OK => new KvUpdateResult(await response.Content.ReadAsByteArrayAsync(cancellationToken)) { RingVersion = ring },
+            HttpStatusCode.OK => new KvUpdateResult(await response.Content.ReadAsByteArrayAsync(cancellationToken))
+            {
+                RingVersion = ring,
+                Revision = RevisionOf(response),
+            },
             HttpStatusCode.NoContent => new KvUpdateResult { RingVersion = ring },
             _ => throw await HttpErrors.ReadAsync(response, ring, cancellationToken),
         };
@@ -179,8 +187,13 @@ internal sealed class HttpTransport : IKvTransport
         }
     }
 
-    private async Task<KvWriteResult> WriteAsync(HttpRequestMessage message, string? context, KvCondition? condition, CancellationToken cancellationToken)
+    private async Task<KvWriteResult> WriteAsync(
+        HttpRequestMessage message, string? context, KvCondition? condition, string? id, CancellationToken cancellationToken)
     {
+        // After a broken connection, the handler resends a request that has no body. That would hide an attempt that may have been done.
+        message.Content ??= new ByteArrayContent([]);
+        if (id is not null)
+            Add(message.Headers, IdHeader, id);
         if (context is not null)
             Add(message.Headers, ContextHeader, context);
         if (condition is { MustBeAbsent: true })
@@ -190,7 +203,11 @@ internal sealed class HttpTransport : IKvTransport
         using var response = await SendAsync(message, cancellationToken);
         var ring = RingVersionOf(response);
         return response.StatusCode == HttpStatusCode.NoContent
-            ? new KvWriteResult(HeaderOf(response.Headers, ContextHeader), ETagOf(response)) { RingVersion = ring }
+            ? new KvWriteResult(HeaderOf(response.Headers, ContextHeader), ETagOf(response))
+            {
+                RingVersion = ring,
+                Revision = RevisionOf(response),
+            }
             : throw await HttpErrors.ReadAsync(response, ring, cancellationToken);
     }
 
@@ -246,8 +263,12 @@ internal sealed class HttpTransport : IKvTransport
 
     private static string? ETagOf(HttpResponseMessage response) => HeaderOf(response.Headers, "ETag")?.Trim('"');
 
-    private static long RingVersionOf(HttpResponseMessage response) =>
-        long.TryParse(HeaderOf(response.Headers, RingVersionHeader), NumberStyles.None, CultureInfo.InvariantCulture, out var version) ? version : 0;
+    private static long RingVersionOf(HttpResponseMessage response) => NumberOf(response, RingVersionHeader) ?? 0;
+
+    private static long? RevisionOf(HttpResponseMessage response) => NumberOf(response, RevisionHeader);
+
+    private static long? NumberOf(HttpResponseMessage response, string header) =>
+        long.TryParse(HeaderOf(response.Headers, header), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
 
     /// <summary>As it was sent: a parsed media type would lose what it does not know.</summary>
     private static string? HeaderOf(HttpHeaders headers, string name) => headers.NonValidated.TryGetValues(name, out var values) ? values.ToString() : null;

@@ -55,6 +55,9 @@ public static class KvJsonExtensions
         var result = await client.GetAsync(bucket, key, options, cancellationToken);
         return result.Value is { } value
             ? new KvJsonResult<T>(true, JsonSerializer.Deserialize(value.Bytes.Span, type), result.Context, result.ETag)
+            {
+                Revision = result.Revision,
+            }
             : new KvJsonResult<T>(false, default, result.Context, result.ETag);
     }
 }
@@ -67,6 +70,9 @@ public static class KvJsonExtensions
 /// <param name="ETag">As <see cref="KvGetResult.ETag"/>.</param>
 public sealed record KvJsonResult<T>(bool IsFound, T? Value, string? Context, string? ETag)
 {
+    /// <inheritdoc cref="KvGetResult.Revision"/>
+    public long? Revision { get; init; }
+
     private bool PrintMembers(StringBuilder text)
     {
         text.Append("IsFound = ").Append(IsFound).Append(", ETag = ").Append(ETag);

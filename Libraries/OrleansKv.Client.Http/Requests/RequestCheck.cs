@@ -64,10 +64,10 @@ internal static class RequestCheck
             ? type
             : throw KvErrors.Invalid($"The media type must be at most {MaxContentTypeLength} printable ASCII characters.");
 
-    /// <summary>Checks an operation's name; null is none.</summary>
-    public static string? Id(string? id) => id is null || (id.Length is > 0 and <= MaxIdLength && IsPrintable(id) && id == id.Trim())
-        ? id
-        : throw KvErrors.Invalid($"The operation's id must be 1 to {MaxIdLength} printable ASCII characters.");
+    /// <summary>Checks an idempotency key, or makes one.</summary>
+    public static string Id(string? id) => id is null ? Guid.NewGuid().ToString("N")
+        : id.Length is > 0 and <= MaxIdLength && IsPrintable(id) && id == id.Trim() ? id
+        : throw KvErrors.Invalid($"The operation's id, or idempotency key, must be 1 to {MaxIdLength} printable ASCII characters.");
 
     /// <summary>Checks the texts of an operation.</summary>
     public static void Operation(KvOperation operation)

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using OrleansKv.Client.Buckets;
 using OrleansKv.Client.Routing;
 using OrleansKv.Client.Telemetry;
 using OrleansKv.Client.Transport;
@@ -16,7 +17,12 @@ internal sealed class RequestRunner(
     /// <summary>What an answer may take on its way, in addition to the time that the cluster may take for it.</summary>
     private static readonly TimeSpan Way = TimeSpan.FromSeconds(1);
 
+    /// <summary>How long a failed write waits to learn whether its bucket is linearizable.</summary>
+    private static readonly TimeSpan LookUpTime = TimeSpan.FromSeconds(2);
+
     private uint _turn;
+
+    public BucketKinds Buckets { get; } = new();
 
     /// <remarks><paramref name="ringVersionOf"/>: the ring's version that an answer tells of; 0 for none.</remarks>
     public async Task<TResult> RunAsync<TResult>(
@@ -54,6 +60,7 @@ internal sealed class RequestRunner(
         for (var retries = 0; ;)
         {
             var address = addresses.Next();
+            var sent = time.GetTimestamp();
             KvException failure;
             try
             {
@@ -61,6 +68,7 @@ internal sealed class RequestRunner(
                 var result = await TryAsync(address, attempt, patience < limit ? patience : limit, left, cancellationToken);
                 unreachable.Remove(address);
                 ring.Note(ringVersionOf(result), address);
+                if (call.Key is { } key) Buckets.Note(key.Bucket, result);
                 return result;
             }
             catch (KvException exception)
@@ -69,7 +77,9 @@ internal sealed class RequestRunner(
             }
 
             Note(failure, address);
-            if (!failure.MayPass || !(failure.IsCertainlyUndone || call.MayRepeat))
+            var mayRetry = failure.MayPass && (failure.IsCertainlyUndone || call.MayRepeat
+                || await IsLinearizableAsync(call, addresses.Upcoming, limit - time.GetElapsedTime(started), cancellationToken));
+            if (!mayRetry)
                 throw Verdict(call, failure, doubtful);
             if (call.IsWrite && !failure.IsCertainlyUndone)
                 doubtful ??= failure;
@@ -77,7 +87,9 @@ internal sealed class RequestRunner(
                 continue;
 
             var pause = backoff.Pause(retries, failure.RetryAfter);
-            if (retries++ == options.MaxRetries || pause >= limit - time.GetElapsedTime(started))
+            // An attempt that is cut short would turn "not done" into "unknown".
+            var needed = failure is { Code: KvCodes.QuorumNotMet, IsCertainlyUndone: true } ? time.GetElapsedTime(sent) * 1.5 : default;
+            if (retries++ == options.MaxRetries || pause + needed >= limit - time.GetElapsedTime(started))
                 throw Verdict(call, failure, doubtful);
             ClientMetrics.Retried(call.Operation, failure.Code);
             logger.Retrying(call.Operation, failure.Code, pause);
@@ -88,11 +100,32 @@ internal sealed class RequestRunner(
     /// <summary>
     /// What the caller is told. Once a try of a write may have been carried out, what a later one was refused for says nothing of the write as a whole: the condition that no longer holds may be
     /// the first try's own doing. Then the first doubt is the answer. Only what was partly done is beyond doubt.
+    /// So is a failed condition in a linearizable bucket.
     /// </summary>
     private static KvException Verdict(Call call, KvException failure, KvException? doubtful) =>
-        call.IsWrite && doubtful is not null && failure.Code != KvCodes.PartlyDone && (failure.IsCertainlyUndone || !failure.MayPass)
+        call.IsWrite && doubtful is not null && failure.Code != KvCodes.PartlyDone && !failure.IsFinalRefusal
+        && (failure.IsCertainlyUndone || !failure.MayPass)
             ? doubtful
             : failure;
+
+    /// <summary>Whether the bucket honors the call's idempotency key. False if nobody tells in time.</summary>
+    private async Task<bool> IsLinearizableAsync(Call call, string address, TimeSpan left, CancellationToken cancellationToken)
+    {
+        var bucket = call.Key!.Value.Bucket;
+        if (Buckets.IsLinearizable(bucket) is { } known) return known;
+        try
+        {
+            var properties = await TryAsync(
+                address, (at, token) => transport.GetBucketAsync(at, bucket, token), LookUpTime, left, cancellationToken);
+            Buckets.Note(bucket, properties);
+            return Buckets.IsLinearizable(bucket) is true;
+        }
+        catch (KvException)
+        {
+            // The caller gets the failure of the write.
+            return false;
+        }
+    }
 
     private async ValueTask<RequestAddresses> AddressesAsync(Call call, CancellationToken cancellationToken)
     {

@@ -23,6 +23,8 @@ internal sealed class RequestAddresses
     /// <summary>True while there is an address that this call has not tried.</summary>
     public bool HasUntried => _next < _addresses.Count;
 
+    public string Upcoming => _addresses[_next % _addresses.Count];
+
     public string Next() => _addresses[_next++ % _addresses.Count];
 }
 

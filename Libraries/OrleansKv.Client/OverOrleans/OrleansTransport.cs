@@ -40,25 +40,39 @@ internal sealed class OrleansTransport(IGrainFactory? grains, IKvNodeClients? no
         if (result.Error is { } error)
             throw CoordinatorErrors.Of(error, result.RingVersion);
         ImmutableArray<KvValue> siblings = result.Siblings.IsDefault ? [] : [.. result.Siblings.Select(ValueOf)];
-        return new KvGetResult(siblings, result.Context, result.ETag) { RingVersion = result.RingVersion, ReadAt = result.ReadAt };
+        return new KvGetResult(siblings, result.Context, result.ETag)
+        {
+            RingVersion = result.RingVersion,
+            ReadAt = result.ReadAt,
+            Revision = result.Revision,
+        };
     }
 
     public async Task<KvWriteResult> PutAsync(string address, ObjectKey key, ImmutableArray<byte> value, KvPutOptions options, CancellationToken cancellationToken)
     {
         var request = new PutRequest(
-            key, value, options.ContentType, options.Context, PreconditionOf(options.Condition), options.W, options.Timeout, options.Sloppy, options.Ttl);
+            key, value, options.ContentType, options.Context, PreconditionOf(options.Condition), options.W, options.Timeout, options.Sloppy, options.Ttl)
+        {
+            IdempotencyKey = options.IdempotencyKey,
+        };
         return ResultOf(await CallAsync<ICoordinatorGrain, PutResult>(address, grain => grain.PutAsync(request, cancellationToken), cancellationToken));
     }
 
     public async Task<KvWriteResult> DeleteAsync(string address, ObjectKey key, KvDeleteOptions options, CancellationToken cancellationToken)
     {
-        var request = new DeleteRequest(key, options.Context, PreconditionOf(options.Condition), options.W, options.Timeout, options.Sloppy);
+        var request = new DeleteRequest(key, options.Context, PreconditionOf(options.Condition), options.W, options.Timeout, options.Sloppy)
+        {
+            IdempotencyKey = options.IdempotencyKey,
+        };
         return ResultOf(await CallAsync<ICoordinatorGrain, PutResult>(address, grain => grain.DeleteAsync(request, cancellationToken), cancellationToken));
     }
 
     public async Task<KvWriteResult?> TouchAsync(string address, ObjectKey key, TimeSpan ttl, KvTouchOptions options, CancellationToken cancellationToken)
     {
-        var request = new TouchRequest(key, ttl, options.W, options.Timeout, options.Sloppy);
+        var request = new TouchRequest(key, ttl, options.W, options.Timeout, options.Sloppy)
+        {
+            IdempotencyKey = options.IdempotencyKey,
+        };
         var result = ResultOf(await CallAsync<ICoordinatorGrain, PutResult>(address, grain => grain.TouchAsync(request, cancellationToken), cancellationToken));
         return result.ETag is null ? null : result;
     }
@@ -73,7 +87,7 @@ internal sealed class OrleansTransport(IGrainFactory? grains, IKvNodeClients? no
         if (result.Error is { } error)
             throw CoordinatorErrors.Of(error, result.RingVersion);
         return result.Value is { } value
-            ? new KvUpdateResult(DataText.ValueOf(value)) { RingVersion = result.RingVersion }
+            ? new KvUpdateResult(DataText.ValueOf(value)) { RingVersion = result.RingVersion, Revision = result.Revision }
             : new KvUpdateResult { RingVersion = result.RingVersion };
     }
 
@@ -148,7 +162,7 @@ internal sealed class OrleansTransport(IGrainFactory? grains, IKvNodeClients? no
 
     private static KvWriteResult ResultOf(PutResult result) => result.Error is { } error
         ? throw CoordinatorErrors.Of(error, result.RingVersion)
-        : new KvWriteResult(result.Context, result.ETag) { RingVersion = result.RingVersion };
+        : new KvWriteResult(result.Context, result.ETag) { RingVersion = result.RingVersion, Revision = result.Revision };
 
     private static BucketProperties PropertiesOf(BucketResult result) => result switch
     {
@@ -200,7 +214,7 @@ internal static class CoordinatorErrors
             Got = error.Got,
             Replicas = replicas,
             RingVersion = ringVersion,
-            IsCertainlyUndone = KvErrors.IsUndone(code, replicas.Length),
+            IsCertainlyUndone = error.Outcome is { } outcome ? outcome == FailureOutcome.NotDone : KvErrors.IsUndone(code, replicas.Length),
             MayPass = KvErrors.MayPassLater(status, code, replicas.Length),
         };
     }

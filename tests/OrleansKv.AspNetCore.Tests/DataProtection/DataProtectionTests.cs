@@ -31,6 +31,26 @@ public sealed class DataProtectionTests(WebCluster cluster) : IClassFixture<WebC
     }
 
     [Fact]
+    public async Task In_a_linearizable_bucket_only_an_element_that_was_read_is_deleted()
+    {
+        await using var client = new KvClient(cluster.Options(new KvClientOptions()));
+        await client.PutBucketAsync(_bucket, await client.GetBucketAsync(_bucket) with { Consistency = Consistency.Linearizable });
+        var repository = new KvXmlRepository(client, _bucket, NullLogger<KvXmlRepository>.Instance);
+        repository.StoreElement(new XElement("old"), "key");
+        var key = await client.ListKeysAsync(_bucket).SingleAsync();
+        Assert.False(repository.DeleteElements(all =>
+        {
+            all.Single().DeletionOrder = 1;
+            Replace();
+        }));
+        Assert.Equal("new", Assert.Single(repository.GetAllElements()).Name);
+        Assert.True(repository.DeleteElements(static all => all.Single().DeletionOrder = 1));
+        Assert.Empty(repository.GetAllElements());
+
+        void Replace() => Task.Run(() => client.PutAsync(_bucket, key, "<new/>"u8.ToArray())).GetAwaiter().GetResult();
+    }
+
+    [Fact]
     public async Task The_bucket_becomes_strong_and_keeps_all_for_ever()
     {
         var usual = await cluster.Client.GetBucketAsync(_bucket);

@@ -21,7 +21,8 @@ public sealed partial class SnippetTests(ClientCluster cluster) : IClassFixture<
     private Uri Url => cluster.Urls.Values.First();
 
     [Theory]
-    [InlineData("docs/develop/client.md", 11)]
+    [InlineData("docs/develop/client.md", 13)]
+    [InlineData("docs/develop/locks.md", 1)]
     [InlineData("docs/develop/client-connections.md", 8)]
     [InlineData("Libraries/OrleansKv.Client/README.md", 2)]
     [InlineData("Libraries/OrleansKv.Client.Http/README.md", 2)]

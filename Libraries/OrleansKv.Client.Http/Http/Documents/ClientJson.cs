@@ -21,7 +21,7 @@ internal sealed record SiblingDocument(
     [property: JsonRequired] string ContentType, [property: JsonRequired] DateTimeOffset LastModified, DateTimeOffset? Expires, [property: JsonRequired] byte[] Value);
 
 /// <summary>Any error.</summary>
-internal sealed record ProblemDocument(string? Code, string? Detail, int Needed, int Got, ReplicaDocument[]? Replicas);
+internal sealed record ProblemDocument(string? Code, string? Detail, int Needed, int Got, ReplicaDocument[]? Replicas, string? Outcome);
 
 /// <summary>A replica's part in an error.</summary>
 internal sealed record ReplicaDocument(string Node, string Status, string? Detail);

@@ -1,4 +1,4 @@
-namespace OrleansKv.GrainStorage;
+namespace OrleansKv;
 
 /// <summary>A network that fails in the ways that leave a client in doubt.</summary>
 public sealed class FaultyHandler : DelegatingHandler

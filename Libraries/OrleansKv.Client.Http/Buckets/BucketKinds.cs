@@ -1,0 +1,47 @@
+using System.Collections.Concurrent;
+using OrleansKv.Client.Transport;
+using OrleansKv.Coordination;
+
+namespace OrleansKv.Client.Buckets;
+
+/// <summary>Which buckets are linearizable, as far as answers have shown. That never changes once a bucket has keys.</summary>
+internal sealed class BucketKinds
+{
+    private const int Capacity = 10_000;
+
+    private readonly ConcurrentDictionary<string, bool> _known = new(StringComparer.Ordinal);
+
+    /// <summary>Keeps n and the time to live.</summary>
+    public static BucketProperties AsLinearizable(BucketProperties found) =>
+        new(found.N, QuorumSize.Quorum, QuorumSize.Quorum, KvConflict.LastWriteWins, Consistency.Linearizable, found.Ttl);
+
+    /// <summary>Throws unless the bucket is linearizable.</summary>
+    public static async Task RequireLinearizableAsync(IKvClient client, string bucket, string user, CancellationToken cancellationToken)
+    {
+        var kinds = (client as KvClientBase)?.Buckets;
+        if (kinds?.IsLinearizable(bucket) is true) return;
+        var properties = await client.GetBucketAsync(bucket, cancellationToken);
+        kinds?.Note(bucket, properties);
+        if (properties.Consistency == Consistency.Linearizable) return;
+        throw KvErrors.Invalid(
+            $"{user} needs a linearizable bucket, and '{bucket}' is {EnumText.Of(properties.Consistency)}. "
+            + "Make one before its first write: kv bucket NAME consistency=linearizable");
+    }
+
+    /// <summary>Null if no answer has shown it.</summary>
+    public bool? IsLinearizable(string bucket) => _known.TryGetValue(bucket, out var known) ? known : null;
+
+    public void Note(string bucket, object? answer)
+    {
+        bool? shown = answer switch
+        {
+            KvGetResult { Revision: not null } or KvWriteResult { Revision: not null } => true,
+            BucketProperties { Consistency: Consistency.Linearizable } => true,
+            KvGetResult { Context: not null } or KvWriteResult { Context: not null } => false,
+            _ => null,
+        };
+        if (shown is null || shown == IsLinearizable(bucket)) return;
+        if (_known.Count >= Capacity) _known.Clear();
+        _known[bucket] = shown.Value;
+    }
+}
