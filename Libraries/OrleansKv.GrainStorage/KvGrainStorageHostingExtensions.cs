@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Providers;
@@ -69,8 +70,9 @@ public static class KvGrainStorageHostingExtensions
         var client = options.Client is { } clientName
             ? NamedClient(provider, name, clientName)
             : provider.GetService<IKvClient>() ?? OwnClient(provider, name);
+        var logger = provider.GetRequiredService<ILogger<KvGrainStorage>>();
         return new KvGrainStorage(
-            new StateStore(client, options.Bucket, serviceId, options.ClearedStateLifetime), options.GrainStorageSerializer,
+            new StateStore(client, options.Bucket, serviceId, options.ClearedStateLifetime, logger), options.GrainStorageSerializer,
             provider.GetRequiredService<IActivatorProvider>(), provider.GetRequiredService<TimeProvider>());
     }
 

@@ -57,16 +57,6 @@ public sealed class ConfigurationTests(StorageCluster cluster) : IClassFixture<S
         Assert.Contains("KvGrainStorageOptions.Bucket is 'a b'", failure.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task The_bucket_is_made_strong_and_keeps_siblings_and_a_storage_with_a_name_is_one_of_its_own()
-    {
-        var storage = cluster.Kv.ServicesOf("node-1").GetRequiredKeyedService<IGrainStorage>("other");
-        await storage.ReadStateAsync("stock", GrainId.Create("inventory", "none"), new GrainState<Inventory>());
-        Assert.NotSame(cluster.StorageOf("node-1"), storage);
-        var bucket = await cluster.Kv.Client.GetBucketAsync("grain-state");
-        Assert.Equal((Coordination.Consistency.Strong, Versioning.ConflictPolicy.Siblings), (bucket.Consistency, bucket.Conflict));
-    }
-
     private static void Check(KvGrainStorageOptions options, bool isValid)
     {
         if (isValid)

@@ -9,7 +9,7 @@ public sealed class ContractTests(StorageCluster cluster) : IClassFixture<Storag
 {
     private const string StateName = "stock";
 
-    public static TheoryData<string> Ways => ["silo", "http"];
+    public static TheoryData<string> Ways => ["silo", "http", "linearizable silo", "linearizable http"];
 
     [Theory]
     [MemberData(nameof(Ways))]
@@ -200,7 +200,11 @@ public sealed class ContractTests(StorageCluster cluster) : IClassFixture<Storag
         Assert.Equal(8, (await ReadAsync(cluster.StorageOf("node-2"), grain)).State.Count);
     }
 
-    private IGrainStorage Storage(string way) => way == "http" ? cluster.OverHttp() : cluster.StorageOf("node-1");
+    private IGrainStorage Storage(string way)
+    {
+        var name = way.StartsWith("linearizable", StringComparison.Ordinal) ? StorageCluster.New : "Default";
+        return way.EndsWith("http", StringComparison.Ordinal) ? cluster.OverHttp(name: name) : cluster.StorageOf("node-1", name);
+    }
 
     private static GrainId NewGrain() => GrainId.Create("inventory", Guid.NewGuid().ToString("N"));
 

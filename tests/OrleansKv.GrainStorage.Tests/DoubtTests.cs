@@ -7,7 +7,7 @@ namespace OrleansKv.GrainStorage;
 /// Writes of which the storage does not hear whether they were made. An activation that is alone must never be told that somebody else has
 /// written.
 /// </summary>
-public sealed class DoubtTests(StorageCluster cluster) : IClassFixture<StorageCluster>
+public abstract class DoubtTests(StorageCluster cluster, string name, string bucket) : IClassFixture<StorageCluster>
 {
     private const string StateName = "stock";
 
@@ -82,9 +82,9 @@ public sealed class DoubtTests(StorageCluster cluster) : IClassFixture<StorageCl
         await Assert.ThrowsAsync<KvException>(() => storage.WriteStateAsync(StateName, _grain, state));
 
         var other = new GrainState<Inventory>();
-        await cluster.StorageOf("node-2").ReadStateAsync(StateName, _grain, other);
+        await cluster.StorageOf("node-2", name).ReadStateAsync(StateName, _grain, other);
         other.State.Count = 7;
-        await cluster.StorageOf("node-2").WriteStateAsync(StateName, _grain, other);
+        await cluster.StorageOf("node-2", name).WriteStateAsync(StateName, _grain, other);
         await Assert.ThrowsAsync<InconsistentStateException>(() => storage.WriteStateAsync(StateName, _grain, state));
         Assert.Equal((7, other.ETag), await StoredAsync());
     }
@@ -124,7 +124,7 @@ public sealed class DoubtTests(StorageCluster cluster) : IClassFixture<StorageCl
         _network.Expect(Fault.RequestIsLost, Fault.RequestIsLost);
         await Assert.ThrowsAsync<KvException>(() => storage.ClearStateAsync(StateName, _grain, state));
         // The delete stands for somebody else's clear, and the end of its ClearedStateLifetime.
-        await cluster.Kv.Client.DeleteAsync("grain-state", $"{cluster.ServiceId}/{StateName}/{_grain}");
+        await cluster.Kv.Client.DeleteAsync(bucket, $"{cluster.ServiceId}/{StateName}/{_grain}");
 
         await Assert.ThrowsAsync<InconsistentStateException>(() => storage.WriteStateAsync(StateName, _grain, state));
     }
@@ -143,12 +143,16 @@ public sealed class DoubtTests(StorageCluster cluster) : IClassFixture<StorageCl
         Endpoints = [options.Endpoints[0]],
         CreateHttpHandler = () => _network,
         MaxRetries = maxRetries,
-    });
+    }, name);
 
     private async Task<(int Count, string? ETag)> StoredAsync()
     {
         var state = new GrainState<Inventory>();
-        await cluster.StorageOf("node-3").ReadStateAsync(StateName, _grain, state);
+        await cluster.StorageOf("node-3", name).ReadStateAsync(StateName, _grain, state);
         return (state.State.Count, state.ETag);
     }
+
+    public sealed class InStrongBucket(StorageCluster cluster) : DoubtTests(cluster, "Default", "grain-state");
+
+    public sealed class InLinearizableBucket(StorageCluster cluster) : DoubtTests(cluster, StorageCluster.New, StorageCluster.New);
 }

@@ -45,10 +45,13 @@ public sealed class GrainTests
             Assert.InRange(await counter.GetAsync(), latest, latest + failures);
     }
 
-    [Fact]
-    public async Task Of_activations_that_write_at_once_none_undoes_what_another_has_written()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Of_activations_that_write_at_once_none_undoes_what_another_has_written(bool isStrong)
     {
         await using var cluster = await StartAsync();
+        if (isStrong) await StorageCluster.MakeStrongAsync(cluster.Client);
         var (made, doubtful, isKilled) = (0, 0, false);
         var grains = Enumerable.Range(0, 4).Select(static i => GrainId.Create("inventory", $"shared-{i}")).ToArray();
         var activations = cluster.Nodes.SelectMany(node => grains.Select(grain => (node, grain, StorageOf(cluster, node))));
@@ -75,8 +78,8 @@ public sealed class GrainTests
                 }
                 catch (InconsistentStateException)
                 {
-                    // Somebody was faster, but may have gone on from this write before it gave way.
-                    Interlocked.Increment(ref doubtful);
+                    // In a strong bucket, somebody may have gone on from this write before it gave way.
+                    if (isStrong) Interlocked.Increment(ref doubtful);
                 }
                 catch (Exception exception) when (exception is KvException or ObjectDisposedException or TimeoutException)
                 {

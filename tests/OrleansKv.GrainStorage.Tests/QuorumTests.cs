@@ -23,6 +23,7 @@ public sealed class QuorumTests
         {
             ConfigureSilo = (_, silo) => silo.AddOrleansKvGrainStorageAsDefault().AddIncomingGrainCallFilter(FilterAsync),
         });
+        await StorageCluster.MakeStrongAsync(cluster.Client);
         IGrainStorage StorageOf(string node) => cluster.ServicesOf(node).GetRequiredService<IGrainStorage>();
         var state = new GrainState<Inventory>(new Inventory { Count = 1 });
         await StorageOf("node-1").WriteStateAsync(StateName, _grain, state);

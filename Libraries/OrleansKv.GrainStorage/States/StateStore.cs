@@ -1,15 +1,13 @@
 using System.Security.Cryptography;
 using System.Text;
+using Microsoft.Extensions.Logging;
 using Orleans.Storage;
 using OrleansKv.Client;
-using OrleansKv.Client.Buckets;
-using OrleansKv.Coordination;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.GrainStorage.States;
 
 /// <summary>The states in their bucket.</summary>
-internal sealed class StateStore(IKvClient client, string bucket, string serviceId, TimeSpan clearedStateLifetime)
+internal sealed class StateStore(IKvClient client, string bucket, string serviceId, TimeSpan clearedStateLifetime, ILogger logger)
 {
     private const int MaxKeyBytes = 1_024;
 
@@ -19,8 +17,7 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
     /// <summary>Home replicas alone, also while some nodes have not heard yet that the bucket is strong.</summary>
     private static readonly KvGetOptions Strict = new() { Sloppy = false };
 
-    private readonly PackageBucket _bucket = new(
-        client, bucket, static found => found with { Consistency = Consistency.Strong, Conflict = ConflictPolicy.Siblings });
+    private readonly StateBucket _bucket = new(client, bucket, logger);
 
     /// <summary>Reads a state. If the two latest writes have the same revision, it waits a while for one activation to give way.</summary>
     public async Task<StoredState> ReadAsync(string key, CancellationToken cancellationToken)
@@ -37,7 +34,7 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
     }
 
     /// <summary>
-    /// Replaces a state, and then reads it to see what became of the write. The store's answer does not always tell:
+    /// Replaces a state. In a strong bucket it then reads it to see what became of the write. The store's answer does not always tell:
     /// <list type="bullet">
     /// <item>The answer can be lost. The client then writes a second time, and the store refuses that, because the first time has changed
     /// the state. So a write that seems to have failed may have been made. The store keeps each write's unique <see cref="WriteId"/>, so a
@@ -56,11 +53,12 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
     public async Task<HeldState> ReplaceAsync(
         string key, HeldState held, WriteId write, ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
     {
-        await _bucket.PrepareAsync(cancellationToken);
+        if (await _bucket.PrepareAsync(cancellationToken))
+            return await CompareAndSetAsync(key, held, write, bytes, cancellationToken);
         var replaced = held;
         for (var attempt = 1; ; attempt++)
         {
-            var failure = await TryPutAsync(key, write, bytes, replaced, cancellationToken);
+            var (_, failure) = await TryPutAsync(key, write, bytes, replaced, cancellationToken);
             var found = await FindAsync(key, cancellationToken);
             // Two others have written at the same time: one of them gives way.
             if (found.IsContested && !found.HasWriteBy(write.Unique))
@@ -96,6 +94,36 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
     private static InconsistentStateException Inconsistent(StoredState found, HeldState held, Exception? inner) => new(
         "Another activation has written the grain's state since this one read it.", found.Held.ToString(), held.ToString(), inner);
 
+    /// <summary>Replaces a state in a linearizable bucket. An acknowledgement is final there, so only a failure needs a read.</summary>
+    private async Task<HeldState> CompareAndSetAsync(
+        string key, HeldState held, WriteId write, ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
+    {
+        var replaced = held;
+        KvException? doubt = null;
+        try
+        {
+            for (var attempt = 1; ; attempt++)
+            {
+                var (etag, failure) = await TryPutAsync(key, write, bytes, replaced, cancellationToken);
+                if (failure is null) return new HeldState(write, null, etag, replaced.LostUpTo);
+                if (failure.Code != KvCodes.PreconditionFailed) doubt ??= failure;
+                var found = await FindAsync(key, cancellationToken);
+                if (found.Has(write)) return found.Held;
+
+                // An edit by hand can keep the name of the write. Only the entity tag shows it.
+                var isOwn = found.Held.Current == held.Current ? found.Held.StoreETag == held.StoreETag : held.Knows(found.Held.Current);
+                if (!isOwn && doubt is null) throw Inconsistent(found, held, failure);
+                if (!isOwn || attempt == Attempts) throw failure;
+                replaced = found.Held;
+            }
+        }
+        catch (KvException) when (doubt is not null)
+        {
+            // An earlier attempt may have been stored, whatever a later one says.
+            throw doubt;
+        }
+    }
+
     /// <summary>Replaces a write and its rival by the rival's state. Returns why the last try failed; null when it did not.</summary>
     private async Task<KvException?> GiveWayAsync(
         string key, WriteId write, WriteId? basis, StoredState found, CancellationToken cancellationToken)
@@ -104,7 +132,7 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
         for (var attempt = 1; found.RivalOf(write, basis) is { } rival; attempt++)
         {
             var both = found.Held with { LostUpTo = Math.Max(found.LostUpTo, write.Revision) };
-            failure = await TryPutAsync(key, rival.Id, rival.Bytes, both, cancellationToken);
+            (_, failure) = await TryPutAsync(key, rival.Id, rival.Bytes, both, cancellationToken);
             if (failure is null || attempt == Attempts)
                 break;
             found = await FindAsync(key, cancellationToken);
@@ -116,27 +144,26 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
         new(await client.GetAsync(bucket, key, Strict, cancellationToken));
 
     /// <summary>
-    /// Writes a state if the store's entity tag is still that of <paramref name="replaced"/>. Returns null on success, or the error of a
-    /// write that may have been made or whose condition failed. Throws if the request was certainly not carried out.
+    /// Writes a state if the store's entity tag is still that of <paramref name="replaced"/>. Returns the new tag, or the error of a
+    /// write that may have been made or whose condition failed. Throws other errors.
     /// </summary>
-    private async Task<KvException?> TryPutAsync(
+    private async Task<(string? ETag, KvException? Failure)> TryPutAsync(
         string key, WriteId write, ReadOnlyMemory<byte> bytes, HeldState replaced, CancellationToken cancellationToken)
     {
         var options = new KvPutOptions
         {
             ContentType = write.ContentType + LostMark.Of(replaced.LostUpTo),
-            Condition = replaced.StoreETag is { } etag ? KvCondition.Matches(etag) : KvCondition.Absent,
+            Condition = KvCondition.Unchanged(replaced.StoreETag),
             Ttl = write.IsClear ? clearedStateLifetime : TimeSpan.Zero,
             Sloppy = false,
         };
         try
         {
-            await client.PutAsync(bucket, key, bytes, options, cancellationToken);
-            return null;
+            return ((await client.PutAsync(bucket, key, bytes, options, cancellationToken)).ETag, null);
         }
-        catch (KvException exception) when (!exception.IsCertainlyUndone)
+        catch (KvException exception) when (!exception.IsCertainlyUndone || exception.IsFinalRefusal)
         {
-            return exception;
+            return (null, exception);
         }
     }
 }

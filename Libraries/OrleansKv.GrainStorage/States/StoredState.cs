@@ -21,8 +21,11 @@ internal sealed class StoredState(KvGetResult read)
     /// <summary>What an activation knows that reads it.</summary>
     public HeldState Held => new(_writes.IsEmpty ? null : _writes[0].Id, null, _etag, LostUpTo);
 
+    /// <summary>The value that counts; null when there is no state.</summary>
+    public KvValue? Value => _writes.IsEmpty ? null : _writes[0].Value;
+
     /// <summary>The state's bytes; none when there is no state.</summary>
-    public ReadOnlyMemory<byte> Bytes => _writes.IsEmpty ? default : _writes[0].Value.Bytes;
+    public ReadOnlyMemory<byte> Bytes => Value?.Bytes ?? default;
 
     /// <summary>True when the two latest writes have the same revision. One of their activations may be about to give way.</summary>
     public bool IsContested => _writes.Length > 1 && _writes[0].Id.Revision == _writes[1].Id.Revision;
@@ -137,6 +140,7 @@ internal readonly record struct WriteId(long Revision, Guid Unique, bool IsClear
 /// <summary>
 /// The highest revision of a write that has lost against a concurrent one. Each write passes the mark on, behind its own name. If a write
 /// has been replaced and the mark is below its revision, others have built on it. A state that never had concurrent writes has no mark.
+/// A linearizable bucket loses no writes. There the mark is the revision that a migration copied.
 /// </summary>
 internal static class LostMark
 {
