@@ -6,11 +6,14 @@ internal static class CompletionCommand
     private const string Bash = """
         # Completes kv in bash: add `source <(kv completion bash)` to ~/.bashrc.
         _kv() {
-          local line=${COMP_LINE:0:COMP_POINT} words
+          local line=${COMP_LINE:0:COMP_POINT} words word
           line=${line#*"${COMP_WORDS[0]}"}
           line=${line# }
           words=$("${COMP_WORDS[0]}" "[suggest:${#line}]" "$line" 2>/dev/null)
-          mapfile -t COMPREPLY < <(compgen -W "${words,,}" -X '/*' -- "${COMP_WORDS[COMP_CWORD]}")
+          word=${line##* }
+          mapfile -t COMPREPLY < <(compgen -W "${words,,}" -X '/*' -- "$word")
+          # Bash replaces only what follows an equals sign.
+          [[ $word != *=* || $word == "${COMP_WORDS[COMP_CWORD]}" ]] || COMPREPLY=("${COMPREPLY[@]#*=}")
         }
         complete -o default -F _kv kv
 

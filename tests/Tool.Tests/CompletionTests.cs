@@ -20,6 +20,9 @@ public sealed class CompletionTests
     [InlineData("kv up --no", "--nodes")]
     [InlineData("kv up --store ", "log memory postgres")]
     [InlineData("kv cluster up --de", "--detach")]
+    [InlineData("kv lock job --le", "--lease")]
+    [InlineData("kv put b k --if", "--if-absent --if-revision")]
+    [InlineData("kv bucket b consistency=l", "consistency=linearizable")]
     public async Task Bash_completes_commands_steps_and_options(string line, string expected)
     {
         var program = new Dictionary<string, string> { ["PROGRAM"] = Path.Combine(AppContext.BaseDirectory, "kv.dll") };

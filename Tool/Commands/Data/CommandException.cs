@@ -24,4 +24,7 @@ internal static class ExitCode
 
     /// <summary>The cluster could not be reached, or too little of it: another try may go well.</summary>
     public const int Unavailable = 6;
+
+    /// <summary>A lock was lost, and its command was ended.</summary>
+    public const int LockLost = 7;
 }

@@ -4,6 +4,7 @@ using OrleansKv.Silo.Data.Access;
 using OrleansKv.Silo.Data.Buckets;
 using OrleansKv.Silo.Data.Export;
 using OrleansKv.Silo.Data.Import;
+using OrleansKv.Silo.Data.Locks;
 using OrleansKv.Silo.Data.Objects;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Data.Status;
@@ -23,7 +24,7 @@ internal static class DataCommand
         .. OperationCommands.Create(console),
         BucketCommand.Create(console), StatusCommand.Create(console),
         ListCommand.Create(console), ExportCommand.Create(console), ImportCommand.Create(console),
-        KeysCommand.Create(console), HotCommand.Create(console),
+        KeysCommand.Create(console), HotCommand.Create(console), LockCommand.Create(console), MigrateCommand.Create(console),
     ];
 
     /// <summary>Makes a command that talks to a cluster.</summary>

@@ -19,9 +19,12 @@ internal static class BucketCommand
         var (bucket, json) = (DataCommand.Bucket(), DataCommand.Json());
         var changes = new Argument<string[]>("PROPERTY=VALUE")
         {
-            Description = "What to change: n, r, w, conflict, type, consistency or ttl. All others stay.",
+            Description = "What to change: n, r, w, conflict, type, consistency or ttl. All others stay. "
+                + "Set consistency=linearizable before the first write.",
             Arity = ArgumentArity.ZeroOrMore,
+            HelpName = "PROPERTY=VALUE",
         };
+        changes.CompletionSources.Add([.. Enum.GetValues<Consistency>().Select(static each => $"consistency={EnumText.Of(each)}")]);
         return DataCommand.Create(
             "bucket", "Shows a bucket's properties, or changes some.", [bucket, changes, json], console,
             async (parsed, cluster, cancellationToken) =>
@@ -66,7 +69,9 @@ internal static class BucketCommand
         table.AddRow("conflict", EnumText.Of(properties.Conflict), "concurrent writes: siblings (all), lww (the last) or merge");
         if (properties.Type is { } type)
             table.AddRow("type", EnumText.Of(type), "what the values are, which merge by themselves");
-        table.AddRow("consistency", EnumText.Of(properties.Consistency), "strong: reads see the last write, or fail");
+        table.AddRow("consistency", EnumText.Of(properties.Consistency), properties.Consistency == Consistency.Linearizable
+            ? "each key behaves like a single copy"
+            : "strong: reads see the last write, or fail");
         table.AddRow("ttl", properties.Ttl is { } ttl ? TtlText.Of(ttl) : None, "how long values live whose put does not say");
         return table;
     }

@@ -7,7 +7,7 @@ namespace OrleansKv.Silo.Data.Objects;
 internal static class ObjectJson
 {
     /// <summary>Writes what a read found.</summary>
-    public static Action<Utf8JsonWriter> Of(string bucket, string key, KvGetResult read) => Of(bucket, key, json =>
+    public static Action<Utf8JsonWriter> Of(string bucket, string key, KvGetResult read) => Of(bucket, key, read.Revision, json =>
     {
         json.WriteString("context", read.Context);
         json.WriteStartArray("values");
@@ -27,10 +27,10 @@ internal static class ObjectJson
 
     /// <summary>Writes what a write led to.</summary>
     public static Action<Utf8JsonWriter> Of(string bucket, string key, KvWriteResult written) =>
-        Of(bucket, key, json => json.WriteString("context", written.Context));
+        Of(bucket, key, written.Revision, json => json.WriteString("context", written.Context));
 
     /// <summary>Writes what an operation led to: the value is JSON itself.</summary>
-    public static Action<Utf8JsonWriter> Of(string bucket, string key, KvUpdateResult changed) => Of(bucket, key, json =>
+    public static Action<Utf8JsonWriter> Of(string bucket, string key, KvUpdateResult changed) => Of(bucket, key, changed.Revision, json =>
     {
         json.WritePropertyName("value");
         if (changed.Json is { } value) json.WriteRawValue(value.Span);
@@ -44,11 +44,12 @@ internal static class ObjectJson
         else json.WriteBase64String("base64", value.Span);
     }
 
-    private static Action<Utf8JsonWriter> Of(string bucket, string key, Action<Utf8JsonWriter> writeFields) => json =>
+    private static Action<Utf8JsonWriter> Of(string bucket, string key, long? revision, Action<Utf8JsonWriter> writeFields) => json =>
     {
         json.WriteStartObject();
         json.WriteString("bucket", bucket);
         json.WriteString("key", key);
+        if (revision is { } number) json.WriteNumber("revision", number);
         writeFields(json);
         json.WriteEndObject();
     };

@@ -27,7 +27,7 @@ internal static class OperationCommands
             },
         };
         yield return Create(
-            "increment", "Raises a counter, and writes what it is now.", amount, console, isShown: true,
+            "increment", "Raises a counter, and writes what it is now. Atomic in a linearizable bucket.", amount, console, isShown: true,
             (parsed, _) => Task.FromResult(KvOperation.Increment(parsed.GetValue(amount))));
         var added = Elements();
         yield return Create(
@@ -74,8 +74,11 @@ internal static class OperationCommands
         return DataCommand.Create(name, description, [bucket, key, what, id, json], console, async (parsed, cluster, cancellationToken) =>
         {
             var (into, named, isJson) = (parsed.GetValue(bucket)!, parsed.GetValue(key)!, parsed.GetValue(json));
-            var options = new KvUpdateOptions { Id = parsed.GetValue(id), ReturnValue = isShown || isJson };
-            var result = await cluster.Client.UpdateAsync(into, named, await read(parsed, cancellationToken), options, cancellationToken);
+            var options = new KvUpdateOptions { ReturnValue = isShown || isJson };
+            var operation = await read(parsed, cancellationToken);
+            var result = await WriteOptions.TellOutcomeAsync(
+                cluster, parsed.GetValue(id), static () => true,
+                sent => cluster.Client.UpdateAsync(into, named, operation, options with { Id = sent }, cancellationToken));
             if (isJson) await console.WriteJsonAsync(ObjectJson.Of(into, named, result), cancellationToken);
             else if (isShown && result.Json is { } value) await console.WriteLineAsync(ValueText.Of(value)!, cancellationToken);
             return ExitCode.Done;

@@ -19,9 +19,10 @@ internal static class PutCommand
         var absent = new Option<bool>("--if-absent") { Description = "Writes only if the key has no value." };
         var type = Symbols.Value<string?>("--type", "TYPE", "The value's media type, such as text/plain.");
         var ttl = TtlOption("How long the value lives, such as 90s or 30d; none: for ever. When left out as the bucket says.");
+        var write = new WriteOptions();
         var command = DataCommand.Create(
             "put", "Writes a value in the place of the one that the key has.",
-            [bucket, key, value, file, choose, context, absent, type, ttl, json], console,
+            [bucket, key, value, file, choose, context, absent, write.Revision, write.Id, type, ttl, json], console,
             async (parsed, cluster, cancellationToken) =>
             {
                 var (into, name) = (parsed.GetValue(bucket)!, parsed.GetValue(key)!);
@@ -45,9 +46,14 @@ internal static class PutCommand
                 }
 
                 if (parsed.GetValue(absent)) options = options with { Condition = KvCondition.Absent };
-                else if (options.Context is null)
+                else if (options.Context is null && parsed.GetValue(write.Revision) is null)
                     options = options with { Context = await ReplacedAsync(cluster.Client, into, name, console, cancellationToken) };
-                var written = await WriteAsync(cluster.Client, into, name, bytes, options, cancellationToken);
+                var written = await write.RunAsync(
+                    parsed, cluster, into, name,
+                    (sent, condition) => cluster.Client.PutAsync(
+                        into, name, bytes, options with { IdempotencyKey = sent, Condition = condition ?? options.Condition },
+                        cancellationToken),
+                    cancellationToken);
                 if (parsed.GetValue(json))
                     await console.WriteJsonAsync(ObjectJson.Of(into, name, written), cancellationToken);
                 return ExitCode.Done;
@@ -64,6 +70,8 @@ internal static class PutCommand
                 result.AddError($"--choose needs the --context that '{TypedCommand.Name} get' shows with the values: it says which ones are to go.");
             if (result.GetResult(absent) is not null && result.GetResult(context) is not null)
                 result.AddError("--if-absent and --context exclude each other: a context replaces values.");
+            if (result.GetResult(absent) is not null && result.GetResult(write.Revision) is not null)
+                result.AddError("--if-absent and --if-revision exclude each other.");
         });
         return command;
     }
@@ -97,20 +105,6 @@ internal static class PutCommand
             "Nothing was written: look at the values first, and name with --context the ones that are to go.", ExitCode.Siblings);
     }
 
-    private static async Task<KvWriteResult> WriteAsync(
-        KvClient client, string bucket, string key, ReadOnlyMemory<byte> bytes, KvPutOptions options, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await client.PutAsync(bucket, key, bytes, options, cancellationToken);
-        }
-        catch (KvException exception) when (exception.Code == KvCodes.PreconditionFailed)
-        {
-            throw new CommandException(
-                $"{bucket}/{TerminalText.OneLine(key)} has a value already: nothing was written.", ExitCode.ConditionFailed);
-        }
-    }
-
     /// <summary>What is left of a value's life, so that it does not begin anew.</summary>
     private static TimeSpan LeftOf(KvValue value) =>
         value.ExpiresAt is not { } expires ? TimeSpan.Zero
@@ -132,13 +126,19 @@ internal static class DeleteCommand
     public static Command Create(DataConsole console)
     {
         var (bucket, key, context, json) = (DataCommand.Bucket(), DataCommand.Key(), PutCommand.ContextOption(), DataCommand.Json());
+        var write = new WriteOptions();
         const string description = "Deletes a key's value, or all of its values; nothing when it has none.";
         return DataCommand.Create(
-            "delete", description, [bucket, key, context, json], console, async (parsed, cluster, cancellationToken) =>
+            "delete", description, [bucket, key, context, write.Revision, write.Id, json], console,
+            async (parsed, cluster, cancellationToken) =>
         {
             var (from, name) = (parsed.GetValue(bucket)!, parsed.GetValue(key)!);
             var options = new KvDeleteOptions { Context = parsed.GetValue(context) };
-            var deleted = await cluster.Client.DeleteAsync(from, name, options, cancellationToken);
+            var deleted = await write.RunAsync(
+                parsed, cluster, from, name,
+                (id, condition) =>
+                    cluster.Client.DeleteAsync(from, name, options with { IdempotencyKey = id, Condition = condition }, cancellationToken),
+                cancellationToken);
             if (parsed.GetValue(json))
                 await console.WriteJsonAsync(ObjectJson.Of(from, name, deleted), cancellationToken);
             return ExitCode.Done;
@@ -154,12 +154,17 @@ internal static class TouchCommand
         var (bucket, key, json) = (DataCommand.Bucket(), DataCommand.Key(), DataCommand.Json());
         var ttl = PutCommand.TtlOption("How long the value is to live from now on, such as 90s or 30d; none: for ever.");
         ttl.Required = true;
-        const string description = "Renews how long a value lives, in a bucket with conflict=lww.";
+        var write = new WriteOptions();
+        const string description = "Renews how long a value lives, in a bucket with conflict=lww or a linearizable one.";
         return DataCommand.Create(
-            "touch", description, [bucket, key, ttl, json], console, async (parsed, cluster, cancellationToken) =>
+            "touch", description, [bucket, key, ttl, write.Id, json], console, async (parsed, cluster, cancellationToken) =>
         {
             var (from, name) = (parsed.GetValue(bucket)!, parsed.GetValue(key)!);
-            var touched = await cluster.Client.TouchAsync(from, name, parsed.GetValue(ttl)!.Value, null, cancellationToken)
+            var life = parsed.GetValue(ttl)!.Value;
+            var touched = await write.RunAsync(
+                parsed, cluster, from, name,
+                (id, _) => cluster.Client.TouchAsync(from, name, life, new KvTouchOptions { IdempotencyKey = id }, cancellationToken),
+                cancellationToken)
                 ?? throw new CommandException($"{from}/{TerminalText.OneLine(name)} has no value.", ExitCode.NotFound);
             if (parsed.GetValue(json))
                 await console.WriteJsonAsync(ObjectJson.Of(from, name, touched), cancellationToken);
