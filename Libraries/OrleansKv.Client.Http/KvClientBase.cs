@@ -214,7 +214,14 @@ public abstract class KvClientBase : IKvClient, IAsyncDisposable, IDisposable
         var value = new KvValue(resolution.Bytes, resolution.ContentType ?? KvValue.DefaultContentType, latest, expires);
         if (!options.WriteBack)
             return read with { Siblings = [value] };
-        var put = new KvPutOptions { ContentType = resolution.ContentType, Context = read.Context, Sloppy = options.Sloppy, Timeout = options.Timeout, Ttl = resolution.Ttl ?? value.TtlAt(read.ReadAt ?? Time.GetUtcNow()) };
+        var put = new KvPutOptions
+        {
+            ContentType = resolution.ContentType,
+            Context = read.Context,
+            Sloppy = options.Sloppy,
+            Timeout = options.Timeout,
+            Ttl = resolution.Ttl ?? value.TtlAt(read.ReadAt ?? Time.GetUtcNow()),
+        };
         var written = await PutAsync(key.Bucket, key.Key, resolution.Bytes, put, cancellationToken);
         return new KvGetResult([value], written.Context, written.ETag);
     }

@@ -4,8 +4,8 @@ namespace OrleansKv.Client;
 
 /// <summary>What a read found. Two are equal when they found the same; as text it has the sizes of the values, and no bytes.</summary>
 /// <param name="Siblings">The values: none when the key is absent, deleted or expired; several when concurrent writes left several.</param>
-/// <param name="Context">The context to send with the write that replaces what was read; null when nothing is known of the key. A deleted key has one.
-/// Always null in a linearizable bucket: use a <see cref="KvCondition"/> there.</param>
+/// <param name="Context">The context to send with the write that replaces what was read; null when nothing is known of the key.
+/// A deleted key has one. Always null in a linearizable bucket: use a <see cref="KvCondition"/> there.</param>
 /// <param name="ETag">The entity tag of the key's version set, without quotes; null when there is no value.</param>
 public sealed record KvGetResult(ImmutableArray<KvValue> Siblings, string? Context, string? ETag)
 {

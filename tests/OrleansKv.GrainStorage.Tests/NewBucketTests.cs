@@ -1,3 +1,4 @@
+using System.Net;
 using Microsoft.Extensions.Logging;
 using Orleans.Storage;
 using OrleansKv.Client;
@@ -35,7 +36,21 @@ public sealed class NewBucketTests(StorageCluster cluster) : IClassFixture<Stora
         Assert.Equal([LogLevel.Warning, LogLevel.Information], _log.Entries.Select(static entry => entry.Level));
     }
 
+    [Theory]
+    [InlineData(HttpStatusCode.BadRequest, Consistency.Strong)]
+    [InlineData(HttpStatusCode.Forbidden, Consistency.Eventual)]
+    public async Task An_older_cluster_gets_a_strong_bucket_and_a_missing_right_changes_nothing(HttpStatusCode status, Consistency expected)
+    {
+        await using var client = new KvClient(
+            new() { Endpoints = [cluster.Kv.Urls["node-1"]], CreateHttpHandler = () => new Refuses(status) });
+        var failure = await Record.ExceptionAsync(() => new StateBucket(client, _name, _log).PrepareAsync(default));
+        Assert.Equal(expected, (await Client.GetBucketAsync(_name)).Consistency);
+        if (expected == Consistency.Strong) Assert.Equal((null, LogLevel.Warning), (failure, Assert.Single(_log.Entries).Level));
+        else Assert.Contains($"kv bucket {_name} consistency=linearizable", failure.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
+    [Trait("Part", "slow")]
     public async Task While_a_node_is_cut_off_no_weaker_bucket_is_made()
     {
         await using var client = new KvClient(new KvClientOptions { Endpoints = [cluster.Kv.Urls["node-1"]], MaxRetries = 0 });
@@ -77,5 +92,13 @@ public sealed class NewBucketTests(StorageCluster cluster) : IClassFixture<Stora
         await storage.WriteStateAsync("stock", grain, state);
         await Client.UpdateAsync(StorageCluster.New, $"{cluster.ServiceId}/stock/{grain}", static _ => "{}"u8.ToArray());
         await Assert.ThrowsAsync<InconsistentStateException>(() => storage.WriteStateAsync("stock", grain, state));
+    }
+
+    private sealed class Refuses(HttpStatusCode status) : DelegatingHandler(new SocketsHttpHandler())
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            request.Content is { } body && (await body.ReadAsStringAsync(cancellationToken)).Contains("linearizable")
+                ? new HttpResponseMessage(status)
+                : await base.SendAsync(request, cancellationToken);
     }
 }

@@ -28,6 +28,7 @@ internal static class HttpErrors
             IsCertainlyUndone = problem?.Outcome is { } outcome
                 ? EnumText.Find<FailureOutcome>(outcome) == FailureOutcome.NotDone
                 : problem is not null && KvErrors.IsUndone(code, replicas.Length),
+            IsOfPlainBucket = problem?.Outcome is null && !replicas.IsEmpty,
             MayPass = KvErrors.MayPassLater(status, code, replicas.Length),
         };
     }

@@ -77,19 +77,24 @@ internal sealed class RequestRunner(
             }
 
             Note(failure, address);
-            var mayRetry = failure.MayPass && (failure.IsCertainlyUndone || call.MayRepeat
-                || await IsLinearizableAsync(call, addresses.Upcoming, limit - time.GetElapsedTime(started), cancellationToken));
+            var movesOn = failure.IsUnreachable && addresses.HasUntried;
+            var mayRetry = failure.MayPass && (movesOn || retries < options.MaxRetries);
+            if (mayRetry && !failure.IsCertainlyUndone && !call.MayRepeat)
+            {
+                mayRetry = !failure.IsOfPlainBucket
+                    && await IsLinearizableAsync(call, addresses.Upcoming, limit - time.GetElapsedTime(started), cancellationToken);
+            }
             if (!mayRetry)
                 throw Verdict(call, failure, doubtful);
             if (call.IsWrite && !failure.IsCertainlyUndone)
                 doubtful ??= failure;
-            if (failure.IsUnreachable && addresses.HasUntried)
+            if (movesOn)
                 continue;
 
-            var pause = backoff.Pause(retries, failure.RetryAfter);
+            var pause = backoff.Pause(retries++, failure.RetryAfter);
             // An attempt that is cut short would turn "not done" into "unknown".
             var needed = failure is { Code: KvCodes.QuorumNotMet, IsCertainlyUndone: true } ? time.GetElapsedTime(sent) * 1.5 : default;
-            if (retries++ == options.MaxRetries || pause + needed >= limit - time.GetElapsedTime(started))
+            if (pause + needed >= limit - time.GetElapsedTime(started))
                 throw Verdict(call, failure, doubtful);
             ClientMetrics.Retried(call.Operation, failure.Code);
             logger.Retrying(call.Operation, failure.Code, pause);

@@ -51,7 +51,8 @@ internal sealed class OrleansTransport(IGrainFactory? grains, IKvNodeClients? no
     public async Task<KvWriteResult> PutAsync(string address, ObjectKey key, ImmutableArray<byte> value, KvPutOptions options, CancellationToken cancellationToken)
     {
         var request = new PutRequest(
-            key, value, options.ContentType, options.Context, PreconditionOf(options.Condition), options.W, options.Timeout, options.Sloppy, options.Ttl)
+            key, value, options.ContentType, options.Context, PreconditionOf(options.Condition), options.W, options.Timeout, options.Sloppy,
+            options.Ttl)
         {
             IdempotencyKey = options.IdempotencyKey,
         };
@@ -215,6 +216,7 @@ internal static class CoordinatorErrors
             Replicas = replicas,
             RingVersion = ringVersion,
             IsCertainlyUndone = error.Outcome is { } outcome ? outcome == FailureOutcome.NotDone : KvErrors.IsUndone(code, replicas.Length),
+            IsOfPlainBucket = error.Outcome is null && !replicas.IsEmpty,
             MayPass = KvErrors.MayPassLater(status, code, replicas.Length),
         };
     }

@@ -15,6 +15,9 @@ internal sealed class FakeTransport(params string[] endpoints) : IKvTransport
     /// <summary>Where requests about keys and buckets were tried.</summary>
     public ConcurrentQueue<string> Tried { get; } = new();
 
+    /// <summary>How many of these read a bucket's properties.</summary>
+    public int BucketReads { get; set; }
+
     /// <summary>Where the ring was read.</summary>
     public ConcurrentQueue<string> RingReads { get; } = new();
 
@@ -54,6 +57,7 @@ internal sealed class FakeTransport(params string[] endpoints) : IKvTransport
 
     public async Task<BucketProperties> GetBucketAsync(string address, string bucket, CancellationToken cancellationToken)
     {
+        BucketReads++;
         await TryAsync(address, cancellationToken);
         return Properties;
     }

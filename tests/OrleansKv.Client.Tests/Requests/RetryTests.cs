@@ -115,8 +115,9 @@ public sealed class RetryTests
         {
             FailTimes(1, failure);
             _transport.Tried.Clear();
+            _transport.BucketReads = 0;
             Assert.False((await Assert.ThrowsAsync<KvException>(write)).IsCertainlyUndone);
-            Assert.Single(_transport.Tried);
+            Assert.Equal(1, _transport.Tried.Count - _transport.BucketReads);
         }
     }
 

@@ -37,6 +37,7 @@ public sealed partial class LinearizableCommandTests(LinearizableCommandTests.No
     }
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task A_held_lock_keeps_others_out_until_a_signal_ends_its_command()
     {
         using var holder = Locked("trap 'exit 9' TERM; sleep 60 & echo $!; wait").Start();
@@ -60,10 +61,14 @@ public sealed partial class LinearizableCommandTests(LinearizableCommandTests.No
     }
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task A_command_dies_with_the_holder_of_its_lock()
     {
-        using var holder = Locked("sleep 60 & echo $!; wait").Start();
+        using var holder = Locked("trap 'echo passed' USR1; sleep 60 & echo $!; wait; wait").Start();
         var child = await IdAsync(holder);
+        // The holder passes signals on only once it guards the command.
+        await new ChildProgram("sh", "-c", $"kill -USR1 {holder.Id}").SucceedAsync();
+        Assert.Equal("passed", await holder.StandardOutput.ReadLineAsync());
         holder.Kill();
         await Eventually.TrueAsync(() => Task.FromResult(HasEnded(child)), "the command has ended");
     }
