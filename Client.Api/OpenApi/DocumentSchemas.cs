@@ -112,7 +112,9 @@ internal static class DocumentSchemas
             ("w", Quorum("Replicas that a write waits for.")),
             ("conflict", Choice("What becomes of concurrent versions.", "siblings", "lww", "merge")),
             ("type", Nullable(Choice("What the values are, where they merge by themselves.", "counter", "register", "set", "map"))),
-            ("consistency", Choice("What readers are promised; strong demands R+W>N.", "eventual", "strong")),
+            ("consistency", Choice(
+                "What readers are promised. strong demands R+W>N. linearizable is chosen before the first write, and never changes.",
+                "eventual", "strong", "linearizable")),
             ("ttl", Nullable(Ttl("How long a value lives whose put does not say; null: for ever.", pattern: "^[0-9]{1,9}(ms|s|m|h|d)$"))));
         schema.Required!.Remove("type");
         if (!required)
@@ -179,6 +181,8 @@ internal static class DocumentSchemas
             ("detail", Text("What was wrong with this request.")),
             ("traceId", Text("Under which the server's log has the request.")));
         schema.Properties!["instance"] = Text("The path of the request.", "uri-reference");
+        schema.Properties["outcome"] = Choice(
+            "For a write. not-done: it changed nothing, and never will. unknown: it may take effect.", "not-done", "unknown");
         schema.Properties["needed"] = Whole("With quorum-not-met and where replicas were asked: how many had to answer.");
         schema.Properties["got"] = Whole("How many did.");
         schema.Properties["replicas"] = Array(Object(

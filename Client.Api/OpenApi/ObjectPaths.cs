@@ -17,6 +17,9 @@ internal static class ObjectPaths
 
     private static readonly (string, string) RingVersion = (HeaderNames.RingVersion, "The version of the ring that the coordinator goes by.");
 
+    private static readonly (string, string) Revision =
+        (HeaderNames.Revision, "In a linearizable bucket: a number that rises with each write of the key. It is also the entity tag.");
+
     public static IEnumerable<(string Path, OpenApiPathItem Item)> All(OperationBuilder operations, ApiOptions options) =>
     [
         ("/v1/buckets/{bucket}/keys/{key}", OperationBuilder.Path(
@@ -40,8 +43,10 @@ internal static class ObjectPaths
 
     private static OpenApiOperation Read(OperationBuilder operations, string id, string summary, bool withBody)
     {
-        var found = OperationBuilder.Bare("The value.", Context, ETag, LastModified, Expires, ReadAt, RingVersion);
+        var found = OperationBuilder.Bare("The value.", Context, ETag, LastModified, Expires, ReadAt, RingVersion, Revision);
         var several = OperationBuilder.Bare("Concurrent writes left several values.", Context, ETag, LastModified, ReadAt, RingVersion, ("Vary", "Accept"));
+        var unchanged = OperationBuilder.Bare(
+            "The client's entity tag is the present one.", Context, ETag, LastModified, Expires, ReadAt, RingVersion, Revision);
         if (withBody)
         {
             found.Content = new Dictionary<string, OpenApiMediaType> { ["*/*"] = OperationBuilder.AnyBytes() };
@@ -63,7 +68,7 @@ internal static class ObjectPaths
                 OperationBuilder.InHeader("If-None-Match", "Entity tags, or *: answer 304 when one of them is the present one."),
                 OperationBuilder.InHeader("Accept", "multipart/mixed to get siblings in that form."),
             ],
-            [(200, found), (300, several), (304, OperationBuilder.Bare("The client's entity tag is the present one.", Context, ETag, LastModified, Expires, ReadAt, RingVersion))],
+            [(200, found), (300, several), (304, unchanged)],
             ProblemKind.InvalidArgument, ProblemKind.KeyNotFound, ProblemKind.ValueTooLarge, ProblemKind.Internal, ProblemKind.ValueDamaged,
             ProblemKind.QuorumNotMet, ProblemKind.Overloaded, ProblemKind.ClusterUnavailable, ProblemKind.DeadlineExceeded);
     }
@@ -75,14 +80,14 @@ internal static class ObjectPaths
             "Writes a value.",
             [
                 .. Key(),
-                .. WriteQuery(),
+                .. WriteParameters(),
                 OperationBuilder.InQuery("ttl", DocumentSchemas.Ttl("How long the value lives; the bucket's ttl when left out; none: for ever.", pattern: "^(none|[0-9]{1,9}(ms|s|m|h|d))$")),
                 OperationBuilder.InHeader(HeaderNames.Context,
                     "The context of the read whose versions this write replaces; without it the write is concurrent with all."),
                 OperationBuilder.InHeader("If-None-Match", "Only *: write when the key has no value."),
                 OperationBuilder.InHeader("If-Match", "Entity tags, or *: write when one of them is the present one."),
             ],
-            [(204, OperationBuilder.Bare("Written.", Context, ETag, RingVersion))],
+            [(204, OperationBuilder.Bare("Written.", Context, ETag, RingVersion, Revision))],
             ProblemKind.InvalidArgument, ProblemKind.RequestTimeout, ProblemKind.TooManySiblings, ProblemKind.PreconditionFailed, ProblemKind.ValueTooLarge,
             ProblemKind.Internal, ProblemKind.QuorumNotMet, ProblemKind.Overloaded, ProblemKind.ClusterUnavailable, ProblemKind.DeadlineExceeded, ProblemKind.StoreFull);
         put.RequestBody = new OpenApiRequestBody
@@ -96,21 +101,19 @@ internal static class ObjectPaths
 
     private static OpenApiOperation Update(OperationBuilder operations, ApiOptions options)
     {
-        var value = OperationBuilder.Bare("Done. This is the value now.", RingVersion);
+        var value = OperationBuilder.Bare("Done. This is the value now.", RingVersion, Revision);
         value.Content = new Dictionary<string, OpenApiMediaType>
         {
             ["application/json"] = new() { Schema = new OpenApiSchema { Description = "The value." } },
         };
         var update = operations.Operation(
             "updateObject",
-            "Carries out an operation on a value that merges by itself: a counter, a register, a set or a map.",
+            "Changes a counter, a register, a set or a map. In a linearizable bucket, increments a number and returns it.",
             [
                 .. Key(),
-                .. WriteQuery(),
+                .. WriteParameters(),
                 OperationBuilder.InQuery(
                     "value", DocumentSchemas.Choice("Whether to answer with the value that it led to.", "true", "false")),
-                OperationBuilder.InHeader(
-                    HeaderNames.IdempotencyKey, "The operation's id, 1 to 64 characters: sent again under the same one, it counts once."),
             ],
             [(200, value), (204, OperationBuilder.Bare("Done. The value was not asked for, or there is none now.", RingVersion))],
             ProblemKind.InvalidArgument, ProblemKind.RequestTimeout, ProblemKind.ValueTooLarge, ProblemKind.UnsupportedMediaType,
@@ -125,11 +128,11 @@ internal static class ObjectPaths
         "Deletes a key.",
         [
             .. Key(),
-            .. WriteQuery(),
+            .. WriteParameters(),
             OperationBuilder.InHeader(HeaderNames.Context, "The context of the read whose versions are to go; without it, all that a quorum knows."),
             OperationBuilder.InHeader("If-Match", "Entity tags, or *: delete when one of them is the present one."),
         ],
-        [(204, OperationBuilder.Bare("Deleted, or there was nothing to delete.", Context, RingVersion))],
+        [(204, OperationBuilder.Bare("Deleted, or there was nothing to delete.", Context, RingVersion, Revision))],
         ProblemKind.InvalidArgument, ProblemKind.TooManySiblings, ProblemKind.PreconditionFailed,
         ProblemKind.Internal, ProblemKind.QuorumNotMet, ProblemKind.Overloaded, ProblemKind.ClusterUnavailable, ProblemKind.DeadlineExceeded, ProblemKind.StoreFull);
 
@@ -139,9 +142,9 @@ internal static class ObjectPaths
         [
             .. Key(),
             OperationBuilder.InQuery("ttl", DocumentSchemas.Ttl("How long the value is to live from now on, at least; none: for ever. It must be given.", pattern: "^(none|[0-9]{1,9}(ms|s|m|h|d))$")),
-            .. WriteQuery(),
+            .. WriteParameters(),
         ],
-        [(204, OperationBuilder.Bare("The value lives so long.", Context, ETag, RingVersion))],
+        [(204, OperationBuilder.Bare("The value lives so long.", Context, ETag, RingVersion, Revision))],
         ProblemKind.InvalidArgument, ProblemKind.KeyNotFound,
         ProblemKind.Internal, ProblemKind.QuorumNotMet, ProblemKind.Overloaded, ProblemKind.ClusterUnavailable, ProblemKind.DeadlineExceeded, ProblemKind.StoreFull);
 
@@ -152,8 +155,13 @@ internal static class ObjectPaths
         Description = "How long the request may take: milliseconds, or with a unit, such as 250ms or 2s.",
     });
 
-    private static OpenApiParameter Sloppy() => OperationBuilder.InQuery("sloppy", DocumentSchemas.Choice("Whether fallbacks may take the place of home replicas that cannot be reached; true unless the bucket is strong.", "true", "false"));
+    private static OpenApiParameter Sloppy() => OperationBuilder.InQuery("sloppy", DocumentSchemas.Choice("Whether fallbacks may take the place of home replicas that cannot be reached; true in eventual buckets.", "true", "false"));
 
-    private static OpenApiParameter[] WriteQuery() =>
-        [OperationBuilder.InQuery("w", DocumentSchemas.Quorum("Replicas to wait for; the bucket's when left out.")), Timeout(), Sloppy()];
+    private static OpenApiParameter[] WriteParameters() =>
+    [
+        OperationBuilder.InQuery("w", DocumentSchemas.Quorum("Replicas to wait for; the bucket's when left out.")), Timeout(), Sloppy(),
+        OperationBuilder.InHeader(
+            HeaderNames.IdempotencyKey,
+            "1 to 64 characters. A repeat with the same one counts once. For operations, and for all writes to a linearizable bucket."),
+    ];
 }

@@ -6,6 +6,7 @@ using Orleans.GrainDirectory;
 using OrleansKv.Access;
 using OrleansKv.Access.Clients;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Listing;
@@ -131,12 +132,15 @@ internal sealed class ClusterGrain(
     private static ReplicaView View(string node, ReadReply reply, DateTimeOffset now) => reply switch
     {
         { Status: ReadStatus.Found, Set: { } set } when set.Live(now) is { IsEmpty: false } live =>
-            new(node, IsHome: true, ReplicaState.Present, VersionSetTag.Of(set, now), live.Length),
+            new(node, IsHome: true, ReplicaState.Present, TagOf(set, now), live.Length),
         { Status: ReadStatus.Found } => WithoutValue(node, ReplicaState.Deleted),
         { Status: ReadStatus.Corrupt } => WithoutValue(node, ReplicaState.Corrupt),
         { Status: ReadStatus.StaleRing } => WithoutValue(node, ReplicaState.Unreachable),
         _ => WithoutValue(node, ReplicaState.Missing),
     };
+
+    private static string? TagOf(VersionSet set, DateTimeOffset now) =>
+        RegisterRecords.ProposalOf(set) is { } held ? Register.TagOf(RegisterNotes.Read(held.Notes).Revision) : VersionSetTag.Of(set, now);
 
     private static ReplicaView WithoutValue(string node, ReplicaState state) => new(node, IsHome: true, state, null, 0);
 }

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Http.Json;
 using OrleansKv.Cluster.Database;
 
 namespace OrleansKv.Cluster;
@@ -90,6 +92,7 @@ public sealed class UpgradeTests
                 var lost = await load.StopAndFindLostAsync(cluster.UrlOf(process));
                 Assert.Empty(load.Errors);
                 Assert.Empty(lost);
+                if (after is null && process > 0) await TryLinearizableAsync(cluster, process);
             }
 
             foreach (var load in loads) Assert.Empty(await load.StopAndFindLostAsync(cluster.FrontDoor));
@@ -99,6 +102,19 @@ public sealed class UpgradeTests
             foreach (var load in loads) await load.DisposeAsync();
             await cluster.DisposeAsync();
         }
+    }
+
+    /// <summary>Asks the node that was just upgraded. Node 1 is the last.</summary>
+    private static async Task TryLinearizableAsync(ProcessCluster cluster, int node)
+    {
+        await cluster.AwaitWholeAsync();
+        using var http = new HttpClient { BaseAddress = new Uri(cluster.UrlOf(node), "/v1/buckets/") };
+        using var made = await http.PutAsJsonAsync($"names-{node}", new { consistency = "linearizable" });
+        Assert.Contains(node == 1 ? "\"linearizable\"" : "earlier release", await made.Content.ReadAsStringAsync());
+        Assert.Equal(node == 1 ? HttpStatusCode.OK : HttpStatusCode.ServiceUnavailable, made.StatusCode);
+        // A refused bucket still takes plain writes.
+        using var written = await http.PutAsJsonAsync($"names-{node}/keys/ada", 17);
+        Assert.Equal((HttpStatusCode.NoContent, node == 1), (written.StatusCode, written.Headers.Contains("X-Kv-Revision")));
     }
 
     /// <summary>Builds the programs of a release from the repository's history. Returns where they are.</summary>

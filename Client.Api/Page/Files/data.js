@@ -48,7 +48,10 @@ async function openBucket(main, bucket, signal) {
               'Copies of each key': properties.n,
               'Reads wait for': `${properties.r}`,
               'Writes wait for': `${properties.w}`,
-              'Concurrent writes': { lww: 'the last one wins', merge: 'are merged' }[properties.conflict] ?? 'are kept as siblings',
+              'Concurrent writes':
+                properties.consistency === 'linearizable'
+                  ? 'are ordered by consensus'
+                  : ({ lww: 'the last one wins', merge: 'are merged' }[properties.conflict] ?? 'are kept as siblings'),
               'Values are': properties.type && `${properties.type}s`,
               Consistency: properties.consistency,
               'Values live': properties.ttl ?? 'for ever',

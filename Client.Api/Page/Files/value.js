@@ -112,6 +112,7 @@ const version = (each, title, buttons) =>
     facts({
       Type: each.contentType,
       Size: bytes(each.size),
+      Revision: each.revision,
       Written: each.lastModified && moment(each.lastModified),
       Expires: each.expires && moment(each.expires),
     }),

@@ -25,6 +25,7 @@ export async function readVersions(bucket, key, signal) {
     };
   }
   const size = Number(response.headers.get('Content-Length'));
+  const revision = response.headers.get('X-Kv-Revision');
   const isLarge = size > MOST_BYTES;
   if (isLarge) await response.body.cancel();
   const bytes = isLarge ? null : new Uint8Array(await bodyOf(response, 'arrayBuffer'));
@@ -34,7 +35,8 @@ export async function readVersions(bucket, key, signal) {
       {
         contentType: response.headers.get('Content-Type'),
         // A value that merges by itself has no context, and many parts, each written at a time of its own.
-        lastModified: context && response.headers.get('Last-Modified'),
+        lastModified: (context ?? revision) && response.headers.get('Last-Modified'),
+        revision,
         expires: response.headers.get('X-Kv-Expires'),
         size: bytes?.length ?? size,
         bytes,

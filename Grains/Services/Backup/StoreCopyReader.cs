@@ -3,6 +3,7 @@ using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
@@ -63,8 +64,8 @@ public sealed class StoreCopyReader : IAsyncDisposable
                 foreach (var (key, place) in index.Where(static _ => true))
                 {
                     if (place.IsDamaged) damaged++;
-                    // Who may use a cluster, that one decides which the backup is brought into.
-                    else if (!Removal.Is(key, place) && key != AccessLookup.Object)
+                    // The new cluster has its own access keys, promises and decisions.
+                    else if (!Removal.Is(key, place) && key != AccessLookup.Object && !RegisterRecords.IsInternal(key.Bucket))
                         found.Add(new Found(KeyHash.Of(key), place, key.Bucket == BucketLookup.ReservedBucket));
                 }
             }

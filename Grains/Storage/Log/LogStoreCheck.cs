@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using OrleansKv.Consensus;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.States;
 using OrleansKv.Versioning;
@@ -50,13 +51,15 @@ public static class LogStoreCheck
             snapshots.Add(await CheckSnapshotAsync(directory, number, header, segments, log));
         var live = log.Usage.LiveBytes;
         var states = log.Indexes.Values.Where(static index => index.Range >= NodeStates.FirstRange).Sum(static index => (long)index.Count);
+        var consensus = log.Indexes.Values.Sum(
+            static index => index.Where(static _ => true).LongCount(static held => RegisterRecords.IsInternal(held.Key.Bucket)));
         return new LogStoreReport(
             Node: header.Node,
             Epoch: log.Epoch,
             Recovery: log.Recovery,
             Records: Enum.GetValues<RecordKind>().Where(static kind => kind != RecordKind.None)
                 .ToImmutableSortedDictionary(static kind => kind.ToString().ToLowerInvariant(), recovery.Count, StringComparer.Ordinal),
-            Keys: log.Recovery.Keys - states,
+            Keys: log.Recovery.Keys - states - consensus,
             States: states,
             LiveBytes: live,
             DeadBytes: recovery.RecordBytes - live,
@@ -95,7 +98,7 @@ public static class LogStoreCheck
 /// <param name="Epoch">The last epoch that the log knows.</param>
 /// <param name="Recovery">What a start would find that reads all segments.</param>
 /// <param name="Records">Whole records, by what they say: set, epoch, damage, closed, removed.</param>
-/// <param name="Keys">Keys, damaged ones included.</param>
+/// <param name="Keys">Keys, damaged ones included. The internal records of linearizable buckets do not count.</param>
 /// <param name="States">States of grains, cleared and damaged ones included.</param>
 /// <param name="LiveBytes">Bytes of the newest record of each key and state.</param>
 /// <param name="DeadBytes">Bytes of all other records.</param>

@@ -298,6 +298,34 @@ public sealed class GatewayCoordinatorsTests
         Assert.All(_asked.GroupBy(lane => lane), lane => Assert.Equal(2, lane.Count()));
     }
 
+    [Theory]
+    [InlineData("put")]
+    [InlineData("delete")]
+    [InlineData("touch")]
+    [InlineData("update")]
+    public async Task Only_the_second_coordinator_is_told_that_a_write_is_a_repeat(string kind)
+    {
+        _isSilent = _ => _asked.Count == 1;
+        var call = SendAsync(kind);
+        _time.Advance(_options.AttemptTimeout);
+        await call.WaitAsync(Patience);
+        Assert.Equal([false, true], _asked.Select(lane => _coordinators[lane].Requests.Single() is PutRequest { IsRepeat: true }
+            or DeleteRequest { IsRepeat: true } or TouchRequest { IsRepeat: true } or DataUpdate { IsRepeat: true }));
+    }
+
+    [Theory]
+    [InlineData("touch")]
+    [InlineData("update")]
+    public async Task Not_done_is_passed_on_only_if_no_other_coordinator_was_asked(string kind)
+    {
+        _refusalOf = _ => new RequestError(KvErrorCode.StoreFull, "No space.") { Outcome = FailureOutcome.NotDone };
+        Assert.Equal(FailureOutcome.NotDone, (await SendAsync(kind))!.Outcome);
+        _isSilent = _ => _asked.Count == 2;
+        var call = SendAsync(kind);
+        _time.Advance(_options.AttemptTimeout);
+        Assert.Equal(FailureOutcome.Unknown, (await call.WaitAsync(Patience))!.Outcome);
+    }
+
     private FakeCluster CoordinatorAt(int lane) => _coordinators.GetOrAdd(lane, _ => new FakeCluster
     {
         Fault = cancellation =>

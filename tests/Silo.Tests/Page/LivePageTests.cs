@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json.Nodes;
 using PuppeteerSharp;
@@ -42,6 +43,22 @@ public sealed class LivePageTests(PageBrowser browser) : IClassFixture<PageBrows
         await tab.SeeAsync("The key has one value now.");
         await tab.SeeAsync("All 3 home replicas hold the same.");
         Assert.Equal("milk, bread", await browser.Http.GetStringAsync(path));
+    }
+
+    [Fact]
+    public async Task A_linearizable_key_is_shown_with_its_revision()
+    {
+        await Eventually.TrueAsync(
+            async () => (await browser.Http.PutAsJsonAsync("/v1/buckets/names", new { consistency = "linearizable" })).IsSuccessStatusCode,
+            "all nodes are up");
+        await browser.PutAsync("/v1/buckets/names/keys/ada", "user-17"u8.ToArray(), "text/plain");
+        using var read = await browser.Http.GetAsync("/v1/buckets/names/keys/ada");
+
+        await using var tab = await browser.OpenAsync("data/names");
+        await tab.SeeAsync("are ordered by consensus");
+        await tab.ClickAsync("ada");
+        await tab.SeeAsync(read.Headers.GetValues("X-Kv-Revision").Single());
+        await tab.SeeAsync("Written");
     }
 
     [Fact]

@@ -1,5 +1,7 @@
+using System.Collections.Concurrent;
 using OrleansKv.Client;
 using OrleansKv.Client.Api.Buckets;
+using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Silo.Data.Files;
 using OrleansKv.Versioning;
@@ -20,6 +22,7 @@ internal sealed class KeyImporter(IKvClient client, bool keepsExisting)
     private static readonly int DefaultSiblingBytes = new VersioningOptions().MaxSiblingBytes;
 
     private readonly DataImporter _data = new(client, keepsExisting);
+    private readonly ConcurrentDictionary<string, bool> _isLinearizable = new(StringComparer.Ordinal);
 
     /// <summary>Whether the last keys were there already: then it is cheaper to read first. A guess, which may be out of date.</summary>
     private volatile bool _isReadFirst;
@@ -69,9 +72,26 @@ internal sealed class KeyImporter(IKvClient client, bool keepsExisting)
         if (isSame && !isDoubtful) return ImportOutcome.Unchanged;
         var isOthers = isDoubtful ? read.Siblings.Any(stored => !entry.Values.Any(value => IsSame(stored, value))) : read.IsFound;
         if (keepsExisting && isOthers) return ImportOutcome.Kept;
+        // Only buckets of other kinds have contexts.
+        if (read.Context is null && (keepsExisting || entry.Values.Length > 1) && await IsLinearizableAsync(entry, cancellationToken))
+        {
+            if (entry.Values.Length > 1)
+                throw new KvException(KvCodes.InvalidArgument, "The key has siblings, but the bucket is linearizable. Keep one value.");
+            // A client may have created the key since the read.
+            var isWritten = isSame || await TryWriteAsync(entry, 0, KvCondition.Absent, cancellationToken);
+            return isWritten ? ImportOutcome.Written : ImportOutcome.Kept;
+        }
+
         if (entry.Values.Length == 1) await WriteAsync(entry, 0, new KvPutOptions { Context = read.Context }, cancellationToken);
         else await WriteSiblingsAsync(entry, read, cancellationToken);
         return ImportOutcome.Written;
+    }
+
+    private async Task<bool> IsLinearizableAsync(Entry entry, CancellationToken cancellationToken)
+    {
+        if (_isLinearizable.TryGetValue(entry.Bucket, out var known)) return known;
+        var bucket = await Patience.WithinRateAsync(() => client.GetBucketAsync(entry.Bucket, cancellationToken), cancellationToken);
+        return _isLinearizable[entry.Bucket] = bucket.Consistency == Consistency.Linearizable;
     }
 
     /// <summary>False when the condition does not hold.</summary>
@@ -176,7 +196,9 @@ internal static class BucketImporter
         if (!BucketReader.TryRead(entry.Values[0].Bytes, stored, out var wanted, out var problem))
             throw new KvException(KvCodes.InvalidArgument, problem);
         if (wanted == stored) return ImportOutcome.Unchanged;
-        var mayHide = stored.Conflict != wanted.Conflict && wanted.Conflict != ConflictPolicy.Siblings;
+        // The cluster itself refuses to make a bucket with keys linearizable.
+        var mayHide = stored.Conflict != wanted.Conflict
+            && wanted is { Conflict: not ConflictPolicy.Siblings, Consistency: not Consistency.Linearizable };
         if ((keepsExisting || mayHide) && await Patience.TryAsync(HasKeysAsync, cancellationToken))
         {
             return keepsExisting ? ImportOutcome.Kept : throw new KvException(
