@@ -155,7 +155,8 @@ internal static class ObjectPaths
         Description = "How long the request may take: milliseconds, or with a unit, such as 250ms or 2s.",
     });
 
-    private static OpenApiParameter Sloppy() => OperationBuilder.InQuery("sloppy", DocumentSchemas.Choice("Whether fallbacks may take the place of home replicas that cannot be reached; true in eventual buckets.", "true", "false"));
+    private static OpenApiParameter Sloppy() => OperationBuilder.InQuery("sloppy", DocumentSchemas.Choice(
+        "Whether fallbacks may take the place of home replicas that cannot be reached; true in eventual buckets.", "true", "false"));
 
     private static OpenApiParameter[] WriteParameters() =>
     [

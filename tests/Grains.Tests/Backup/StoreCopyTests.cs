@@ -54,7 +54,7 @@ public sealed class StoreCopyTests : IDisposable
         var copy = new StoreCopy(Path.Combine(_path, "store"), Path.Combine(_path, "copy"));
         copy.TakeAll();
         // Linux refuses to sync this device.
-        var segment = Assert.Single(Directory.GetFiles(Path.Combine(_path, "copy")));
+        var segment = Assert.Single(Directory.GetFiles(Path.Combine(_path, "copy"), "*.log"));
         File.Delete(segment);
         File.CreateSymbolicLink(segment, "/dev/null");
         Assert.Contains(segment, Assert.Throws<IOException>(copy.Sync).Message, StringComparison.Ordinal);

@@ -36,7 +36,7 @@ public sealed class KeptVotesTests : IDisposable
     [InlineData("cp -a copy/. data", true)]
     [InlineData("rm data/*.log && cp -a copy/*.log data", true)]
     [InlineData("rm -r data && mv backup data", true)]
-    [InlineData("cp backup/* data", true)]
+    [InlineData("cp -r backup offsite && cp offsite/* data", true)]
     [InlineData("rm data/lock", true)]
     public async Task The_origin_changes_once_when_files_are_put_back(string command, bool isCopy)
     {
