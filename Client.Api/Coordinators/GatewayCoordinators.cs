@@ -34,6 +34,12 @@ internal sealed class GatewayCoordinators(ClusterGrains grains, Lanes lanes, Fai
         static (grains, lane, request, bounds, cancellation) => grains.Coordinator(lane).PutAsync(request with { Timeout = bounds.Timeout, NotAfter = bounds.NotAfter }, cancellation),
         static result => result.Error, cancellationToken);
 
+    public ValueTask<BulkResult> PutManyAsync(BulkRequest request, CancellationToken cancellationToken) => RunAsync(
+        request, request.Timeout, isWrite: true, mayRepeat: !request.HasCondition,
+        static (grains, lane, request, bounds, cancellation) =>
+            grains.At<IBulkGrain>(lane).PutManyAsync(request with { Timeout = bounds.Timeout, NotAfter = bounds.NotAfter }, cancellation),
+        static result => result.Error, cancellationToken);
+
     public ValueTask<PutResult> DeleteAsync(DeleteRequest request, CancellationToken cancellationToken) => RunAsync(
         request, request.Timeout, isWrite: true, mayRepeat: request.Precondition is null,
         static (grains, lane, request, bounds, cancellation) => grains.Coordinator(lane).DeleteAsync(request with { Timeout = bounds.Timeout, NotAfter = bounds.NotAfter }, cancellation),

@@ -10,6 +10,8 @@ internal interface ICoordinators
 
     ValueTask<PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken);
 
+    ValueTask<BulkResult> PutManyAsync(BulkRequest request, CancellationToken cancellationToken);
+
     ValueTask<PutResult> DeleteAsync(DeleteRequest request, CancellationToken cancellationToken);
 
     ValueTask<PutResult> TouchAsync(TouchRequest request, CancellationToken cancellationToken);

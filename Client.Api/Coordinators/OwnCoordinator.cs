@@ -15,6 +15,9 @@ internal sealed class OwnCoordinator(ClusterGrains grains, ICoordinatorGrain? ow
 
     public ValueTask<PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken) => Coordinator.PutAsync(request, cancellationToken);
 
+    public ValueTask<BulkResult> PutManyAsync(BulkRequest request, CancellationToken cancellationToken) =>
+        grains.At<IBulkGrain>(0).PutManyAsync(request, cancellationToken);
+
     public ValueTask<PutResult> DeleteAsync(DeleteRequest request, CancellationToken cancellationToken) => Coordinator.DeleteAsync(request, cancellationToken);
 
     public ValueTask<PutResult> TouchAsync(TouchRequest request, CancellationToken cancellationToken) => Coordinator.TouchAsync(request, cancellationToken);

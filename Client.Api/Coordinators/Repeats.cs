@@ -13,6 +13,7 @@ internal static class Repeats
         DeleteRequest delete => (TRequest)(object)(delete with { IsRepeat = true }),
         TouchRequest touch => (TRequest)(object)(touch with { IsRepeat = true }),
         DataUpdate update => (TRequest)(object)(update with { IsRepeat = true }),
+        BulkRequest bulk => (TRequest)(object)(bulk with { IsRepeat = true }),
         _ => request,
     };
 
@@ -21,6 +22,8 @@ internal static class Repeats
     {
         PutResult { Error: { Outcome: FailureOutcome.NotDone } error } put => (TResult)(object)(put with { Error = Unknown(error) }),
         DataResult { Error: { Outcome: FailureOutcome.NotDone } error } data => (TResult)(object)(data with { Error = Unknown(error) }),
+        BulkResult { Error: { Outcome: FailureOutcome.NotDone } error } bulk => (TResult)(object)(bulk with { Error = Unknown(error) }),
+        BulkResult bulk => (TResult)(object)(bulk with { Results = [.. bulk.Results.Select(AnswerOf)] }),
         _ => result,
     };
 

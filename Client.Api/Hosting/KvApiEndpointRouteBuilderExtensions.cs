@@ -120,6 +120,7 @@ public static class KvApiEndpointRouteBuilderExtensions
         Map(AccessNeed.ReadAndWrite, "/v1/buckets/{bucket}/keys/{key}/touch", Post, objects.TouchAsync, RawRoute.Touch);
         Map(AccessNeed.Key, "/v1/buckets", Get, lists.GetBucketsAsync, RawRoute.Buckets);
         Map(AccessNeed.List, "/v1/buckets/{bucket}/keys", Get, lists.GetKeysAsync, RawRoute.Keys);
+        Map(AccessNeed.Write, "/v1/buckets/{bucket}/keys", Post, services.GetRequiredService<BulkEndpoint>().PostAsync, RawRoute.Keys);
         Map(AccessNeed.Bucket, "/v1/buckets/{bucket}", Get, buckets.GetAsync, RawRoute.Bucket);
         Map(AccessNeed.AdministerBucket, "/v1/buckets/{bucket}", Put, buckets.PutAsync, RawRoute.Bucket);
         Map(AccessNeed.Read, "/v1/cluster/locate/{bucket}/{key}", Get, WithoutQuery(cluster.LocateAsync), RawRoute.Locate);

@@ -79,6 +79,7 @@ public static class KvApiServiceCollectionExtensions
         services.TryAddSingleton<ICoordinators, OwnCoordinator>();
         services.AddSingleton<FrontDoor>();
         services.AddSingleton<ObjectEndpoints>();
+        services.AddSingleton<BulkEndpoint>();
         services.AddSingleton<BucketEndpoints>();
         services.AddSingleton<KeyStream>();
         services.AddSingleton<ListEndpoints>();

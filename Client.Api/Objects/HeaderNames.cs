@@ -23,6 +23,9 @@ internal static class HeaderNames
     /// <summary>The version of the ring that the coordinator goes by: a client that knows an older one is told so by it.</summary>
     public const string RingVersion = "X-Kv-Ring-Version";
 
+    /// <summary>The node that this front door is part of, percent-encoded. Clients learn from it where to send a key.</summary>
+    public const string Node = "X-Kv-Node";
+
     /// <summary>In a part of a <c>multipart/mixed</c> answer: the sibling's id.</summary>
     public const string Sibling = "X-Kv-Sibling";
 }

@@ -21,11 +21,15 @@ internal static class RequestHeaders
             "X-Kv-Context must be one context as a read returned it; leave the header out to write without one."),
     };
 
+    /// <summary>Whether a header can carry this media type.</summary>
+    public static bool IsContentType(string type) =>
+        type.Length <= MaxContentTypeLength && !type.AsSpan().ContainsAnyExceptInRange(' ', '~');
+
     /// <summary>The media type of a value, if it has one.</summary>
     public static string? ContentTypeOf(IHeaderDictionary headers) => headers.ContentType switch
     {
         [] or [null or ""] => null,
-        [{ Length: <= MaxContentTypeLength } type] when !type.AsSpan().ContainsAnyExceptInRange(' ', '~') => type,
+        [{ } type] when IsContentType(type) => type,
         [_] => throw new BadInputException("Content-Type must be at most 1,024 printable ASCII characters."),
         _ => throw new BadInputException("Content-Type is given more than once."),
     };

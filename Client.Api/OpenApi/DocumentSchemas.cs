@@ -46,6 +46,7 @@ internal static class DocumentSchemas
                 ("eTag", Nullable(Text("The entity tag of its version set."))),
                 ("siblings", Whole("How many live values it holds."))))))),
         ("Health", Health()),
+        .. BulkPaths.Schemas(Problem()),
         .. NodeSchemas.All(document),
         .. RepairSchemas.All(document),
         .. PlanSchemas.All(document),

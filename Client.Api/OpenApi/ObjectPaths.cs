@@ -154,6 +154,6 @@ internal static class ObjectPaths
 
     private static OpenApiParameter Sloppy() => OperationBuilder.InQuery("sloppy", DocumentSchemas.Choice("Whether fallbacks may take the place of home replicas that cannot be reached; true unless the bucket is strong.", "true", "false"));
 
-    private static OpenApiParameter[] WriteQuery() =>
+    public static OpenApiParameter[] WriteQuery() =>
         [OperationBuilder.InQuery("w", DocumentSchemas.Quorum("Replicas to wait for; the bucket's when left out.")), Timeout(), Sloppy()];
 }

@@ -74,7 +74,8 @@ internal static class ListPaths
     [
         ("/v1/buckets", OperationBuilder.Path((HttpMethod.Get, operations.Operation(
             "listBuckets", "A page of the buckets that hold keys or were given properties.", [After(), Limit()], [(200, operations.Json("The page.", "Buckets"))], Problems)))),
-        ("/v1/buckets/{bucket}/keys", OperationBuilder.Path((HttpMethod.Get, ListKeys(operations)))),
+        ("/v1/buckets/{bucket}/keys", OperationBuilder.Path(
+            (HttpMethod.Get, ListKeys(operations)), (HttpMethod.Post, BulkPaths.Post(operations)))),
     ];
 
     private static OpenApiOperation ListKeys(OperationBuilder operations)

@@ -70,7 +70,7 @@ internal sealed class ProblemWriter(ApiOptions options)
         : kind.Status < StatusCodes.Status500InternalServerError || kind == ProblemKind.Overloaded ? FailureOutcome.NotDone
         : FailureOutcome.Unknown;
 
-    private static void WriteQuorum(Utf8JsonWriter json, RequestError error)
+    internal static void WriteQuorum(Utf8JsonWriter json, RequestError error)
     {
         json.WriteNumber("needed", error.Needed);
         json.WriteNumber("got", error.Got);

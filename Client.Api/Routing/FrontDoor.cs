@@ -5,6 +5,7 @@ using OrleansKv.Access;
 using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Access.Hot;
 using OrleansKv.Client.Api.Cluster;
+using OrleansKv.Client.Api.Objects;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Telemetry;
 
@@ -14,10 +15,13 @@ namespace OrleansKv.Client.Api.Routing;
 /// Runs each request of the API: refuses overload and forged requests of browsers, and turns failures into problem details.
 /// </summary>
 internal sealed class FrontDoor(
-    FrontDoorAdmission admission, AccessGate gate, HotKeys hot, BrowserGuard browsers, ProblemWriter problems, ILogger<FrontDoor> logger)
+    FrontDoorAdmission admission, AccessGate gate, HotKeys hot, BrowserGuard browsers, ProblemWriter problems, ILogger<FrontDoor> logger,
+    ILocalSiloDetails? silo = null)
 {
     /// <summary>The client went away: nobody reads this status, it only shows in access logs.</summary>
     private const int ClientClosedRequest = 499;
+
+    private readonly string? _node = silo is null ? null : Uri.EscapeDataString(silo.Name);
 
     /// <remarks><paramref name="isLimited"/>: false for health and metrics, which must answer under any load.</remarks>
     public async Task RunAsync(HttpContext context, RequestDelegate next, bool isLimited)
@@ -74,6 +78,7 @@ internal sealed class FrontDoor(
         Task HandleAsync(ClientBudget? budget)
         {
             if (budget is not null) context.Features.Set(budget);
+            if (_node is not null) context.Response.Headers[HeaderNames.Node] = _node;
             if (hot.IsCounting) hot.Note(context);
             return handler(context);
         }

@@ -191,7 +191,8 @@ public sealed class KvTestCluster : IAsyncDisposable
         if (_options.Http)
         {
             var grains = ServicesOf(node).GetRequiredService<IGrainFactory>();
-            var door = await FrontDoor.StartAsync(grains, _ports.GetValueOrDefault(node), ConfigureLogging);
+            var details = ServicesOf(node).GetRequiredService<ILocalSiloDetails>();
+            var door = await FrontDoor.StartAsync(grains, _ports.GetValueOrDefault(node), ConfigureLogging, details);
             _doors[node] = door;
             _ports[node] = door.Url.Port;
         }

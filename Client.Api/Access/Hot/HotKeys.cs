@@ -28,8 +28,12 @@ internal sealed class HotKeys(ProblemWriter problems, TimeProvider time)
     public void Note(HttpContext context)
     {
         var path = RawPath.Of(context);
-        if (path.Route is not (RawRoute.Object or RawRoute.Touch) || !path.TryGetKey(out var key, out _))
-            return;
+        if (path.Route is RawRoute.Object or RawRoute.Touch && path.TryGetKey(out var key, out _))
+            Note(key);
+    }
+
+    public void Note(ObjectKey key)
+    {
         foreach (var look in _looks)
             look.Add(key);
     }

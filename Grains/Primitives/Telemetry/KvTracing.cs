@@ -31,6 +31,8 @@ internal sealed record KvOperation(string Name)
 
     public static KvOperation Put { get; } = new("put");
 
+    public static KvOperation PutMany { get; } = new("put-many");
+
     public static KvOperation Delete { get; } = new("delete");
 
     public static KvOperation Touch { get; } = new("touch");

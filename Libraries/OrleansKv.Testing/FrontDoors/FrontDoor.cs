@@ -15,11 +15,14 @@ internal sealed class FrontDoor(WebApplication app) : IAsyncDisposable
     /// <param name="grains">Where the node's requests come in.</param>
     /// <param name="port">The port; 0 for a free one.</param>
     /// <param name="logging">Says where it logs; null: nowhere.</param>
-    public static async Task<FrontDoor> StartAsync(IGrainFactory grains, int port = 0, Action<ILoggingBuilder>? logging = null)
+    /// <param name="silo">The node that its answers name; null: none.</param>
+    public static async Task<FrontDoor> StartAsync(
+        IGrainFactory grains, int port = 0, Action<ILoggingBuilder>? logging = null, ILocalSiloDetails? silo = null)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         logging?.Invoke(builder.Logging);
         builder.Services.AddSingleton(grains);
+        if (silo is not null) builder.Services.AddSingleton(silo);
         builder.Services.AddKvServer(new ApiOptions());
         builder.WebHost.UseKestrel(server => server.Listen(IPAddress.Loopback, port));
         var app = builder.Build();

@@ -20,6 +20,10 @@ internal sealed class LocalCoordinators(UpCluster cluster) : ICoordinators
     public ValueTask<PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken) =>
         RunAsync(cluster.PlaceOf(request.Key), request.Precondition is null, request, static (node, request, cancellation) => node.Coordinator.PutAsync(request, cancellation), cancellationToken);
 
+    public ValueTask<BulkResult> PutManyAsync(BulkRequest request, CancellationToken cancellationToken) => RunAsync(
+        NextPlace(), !request.HasCondition, request,
+        static (node, request, cancellation) => node.Grains.GetGrain<IBulkGrain>(0).PutManyAsync(request, cancellation), cancellationToken);
+
     public ValueTask<PutResult> DeleteAsync(DeleteRequest request, CancellationToken cancellationToken) =>
         RunAsync(cluster.PlaceOf(request.Key), request.Precondition is null, request, static (node, request, cancellation) => node.Coordinator.DeleteAsync(request, cancellation), cancellationToken);
 

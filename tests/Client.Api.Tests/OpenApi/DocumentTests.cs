@@ -139,6 +139,17 @@ public sealed class DocumentTests : ApiTest
             Note(provoked, await Client.PostAsync(Object("k") + query, content), status, "POST", ObjectPath);
         }
 
+        async Task PutsMany(int status, string puts = """{"puts":[]}""", string type = "application/json")
+        {
+            using var content = new StringContent(puts, Encoding.UTF8, type);
+            Note(provoked, await Client.PostAsync("/v1/buckets/b/keys", content), status, "POST", "/v1/buckets/{bucket}/keys");
+        }
+
+        await PutsMany(200);
+        await PutsMany(400, "{}");
+        await PutsMany(413, "{}".PadRight(1_048_577));
+        await PutsMany(415, type: "text/plain");
+        await FaultsAsync(status => PutsMany(status), KvErrorCode.QuorumNotMet, KvErrorCode.DeadlineExceeded);
         await Updates(200, "?value=true");
         await Updates(204);
         await Updates(400, operation: "{}");
@@ -182,6 +193,7 @@ public sealed class DocumentTests : ApiTest
         await Task.WhenAll(
             SlowAsync("PUT", ObjectPath, Object("slow")),
             SlowAsync("POST", ObjectPath, Object("slow")),
+            SlowAsync("POST", "/v1/buckets/{bucket}/keys", "/v1/buckets/slow/keys"),
             SlowAsync("PUT", BucketPath, "/v1/buckets/slow"),
             SlowAsync("POST", PlansPath, PlansPath),
             SlowAsync("POST", KeysPath, KeysPath),

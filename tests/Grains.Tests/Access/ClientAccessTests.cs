@@ -265,6 +265,7 @@ public sealed class ClientAccessTests : IAsyncLifetime
         : type == typeof(ObjectKey) ? Key
         : type == typeof(GetRequest) ? new GetRequest(Key, null, null)
         : type == typeof(PutRequest) ? new PutRequest(Key, [1], null, null, null, null, null)
+        : type == typeof(BulkRequest) ? new BulkRequest("b", [])
         : type == typeof(DeleteRequest) ? new DeleteRequest(Key, null, null, null, null)
         : type == typeof(TouchRequest) ? new TouchRequest(Key, TimeSpan.FromHours(1))
         : type == typeof(DataUpdate) ? new DataUpdate(Key, DataOperation.Increment(1))

@@ -56,7 +56,7 @@ internal sealed class ClientCallCheck(AccessLookup access) : IAccessCheck
             await context.Invoke();
             return context.Result;
         });
-        if (result is PutResult or DataResult) context.Result = result;
+        if (result is PutResult or DataResult or BulkResult) context.Result = result;
     }
 
     private async Task<TResult> CheckAsync<TResult>(AccessNeed need, object? request, Func<Task<TResult>> call)
@@ -71,11 +71,14 @@ internal sealed class ClientCallCheck(AccessLookup access) : IAccessCheck
         return result switch
         {
             _ when key?.Allows(AccessNeed.Read, bucket) != false => result,
-            PutResult written => (TResult)(object)(written with { Context = null, ETag = null, Revision = null }),
+            PutResult written => (TResult)(object)Hide(written),
+            BulkResult bulk => (TResult)(object)(bulk with { Results = [.. bulk.Results.Select(Hide)] }),
             DataResult changed => (TResult)(object)(changed with { Value = null, Revision = null }),
             _ => result,
         };
     }
+
+    private static PutResult Hide(PutResult written) => written with { Context = null, ETag = null, Revision = null };
 
     /// <summary>The caller's key; null where none is in force.</summary>
     /// <exception cref="AccessRefusedException">It has none, or not the rights.</exception>
@@ -89,7 +92,7 @@ internal sealed class ClientCallCheck(AccessLookup access) : IAccessCheck
         if (answer.Key is not { } key) throw new AccessRefusedException(false, "An access key is needed that is in force.");
         if (!key.Allows(need, bucket)) throw new AccessRefusedException(true, "The access key has not the right to do this.");
         var tells = request is PutRequest { Precondition: not null } or DeleteRequest { Precondition: not null }
-            or DataUpdate { WithValue: true };
+            or DataUpdate { WithValue: true } or BulkRequest { HasCondition: true };
         if (tells && !key.Allows(AccessNeed.Read, bucket))
         {
             throw new AccessRefusedException(
@@ -108,6 +111,7 @@ internal sealed class ClientCallCheck(AccessLookup access) : IAccessCheck
         DataUpdate update => update.Key.Bucket,
         DataDelete delete => delete.Key.Bucket,
         DataRead read => read.Key.Bucket,
+        BulkRequest bulk => bulk.Bucket,
         KeyListRequest list => list.Bucket,
         ObjectKey key => key.Bucket,
         string bucket => bucket,

@@ -1,0 +1,240 @@
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Coordination;
+
+/// <summary>
+/// Writes many keys in three rounds, each with one message for each node. All home replicas are probed, the first one mints and stores, and
+/// the others merge. That is the strictest order of a <see cref="QuorumWrite"/>. Runs in the turns of one coordinator activation.
+/// </summary>
+/// <param name="writer">Takes over the keys that fail on the way.</param>
+/// <param name="nodes">Sends the messages.</param>
+/// <param name="target">How all keys are written. Of its key, only the bucket counts.</param>
+internal sealed class BulkWrite(QuorumWriter writer, BulkNodes nodes, DataTarget target)
+{
+    private static readonly RequestError Doubtful = new(
+        KvErrorCode.QuorumNotMet, "Too few replicas acknowledged the write. It may exist on some of them and become visible.");
+
+    private readonly Peers _peers = writer.Peers;
+    private readonly ReplicaTable _table = writer.Peers.Replicas;
+    private readonly WritePolicy _policy = WritePolicy.Of(target.Bucket.Conflict);
+    private readonly Dictionary<int, Route?> _routes = [];
+    private readonly HashSet<string> _keys = new(StringComparer.Ordinal);
+    private readonly List<Item> _items = [];
+
+    /// <summary>Whether writes of this kind can share messages. A local quorum must not wait for other zones.</summary>
+    public static bool Suits(DataTarget target) =>
+        !target.IsLinearizable && target.Bucket.Conflict != ConflictPolicy.Merge && !target.W.IsLocal;
+
+    /// <summary>Adds a write. Null if it must go alone.</summary>
+    public Item? TryAdd(string key, WriteIntent intent)
+    {
+        var range = KeySpace.RangeOf(target.Key.Bucket, key, _table.Ring.KeyRanges);
+        if (!_routes.TryGetValue(range, out var route)) _routes[range] = route = RouteOf(range);
+        if (route is null || !_keys.Add(key)) return null;
+        _items.Add(new Item(new BulkKey(key, range, _table.Ring.VersionOf(range)), intent, route));
+        return _items[^1];
+    }
+
+    /// <summary>Gives the items their outcomes. An item without one was not written, and must go alone.</summary>
+    /// <param name="withSets">Whether the caller needs the version sets in the outcomes.</param>
+    public async Task RunAsync(bool withSets)
+    {
+        await RoundAsync(_items, static route => route.Probed.AsSpan(), ProbeAsync);
+        await RoundAsync(_items.FindAll(IsToBeMinted), static route => route.Homes.AsSpan()[..1], MintAsync);
+        await RoundAsync(_items.FindAll(static item => item.Stored > 0), static route => route.Homes.AsSpan()[1..], MergeAsync);
+        List<Task> recoveries = [];
+        foreach (var item in _items)
+        {
+            if (item.Stored == item.Route.Homes.Length) item.Outcome = withSets ? Written(item) : new WriteOutcome(null);
+            else if (item.Missed is { } missed) recoveries.Add(HandOffAsync(item, missed));
+            else if (item.Doubt is { } doubt) recoveries.Add(WriteAgainAsync(item, doubt));
+        }
+
+        await Task.WhenAll(recoveries);
+    }
+
+    private Route? RouteOf(int range)
+    {
+        var homes = _table.HomeReplicas(range, target.Bucket.N);
+        if (_table.Ring.Moves(range)) return null;
+        // As in a read: fallbacks may keep writes for home replicas that were away.
+        var probed = target.IsSloppy && homes.Count(_peers.MayLag) > 0 ? homes.AddRange(FallbacksOf(range, homes).Keepers()) : homes;
+        return probed.All(replica => nodes.IsReady(replica.Node)) ? new Route(homes, probed) : null;
+    }
+
+    private FallbackList FallbacksOf(int range, ImmutableArray<ReplicaReference> homes) =>
+        new(_peers, _table, range, homes, target.Deadline, isLocal: false);
+
+    private static Task RoundAsync(
+        List<Item> items, Func<Route, ReadOnlySpan<ReplicaReference>> replicasOf, Func<ReplicaReference, List<Item>, Task> send)
+    {
+        var byNode = new Dictionary<string, (ReplicaReference Replica, List<Item> Items)>(StringComparer.Ordinal);
+        foreach (var item in items)
+        {
+            foreach (var replica in replicasOf(item.Route))
+            {
+                if (!byNode.TryGetValue(replica.Node, out var share)) byNode[replica.Node] = share = (replica, []);
+                share.Items.Add(item);
+            }
+        }
+
+        return Task.WhenAll(byNode.Values.Select(share => send(share.Replica, share.Items)));
+    }
+
+    /// <summary>The read before a condition. It also finds the nodes that cannot take part, while nothing is written yet.</summary>
+    private async Task ProbeAsync(ReplicaReference node, List<Item> items)
+    {
+        var completeUpTo = target.IsSloppy ? 0 : items[0].Route.Homes.Length;
+        var call = nodes.CallAsync(
+            node, 0, grain => grain.ProbeAsync(target.Key.Bucket, completeUpTo, [.. items.Select(static item => item.Key)]));
+        // Most of the time is left for writing the keys alone.
+        var wait = Waits.Replica(_peers, target.Deadline - ((target.Deadline - _peers.Time.GetUtcNow()) * 0.75));
+        var answers = await AnswersAsync(call, wait);
+        for (var i = 0; i < items.Count; i++) items[i].Note(answers.IsEmpty ? new Probed(Holding.Unusual) : answers[i]);
+    }
+
+    private bool IsToBeMinted(Item item)
+    {
+        if (item.Intent.Precondition is null) return item.Held.Holding != Holding.Unusual;
+        if (item.Held.Holding == Holding.Value && item.Holders >= item.Route.Homes.Length)
+            item.Outcome = new WriteOutcome(_policy.RefusalOf(WriteStatus.PreconditionFailed, writer.Versioning));
+        return item.Held.Holding == Holding.Nothing;
+    }
+
+    private async Task MintAsync(ReplicaReference node, List<Item> items)
+    {
+        var wait = StoreWait();
+        var call = nodes.CallAsync(node, items.Sum(static item => (long)item.Intent.Content.Value.Length), grain => grain.MintAsync(
+            target.Key.Bucket, target.Bucket.Conflict, _peers.Time.GetUtcNow() + wait, [.. items.Select(static item => item.Mint)]));
+        var answers = await AnswersAsync(call, wait);
+        for (var i = 0; i < items.Count; i++)
+        {
+            if (!answers.IsEmpty && answers[i].Status == WriteStatus.Stored) (items[i].Minted, items[i].Stored) = (answers[i], 1);
+            else if (answers.IsEmpty || answers[i].Set is not null) items[i].Doubt = ReplyAsync(i);
+        }
+
+        async Task<WriteReply> ReplyAsync(int i) =>
+            await call is { IsEmpty: false } late ? BulkReplicaGrain.Decode(late[i]) : new(WriteStatus.StoreFailed, null, default);
+    }
+
+    private async Task MergeAsync(ReplicaReference node, List<Item> items)
+    {
+        var call = nodes.CallAsync(node, items.Sum(static item => (long)item.Minted.Set!.Length), grain => grain.MergeAsync(
+            target.Key.Bucket, target.Bucket.Conflict, [.. items.Select(static item => new BulkMerge(item.Key, item.Minted.Set!))]));
+        var answers = await AnswersAsync(call, StoreWait());
+        for (var i = 0; i < items.Count; i++)
+        {
+            var status = answers.IsEmpty ? WriteStatus.StoreFailed : answers[i];
+            items[i].LacksDelete |= status == WriteStatus.StoredBesideDelete;
+            if (status is WriteStatus.Stored or WriteStatus.StoredBesideDelete) items[i].Stored++;
+            else (items[i].Missed ??= []).Add((node, status));
+        }
+    }
+
+    /// <summary>Many keys take longer to store than one. Half of the time is kept for what follows.</summary>
+    private TimeSpan StoreWait() => Waits.Whole(TimeSpan.FromTicks(
+        Math.Clamp((target.Deadline - _peers.Time.GetUtcNow()).Ticks / 2, 0, 3 * _peers.Options.ReplicaTimeout.Ticks)));
+
+    private async Task<ImmutableArray<T>> AnswersAsync<T>(Task<ImmutableArray<T>> call, TimeSpan wait)
+    {
+        var answers = await Waits.EndsWithinAsync(call, wait, _peers.Time) ? await call : [];
+        if (answers.IsEmpty) CoordinationMetrics.ReplicaFailed(call.IsCompleted ? ReplicaStatus.Failed : ReplicaStatus.TimedOut);
+        return answers;
+    }
+
+    /// <summary>Has fallbacks keep a version for the home replicas that missed it, and then counts the quorum.</summary>
+    private async Task HandOffAsync(Item item, List<(ReplicaReference Home, WriteStatus Status)> missed)
+    {
+        var (homes, written) = (item.Route.Homes, Written(item));
+        var failed = missed.FindAll(static each => each.Status != WriteStatus.StaleRing);
+        if (target.IsSloppy)
+        {
+            var fallbacks = FallbacksOf(item.Key.Range, homes);
+            var merge = new MergeCommand(new(target.Key.Bucket, item.Key.Key), written.Set!, target.Bucket.Conflict, item.Key.RingVersion);
+            var kept = await Task.WhenAll(failed.Select(each => nodes.HandOffAsync(
+                each.Home, fallbacks, merge with { StandIn = new([each.Home.Node], target.Bucket.N) }, target.Deadline)));
+            item.Stored += kept.Count(static isKept => isKept);
+        }
+
+        var needed = target.W.Among(homes, _table).Count;
+        if (item.Stored >= needed) item.Outcome = written;
+        else if (failed.Count < missed.Count) await WriteAgainAsync(item, Task.FromResult(BulkReplicaGrain.Decode(item.Minted)));
+        else
+        {
+            var isFull = item.Stored + failed.Count(static each => each.Status == WriteStatus.StoreFull) >= needed;
+            var replicas = homes.Select(home => failed.FindIndex(each => each.Home.Node == home.Node) < 0
+                ? new ReplicaOutcome(home.Node, ReplicaStatus.Ok, null)
+                : new ReplicaOutcome(home.Node, ReplicaStatus.Failed, "It did not store the write, or did not answer in time."));
+            item.Outcome = new WriteOutcome(
+                new RequestError(isFull ? KvErrorCode.StoreFull : Doubtful.Code, Doubtful.Detail, needed, item.Stored, [.. replicas]));
+        }
+    }
+
+    /// <summary>Writes a key alone after its minter has failed or its ring has changed. The new version replaces the first one.</summary>
+    private async Task WriteAgainAsync(Item item, Task<WriteReply> first)
+    {
+        var own = target with { Key = new(target.Key.Bucket, item.Key.Key) };
+        var outcome = await writer.WriteAsync(own, item.Intent);
+        if (outcome.Error is { } error)
+        {
+            // A refusal may be due to the first version. No error may say that nothing was written.
+            error = outcome.Refusal is null ? error with { Detail = Doubtful.Detail } : Doubtful;
+            item.Outcome = new WriteOutcome(error with { Outcome = FailureOutcome.Unknown });
+            return;
+        }
+
+        item.Outcome = outcome;
+        var present = _peers.Replicas.HomeReplicas(item.Key.Range, target.Bucket.N);
+        var late = new LateMints(_peers, writer.Repair, own, _policy, item.Key.Range, present);
+        late.Add(new WriteReply(WriteStatus.Stored, outcome.Set, outcome.Dot), isKept: true);
+        _ = late.WatchAsync(first);
+    }
+
+    private static WriteOutcome Written(Item item)
+    {
+        var reply = BulkReplicaGrain.Decode(item.Minted);
+        return new WriteOutcome(null, reply.Set, reply.Dot, item.LacksDelete);
+    }
+
+    /// <summary>The home replicas of a range, and all replicas that are probed for it.</summary>
+    internal sealed record Route(ImmutableArray<ReplicaReference> Homes, ImmutableArray<ReplicaReference> Probed);
+
+    /// <summary>One key on its way through the rounds.</summary>
+    internal sealed class Item(BulkKey key, WriteIntent intent, Route route)
+    {
+        public BulkKey Key => key;
+
+        public WriteIntent Intent => intent;
+
+        public Route Route => route;
+
+        public BulkMint Mint => new(key, intent.Content, intent.Context.IsEmpty ? null : intent.Context, intent.Precondition is not null);
+
+        /// <summary>What the replicas hold that hold anything. It is unusual if they differ.</summary>
+        public Probed Held { get; private set; } = new(Holding.Nothing);
+
+        public int Holders { get; private set; }
+
+        public BulkMinted Minted { get; set; }
+
+        /// <summary>The reply of a minter that was given up, but may have made a version.</summary>
+        public Task<WriteReply>? Doubt { get; set; }
+
+        /// <summary>How many replicas have acknowledged the version.</summary>
+        public int Stored { get; set; }
+
+        /// <summary>The nodes that have not, and why.</summary>
+        public List<(ReplicaReference Home, WriteStatus Status)>? Missed { get; set; }
+
+        public bool LacksDelete { get; set; }
+
+        public WriteOutcome? Outcome { get; set; }
+
+        public void Note(Probed answer)
+        {
+            if (answer.Holding != Holding.Nothing) Held = Holders++ == 0 || Held == answer ? answer : new Probed(Holding.Unusual);
+        }
+    }
+}

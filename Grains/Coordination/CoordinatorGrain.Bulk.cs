@@ -1,0 +1,78 @@
+using Microsoft.Extensions.DependencyInjection;
+using OrleansKv.Replicas;
+using OrleansKv.Telemetry;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Coordination;
+
+/// <summary>Bulk writes. Keys that a <see cref="BulkWrite"/> does not take go the usual way.</summary>
+public sealed partial class CoordinatorGrain : IBulkGrain
+{
+    private const int SinglePutsAtOnce = 32;
+
+    private static readonly PutResult Minimal = new(null, null, null);
+
+    private static readonly RequestError NotBegun =
+        new RequestError(KvErrorCode.Overloaded, "The request had too little time left for this key. Nothing was written.").NotDone();
+
+    private readonly BulkNodes _bulkNodes = new(services.GetRequiredService<Peers>(), services.GetRequiredService<ILogger<BulkNodes>>());
+
+    ValueTask<BulkResult> IBulkGrain.PutManyAsync(BulkRequest request, CancellationToken cancellationToken) =>
+        _runner.MeasureAsync(
+            KvOperation.PutMany, this, request, request.Puts.Sum(static put => (long)put.Value.Length),
+            static (self, request) => self.PutManyCoreAsync(request), static (_, error) => new BulkResult(error, []),
+            static result => result.Error ?? result.Results.Select(static each => each.Error).MaxBy(static error => error?.Code),
+            cancellationToken);
+
+    private async Task<BulkResult> PutManyCoreAsync(BulkRequest request)
+    {
+        if (request.Puts.Length > BulkLimits.MaxPuts)
+            return new(RequestRules.Invalid($"There are more than {BulkLimits.MaxPuts} puts.").NotDone(), []);
+        var anyKey = new ObjectKey(request.Bucket, "*");
+        var (refusal, target) = await _runner.PrepareAsync(anyKey, r: null, request.W, request.Timeout, request.Sloppy, request.NotAfter);
+        if (target is null) return new(refusal, []);
+
+        // A put that began later could run into the deadline, and its outcome would be unknown.
+        var lastStart = target.Deadline - ((target.Deadline - _peers.Time.GetUtcNow()) / 2);
+        var (results, items) = (new PutResult[request.Puts.Length], new BulkWrite.Item?[request.Puts.Length]);
+        if (BulkWrite.Suits(target))
+        {
+            var write = new BulkWrite(_writer, _bulkNodes, target);
+            for (var i = 0; i < items.Length; i++)
+                if (IntentOf(request.Single(i, target.Deadline), target) is { } intent)
+                    items[i] = write.TryAdd(request.Puts[i].Key, intent);
+            await write.RunAsync(withSets: !request.IsMinimal);
+        }
+
+        var next = 0;
+        await Task.WhenAll(Enumerable.Range(0, SinglePutsAtOnce).Select(async _ =>
+        {
+            while (next++ is var i && i < results.Length)
+            {
+                var result = await FinishAsync(i);
+                results[i] = request.IsMinimal && result.Error is null ? Minimal : result;
+            }
+        }));
+        return new(null, [.. results]);
+
+        async ValueTask<PutResult> FinishAsync(int i)
+        {
+            if (items[i] is not { Outcome: { } outcome } item)
+                return _peers.Time.GetUtcNow() > lastStart ? Refused(NotBegun) : await PutCoreAsync(request.Single(i, target.Deadline));
+            if (outcome.Error is { } error) return Refused(error);
+            if (request.IsMinimal) return Minimal;
+            var key = new ObjectKey(request.Bucket, item.Key.Key);
+            var set = outcome.LacksDelete ? await ReadBackAsync(target with { Key = key }, outcome) : outcome.Set!;
+            return Written(key, item.Intent.Context, set, outcome.Dot);
+        }
+    }
+
+    /// <summary>Null for an invalid put. The usual way then says what is wrong.</summary>
+    private WriteIntent? IntentOf(PutRequest put, DataTarget target)
+    {
+        var context = CausalContext.Empty;
+        if ((RequestRules.Check(put.Key) ?? RequestRules.CheckContent(put, _peers.Options)) is not null) return null;
+        if (put.Context is { } token && !_tokens.TryDecode(put.Key, token, out context, out _)) return null;
+        return new(ValueChecksum.Create(put.Value, put.ContentType, ExpiryOf(put.Ttl ?? target.Bucket.Ttl)), context, put.Precondition);
+    }
+}
