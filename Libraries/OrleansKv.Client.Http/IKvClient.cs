@@ -88,7 +88,7 @@ public interface IKvClient
     /// <returns>An outcome for each key, in the order of the keys.</returns>
     Task<ImmutableArray<KvOutcome<KvGetResult>>> GetManyAsync(IReadOnlyList<ObjectKey> keys, KvGetOptions? options = null, CancellationToken cancellationToken = default);
 
-    /// <summary>Writes many values, <see cref="KvClientOptions.BatchConcurrency"/> at once. Each is a request of its own, and fails on its own; they are no transaction.</summary>
+    /// <summary>Writes many values. Over HTTP, small ones share requests. Each fails on its own; they are no transaction.</summary>
     /// <param name="puts">The writes. They may run in any order.</param>
     /// <param name="cancellationToken">Ends the wait for all.</param>
     /// <returns>An outcome for each write, in their order.</returns>

@@ -27,6 +27,7 @@ public abstract class KvClientBase : IKvClient, IAsyncDisposable, IDisposable
         var unreachable = new UnreachableAddresses(options.UnreachableFor, time);
         var ring = new RingCache(transport, options, unreachable, time, logger);
         _runner = new RequestRunner(options, transport, ring, unreachable, new Backoff(options, random ?? Random.Shared.NextDouble), time, logger);
+        Bulk = new BulkPuts(this, transport as Http.HttpTransport, _runner, options, time);
     }
 
     /// <inheritdoc/>
@@ -139,7 +140,9 @@ public abstract class KvClientBase : IKvClient, IAsyncDisposable, IDisposable
 
     /// <inheritdoc/>
     public Task<ImmutableArray<KvOutcome<KvWriteResult>>> PutManyAsync(IReadOnlyList<KvPut> puts, CancellationToken cancellationToken = default) =>
-        Batch.RunAsync(puts, static put => put.Key, _options.BatchConcurrency, (put, token) => PutAsync(put.Key.Bucket, put.Key.Key, put.Bytes, put.Options, token), cancellationToken);
+        Bulk.RunAsync(puts, cancellationToken);
+
+    internal BulkPuts Bulk { get; }
 
     /// <inheritdoc/>
     public Task<ImmutableArray<KvOutcome<KvWriteResult>>> DeleteManyAsync(IReadOnlyList<KvDelete> deletes, CancellationToken cancellationToken = default) =>

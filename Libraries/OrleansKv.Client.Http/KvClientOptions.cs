@@ -7,8 +7,8 @@ namespace OrleansKv.Client;
 public sealed record KvClientOptions
 {
     /// <summary>
-    /// Base URLs of front doors, without query or credentials, tried in turn. HTTP only. At most 1,024; default those of
-    /// <see cref="NodeUrls"/>, else <c>http://127.0.0.1:8080</c>.
+    /// Base URLs of front doors, without query or credentials. If they are nodes, requests go to a replica of their key, else to each in
+    /// turn. HTTP only. At most 1,024; default those of <see cref="NodeUrls"/>, else <c>http://127.0.0.1:8080</c>.
     /// </summary>
     public IReadOnlyList<Uri> Endpoints { get; init; } = [];
 

@@ -59,5 +59,5 @@ internal static class HttpErrors
         _ => KvCodes.Internal,
     };
 
-    private static ReplicaStatus StatusOf(string text) => EnumText.Find<ReplicaStatus>(text) ?? ReplicaStatus.Failed;
+    internal static ReplicaStatus StatusOf(string text) => EnumText.Find<ReplicaStatus>(text) ?? ReplicaStatus.Failed;
 }

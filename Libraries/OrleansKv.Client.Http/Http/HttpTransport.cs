@@ -11,7 +11,7 @@ using OrleansKv.Security;
 namespace OrleansKv.Client.Http;
 
 /// <summary>Speaks the HTTP API of docs/reference/http-api.md. An address is a base address without a slash at its end.</summary>
-internal sealed class HttpTransport : IKvTransport
+internal sealed partial class HttpTransport : IKvTransport
 {
     private const string ContextHeader = "X-Kv-Context";
     private const string ExpiresHeader = "X-Kv-Expires";
@@ -25,6 +25,7 @@ internal sealed class HttpTransport : IKvTransport
     private readonly HttpClient _http;
     private readonly Dictionary<string, string> _nodes;
     private readonly string? _template;
+    private readonly EndpointNodes? _learned;
 
     public HttpTransport(KvClientOptions options)
     {
@@ -39,14 +40,19 @@ internal sealed class HttpTransport : IKvTransport
             (_, { Count: > 0 }) => _nodes.Values.Order(StringComparer.Ordinal),
             _ => [AddressOf(DefaultEndpoint)],
         }];
+        if (!KnowsNodes && Endpoints.Length > 1) _learned = new EndpointNodes(Endpoints);
     }
 
-    public bool KnowsNodes => _nodes.Count > 0 || _template is not null;
+    public bool KnowsNodes => _nodes.Count > 0 || _template is not null || _learned is { IsEmpty: false };
+
+    public bool LearnsNodes => _learned is not null;
 
     public ImmutableArray<string> Endpoints { get; }
 
     public string? AddressOf(string node)
     {
+        if (_learned is not null)
+            return _learned.AddressOf(node);
         if (_nodes.TryGetValue(node, out var address))
             return address;
         return _template is not null && Uri.TryCreate(_template.Replace("{node}", Uri.EscapeDataString(node), StringComparison.Ordinal), UriKind.Absolute, out var url) ? AddressOf(url) : null;
@@ -200,7 +206,13 @@ internal sealed class HttpTransport : IKvTransport
         DistributedContextPropagator.Current.Inject(Activity.Current, message.Headers, static (headers, name, value) => Add((HttpHeaders)headers!, name, value));
         try
         {
-            return await _http.SendAsync(message, cancellationToken);
+            // A handler may change the request's address.
+            var url = message.RequestUri!.OriginalString;
+            var response = await _http.SendAsync(message, cancellationToken);
+            if (_learned is not null && HeaderOf(response.Headers, "X-Kv-Node") is var node
+                && (node is not null || response.IsSuccessStatusCode))
+                _learned.Note(url, node);
+            return response;
         }
         catch (HttpRequestException exception) when (exception.HttpRequestError is
             HttpRequestError.NameResolutionError or HttpRequestError.ConnectionError or HttpRequestError.SecureConnectionError or HttpRequestError.ProxyTunnelError)

@@ -48,6 +48,10 @@ internal static class TargetWriter
         $"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}/keys",
         ("prefix", options.Prefix), ("after", after), ("limit", options.PageSize.ToString(CultureInfo.InvariantCulture)));
 
+    public static Uri Bulk(string address, string bucket, KvPutOptions? options) => List(
+        $"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}/keys",
+        ("w", options?.W?.ToString()), ("sloppy", options?.Sloppy?.ToString().ToLowerInvariant()));
+
     public static Uri Values(string address, string bucket, string form) =>
         List($"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}/keys", ("values", form));
 

@@ -15,6 +15,8 @@ internal sealed class RequestAddresses
     /// <remarks><paramref name="turn"/>: the endpoint to begin with.</remarks>
     public RequestAddresses(IKvTransport transport, ImmutableArray<string> homes, uint turn, UnreachableAddresses unreachable)
     {
+        // The endpoints take turns for a node that is not known yet. That is how it is found.
+        if (transport.LearnsNodes && homes is [var first, ..] && transport.AddressOf(first) is null) homes = [];
         var endpoints = transport.Endpoints;
         var inTurn = Enumerable.Range(0, endpoints.Length).Select(i => endpoints[(int)((turn + i) % endpoints.Length)]);
         _addresses = [.. homes.Select(transport.AddressOf).OfType<string>().Union(inTurn).OrderBy(unreachable.Contains)];

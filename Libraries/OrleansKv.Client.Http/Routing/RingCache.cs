@@ -28,7 +28,7 @@ internal sealed class RingCache(IKvTransport transport, KvClientOptions options,
         Task? reading;
         lock (_lock)
             reading = ReadIfDue(null);
-        if (_table is not null || reading is null)
+        if (_table is not null || reading is null || transport.LearnsNodes)
             return _table;
         try
         {
@@ -60,7 +60,8 @@ internal sealed class RingCache(IKvTransport transport, KvClientOptions options,
     {
         if (_reading is { IsCompleted: false })
             return _reading;
-        if (_lastRead is { } last && time.GetElapsedTime(last) < (_isStale || _table is null ? LeastGap : options.RingRefresh))
+        var isUrgent = _isStale || (_table is null && !transport.LearnsNodes);
+        if (_lastRead is { } last && time.GetElapsedTime(last) < (isUrgent ? LeastGap : options.RingRefresh))
             return null;
         _lastRead = time.GetTimestamp();
         var wasStale = _isStale;
@@ -77,11 +78,20 @@ internal sealed class RingCache(IKvTransport transport, KvClientOptions options,
                 Take(await transport.GetRingAsync(address, patience.Token), wasStale);
                 return;
             }
+            catch (ObjectDisposedException)
+            {
+                // The client was closed meanwhile.
+                return;
+            }
             catch (Exception exception) when (exception is KvException or OperationCanceledException)
             {
+                // The ring is closed to this client, which does well without it.
+                if (transport.LearnsNodes && exception is KvException { Status: < 500 })
+                    return;
                 if (exception is OperationCanceledException or KvException { IsUnreachable: true })
                     unreachable.Add(address);
-                logger.RingNotRead(exception, address);
+                if (!transport.LearnsNodes)
+                    logger.RingNotRead(exception, address);
             }
         }
     }

@@ -13,6 +13,9 @@ internal interface IKvTransport : IAsyncDisposable
     /// <summary>True when it can reach nodes by their names, so that a ring is worth reading.</summary>
     bool KnowsNodes { get; }
 
+    /// <summary>True when it learns the nodes from answers. The user has not asked for routing, so it must never be in the way.</summary>
+    bool LearnsNodes => false;
+
     /// <summary>Addresses at which any request may be tried: one at least.</summary>
     ImmutableArray<string> Endpoints { get; }
 

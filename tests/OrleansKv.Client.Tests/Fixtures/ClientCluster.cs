@@ -33,7 +33,9 @@ public sealed class ClientCluster : IAsyncLifetime
         _cluster = builder.Build();
         await _cluster.DeployAsync();
         foreach (var member in options.Members)
-            _doors[member.Node] = await FrontDoor.StartAsync(GrainsOf(member.Node));
+            _doors[member.Node] = await FrontDoor.StartAsync(
+                GrainsOf(member.Node),
+                silo: _cluster.Silos.Single(silo => silo.Name == member.Node).ServiceProvider.GetRequiredService<ILocalSiloDetails>());
         await using var client = Client(Way.Orleans);
         await Eventually.TrueAsync(async () => (await client.GetAsync("warm", "up")).IsFound is false, "the cluster answers");
     }

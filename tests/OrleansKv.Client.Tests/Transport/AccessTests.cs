@@ -1,3 +1,4 @@
+using System.Net.Http.Json;
 using OrleansKv.Access;
 using OrleansKv.Client.Fixtures;
 
@@ -21,6 +22,20 @@ public sealed class AccessTests(ClientCluster cluster) : IClassFixture<ClientClu
             await using var reads = cluster.Client(way, options => options with { AccessKey = reader });
             Assert.True((await reads.GetAsync("b", "k")).IsFound);
             Assert.Equal((403, KvCodes.Forbidden), await TryAsync(reads));
+        }
+
+        using var http = new HttpClient { BaseAddress = cluster.Urls["Silo_0"] };
+        Assert.Equal((200, """{"results":[{"status":204}]}"""), await BulkAsync(root, "b", ifAbsent: false));
+        Assert.Equal(403, (await BulkAsync(root, "b", ifAbsent: true)).Status);
+        Assert.Equal(403, (await BulkAsync(root, "other", ifAbsent: false)).Status);
+        Assert.Equal(403, (await BulkAsync(reader, "b", ifAbsent: false)).Status);
+
+        async Task<(int Status, string Body)> BulkAsync(string key, string bucket, bool ifAbsent)
+        {
+            http.DefaultRequestHeaders.Authorization = new("Bearer", key);
+            var puts = new[] { new { key = "k", value = "", ifAbsent } };
+            using var response = await http.PostAsJsonAsync($"/v1/buckets/{bucket}/keys", new { puts });
+            return ((int)response.StatusCode, await response.Content.ReadAsStringAsync());
         }
     }
 

@@ -9,7 +9,7 @@ namespace OrleansKv.Client.Transport;
 
 /// <summary>The client against a real cluster: the same over HTTP and through Orleans.</summary>
 [Collection(ClientClusters.Name)]
-public sealed class TransportTests(ClientCluster cluster) : IClassFixture<ClientCluster>
+public sealed partial class TransportTests(ClientCluster cluster) : IClassFixture<ClientCluster>
 {
     private readonly string _bucket = "b-" + Guid.NewGuid().ToString("N");
 

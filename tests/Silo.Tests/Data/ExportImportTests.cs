@@ -51,6 +51,25 @@ public sealed class ExportImportTests(ExportImportTests.Clusters clusters) : ICl
     }
 
     [Fact]
+    public async Task A_long_file_keeps_the_order_of_a_key_and_the_lines_of_its_errors()
+    {
+        var lines = Enumerable.Range(0, 2_000).Select(static i => $$"""{"key":"k{{i / 2}}","value":"v{{i}}"}""").ToList();
+        lines[1_500] = """{"key":"k750","value":"v","expires":"9000-01-01T00:00:00Z"}""";
+        var first = await ImportLinesAsync(lines, "--keep-going");
+        Assert.Contains("line 1501,", first.Error, StringComparison.Ordinal);
+        Assert.Contains("1,999 written, 1 not imported", first.Error, StringComparison.Ordinal);
+
+        lines[1_500] = "{";
+        var second = await ImportLinesAsync(lines, "--if-absent");
+        Assert.Contains("0 written, 750 the same already, 750 kept as they were, 1 not imported", second.Error, StringComparison.Ordinal);
+        var last = await ImportLinesAsync(lines.Where(static (_, i) => i % 2 == 1), "--keep-going");
+        Assert.Contains("0 written, 1,000 the same already", last.Error, StringComparison.Ordinal);
+
+        Task<CommandRun.Result> ImportLinesAsync(IEnumerable<string> some, string flag) =>
+            RunAsync(clusters.Into, Encoding.UTF8.GetBytes(string.Join('\n', some)), "import", "-", "--bucket", "long", flag);
+    }
+
+    [Fact]
     public async Task A_field_changes_from_any_type_to_any_other()
     {
         object[] values =

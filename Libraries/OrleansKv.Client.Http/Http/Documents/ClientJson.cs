@@ -10,6 +10,7 @@ namespace OrleansKv.Client.Http.Documents;
 [JsonSerializable(typeof(RingDocument))]
 [JsonSerializable(typeof(BucketsDocument))]
 [JsonSerializable(typeof(KeysDocument))]
+[JsonSerializable(typeof(PutResultsDocument))]
 [JsonSerializable(typeof(long))]
 internal sealed partial class ClientJson : JsonSerializerContext;
 
@@ -39,6 +40,31 @@ internal sealed record BucketsDocument([property: JsonRequired] string[] Buckets
 
 /// <summary>A page of a bucket's keys.</summary>
 internal sealed record KeysDocument([property: JsonRequired] string[] Keys, string? Next);
+
+/// <summary>The answer to a bulk write.</summary>
+internal sealed record PutResultsDocument([property: JsonRequired] PutResultDocument[] Results);
+
+/// <summary>The result of one put in it.</summary>
+internal sealed class PutResultDocument
+{
+    public int Status { get; set; }
+
+    public string? Context { get; set; }
+
+    public string? ETag { get; set; }
+
+    public string? Code { get; set; }
+
+    public string? Detail { get; set; }
+
+    public string? Outcome { get; set; }
+
+    public int Needed { get; set; }
+
+    public int Got { get; set; }
+
+    public ReplicaDocument[]? Replicas { get; set; }
+}
 
 /// <summary>The ring.</summary>
 internal sealed record RingDocument([property: JsonRequired] long Version, [property: JsonRequired] int N, [property: JsonRequired] KeyRangeDocument[] Ranges);

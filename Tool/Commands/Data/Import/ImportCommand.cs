@@ -1,3 +1,4 @@
+using OrleansKv.Client.Batches;
 using OrleansKv.Silo.Backup;
 using OrleansKv.Silo.Data.Files;
 using OrleansKv.Silo.Data.Screen;
@@ -52,7 +53,8 @@ internal static class ImportCommand
                 parsed.GetValue(bucket), parsed.GetValue(format), parsed.GetValue(encoding), parsed.GetValue(keyColumn),
                 parsed.GetValue(valueColumn));
             var importer = new KeyImporter(cluster.Client, parsed.GetValue(absent));
-            return await ImportAsync(parsed.GetValue(files)!, how, importer, parsed.GetValue(keepGoing), console, cancellationToken);
+            return await ImportAsync(
+                parsed.GetValue(files)!, how, cluster.Client.Bulk, importer, parsed.GetValue(keepGoing), console, cancellationToken);
         });
     }
 
@@ -68,7 +70,8 @@ internal static class ImportCommand
     private static long LengthOf(string file) => file == StandardInput ? 0 : new FileInfo(file).Length;
 
     private static async Task<int> ImportAsync(
-        string[] files, EntryFile how, KeyImporter keys, bool keepsGoing, DataConsole console, CancellationToken cancellationToken)
+        string[] files, EntryFile how, BulkPuts bulk, KeyImporter keys, bool keepsGoing, DataConsole console,
+        CancellationToken cancellationToken)
     {
         // All are there before the first one is begun.
         foreach (var missing in files.Where(static file => file != StandardInput && !File.Exists(file)))
@@ -76,7 +79,7 @@ internal static class ImportCommand
         var (watch, current, isWhole) = (Stopwatch.StartNew(), "", true);
         var progress = new ProgressLine(console.Error, console.IsErrorTerminal);
         Importer importer = null!;
-        importer = new Importer(keys, (line, problem) => Report(line, problem), keepsGoing);
+        importer = new Importer(bulk, keys, (line, problem) => Report(line, problem), keepsGoing);
         long read = 0, length = files.Sum(LengthOf);
         foreach (var file in files)
         {

@@ -1,22 +1,26 @@
 using System.Threading.Channels;
 using OrleansKv.Client;
+using OrleansKv.Client.Batches;
+using OrleansKv.Coordination;
 using OrleansKv.Silo.Data.Files;
 
 namespace OrleansKv.Silo.Data.Import;
 
 /// <summary>Imports many keys at once. Those of the same key keep their order, so that the last one counts.</summary>
-/// <param name="keys">Imports each of them.</param>
+/// <param name="bulk">Creates the keys that are new.</param>
+/// <param name="keys">Imports each of the others.</param>
 /// <param name="report">Is told of each problem: the line, and what is wrong.</param>
 /// <param name="keepsGoing">Whether a problem leaves the rest alone.</param>
-internal sealed class Importer(KeyImporter keys, Action<long, string> report, bool keepsGoing)
+internal sealed class Importer(BulkPuts bulk, KeyImporter keys, Action<long, string> report, bool keepsGoing)
 {
-    private const int Lanes = 64;
-    private const int LaneLength = 8;
+    private const int Lanes = 4;
+    private const int LaneLength = BulkLimits.MaxPuts;
+    private const int SingleKeysOfLane = 16;
 
     /// <summary>Large values wait for room, so that memory stays bounded whatever the file has.</summary>
-    private const int SmallValue = 64 * 1024;
-    private const int Room = 64;
-    private const int RoomUnit = 1 << 20;
+    private const int SmallValue = 2 * 1024;
+    private const int Room = 4_096;
+    private const int RoomUnit = 16 * 1024;
 
     private readonly SemaphoreSlim _room = new(Room);
 
@@ -32,9 +36,14 @@ internal sealed class Importer(KeyImporter keys, Action<long, string> report, bo
         {
             await foreach (var row in rows.WithCancellation(stop.Token))
             {
-                if (row.Entry is not { } entry) await FailAsync(row.Line, row.Problem!, stop);
+                if (row.Entry is not { } entry)
+                {
+                    Report(row.Line, row.Problem!);
+                    // The lanes still import the lines before it.
+                    if (!keepsGoing) return false;
+                }
                 // The keys that follow depend on the properties.
-                else if (entry.IsProperties) await ImportAsync(row, stop, cancellationToken);
+                else if (entry.IsProperties) await ImportAsync(row, isDoubtful: false, stop, cancellationToken);
                 else
                 {
                     for (var units = UnitsOf(entry); units > 0; units--) await _room.WaitAsync(stop.Token);
@@ -59,12 +68,19 @@ internal sealed class Importer(KeyImporter keys, Action<long, string> report, bo
 
     private async Task WorkAsync(ChannelReader<FileRow> lane, CancellationTokenSource stop, CancellationToken cancellationToken)
     {
-        await foreach (var row in lane.ReadAllAsync(cancellationToken))
+        var rows = new List<FileRow>();
+        for (; await lane.WaitToReadAsync(cancellationToken); rows.Clear())
         {
+            while (rows.Count < LaneLength && lane.TryRead(out var row)) rows.Add(row);
             if (stop.IsCancellationRequested) continue;
             try
             {
-                await ImportAsync(row, stop, cancellationToken);
+                var rest = await CreateAsync(rows, cancellationToken);
+                var limits = new ParallelOptions { MaxDegreeOfParallelism = SingleKeysOfLane, CancellationToken = cancellationToken };
+                await Parallel.ForEachAsync(rest.GroupBy(static each => KeyOf(each.Row)), limits, async (ofKey, token) =>
+                {
+                    foreach (var (row, isDoubtful) in ofKey) await ImportAsync(row, isDoubtful, stop, token);
+                });
             }
             catch
             {
@@ -73,33 +89,51 @@ internal sealed class Importer(KeyImporter keys, Action<long, string> report, bo
                 throw;
             }
 
-            if (UnitsOf(row.Entry!) is > 0 and var units) _room.Release(units);
+            if (rows.Sum(static row => UnitsOf(row.Entry!)) is > 0 and var units) _room.Release(units);
         }
     }
 
-    private async Task ImportAsync(FileRow row, CancellationTokenSource stop, CancellationToken cancellationToken)
+    /// <summary>Creates new keys in bulk. Returns the other rows, and whether each may have been written to some replicas.</summary>
+    private async Task<List<(FileRow Row, bool IsDoubtful)>> CreateAsync(List<FileRow> rows, CancellationToken cancellationToken)
+    {
+        var seen = new HashSet<(string, string)>(rows.Count);
+        // A later row of the same key must wait for the first one.
+        var puts = rows.ConvertAll(row => seen.Add(KeyOf(row)) ? KeyImporter.CreationOf(row.Entry!) : null);
+        List<(FileRow, bool)> rest = [];
+        foreach (var (row, outcome) in rows.Zip(await bulk.TryAsync(puts, isMinimal: true, cancellationToken)))
+        {
+            if (outcome is { Error: null }) Counts.Add(ImportOutcome.Written);
+            else rest.Add((row, outcome is { Error.Code: not KvCodes.PreconditionFailed }));
+        }
+
+        return rest;
+    }
+
+    private async Task ImportAsync(FileRow row, bool isDoubtful, CancellationTokenSource stop, CancellationToken cancellationToken)
     {
         if (stop.IsCancellationRequested) return;
         var entry = row.Entry!;
         try
         {
-            var outcome = await keys.ImportAsync(entry, cancellationToken);
+            var outcome = await keys.ImportAsync(entry, isDoubtful, cancellationToken);
             if (!entry.IsProperties || outcome == ImportOutcome.Configured) Counts.Add(outcome);
         }
         catch (KvException exception)
         {
             var rights = entry.IsProperties ? "'administer' and 'list'" : "'read' and 'write'";
             var hint = exception.Code == KvCodes.Forbidden ? $" The import needs the rights {rights} on {entry.Bucket}." : "";
-            await FailAsync(row.Line, exception.Message + hint, stop);
+            Report(row.Line, exception.Message + hint);
+            if (!keepsGoing) await stop.CancelAsync();
         }
     }
 
-    private async Task FailAsync(long line, string problem, CancellationTokenSource stop)
+    private void Report(long line, string problem)
     {
         Counts.AddProblem();
         report(line, problem);
-        if (!keepsGoing) await stop.CancelAsync();
     }
+
+    private static (string Bucket, string Key) KeyOf(FileRow row) => (row.Entry!.Bucket, row.Entry.Key);
 
     private static int UnitsOf(Entry entry) => entry.Length <= SmallValue ? 0 : (int)Math.Min(Room, (entry.Length / RoomUnit) + 1);
 }

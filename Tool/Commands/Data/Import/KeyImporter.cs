@@ -24,9 +24,18 @@ internal sealed class KeyImporter(IKvClient client, bool keepsExisting)
     /// <summary>Whether the last keys were there already: then it is cheaper to read first. A guess, which may be out of date.</summary>
     private volatile bool _isReadFirst;
 
+    /// <summary>The put that imports a new key, if one put is enough.</summary>
+    public static KvPut? CreationOf(Entry entry) =>
+        entry.Values is [{ ContentType: not DataText.OperationMediaType } value]
+        && !(value.Expires is { } end && end <= DateTimeOffset.UtcNow)
+            ? new(
+                (entry.Bucket, entry.Key), value.Bytes,
+                new KvPutOptions { Condition = KvCondition.Absent, ContentType = value.ContentType, Ttl = TtlOf(value.Expires) })
+            : null;
+
     /// <summary>Imports a key. It returns only once the cluster has acknowledged the write, or has shown that none is needed.</summary>
     /// <exception cref="KvException">The cluster refused it, or did not take it for minutes.</exception>
-    public async Task<ImportOutcome> ImportAsync(Entry entry, CancellationToken cancellationToken)
+    public async Task<ImportOutcome> ImportAsync(Entry entry, bool isDoubtful, CancellationToken cancellationToken)
     {
         if (entry.IsProperties) return await BucketImporter.ImportAsync(client, entry, keepsExisting, cancellationToken);
         if (entry.Key.Contains('\0'))
@@ -40,7 +49,6 @@ internal sealed class KeyImporter(IKvClient client, bool keepsExisting)
             if (entry.Values.IsEmpty) return ImportOutcome.Expired;
         }
 
-        var isDoubtful = false;
         return await Patience.TryAsync(
             () => TryAsync(entry, isDoubtful, cancellationToken),
             // Of several values the first ones may be there.
