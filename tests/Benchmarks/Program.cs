@@ -9,6 +9,7 @@ Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
     ["engine"] = EngineBenchmark.RunAsync,
     ["http"] = args => AloneAsync(args, HttpBenchmark.RunAsync),
     ["https"] = args => AloneAsync(args, HttpsBenchmark.RunAsync),
+    ["bulk"] = args => AloneAsync(args, BulkBenchmark.RunAsync),
     ["cache"] = args => AloneAsync(args, CacheBenchmark.RunAsync),
     ["peers"] = args => AloneAsync(args, PeersBenchmark.RunAsync),
     ["start"] = args => AloneAsync(args, StartBenchmark.RunAsync),

@@ -58,6 +58,9 @@ internal sealed class Operation
     /// <summary>Requests sent for it: the first, retries, and copies that the network made.</summary>
     public int Attempts { get; set; }
 
+    /// <summary>Whether it is a put of a bulk write.</summary>
+    public bool IsBulk { get; set; }
+
     /// <summary>Requests for it that were acknowledged, also after the client had stopped waiting.</summary>
     public int Acknowledged { get; set; }
 

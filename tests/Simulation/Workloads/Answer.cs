@@ -11,6 +11,9 @@ namespace OrleansKv.Simulation.Workloads;
 /// <param name="Unexpected">An exception that the product does not document, or null.</param>
 internal sealed record Answer(RequestError? Error, ImmutableArray<VersionedValue> Siblings, string? Context, string? ETag, string? Unexpected)
 {
+    /// <summary>The answers to the puts of a bulk write.</summary>
+    public Answer[]? Parts { get; init; }
+
     /// <summary>The node failed while it coordinated, as one that stops does; the front door makes it an error of the server.</summary>
     public static Answer OfNode(Exception exception) => new(new RequestError(KvErrorCode.QuorumNotMet, exception.Message), [], null, null, null);
 

@@ -10,7 +10,7 @@ namespace OrleansKv.Simulation.Workloads;
 /// A client outside of the cluster: it sends requests to any node over the network, waits only so long, tries again, and
 /// remembers the contexts and entity tags that it was given.
 /// </summary>
-internal sealed class SimulatedClient
+internal sealed partial class SimulatedClient
 {
     private const int RememberedAnswers = 8;
 
@@ -139,6 +139,14 @@ internal sealed class SimulatedClient
     private async Task<Operation> RunAsync(
         OperationKind kind, ObjectKey key, int? needed, ContextUse use, Knowledge? known, Func<ICoordinatorGrain, Operation, TimeSpan?, Task<Answer>> ask, int? bytes = null, Dot? sibling = null)
     {
+        var operation = Begin(kind, key, needed, use, known, bytes, sibling);
+        await TryAsync(operation, ask);
+        return End(operation);
+    }
+
+    private Operation Begin(
+        OperationKind kind, ObjectKey key, int? needed, ContextUse use, Knowledge? known, int? bytes, Dot? sibling, bool? isSloppy = null)
+    {
         Started++;
         var bucket = _world.Plan.Buckets[key.Bucket];
         var operation = _world.History.Add(id => new Operation
@@ -152,13 +160,17 @@ internal sealed class SimulatedClient
             Value = kind == OperationKind.Put ? OperationValue.Create(id, bytes ?? Random.Next(_world.Plan.MaxValueBytes), Random) : [],
             Ttl = kind == OperationKind.Put ? NextTtl() : null,
             ContextUse = use,
-            IsSloppy = Random.Chance(Traits.SloppyShare) && bucket.Consistency != Consistency.Strong,
+            IsSloppy = (isSloppy ?? Random.Chance(Traits.SloppyShare)) && bucket.Consistency != Consistency.Strong,
             Sibling = sibling,
             Context = use == ContextUse.Foreign ? CausalContext.Empty : known?.Seen ?? CausalContext.Empty,
             Started = _world.Now,
         });
         _world.Trace.Add(_world.Now, "begin", Name, key.Key, operation.Id);
-        await TryAsync(operation, ask);
+        return operation;
+    }
+
+    private Operation End(Operation operation)
+    {
         operation.Ended = _world.Now;
         _world.Trace.Add(_world.Now, "end", Name, operation.Outcome.ToString(), operation.Id);
         return operation;

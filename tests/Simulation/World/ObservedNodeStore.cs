@@ -82,7 +82,8 @@ internal sealed class ObservedNodeStore : INodeStore
         public async ValueTask<uint> WriteAsync(ObjectKey key, VersionSet set)
         {
             foreach (var sibling in set.Siblings)
-                if (_new.Remove(sibling.Dot)) world.History.Add(new MintedVersion(world.Now, node, key, sibling, OperationOf()));
+                if (_new.Remove(sibling.Dot))
+                    world.History.Add(new MintedVersion(world.Now, node, key, sibling, OperationOf() ?? BulkPutOf(sibling.Content)));
             var stored = new StoredSet(world.Now, node, life, key, set);
             world.History.Add(stored);
             // A cell's name has characters that no line should have.
@@ -102,6 +103,8 @@ internal sealed class ObservedNodeStore : INodeStore
         }
 
         public ValueTask<IReadOnlyList<StoredKey>> ListAsync() => range.ListAsync();
+
+        private Operation? BulkPutOf(ValueContent content) => world.History.WriterOf(content) is { IsBulk: true } put ? put : null;
 
         private Operation? OperationOf() => RequestContext.Get(OperationEntry) is int id ? world.History.Operations[id] : null;
     }
