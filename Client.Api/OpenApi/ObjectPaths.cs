@@ -160,9 +160,12 @@ internal static class ObjectPaths
 
     private static OpenApiParameter[] WriteParameters() =>
     [
-        OperationBuilder.InQuery("w", DocumentSchemas.Quorum("Replicas to wait for; the bucket's when left out.")), Timeout(), Sloppy(),
+        .. WriteQuery(),
         OperationBuilder.InHeader(
             HeaderNames.IdempotencyKey,
             "1 to 64 characters. A repeat with the same one counts once. For operations, and for all writes to a linearizable bucket."),
     ];
+
+    public static OpenApiParameter[] WriteQuery() =>
+        [OperationBuilder.InQuery("w", DocumentSchemas.Quorum("Replicas to wait for; the bucket's when left out.")), Timeout(), Sloppy()];
 }
