@@ -7,6 +7,7 @@ public sealed class RuntimeSettingsTests
 {
     [Theory]
     [InlineData("kv", "System.Threading.ThreadPool.HillClimbing.Disable", "true")]
+    [InlineData("kv", "System.Threading.ThreadPool.UnfairSemaphoreSpinLimit", "8")]
     [InlineData("kv", "System.GC.DGen0GrowthPercent", "400")]
     [InlineData("kv", "System.Runtime.TieredCompilation.CallCountThreshold", "1024")]
     [InlineData("OrleansKv.Silo", "System.Threading.ThreadPool.HillClimbing.Disable", "true")]

@@ -21,6 +21,8 @@ internal static class SeedClustering
             (membership.LivenessEnabled, membership.UseLivenessGossip, membership.NumProbedSilos) = (false, false, 0);
             membership.IAmAliveTablePublishTimeout = TimeSpan.FromHours(1);
         });
+        // No grain is placed by load. Each silo would send its statistics to every other one each second.
+        silo.Configure<DeploymentLoadPublisherOptions>(static load => load.DeploymentLoadPublisherRefreshTime = TimeSpan.FromHours(1));
         silo.Configure<SiloConnectionOptions>(static connections =>
         {
             connections.ConfigureSiloInboundConnection(static builder => Answer(builder, isSiloPort: true));

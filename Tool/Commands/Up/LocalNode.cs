@@ -41,6 +41,7 @@ internal sealed class LocalNode : IRunningNode
             SeedClustering.AddTo(silo, _ => seeds, reason => _ending.TrySetResult(new NodeEnding(reason, ComesBack: false)));
             silo.AddOrleansKv(options with { Joining = node.Joining });
             store.Use(silo, _directory);
+            CoalescedTimers.AddTo(silo);
         });
         _host = builder.Build();
         Grains = _host.Services.GetRequiredService<IGrainFactory>();
