@@ -114,7 +114,12 @@ public readonly record struct KeyDigest(
 public sealed record FetchReply(
     [property: Id(0)] ExchangeStatus Status,
     [property: Id(1)] int Handled,
-    [property: Id(2)] ImmutableArray<KeyVersions> Versions);
+    [property: Id(2)] ImmutableArray<KeyVersions> Versions)
+{
+    /// <summary>True if the node that answers has no clients now.</summary>
+    [Id(3)]
+    internal bool IsIdle { get; init; }
+}
 
 /// <summary>What a replica holds of a key.</summary>
 /// <param name="Key">The key.</param>

@@ -107,6 +107,9 @@ internal enum ConsensusStatus
 
     /// <summary>The operation's deadline had passed by the proposer's clock.</summary>
     Late,
+
+    /// <summary>The operation would create its key, and the proposer is near its memory limit.</summary>
+    MemoryFull,
 }
 
 /// <summary>The reply to a step. The ballot is the promise after a conflict, and that of the record after a query.</summary>

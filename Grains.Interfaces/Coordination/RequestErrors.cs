@@ -51,7 +51,7 @@ public enum KvErrorCode
     /// <summary>The request's deadline passed; <c>deadline-exceeded</c>.</summary>
     DeadlineExceeded,
 
-    /// <summary>A write failed because too many of the key's home replicas have no disk space left; <c>store-full</c>.</summary>
+    /// <summary>A write failed because replicas have no disk space left, or no memory for a new key; <c>store-full</c>.</summary>
     StoreFull,
 
     /// <summary>The node has too much to do, or too many of the key's replicas have: try again later; <c>overloaded</c>.</summary>

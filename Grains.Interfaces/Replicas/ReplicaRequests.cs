@@ -192,6 +192,9 @@ public enum WriteStatus
     /// The bucket is linearizable, or may be about to become so, and this write would bypass ballots. Nothing was written.
     /// </summary>
     NeedsConsensus,
+
+    /// <summary>The replica does not hold the key, and its node is near its memory limit. Nothing was written.</summary>
+    MemoryFull,
 }
 
 /// <summary>

@@ -7,6 +7,7 @@ using OrleansKv.Handoff;
 using OrleansKv.Pacing;
 using OrleansKv.Pinning;
 using OrleansKv.Reminders;
+using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
@@ -38,6 +39,8 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
 
     private readonly Peers _peers = services.GetRequiredService<Peers>();
     private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
+    private readonly ForegroundLatency _foreground = services.GetRequiredService<ForegroundLatency>();
+    private readonly NodeMemory _memory = services.GetRequiredService<NodeMemory>();
     private readonly ILogger _logger = services.GetRequiredService<ILogger<AntiEntropyGrain>>();
     private readonly Dictionary<string, (TimeSpan Since, TimeSpan Until, bool IsTold)> _failing = new(StringComparer.Ordinal);
     private BackgroundPace _pace = null!;
@@ -70,7 +73,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
 
     private TimeSpan Now => _peers.Time.GetElapsedTime(0);
 
-    private TimeSpan Oldest => _schedule.Pairs.Select(pair => Now - (pair.LastSuccess ?? _started)).DefaultIfEmpty().Max();
+    private TimeSpan Oldest => (Now - _schedule.Pairs.Min(pair => (TimeSpan?)(pair.LastSuccess ?? _started))) ?? TimeSpan.Zero;
 
     private IEnumerable<int> HomeRanges => _schedule.Pairs.Select(static pair => pair.Range).Distinct();
 
@@ -87,9 +90,8 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         // Not always the same ranges first, where a node is often started anew; and none while it is busy with its start.
         (_verified, _verifyAt) = (random.Next(ring.Snapshot.KeyRanges), _started + (options.VerifyInterval / ring.Snapshot.KeyRanges));
         var (handoff, hints) = (services.GetRequiredService<HandoffOptions>(), services.GetRequiredService<HintTable>());
-        var foreground = services.GetRequiredService<ForegroundLatency>();
-        _pace = new BackgroundPace(options.BytesPerSecond, options.MaxSlowdown, foreground, _peers.Time);
-        var pace = new BackgroundPace(handoff.BytesPerSecond, handoff.MaxSlowdown, foreground, _peers.Time);
+        _pace = new BackgroundPace(options.BytesPerSecond, options.MaxSlowdown, _foreground, _peers.Time);
+        var pace = new BackgroundPace(handoff.BytesPerSecond, handoff.MaxSlowdown, _foreground, _peers.Time);
         _handOver = new HandOver(
             store, ring, hints, handoff, options, _peers, ConflictOfAsync,
             bytes => pace.SpendAsync(bytes, CancellationToken.None), _logger);
@@ -101,7 +103,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         _widest = Math.Max(_buckets.Defaults.N, _buckets.Reserved.N);
         Follow();
         var tick = options.Interval / 4 is var quarter && quarter < LongestTick ? quarter : LongestTick;
-        _hintSender = new HintSender(hints, handoff, _peers, ConflictOfAsync, foreground, _logger);
+        _hintSender = new HintSender(hints, handoff, _peers, ConflictOfAsync, _foreground, _logger);
         _meeting = this.RegisterGrainTimer(
             MeetOthersAsync, new GrainTimerCreationOptions(MeetInterval, MeetInterval) { Interleave = true });
         // Not the silo's reminder service, which may be an application's and depend on other silos.
@@ -197,6 +199,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
     /// <summary>Begins the exchanges that are due. Each that ends begins the next, until none is due.</summary>
     private async Task RoundAsync()
     {
+        _memory.Check();
         FollowNow();
         AntiEntropyMetrics.OldestExchange.Record(Oldest.TotalSeconds, KvMetrics.Of(Node));
         AntiEntropyMetrics.RangesOutOfDate.Record(OutOfDate.Select(static pair => pair.Range).Distinct().Count(), KvMetrics.Of(Node));
@@ -248,8 +251,11 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         try
         {
             var scope = new ExchangeScope(pair.Version, pair.SharedBy);
-            var (own, peer) = (Replica(pair.Range, Node), Replica(pair.Range, pair.Peer));
-            await new RangeExchange(scope, own, peer, ConflictOfAsync, SpendAsync, options, _peers.Time, result).RunAsync();
+            var (own, peer) = pair.Replicas ??= (Replica(pair.Range, Node), Replica(pair.Range, pair.Peer));
+            await new RangeExchange(scope, own, peer, ConflictOfAsync, SpendAsync, options, _peers.Time, result)
+            {
+                Foreground = _foreground,
+            }.RunAsync();
             _exchanges++;
             (pair.LastBegun, pair.LastVersion) = (begun, scope.RingVersion);
             _schedule.Ended(pair, result, null, Now);

@@ -9,6 +9,7 @@ using OrleansKv.Coordination.Batches;
 using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
 using OrleansKv.Listing;
+using OrleansKv.Pacing;
 using OrleansKv.Pinning;
 using OrleansKv.Reaping;
 using OrleansKv.Ring;
@@ -44,16 +45,16 @@ public sealed class KeyRangeGrain(
             throw new InvalidOperationException($"The ring has {ring.Snapshot.KeyRanges} key ranges; there is no range {id.Range}.");
         var (range, buckets) = (await store.OpenRangeAsync(id.Range, cancellationToken), Get<BucketLookup>());
         Indexes = new ReplicaIndexes(range, time);
-        var node = new ReplicaNode(store, failure, completeness, ring, clock, time, options, buckets.StateOf);
+        var node = new ReplicaNode(store, failure, completeness, ring, clock, time, options, buckets.StateOf, Get<NodeMemory>());
         var merging = new ReplicaMerging(Indexes.GetOrderAsync, Get<ValueMerges>(), Get<DataTypeOptions>(), logger);
         var (acceptor, links) = (new Acceptor(node, Indexes.FindOrderAsync), Get<NodeLinks>());
         acceptor.Replica = _replica = new Replica(id, range, node, merging, buckets.HasType, observers: [Indexes, hints, acceptor], logger);
         _batches = new BatchReceiver(replicas, Get<Peers>());
         _check = new(_replica, Indexes, ring, buckets, Get<QuorumReader>(), Get<AntiEntropyOptions>().CallTimeout, time, logger);
-        _exchange = new ReplicaExchange(_replica, Indexes, _check, acceptor);
+        _exchange = new ReplicaExchange(_replica, Indexes, _check, acceptor, Get<ForegroundLatency>());
         _handOver = new ReplicaHandOver(_replica, Indexes, _check, hints, ring);
         _reaping = new ReplicaReaping(_replica, Indexes, _check, new(acceptor, buckets, Get<Registers>(), Get<Peers>()), logger);
-        _listing = new ReplicaListing(id, _replica.Reads, Indexes, completeness, logger);
+        _listing = new ReplicaListing(id, _replica.Reads, Indexes, completeness, node.Memory, logger);
         replicas.Add(id.Range, _replica);
         links.Add(id.Range, new RangeConsensus(acceptor, Indexes.FindOrderAsync, Get<Peers>(), links, Get<AnswerPages>()));
 

@@ -97,6 +97,9 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<StoreFailure>();
         services.AddSingleton(static provider =>
             HandoffMetrics.HintTables.Add(NodeOf(provider), ActivatorUtilities.CreateInstance<HintTable>(provider)));
+        services.TryAddSingleton<IHeap, ProcessHeap>();
+        services.AddSingleton(static provider =>
+            ReplicaMetrics.Memories.Add(NodeOf(provider), ActivatorUtilities.CreateInstance<NodeMemory>(provider)));
         services.AddSingleton<OwnReplicas>();
         services.AddSingleton<RangeCompleteness>();
         services.AddSingleton(new CurrentRing(new RingSnapshot(1, new HashRing(options.Members, options.Ring))));

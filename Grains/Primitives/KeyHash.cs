@@ -9,12 +9,14 @@ public static class KeyHash
     private const ulong FnvPrime = 1_099_511_628_211;
 
     /// <summary>The 64-bit hash of a bucket and a key: FNV-1a over their UTF-16 code units with a NUL between, which no bucket contains, then mixed.</summary>
-    public static ulong Of(ObjectKey key)
+    public static ulong Of(ObjectKey key) => Of(key.Bucket, key.Key);
+
+    internal static ulong Of(string bucket, ReadOnlySpan<char> key)
     {
         var hash = FnvOffset;
-        foreach (var unit in key.Bucket) hash = (hash ^ unit) * FnvPrime;
+        foreach (var unit in bucket) hash = (hash ^ unit) * FnvPrime;
         hash *= FnvPrime;
-        foreach (var unit in key.Key) hash = (hash ^ unit) * FnvPrime;
+        foreach (var unit in key) hash = (hash ^ unit) * FnvPrime;
         return Mix(hash);
     }
 

@@ -15,7 +15,7 @@ namespace OrleansKv.Replicas;
 /// <summary>What all replicas of a node share.</summary>
 internal sealed record ReplicaNode(
     INodeStore Store, StoreFailure Failure, RangeCompleteness Completeness, CurrentRing Ring, HybridLogicalClock Clock, TimeProvider Time,
-    VersioningOptions Options, Func<string, BucketState> StateOf);
+    VersioningOptions Options, Func<string, BucketState> StateOf, NodeMemory Memory);
 
 /// <summary>Whether a bucket takes writes that are not decided by consensus.</summary>
 internal enum BucketState
@@ -83,6 +83,8 @@ internal sealed class Replica(
             if (command.Precondition is { } precondition && !PreconditionCheck.Holds(precondition, current, node.Time.GetUtcNow()))
                 return Refused(WriteStatus.PreconditionFailed);
             if (Mint(command, current, around, out var dot, out var next) is { } reason) return Refused(reason);
+            if (flight.IsNewKey && !node.Memory.Admits(command.Key, !current.IsNothing || !NodeMemory.AddsValue(command.Key, next)))
+                return Refused(WriteStatus.MemoryFull);
             minted = new WriteReply(WriteStatus.Stored, next, dot);
             var storing = CommitAsync(command.Key, flight, next, command.StandIn);
             if (!storing.IsCompleted && MayTellOf(next, command.Conflict)) early?.SetResult(minted);
@@ -128,6 +130,8 @@ internal sealed class Replica(
         try
         {
             var current = flight.Newest ?? await LoadAsync(command.Key, flight);
+            if (flight.IsNewKey && !node.Memory.Admits(command.Key, !command.IsNewWrite || !NodeMemory.AddsValue(command.Key, command.Set)))
+                return WriteStatus.MemoryFull;
             var next = VersionSets.Sync(current, command.Set, command.Conflict);
             // What is damaged counts as missing: the merge brings it back.
             if (CarriesDamage(next, command.Set))
@@ -163,6 +167,7 @@ internal sealed class Replica(
         try
         {
             var held = flight.Newest ?? await LoadAsync(key, flight);
+            if (flight.IsNewKey && !node.Memory.Admits(key, mayUseReserve: true)) return WriteStatus.MemoryFull;
             var highest = RegisterRecords.BallotOf(held) >= RegisterRecords.BallotOf(record) ? held : record;
             await CommitAsync(key, flight, highest, standIn: null);
             return WriteStatus.Stored;

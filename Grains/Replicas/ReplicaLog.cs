@@ -18,6 +18,14 @@ internal static partial class ReplicaLog
     [LoggerMessage(1103, LogLevel.Error, "Replica {Replica}: the store did not take a write")]
     public static partial void NotStored(this ILogger logger, KeyRangeId replica, Exception exception);
 
+    [LoggerMessage(
+        1110, LogLevel.Warning,
+        "This node uses {UsedMiB} of {LimitMiB} MiB of memory and refuses new keys. Add memory or nodes, or delete keys")]
+    public static partial void MemoryFull(this ILogger logger, long usedMiB, long limitMiB);
+
+    [LoggerMessage(1111, LogLevel.Information, "This node uses {UsedMiB} of {LimitMiB} MiB of memory and takes new keys again")]
+    public static partial void MemoryFreed(this ILogger logger, long usedMiB, long limitMiB);
+
     [LoggerMessage(1602, LogLevel.Error, "Replica {Replica}: its tree did not say of {Keys} keys what the store has; it was made anew")]
     public static partial void TreeRebuilt(this ILogger logger, KeyRangeId replica, int keys);
 

@@ -7,4 +7,16 @@ internal static class ReplicaMetrics
     public static readonly KnownCounter FailedMerges = new(
         KvMetrics.Meter, "kv.merges.failed", "{merge}",
         "Values that the application's own merge has thrown over, and that were kept as siblings.");
+
+    public static readonly NodeSources<NodeMemory> Memories = new();
+
+    static ReplicaMetrics()
+    {
+        Show("kv.memory.used", "By", "The process's heap after the last full garbage collection.", static memory => memory.UsedBytes);
+        Show("kv.memory.limit", "By", "The used memory at which the node refuses new keys.", static memory => memory.LimitBytes);
+        Show("kv.memory.full", "{level}", "1: new keys from clients are refused. 2: from repair too.", static memory => (int)memory.Level);
+    }
+
+    private static void Show(string name, string unit, string description, Func<NodeMemory, long> figure) =>
+        KvMetrics.Meter.CreateObservableGauge(name, () => Memories.Measure(figure), unit, description);
 }

@@ -18,6 +18,9 @@ internal sealed class WriteInFlight
 
     public int Users;
 
+    /// <summary>True when the key was loaded, and the replica holds no record of it.</summary>
+    public bool IsNewKey => Newest is { IsNothing: true } && !ReferenceEquals(Newest, DamagedRecord);
+
     public VersionSet SetLoaded(VersionSet stored)
     {
         if (!ReferenceEquals(stored, DamagedRecord)) Loaded = stored;

@@ -92,6 +92,13 @@ public interface IRangeStore
     ValueTask<IReadOnlyList<StoredKey>> ListAsync();
 }
 
+/// <summary>Finds the keys of a range by their hashes. A store with its keys in memory offers it, so that nobody copies them.</summary>
+internal interface IKeyNames
+{
+    /// <summary>The key with a <see cref="AntiEntropy.KeyHash"/>, or null. It may be removed or damaged.</summary>
+    ObjectKey? NameOf(ulong hash);
+}
+
 /// <summary>A key that a range holds.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="Digest">The digest of its version set: equal sets of a key have equal ones on every node.</param>

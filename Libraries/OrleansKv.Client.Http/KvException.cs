@@ -114,6 +114,6 @@ public static class KvCodes
     /// <summary>504: the request's deadline, or the client's time for it, passed.</summary>
     public const string DeadlineExceeded = "deadline-exceeded";
 
-    /// <summary>507: too many replicas have no disk space left.</summary>
+    /// <summary>507: too many replicas have no disk space left, or no memory for a new key.</summary>
     public const string StoreFull = "store-full";
 }

@@ -12,6 +12,7 @@ tests:
       - { series: 'kv_request_failures_total{cluster="c", kv_outcome="too_many_siblings"}', values: "0+0x19 1+0x40" }
       - { series: 'kv_requests_refused_total{cluster="c", kv_limit="bytes"}', values: "0+0x19 1+0x40" }
       - { series: 'kv_hints_total{cluster="c", kv_outcome="dropped"}', values: "0+0x19 1+0x40" }
+      - { series: 'kv_memory_full{cluster="c", kv_node="node-1"}', values: "0+0x19 1+0x40" }
       - { series: 'kv_antientropy_rebuilt_total{cluster="c"}', values: "0+0x19 1+0x40" }
       - { series: 'kv_store_damaged_total{cluster="c", kv_node="node-1"}', values: "0+0x19 1+0x40" }
     alert_rule_test:
@@ -19,7 +20,13 @@ tests:
         eval_time: 6m
         exp_alerts:
           - exp_labels: { cluster: c, severity: page }
-            exp_annotations: { summary: "Writes to c fail because nodes have no disk space left." }
+            exp_annotations: { summary: "Writes to c fail because nodes have no disk space or memory left." }
+      - { alertname: KvMemoryFull, eval_time: 4m, exp_alerts: [] }
+      - alertname: KvMemoryFull
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { cluster: c, kv_node: node-1, severity: page }
+            exp_annotations: { summary: "node-1 of c is near its memory limit and refuses new keys." }
       - alertname: KvTooManySiblings
         eval_time: 6m
         exp_alerts:

@@ -130,7 +130,12 @@ groups:
         expr: sum by (cluster) (increase(kv_request_failures_total{kv_outcome="store_full"}[5m])) > 0
         labels: { severity: page }
         annotations:
-          summary: "Writes to {{ $labels.cluster }} fail because nodes have no disk space left."
+          summary: "Writes to {{ $labels.cluster }} fail because nodes have no disk space or memory left."
+      - alert: KvMemoryFull
+        expr: max by (cluster, kv_node) (kv_memory_full) > 0
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.kv_node }} of {{ $labels.cluster }} is near its memory limit and refuses new keys."
       - alert: KvCompactionBehind
         # A store of a few segments is always compacted late.
         expr: kv_store_live_bytes / kv_store_data_bytes < 0.4 and kv_store_data_bytes > 1073741824

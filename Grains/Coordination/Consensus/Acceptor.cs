@@ -20,6 +20,8 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
     /// <summary>Set once. The replica is made after its observers.</summary>
     public Replica Replica { get; set; } = null!;
 
+    public NodeMemory Memory => node.Memory;
+
     public long FloorOf(string bucket) => MarksOf(bucket).Floor.Ballot;
 
     /// <summary>Completes when the votes that have begun are stored, or have failed.</summary>
@@ -72,7 +74,7 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
     private static ConsensusReply ReplyOf(WriteStatus status) => status switch
     {
         WriteStatus.Stored => ConsensusReply.Ok,
-        WriteStatus.StoreFull => new(ConsensusStatus.StoreFull),
+        WriteStatus.StoreFull or WriteStatus.MemoryFull => new(ConsensusStatus.StoreFull),
         _ => new(ConsensusStatus.StoreFailed),
     };
 

@@ -116,6 +116,8 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
         if (!term.ReachesQuorum()) return ConsensusStatus.Down;
         var found = await term.FindAsync(key, accepted => OnlyReads(batch, accepted));
         if (found.Status != ConsensusStatus.Ok) return found.Status;
+        if (found.Accepted is null && !range.Acceptor.Memory.Admits(key, mayUseReserve: false) && RefuseCreators(batch))
+            return ConsensusStatus.Ok;
         var register = new Register(found.Accepted, range.Acceptor.FloorOf(key.Bucket));
         Dictionary<ulong, PastAnswer>? paged = null;
         if (pages.AreNeeded(register.Notes) && batch.Exists(static waiting => waiting.Operation.Id != 0))
@@ -146,6 +148,15 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
         // The identity function finishes or fences a half-accepted write, before a read or a failed condition is answered.
         if (register.Changes > 0 || !found.IsStable) return await term.AcceptAsync(key, register.Propose(ballot));
         return found.IsConfirmed ? ConsensusStatus.Ok : await term.ConfirmAsync();
+    }
+
+    /// <summary>Before anything is proposed, so that clients hear "not done". True if no other operation is left.</summary>
+    private static bool RefuseCreators(List<Waiting> batch)
+    {
+        foreach (var waiting in batch)
+            if (waiting.Operation is { Action: RegisterAction.Put or RegisterAction.Increment, Condition: null or { MustBeAbsent: true } })
+                waiting.Refusal = ConsensusStatus.MemoryFull;
+        return batch.TrueForAll(static waiting => waiting.Refusal is not null);
     }
 
     /// <summary>A trial on a copy of the state.</summary>

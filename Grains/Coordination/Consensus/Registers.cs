@@ -54,6 +54,9 @@ internal sealed class Registers(Peers peers, NodeLinks links)
                             ErrorOf(reply.Answer!.Kind), reply.Answer, DateTimeOffset.FromUnixTimeMilliseconds(reply.Now));
                     Note(node, reply);
                     if (reply.Status == ConsensusStatus.Silent && !IsRepeatable) return new(Failure($"Node {node} did not answer."));
+                    // Another proposer would compete with this one for the keys that exist.
+                    if (reply.Status == ConsensusStatus.MemoryFull)
+                        return new(Failure($"Node {node} has no memory left for new keys.") with { Code = KvErrorCode.StoreFull });
                     hasHope |= reply.Status is not (ConsensusStatus.Down or ConsensusStatus.StoreFull);
                     if (await StaysWithAsync(node, reply.Status)) break;
                 }
@@ -123,7 +126,8 @@ internal sealed class Registers(Peers peers, NodeLinks links)
             ConsensusStatus.Conflict => new(node, ReplicaStatus.Refused, "It lost its term to another proposer."),
             ConsensusStatus.StaleRing => new(node, ReplicaStatus.Refused, "The replicas have different versions of the ring."),
             ConsensusStatus.NoVote => new(node, ReplicaStatus.Refused, "It needs a replica that has no vote until it is rebuilt."),
-            ConsensusStatus.StoreFull => new(node, ReplicaStatus.Refused, "It needs a replica that has no disk space left."),
+            ConsensusStatus.StoreFull => new(node, ReplicaStatus.Refused, "It needs a replica that has no disk space or memory left."),
+            ConsensusStatus.MemoryFull => new(node, ReplicaStatus.Refused, "The node is near its memory limit and refuses new keys."),
             ConsensusStatus.StoreFailed => new(node, ReplicaStatus.Failed, "It needs a replica whose store is overloaded or has failed."),
             _ => new(node, ReplicaStatus.Refused, "It reaches no majority."),
         };

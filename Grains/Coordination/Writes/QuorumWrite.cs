@@ -40,6 +40,7 @@ internal sealed class QuorumWrite
     private LateMints? _late;
     private long _bytes;
     private int _full;
+    private bool _lacksMemory;
     private int _overloaded;
 
     public QuorumWrite(QuorumWriter writer, DataTarget target, WriteIntent intent, WritePolicy policy)
@@ -302,8 +303,10 @@ internal sealed class QuorumWrite
     /// <summary>Disks without space are the reason where the quorum could be met with space on them, and so is too much load.</summary>
     private WriteOutcome Missed(string detail)
     {
+        if (_lacksMemory && _minted is null && !_mayBeMinted) detail = "Too few replicas can take the write; nothing was written.";
+        var lacking = _lacksMemory ? "memory left for new keys" : "disk space left";
         if (_full > 0 && _quorum.IsWithinReach(_full))
-            return new(_quorum.Failure($"{detail} Others have no disk space left.", KvErrorCode.StoreFull));
+            return new(_quorum.Failure($"{detail} Others have no {lacking}.", KvErrorCode.StoreFull));
         return new(_overloaded > 0 && _quorum.IsWithinReach(_overloaded)
             ? _quorum.Failure($"{detail} Others have too much to do.", KvErrorCode.Overloaded)
             : _quorum.Failure(detail));
@@ -314,7 +317,8 @@ internal sealed class QuorumWrite
         if (status != WriteStatus.StaleRing && _quorum.IsOpen(replica)) AskInstead(replica);
         if (status == WriteStatus.StaleRing)
             (_refusals ??= new RingRefusals(_peers, _range, _ringVersion, _target.Deadline)).Add(_quorum.NodeOf(replica));
-        if (_quorum.IsOpen(replica) && _quorum.Counts(replica) && status == WriteStatus.StoreFull) _full++;
+        if (_quorum.IsOpen(replica) && _quorum.Counts(replica) && status is WriteStatus.StoreFull or WriteStatus.MemoryFull) _full++;
+        _lacksMemory |= status == WriteStatus.MemoryFull;
         if (_quorum.IsOpen(replica) && _quorum.Counts(replica) && status == WriteStatus.StoreOverloaded) _overloaded++;
         _quorum.Close(replica, status == WriteStatus.StoreFailed ? ReplicaStatus.Failed : ReplicaStatus.Refused, Describe(status));
     }
@@ -322,6 +326,7 @@ internal sealed class QuorumWrite
     private static string Describe(WriteStatus status) => status switch
     {
         WriteStatus.StoreFull => "The node's disk has no space left.",
+        WriteStatus.MemoryFull => "The node is near its memory limit and refuses new keys.",
         WriteStatus.StoreOverloaded => "Too much waits for the node's disk.",
         WriteStatus.StoreFailed => "The node's store has failed, or cannot be reached.",
         WriteStatus.BucketHasType => "The bucket has got a type, as far as the node knows: its values are changed by operations.",

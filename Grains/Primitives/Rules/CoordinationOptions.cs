@@ -57,6 +57,9 @@ public sealed record CoordinationOptions
     /// <summary>The share of reads that may be hedged. 0 to 1; default 0.05.</summary>
     public double MaxHedgedShare { get; init; } = 0.05;
 
+    /// <summary>The share of memory in use at which a node refuses new keys; 1 is no limit. 0.01 to 1; default 0.65.</summary>
+    public double MaxMemoryShare { get; init; } = 0.65;
+
     /// <summary>
     /// How long a home replica may lack the writes that a fallback took for it. Meanwhile sloppy reads also wait for other replicas that
     /// may still answer. 0 to 10 min; default 10 s.
@@ -102,6 +105,7 @@ public sealed record CoordinationOptions
         OptionRange.Check(MaxConcurrentReadRepairs, 1, 100_000);
         OptionRange.Check(HedgeAfterAtLeast, TimeSpan.FromMicroseconds(100), TimeSpan.FromSeconds(10));
         OptionRange.Check(MaxHedgedShare, 0, 1);
+        OptionRange.Check(MaxMemoryShare, 0.01, 1);
         OptionRange.Check(CatchUpTime, TimeSpan.Zero, TimeSpan.FromMinutes(10));
         OptionRange.Check(LatencyWindow, 8, 65_536);
         OptionRange.Check(DigestReadFromBytes, 0, int.MaxValue);

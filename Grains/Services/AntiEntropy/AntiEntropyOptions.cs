@@ -23,7 +23,7 @@ public sealed record AntiEntropyOptions
     /// <summary>Data in one message. A larger key travels alone. 1 KiB to 64 MiB; default 1 MiB.</summary>
     public int MaxBatchBytes { get; init; } = 1024 * 1024;
 
-    /// <summary>Keys repaired by one message. Client requests wait behind it. 1 to 10,000; default 32.</summary>
+    /// <summary>Keys repaired by one message while there are clients, who wait behind it. 1 to 10,000; default 32.</summary>
     public int MaxBatchKeys { get; init; } = 32;
 
     /// <summary>Key digests in one message. The keys of a leaf stay together. 1 to 1,000,000; default 8,192.</summary>

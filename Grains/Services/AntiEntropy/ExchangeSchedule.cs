@@ -18,6 +18,7 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
     private const int UsualReplicas = 3;
 
     private RingSnapshot? _ring;
+    private string[] _peers = [];
     private int _widest;
 
     /// <summary>Every pair, by range and peer.</summary>
@@ -55,6 +56,7 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
             }
         }
 
+        _peers = [.. _pairs.Select(static pair => pair.Peer).Distinct()];
         // What the round waited for and is not the node's any more.
         foreach (var pair in old.Values) Settle(pair, 0, 0, succeeded: false);
     }
@@ -77,11 +79,12 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
     {
         ExchangePair? next = null;
         var running = _pairs.Where(static pair => pair.IsRunning).Select(static pair => pair.Range).ToHashSet();
+        var down = Array.FindAll(_peers, peer => !isUp(peer));
         foreach (var pair in _pairs)
         {
             // One at a time: two would bring the same.
             if (running.Contains(pair.Range)) continue;
-            if (!isUp(pair.Peer))
+            if (down.Length > 0 && down.Contains(pair.Peer))
             {
                 if (pair.IsInRound) Settle(pair, 0, 0, succeeded: false);
                 pair.Failure = "the node is down";
@@ -163,6 +166,9 @@ internal sealed class ExchangePair(int range, string peer)
 
     /// <summary>Keys that were brought here.</summary>
     public long Moved { get; set; }
+
+    /// <summary>Kept, because making a grain reference costs about as much as a call.</summary>
+    public (IReplicaExchangeGrain Own, IReplicaExchangeGrain Peer)? Replicas { get; set; }
 
     public long OutOfDate { get; set; }
 

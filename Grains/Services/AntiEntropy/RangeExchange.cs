@@ -1,4 +1,5 @@
 using OrleansKv.DataTypes;
+using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
@@ -26,8 +27,16 @@ internal sealed class RangeExchange(
     /// <summary>What a stored version set costs whatever it holds, in bytes of the pace: else many small ones would not yield to clients.</summary>
     internal const long BytesPerKey = 8_192;
 
+    /// <summary>From so many missing keys on, two nodes without clients use larger batches, and pay only for bytes.</summary>
+    internal const int BulkKeys = 512;
+
+    private bool _isOwnFull;
+    private bool _isPeerFull;
     private long _ownTicket;
     private long _peerTicket;
+
+    /// <summary>The clients of this node; null if it always counts as having some.</summary>
+    public ForegroundLatency? Foreground { get; init; }
 
     /// <summary>Runs the exchange. What was done until then is in the result also when it fails.</summary>
     /// <exception cref="ExchangeFailedException">A replica refused a step.</exception>
@@ -40,6 +49,10 @@ internal sealed class RangeExchange(
         {
             leaves = leaves[await RepairLeavesAsync(leaves)..];
         }
+
+        // Only now, so that the keys which a full node holds are still repaired.
+        if (_isOwnFull || _isPeerFull)
+            throw new ExchangeFailedException($"{(_isOwnFull ? "this node" : "the peer")} has no memory left for new keys");
     }
 
     private async Task<ImmutableArray<int>> FindDifferingLeavesAsync()
@@ -78,32 +91,35 @@ internal sealed class RangeExchange(
         var inBoth = ownKeys.Select(static key => key.Key).Intersect(wanted).ToHashSet();
         ImmutableArray<ulong> ownAlone = [.. ownKeys.Select(static key => key.Key).Where(key => !inBoth.Contains(key))];
         result.Differing += wanted.Length + ownAlone.Length;
-        await PullAsync(wanted, inBoth);
-        await PushAsync(ownAlone, []);
+        await PullAsync(_isOwnFull ? [.. wanted.Where(inBoth.Contains)] : wanted, inBoth);
+        await PushAsync(_isPeerFull ? [] : ownAlone, []);
         return theirs.Leaves;
     }
 
     /// <summary>Brings what the peer holds of keys, and pushes back what it lacks of the join, of keys that both have.</summary>
     private async Task PullAsync(ImmutableArray<ulong> keys, HashSet<ulong> inBoth)
     {
+        var (isBulk, isFast) = (keys.Length >= BulkKeys, false);
         while (!keys.IsEmpty)
         {
-            var asked = keys[..Math.Min(keys.Length, options.MaxBatchKeys)];
+            var asked = keys[..Math.Min(keys.Length, Math.Max(options.MaxBatchKeys, isFast ? BulkKeys : 0))];
             var reply = await AskAsync(
                 ExchangeSize.Of(asked.Length, sizeof(ulong)), peer.FetchAsync(asked, options.MaxBatchBytes),
                 static reply => ExchangeSize.Of(0) + reply.Versions.Sum(static held => ExchangeSize.Of(held.Key, held.Set)));
             Check(reply.Status);
+            isFast = isBulk && reply.IsIdle && Foreground is { HasClients: false };
             if (!reply.Versions.IsEmpty)
             {
                 var stored = await WaitAsync(own.RepairAsync(await CommandsAsync(reply.Versions, _ownTicket)));
                 result.Pulled += stored.Stored;
-                Check(stored, "the own replica");
-                await pace(reply.Versions.Length * BytesPerKey);
+                _isOwnFull |= IsFull(stored, "the own replica");
+                if (!isFast) await pace(reply.Versions.Length * BytesPerKey);
             }
 
             var handled = asked[..reply.Handled];
             await PushAsync([.. handled.Where(inBoth.Contains)], reply.Versions);
             keys = keys[handled.Length..];
+            if (_isOwnFull) keys = keys.RemoveAll(key => !inBoth.Contains(key));
         }
     }
 
@@ -122,8 +138,9 @@ internal sealed class RangeExchange(
             var size = ExchangeSize.Of(0) + commands.Sum(static command => ExchangeSize.Of(command.Key, command.Set));
             var stored = await AskAsync(size, peer.RepairAsync(commands), static _ => ExchangeSize.Of(0));
             result.Pushed += stored.Stored;
-            Check(stored, "the peer");
+            _isPeerFull |= IsFull(stored, "the peer");
             await pace(commands.Length * BytesPerKey);
+            if (stored.Refusal == WriteStatus.MemoryFull) return;
         }
     }
 
@@ -173,10 +190,12 @@ internal sealed class RangeExchange(
         });
     }
 
-    private static void Check(RepairReply reply, string who)
+    private static bool IsFull(RepairReply reply, string who) => reply.Refusal switch
     {
-        if (reply.Refusal != WriteStatus.Stored) throw new ExchangeFailedException($"{who} refused a version set: {reply.Refusal}");
-    }
+        WriteStatus.Stored => false,
+        WriteStatus.MemoryFull => true,
+        _ => throw new ExchangeFailedException($"{who} refused a version set: {reply.Refusal}"),
+    };
 }
 
 /// <summary>What an exchange came to.</summary>

@@ -1,10 +1,12 @@
 using OrleansKv.Consensus;
+using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.AntiEntropy;
 
 /// <summary>A replica's side of anti-entropy.</summary>
-internal sealed class ReplicaExchange(Replica replica, ReplicaIndexes indexes, ReplicaCheck check, Acceptor acceptor)
+internal sealed class ReplicaExchange(
+    Replica replica, ReplicaIndexes indexes, ReplicaCheck check, Acceptor acceptor, ForegroundLatency foreground)
 {
     public ValueTask<TreeReply> GetRootAsync(ExchangeScope scope) =>
         AnswerAsync(scope, tree => [new TreeHash(0, tree.Hash(scope.SharedBy, 0, 0))]);
@@ -25,8 +27,9 @@ internal sealed class ReplicaExchange(Replica replica, ReplicaIndexes indexes, R
         try
         {
             var names = await indexes.GetNamesAsync();
-            return await replica.Reads.ReadAllAsync(
+            var reply = await replica.Reads.ReadAllAsync(
                 keys.Length, i => indexes.TryName(names, keys[i], out var key) ? key : null, withValues: true, maxBytes, atOnce: 1);
+            return reply with { IsIdle = !foreground.HasClients };
         }
         catch (IOException exception)
         {

@@ -151,6 +151,7 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
             {
                 WriteStatus.Stored => null,
                 WriteStatus.StoreFull => new RequestError(KvErrorCode.StoreFull, $"Node {replica.Node} has no disk space left."),
+                WriteStatus.MemoryFull => new RequestError(KvErrorCode.StoreFull, $"Node {replica.Node} has no memory left for new keys."),
                 WriteStatus.StoreOverloaded => new RequestError(
                     KvErrorCode.Overloaded, $"Too much waits for the disk of node {replica.Node}."),
                 var other => NotStored(other.ToString()),

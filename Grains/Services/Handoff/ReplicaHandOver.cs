@@ -74,7 +74,7 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
         // The tree may be another one by now. By a newer ring the node may be a home replica, from which nothing may go.
         tree = await indexes.GetTreeAsync();
         if (ring.Snapshot.VersionOf(replica.Id.Range) != ringVersion) return 0;
-        var dropped = looked.Where(IsAsItWas).Select(key => names[key.Key]).ToList();
+        var dropped = looked.Where(IsAsItWas).Select(key => names.NameOf(key.Key)!.Value).ToList();
         // A new dot stands for all earlier ones of its actor: none of those may have been forgotten. Ranges in which nothing was minted
         // since go on with the new epoch: with one for each, contexts of what is written meanwhile would outgrow their bounds.
         if (isForgetting && dropped.Count > 0) counter.Renew(actor);
@@ -87,7 +87,7 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
         async ValueTask<bool> MayHaveMintedAsync()
         {
             if (counter.HighWaterMark == 0 || looked.Count > MaxReadToDrop) return counter.HighWaterMark > 0;
-            foreach (var name in looked.ConvertAll(key => names[key.Key]))
+            foreach (var name in looked.ConvertAll(key => names.NameOf(key.Key)!.Value))
                 if (await replica.Reads.ReadSoundAsync(name) is not { } set || set.Context.HighestCounter(actor) > 0) return true;
             return false;
         }

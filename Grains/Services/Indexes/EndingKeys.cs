@@ -1,3 +1,4 @@
+using OrleansKv.AntiEntropy;
 using OrleansKv.Replicas;
 using OrleansKv.Storage;
 using OrleansKv.Versioning;
@@ -8,9 +9,13 @@ namespace OrleansKv.Reaping;
 /// The keys of a range that hold nothing but tombstones and values that expire, with when the last of these ends. The digests tell which keys these are; when
 /// they end is known of those written since, and of the others when they have been read. Used from the turns of one activation only.
 /// </summary>
-internal sealed class EndingKeys
+/// <param name="names">The store's names. With a copy of each, deleting keys could take more memory than a full node has left.</param>
+internal sealed class EndingKeys(IKeyNames? names = null)
 {
-    private readonly Dictionary<ObjectKey, Ending> _keys = [];
+    private const long Unknown = long.MaxValue;
+
+    private readonly Dictionary<ulong, Ending> _keys = [];
+    private readonly Dictionary<ulong, ObjectKey> _ownNames = [];
 
     /// <summary>Keys that wait for their end or have reached it.</summary>
     public int Count => _keys.Count;
@@ -21,8 +26,19 @@ internal sealed class EndingKeys
     /// <param name="set">The version set, or null when it is not at hand.</param>
     public void Note(ObjectKey key, uint? digest, VersionSet? set)
     {
-        if (digest is { } held && RecordDigest.MayEnd(held)) _keys[key] = new Ending(held, set?.EndsAt());
-        else _keys.Remove(key);
+        var hash = KeyHash.Of(key);
+        if (digest is { } held && RecordDigest.MayEnd(held))
+        {
+            _keys.GrowGently();
+            _keys[hash] = new Ending(held, set?.EndsAt()?.UtcTicks ?? Unknown);
+            if (names is null) _ownNames[hash] = key;
+        }
+        else if (_keys.Remove(hash))
+        {
+            _ownNames.Remove(hash);
+            _keys.ShrinkIfSparse();
+            _ownNames.ShrinkIfSparse();
+        }
     }
 
     /// <summary>Some keys that ended before an instant. Reads those of which it is not known, as many as are asked for, and may so return fewer.</summary>
@@ -31,15 +47,22 @@ internal sealed class EndingKeys
     public async ValueTask<List<(ObjectKey Key, uint Digest)>> ListAsync(
         Func<ObjectKey, ValueTask<VersionSet?>> read, DateTimeOffset endedBefore, int maxKeys)
     {
-        foreach (var (key, ending) in _keys.Where(static each => each.Value.At is null).Take(maxKeys).ToList())
+        foreach (var (hash, key, ending) in Where(static ticks => ticks == Unknown).Take(maxKeys).ToList())
         {
             var set = await read(key);
             // Written, or gone, while it was read: that has been noted. What is damaged is repaired first.
-            if (_keys.TryGetValue(key, out var now) && now == ending) _keys[key] = ending with { At = set?.EndsAt() ?? DateTimeOffset.MaxValue };
+            if (_keys.TryGetValue(hash, out var now) && now == ending)
+                _keys[hash] = ending with { Ticks = (set?.EndsAt() ?? DateTimeOffset.MaxValue).UtcTicks };
         }
 
-        return [.. _keys.Where(each => each.Value.At < endedBefore).Take(maxKeys).Select(static each => (each.Key, each.Value.Digest))];
+        return [.. Where(ticks => ticks < endedBefore.UtcTicks).Take(maxKeys).Select(static each => (each.Key, each.Ending.Digest))];
     }
 
-    private readonly record struct Ending(uint Digest, DateTimeOffset? At);
+    private IEnumerable<(ulong Hash, ObjectKey Key, Ending Ending)> Where(Func<long, bool> endsAt)
+    {
+        foreach (var (hash, ending) in _keys)
+            if (endsAt(ending.Ticks) && (names is null ? _ownNames[hash] : names.NameOf(hash)) is { } key) yield return (hash, key, ending);
+    }
+
+    private readonly record struct Ending(uint Digest, long Ticks);
 }

@@ -19,9 +19,11 @@ public sealed class MerkleTree
     public const int LeafLevel = 3;
 
     private const int LeafBits = 10;
+    private const int LeavesPerPart = 16;
     private static readonly int[] Widths = [1, 4, 64, Leaves];
 
-    private readonly Dictionary<ulong, Entry> _entries = [];
+    /// <summary>The keys, in parts of neighboring leaves: an exchange lists a few leaves at a time.</summary>
+    private readonly Dictionary<ulong, Entry>?[] _parts = new Dictionary<ulong, Entry>[Leaves / LeavesPerPart];
     private readonly List<Bucket> _buckets = [];
     private readonly Dictionary<string, int> _numbers = new(StringComparer.Ordinal);
 
@@ -29,7 +31,7 @@ public sealed class MerkleTree
     private readonly ulong[]?[] _leaves = new ulong[BucketRules.MaxN + 1][];
 
     /// <summary>The number of keys.</summary>
-    public int Count => _entries.Count;
+    public int Count { get; private set; }
 
     /// <summary>The largest number of home replicas among the buckets that have keys here; 0 when none is known.</summary>
     public int WidestBucket => _buckets.Where(static bucket => bucket.Keys > 0).Select(static bucket => bucket.Replicas).DefaultIfEmpty().Max();
@@ -47,7 +49,9 @@ public sealed class MerkleTree
     public void Set(ObjectKey key, uint digest)
     {
         var hash = KeyHash.Of(key);
-        ref var entry = ref CollectionsMarshal.GetValueRefOrAddDefault(_entries, hash, out var isThere);
+        var part = PartOf(hash) ??= [];
+        part.GrowGently();
+        ref var entry = ref CollectionsMarshal.GetValueRefOrAddDefault(part, hash, out var isThere);
         if (isThere) Change(hash, entry, -1);
         entry = new Entry(digest, isThere && _buckets[entry.Bucket].Name == key.Bucket ? entry.Bucket : NumberOf(key.Bucket));
         Change(hash, entry, 1);
@@ -57,21 +61,24 @@ public sealed class MerkleTree
     public void Remove(ObjectKey key)
     {
         var hash = KeyHash.Of(key);
-        if (_entries.Remove(hash, out var entry)) Change(hash, entry, -1);
+        if (PartOf(hash) is not { } part || !part.Remove(hash, out var entry)) return;
+        Change(hash, entry, -1);
+        part.ShrinkIfSparse();
     }
 
     /// <summary>The digest of a key's version set; false when the key is not there.</summary>
     public bool TryFind(ulong hash, out uint digest)
     {
-        var isThere = _entries.TryGetValue(hash, out var entry);
+        Entry entry = default;
+        var isThere = PartOf(hash)?.TryGetValue(hash, out entry) == true;
         digest = entry.Digest;
         return isThere;
     }
 
     /// <summary>The hashes of keys of which another tree does not say the same.</summary>
-    internal IEnumerable<ulong> DifferencesTo(MerkleTree other) => _entries
+    internal IEnumerable<ulong> DifferencesTo(MerkleTree other) => Entries()
         .Where(entry => !other.TryFind(entry.Key, out var digest) || digest != entry.Value.Digest).Select(static entry => entry.Key)
-        .Concat(other._entries.Keys.Where(hash => !_entries.ContainsKey(hash)));
+        .Concat(other.Entries().Select(static entry => entry.Key).Where(hash => !TryFind(hash, out _)));
 
     /// <summary>The number of home replicas by which a bucket's keys are counted; 0 when it is not known.</summary>
     public int ReplicasOf(string bucket) => _numbers.TryGetValue(bucket, out var number) ? _buckets[number].Replicas : 0;
@@ -89,7 +96,7 @@ public sealed class MerkleTree
 
         if (!hasChanged) return;
         Array.Clear(_leaves);
-        foreach (var (hash, entry) in _entries) Add(hash, entry, 1);
+        foreach (var (hash, entry) in Entries()) Add(hash, entry, 1);
     }
 
     /// <summary>The hash of a node of the tree of buckets with so many home replicas or more; 0 where nothing is below.</summary>
@@ -128,25 +135,34 @@ public sealed class MerkleTree
     /// <summary>The keys in leaves: of as many leaves, in their order, as have at most so many together, but of one at least.</summary>
     public (int Leaves, ImmutableArray<KeyDigest> Keys) List(int sharedBy, ImmutableArray<int> leaves, int maxKeys)
     {
-        var keys = KeysOf(replicas => replicas >= sharedBy);
-        var counts = new int[Leaves];
-        foreach (var key in keys) counts[LeafOf(key.Key)]++;
-        var (listed, total) = (0, 0);
-        while (listed < leaves.Length && (listed == 0 || total + counts[leaves[listed]] <= maxKeys)) total += counts[leaves[listed++]];
-        var isListed = leaves.Take(listed).ToHashSet();
-        return (listed, [.. keys.Where(key => isListed.Contains(LeafOf(key.Key)))]);
+        var byLeaf = new ILookup<int, KeyDigest>?[_parts.Length];
+        var (listed, keys) = (0, ImmutableArray.CreateBuilder<KeyDigest>());
+        foreach (var leaf in leaves)
+        {
+            var part = leaf / LeavesPerPart;
+            var more = (byLeaf[part] ??= KeysOf(_parts[part] ?? [], n => n >= sharedBy).ToLookup(static key => LeafOf(key.Key)))[leaf];
+            if (listed > 0 && keys.Count + more.Count() > maxKeys) break;
+            keys.AddRange(more);
+            listed++;
+        }
+
+        return (listed, keys.ToImmutable());
     }
 
     /// <summary>The keys of buckets of so many home replicas at most. Costs a walk over all keys when there are any.</summary>
     public ImmutableArray<KeyDigest> ListNarrow(int replicas)
     {
-        return _buckets.Any(bucket => bucket.Keys > 0 && IsNarrow(bucket.Replicas)) ? [.. KeysOf(IsNarrow)] : [];
+        return _buckets.Any(bucket => bucket.Keys > 0 && IsNarrow(bucket.Replicas)) ? [.. KeysOf(Entries(), IsNarrow)] : [];
 
         bool IsNarrow(int n) => n > 0 && n <= replicas;
     }
 
-    private IEnumerable<KeyDigest> KeysOf(Func<int, bool> hasReplicas) =>
-        from entry in _entries
+    private ref Dictionary<ulong, Entry>? PartOf(ulong hash) => ref _parts[LeafOf(hash) / LeavesPerPart];
+
+    private IEnumerable<KeyValuePair<ulong, Entry>> Entries() => _parts.OfType<Dictionary<ulong, Entry>>().SelectMany(static part => part);
+
+    private IEnumerable<KeyDigest> KeysOf(IEnumerable<KeyValuePair<ulong, Entry>> entries, Func<int, bool> hasReplicas) =>
+        from entry in entries
         where hasReplicas(_buckets[entry.Value.Bucket].Replicas)
         select new KeyDigest(entry.Key, entry.Value.Digest);
 
@@ -167,6 +183,7 @@ public sealed class MerkleTree
     private void Change(ulong hash, Entry entry, int keys)
     {
         _buckets[entry.Bucket].Keys += keys;
+        Count += keys;
         Add(hash, entry, keys);
     }
 

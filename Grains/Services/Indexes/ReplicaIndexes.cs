@@ -28,7 +28,7 @@ internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICo
 
     private MerkleTree? _tree;
     private readonly Dictionary<string, OrderedNames> _ordered = new(StringComparer.Ordinal);
-    private Dictionary<ulong, ObjectKey>? _names;
+    private ListedNames? _names;
     private long _namesUsed;
     private EndingKeys? _ending;
     private HashSet<ObjectKey> _damaged = [];
@@ -79,8 +79,9 @@ internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICo
     /// The tree has hashes alone: names would be most of its memory where the store has none in memory.
     /// </summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
-    public async ValueTask<Dictionary<ulong, ObjectKey>> GetNamesAsync()
+    public async ValueTask<IKeyNames> GetNamesAsync()
     {
+        if (store is IKeyNames names) return names;
         while (_names is null) await ListAloneAsync(NameAsync);
         _namesUsed = time.GetTimestamp();
         return _names;
@@ -90,9 +91,11 @@ internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICo
     /// Finds the name of a key among those from <see cref="GetNamesAsync"/>. Where the tree has a key and they do not, the store has dropped a
     /// record, which was damaged, since the tree was made: that is doubtful then.
     /// </summary>
-    public bool TryName(Dictionary<ulong, ObjectKey> names, ulong hash, out ObjectKey key)
+    public bool TryName(IKeyNames names, ulong hash, out ObjectKey key)
     {
-        if (names.TryGetValue(hash, out key)) return true;
+        var name = names.NameOf(hash);
+        key = name.GetValueOrDefault();
+        if (name is not null) return true;
         IsDoubtful |= _tree?.TryFind(hash, out _) == true;
         return false;
     }
@@ -111,6 +114,12 @@ internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICo
     /// <exception cref="IOException">The store cannot be read.</exception>
     public async ValueTask<OrderedNames?> FindOrderAsync(string bucket) =>
         (await GetTreeAsync()).Holds(bucket) ? await GetOrderAsync(bucket) : null;
+
+    /// <summary>Frees the order of a bucket, which takes more memory than the keys themselves. That of cells is always needed.</summary>
+    public void DropOrder(string bucket)
+    {
+        if (!CellNames.IsBucket(bucket)) _ordered.Remove(bucket);
+    }
 
     /// <summary>The keys that come to an end. Of those written before they were first asked for, it is not known when.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
@@ -154,7 +163,7 @@ internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICo
 
     private Task NameAsync()
     {
-        var names = new Dictionary<ulong, ObjectKey>();
+        var names = new ListedNames();
         return ListAsync((key, _) => names[KeyHash.Of(key)] = key, () => (_names, _namesUsed) = (names, time.GetTimestamp()));
     }
 
@@ -171,7 +180,7 @@ internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICo
 
     private Task FindEndingAsync()
     {
-        var ending = new EndingKeys();
+        var ending = new EndingKeys(store as IKeyNames);
         return ListAsync((key, digest) => ending.Note(key, digest, null), () => _ending = ending);
     }
 
@@ -218,5 +227,10 @@ internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICo
         {
             _meanwhile = null;
         }
+    }
+
+    private sealed class ListedNames : Dictionary<ulong, ObjectKey>, IKeyNames
+    {
+        public ObjectKey? NameOf(ulong hash) => TryGetValue(hash, out var key) ? key : null;
     }
 }

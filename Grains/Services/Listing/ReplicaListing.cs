@@ -15,7 +15,7 @@ namespace OrleansKv.Listing;
 
 /// <summary>A replica's side of listings. Used in the replica's turns only.</summary>
 internal sealed class ReplicaListing(
-    KeyRangeId id, ReplicaReads reads, ReplicaIndexes indexes, RangeCompleteness completeness, ILogger logger)
+    KeyRangeId id, ReplicaReads reads, ReplicaIndexes indexes, RangeCompleteness completeness, NodeMemory memory, ILogger logger)
 {
     /// <summary>The most bytes of names in an answer, but for the last one.</summary>
     private const int MaxBytes = 1 << 20;
@@ -62,6 +62,7 @@ internal sealed class ReplicaListing(
             {
                 keys = HeldName.Pack((await indexes.GetOrderAsync(request.Bucket))
                     .Page(request.Prefix, request.After, request.MaxKeys, MaxBytes, out isLast, request.IsGrouped, request.OnlyThere));
+                if (isLast && memory.IsShort) indexes.DropOrder(request.Bucket);
             }
 
             if (reads.IsStale(request.RingVersion)) return Without(ExchangeStatus.StaleRing);

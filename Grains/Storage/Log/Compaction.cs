@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
@@ -28,8 +29,14 @@ internal sealed class Compaction(
     /// <summary>Bytes between two live records that are sooner read than skipped.</summary>
     private const int GapBytes = 16 * 1024;
 
-    /// <summary>Live bytes that one look through the index finds the places of.</summary>
+    /// <summary>Live bytes that one look through the index finds the places of, in a small store.</summary>
     private const long BytesAtOnce = 16 * 1024 * 1024;
+
+    /// <summary>A larger store is rewritten with so many looks. Otherwise their cost would grow with the square of its size.</summary>
+    private const int LooksPerRewrite = 32;
+
+    /// <summary>After a look through a range with more keys, requests get the thread.</summary>
+    private const int KeysPerTurn = 16_384;
 
     /// <summary>Removed keys that are always remembered sooner than the log is rewritten for them.</summary>
     internal const int LeastRemoved = 1000;
@@ -68,11 +75,11 @@ internal sealed class Compaction(
         var live = candidates.Sum(static candidate => candidate.Use.LiveBytes);
         var data = candidates.Sum(static candidate => (long)candidate.Segment.DataBytes);
         var chosen = new List<Segment>();
-        var copied = 0L;
+        var (copied, atOnce) = (0L, Math.Max(BytesAtOnce, live / LooksPerRewrite));
         foreach (var (segment, use) in candidates.OrderBy(static candidate => (double)candidate.Use.LiveBytes / Math.Max(1, candidate.Segment.DataBytes)))
         {
             copied += use.LiveBytes;
-            if (live >= options.CompactionLiveShare * data || (chosen.Count > 0 && copied > BytesAtOnce)) break;
+            if (live >= options.CompactionLiveShare * data || (chosen.Count > 0 && copied > atOnce)) break;
             chosen.Add(segment);
             data -= segment.DataBytes - use.LiveBytes;
         }
@@ -103,9 +110,15 @@ internal sealed class Compaction(
     {
         var before = _copiedBytes;
         var numbers = segments.Select(static segment => segment.Number).ToHashSet();
-        var records = ranges()
-            .SelectMany(range => range.Index.Where(place => numbers.Contains(place.Segment) && !place.IsDamaged).Select(found => (Range: range, found.Key, found.Place)))
-            .OrderBy(static record => record.Place.Position).ToList();
+        var records = new List<(LogRangeStore Range, ObjectKey Key, RecordPlace Place)>();
+        foreach (var range in ranges())
+        {
+            foreach (var (key, place) in range.Index.Where(place => numbers.Contains(place.Segment) && !place.IsDamaged))
+                records.Add((range, key, place));
+            if (range.Index.Count > KeysPerTurn) await Task.Yield();
+        }
+
+        records.Select(static record => record.Place.Position).ToArray().AsSpan().Sort(CollectionsMarshal.AsSpan(records));
         for (var first = 0; first < records.Count;)
         {
             var behind = RecordPlace.EndOfRun(records, static record => record.Place, first, GapBytes, CopyBytes);

@@ -24,6 +24,9 @@ internal sealed class IndexSnapshots(
     /// <summary>An opening reads so much log in a few seconds. It is to read more only where the snapshot itself is larger.</summary>
     private const long QuickLogBytes = 512L * 1024 * 1024;
 
+    /// <summary>Fewer removed keys wait for the next regular snapshot.</summary>
+    internal const int ManyRemovals = 10_000;
+
     private int _triedFor;
 
     /// <summary>Writes a snapshot when enough of the log is not covered; a failure is said, and the next full segment brings another try.</summary>
@@ -31,11 +34,13 @@ internal sealed class IndexSnapshots(
     /// <param name="cancellationToken">Ends it; the unfinished file is deleted at the next start.</param>
     internal async ValueTask WriteIfDueAsync(BackgroundPace? pace, CancellationToken cancellationToken)
     {
+        var freesMemory = pace is not null && HasManyNewRemovals();
+        if (freesMemory) await commits.AppendAsync(new PendingRecord([]) { SealsSegment = true });
         var segments = log.Sealed();
         if (segments.Count == 0 || segments[^1].Number <= Math.Max(state.Covers, _triedFor)) return;
         var uncovered = segments.Where(segment => segment.Number > state.Covers).Sum(static segment => (long)segment.DataBytes);
         var removed = state.Indexes.Values.Sum(static index => (long)index.RemovedCount);
-        if (uncovered < Math.Max(options.SnapshotAfterBytes, LogBytesAfter(state.SnapshotBytes, removed))) return;
+        if (!freesMemory && uncovered < Math.Max(options.SnapshotAfterBytes, LogBytesAfter(state.SnapshotBytes, removed))) return;
         _triedFor = segments[^1].Number;
         try
         {
@@ -57,6 +62,14 @@ internal sealed class IndexSnapshots(
     internal static long LogBytesAfter(long snapshotBytes, long removedKeys) => removedKeys > Compaction.LeastRemoved
         ? snapshotBytes
         : Math.Max(snapshotBytes, Math.Min(LogBytesPerSnapshotByte * snapshotBytes, QuickLogBytes));
+
+    /// <summary>Removed keys stay in memory until a snapshot covers them. A node that is full writes too little to bring one.</summary>
+    private bool HasManyNewRemovals()
+    {
+        var (indexes, covers) = (state.Indexes.Values, Math.Max(state.Covers, _triedFor));
+        var removed = indexes.Sum(index => (long)index.RemovedCount - index.RemovedUpTo(covers));
+        return removed > ManyRemovals && removed > indexes.Sum(static index => (long)index.Count) / 10;
+    }
 
     private async ValueTask WriteAsync(int covers, BackgroundPace? pace, CancellationToken cancellationToken)
     {

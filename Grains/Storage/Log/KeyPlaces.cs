@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using OrleansKv.AntiEntropy;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.Storage.Log;
@@ -12,10 +13,10 @@ internal sealed class KeyPlaces
     /// <summary>The size of a shared array. A longer key gets an array of its own size.</summary>
     internal const int ArrayChars = 2_048;
 
-    /// <summary>The text of removed keys stays until it is longer than this, and longer than the text of all other keys.</summary>
+    /// <summary>The text of removed keys stays until the table shrinks, or it is longer than this and than all other text.</summary>
     internal const int MaxDeadChars = 16 * ArrayChars;
 
-    private Dictionary<KeyText, RecordPlace> _places = [];
+    private Dictionary<KeyText, RecordPlace> _places = new(ByHash.Instance);
     private Memory<char> _free;
     private long _liveChars;
     private long _deadChars;
@@ -26,6 +27,12 @@ internal sealed class KeyPlaces
 
     public bool TryFind(ObjectKey key, out RecordPlace place) => _places.TryGetValue(KeyText.Of(key), out place);
 
+    /// <summary>The key with a <see cref="KeyHash"/>; null if there is none.</summary>
+    public ObjectKey? NameOf(ulong hash) => _places.GetAlternateLookup<ulong>().TryGetValue(hash, out var key, out _) ? key.ToKey() : null;
+
+    /// <summary>The same as <see cref="All"/>, without interface calls for each key.</summary>
+    public Dictionary<KeyText, RecordPlace>.Enumerator GetEnumerator() => _places.GetEnumerator();
+
     /// <summary>The place of a key, to be read and set. A new key is added, with the default place.</summary>
     public ref RecordPlace FindOrAdd(ObjectKey key, out bool isKnown) => ref FindOrAdd(KeyText.Of(key), out isKnown);
 
@@ -34,7 +41,7 @@ internal sealed class KeyPlaces
         if (!_places.Remove(KeyText.Of(key))) return;
         _liveChars -= key.Key.Length;
         _deadChars += key.Key.Length;
-        if (_deadChars > Math.Max(_liveChars, MaxDeadChars)) CopyLiveKeys();
+        if (_deadChars > Math.Max(_liveChars, MaxDeadChars) || _places.IsSparse()) CopyLiveKeys();
     }
 
     public void Reserve(int count) => _places.EnsureCapacity(count);
@@ -45,6 +52,7 @@ internal sealed class KeyPlaces
         if (_free.Length < length) _free = new char[Math.Max(ArrayChars, length)];
         // The text is copied first, so that one look-up is enough. If the key is known, the next copy overwrites this one.
         text.Key.CopyTo(_free);
+        _places.GrowGently();
         ref var place = ref CollectionsMarshal.GetValueRefOrAddDefault(_places, text with { Key = _free[..length] }, out isKnown);
         if (!isKnown) (_free, _liveChars) = (_free[length..], _liveChars + length);
         return ref place;
@@ -54,14 +62,32 @@ internal sealed class KeyPlaces
     private void CopyLiveKeys()
     {
         var old = _places;
-        (_places, _free, _liveChars, _deadChars) = (new(old.Count), default, 0, 0);
+        (_places, _free, _liveChars, _deadChars) = (new(old.Count, ByHash.Instance), default, 0, 0);
         foreach (var (text, place) in old) FindOrAdd(text, out _) = place;
+    }
+
+    private sealed class ByHash : IEqualityComparer<KeyText>, IAlternateEqualityComparer<ulong, KeyText>
+    {
+        public static readonly ByHash Instance = new();
+
+        public bool Equals(KeyText x, KeyText y) => x.Equals(y);
+
+        public bool Equals(ulong alternate, KeyText other) => alternate == other.Hash;
+
+        public int GetHashCode(KeyText obj) => GetHashCode(obj.Hash);
+
+        /// <summary>Seeded at random in each process, so that only keys with the same 64 bits are sure to collide.</summary>
+        public int GetHashCode(ulong alternate) => HashCode.Combine((uint)alternate, (uint)(alternate >> 32));
+
+        public KeyText Create(ulong alternate) => throw new NotSupportedException("A key cannot be made from its hash.");
     }
 }
 
 /// <summary>A key whose text may be a part of a larger array. The text never changes.</summary>
 internal readonly record struct KeyText(string Bucket, ReadOnlyMemory<char> Key)
 {
+    public ulong Hash => KeyHash.Of(Bucket, Key.Span);
+
     public static KeyText Of(ObjectKey key) => new(key.Bucket, key.Key.AsMemory());
 
     /// <summary>The key with a string of its own.</summary>
@@ -69,5 +95,5 @@ internal readonly record struct KeyText(string Bucket, ReadOnlyMemory<char> Key)
 
     public bool Equals(KeyText other) => Key.Span.SequenceEqual(other.Key.Span) && Bucket == other.Bucket;
 
-    public override int GetHashCode() => HashCode.Combine(Bucket.GetHashCode(StringComparison.Ordinal), string.GetHashCode(Key.Span));
+    public override int GetHashCode() => Hash.GetHashCode();
 }

@@ -8,7 +8,7 @@ public sealed record LogStoreOptions : NodeStoreOptions
     /// <summary>When the log is synced: <c>Always</c>, <c>Never</c>, or an <c>Interval</c> up to 1 hour. Default <c>Always</c>.</summary>
     public FsyncPolicy Fsync { get; init; } = FsyncPolicy.Always;
 
-    /// <summary>The preallocated size of a segment. A larger record gets its own. 4 KiB to 1 GiB; default 64 MiB.</summary>
+    /// <summary>The size to which segments grow with the log. A larger record gets its own. 4 KiB to 1 GiB; default 64 MiB.</summary>
     public int SegmentBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>

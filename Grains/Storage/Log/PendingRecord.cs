@@ -43,6 +43,9 @@ internal sealed class PendingRecord : QueuedWrite
     /// <summary>True for what must be durable whatever the policy says.</summary>
     public bool MustSync { get; init; }
 
+    /// <summary>True if its batch is to begin a new segment.</summary>
+    public bool SealsSegment { get; init; }
+
     public bool IsCopy => _copied is not null;
 
     /// <summary>Bytes that are in the log: none of a copy that was left out.</summary>

@@ -16,6 +16,8 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
 
     /// <summary>Removed keys among those of the index: the log may have older records of them.</summary>
     private int _removed;
+    private readonly Dictionary<int, int> _removedBySegment = [];
+    private long _liveBytes;
 
     /// <summary>The bucket of the last record. All keys of a bucket share one string.</summary>
     private string _lastBucket = "";
@@ -26,7 +28,7 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
     public int Count { get { lock (_lock) return _places.Count - _removed; } }
 
     /// <summary>Bytes of the keys' newest records.</summary>
-    public long LiveBytes { get { lock (_lock) return _places.All.Sum(static entry => (long)entry.Value.Length); } }
+    public long LiveBytes { get { lock (_lock) return _liveBytes; } }
 
     /// <summary>The keys that were removed, and are remembered for that.</summary>
     public int RemovedCount { get { lock (_lock) return _removed; } }
@@ -47,6 +49,11 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
             if (!place.IsDamaged) cached = cache.Find(Range, key);
             return true;
         }
+    }
+
+    public ObjectKey? NameOf(ulong hash)
+    {
+        lock (_lock) return _places.NameOf(hash);
     }
 
     /// <summary>Enters a record unless the key has a later one.</summary>
@@ -108,8 +115,13 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
     /// <summary>The keys whose newest record is at one of some places.</summary>
     public List<(ObjectKey Key, RecordPlace Place)> Where(Func<RecordPlace, bool> isWanted)
     {
-        List<KeyValuePair<KeyText, RecordPlace>> found;
-        lock (_lock) found = [.. _places.All.Where(entry => isWanted(entry.Value))];
+        List<KeyValuePair<KeyText, RecordPlace>> found = [];
+        lock (_lock)
+        {
+            foreach (var entry in _places)
+                if (isWanted(entry.Value)) found.Add(entry);
+        }
+
         return found.ConvertAll(static entry => (entry.Key.ToKey(), entry.Value));
     }
 
@@ -119,7 +131,7 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
         lock (_lock)
         {
             var found = new List<(KeyText, RecordPlace)>(_places.Count);
-            foreach (var (key, place) in _places.All)
+            foreach (var (key, place) in _places)
                 if (place.Segment <= segment) found.Add((key, place));
             return found;
         }
@@ -139,8 +151,7 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
     /// <summary>How many removed keys are remembered because of segments up to one.</summary>
     public int RemovedUpTo(int segment)
     {
-        lock (_lock)
-            return _removed == 0 ? 0 : _places.All.Count(entry => entry.Value.Segment <= segment && Removal.Is(entry.Key, entry.Value));
+        lock (_lock) return _removedBySegment.Sum(removed => removed.Key <= segment ? removed.Value : 0);
     }
 
     /// <summary>Forgets a key that was removed, unless it has been written since: no segment has an older record of it any more.</summary>
@@ -171,7 +182,11 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
     private void Note(ObjectKey key, RecordPlace place, int by)
     {
         usage.Count(place, by);
-        if (Removal.Is(key, place)) _removed += by;
+        _liveBytes += by * place.Length;
+        if (!Removal.Is(key, place)) return;
+        _removed += by;
+        ref var ofSegment = ref CollectionsMarshal.GetValueRefOrAddDefault(_removedBySegment, place.Segment, out _);
+        if ((ofSegment += by) == 0) _removedBySegment.Remove(place.Segment);
     }
 }
 

@@ -8,6 +8,8 @@ internal sealed class SegmentLog(
     IStoreDirectory directory, string node, ulong storeId, LogStoreOptions options, DotEpochs epochs, TimeProvider time, ILogger logger)
     : IAsyncDisposable
 {
+    private const int FirstSegmentBytes = 1024 * 1024;
+
     private readonly ConcurrentDictionary<int, Segment> _segments = new();
     private volatile Segment? _newest;
     private SegmentPreparation? _preparation;
@@ -89,15 +91,16 @@ internal sealed class SegmentLog(
     {
         var batch = CopiesFirst(appends);
         var length = LengthOf(batch);
+        var seals = appends.Any(static append => append.SealsSegment);
         var pending = epochs.TakePending();
-        if (length == 0 && pending is null)
+        if (length == 0 && pending is null && !seals)
         {
             if (_hasUnsynced && batch.Any(static append => append.MustSync)) await SyncAsync(_newest!);
             return;
         }
 
         var controls = pending?.Encode() ?? [];
-        if (_newest is null || _newest.IsSealed || checked(length + LengthOf(controls)) > _newest.Capacity - _newest.End)
+        if (seals || _newest is null || _newest.IsSealed || checked(length + LengthOf(controls)) > _newest.Capacity - _newest.End)
         {
             // A new segment begins with all that the log has to know, so that no older one is needed for it.
             pending = epochs.TakePending(all: true)!;
@@ -198,7 +201,8 @@ internal sealed class SegmentLog(
         var name = Segment.NameOf(number);
         var unfinished = name + Segment.UnfinishedSuffix;
         var least = checked(SegmentHeader.Bytes + LengthOf(controls) + length);
-        var capacity = Math.Max(options.SegmentBytes, least);
+        // Segments grow with the log, so that a small store stays small on disk.
+        var capacity = Math.Max((int)Math.Min(options.SegmentBytes, FirstSegmentBytes + (4 * (DataBytes + length))), least);
         IStoreFile file;
         try
         {

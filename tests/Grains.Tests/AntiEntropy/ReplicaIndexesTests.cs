@@ -46,7 +46,7 @@ public sealed class ReplicaIndexesTests
         var node = new ReplicaNode(
             new MemoryNodeStore(_store.Counter.Actor), new StoreFailure(new LocalNode("node-0"), NullLogger<StoreFailure>.Instance), new(),
             new FakeReplicas(3).Services.Ring, new HybridLogicalClock(_time, TimeSpan.FromMinutes(1)), _time, new(),
-            static _ => BucketState.Plain);
+            static _ => BucketState.Plain, new FakeHeap().NewMemory());
         var replica = new Replica(new KeyRangeId(0, "node-0"), _store, node, null!, static _ => false, [_tree], NullLogger.Instance);
         var tree = await _tree.GetTreeAsync();
         Assert.Equal(WriteStatus.Stored, await MergeAsync("a"));
@@ -109,15 +109,15 @@ public sealed class ReplicaIndexesTests
     public async Task Names_are_kept_while_they_are_used_and_know_what_was_written_since()
     {
         await _store.WriteAsync(_tree, Key(1), Set("v"));
-        Assert.Equal(Key(1), (await _tree.GetNamesAsync())[KeyHash.Of(Key(1))]);
+        Assert.Equal(Key(1), (await _tree.GetNamesAsync()).NameOf(KeyHash.Of(Key(1))));
         await _store.WriteAsync(_tree, Key(2), Set("v"));
         var lists = _store.Lists;
-        Assert.Equal(Key(2), (await _tree.GetNamesAsync())[KeyHash.Of(Key(2))]);
+        Assert.Equal(Key(2), (await _tree.GetNamesAsync()).NameOf(KeyHash.Of(Key(2))));
         Assert.Equal(lists, _store.Lists);
         _time.Advance(TimeSpan.FromSeconds(31));
         await _tree.GetTreeAsync();
         lists = _store.Lists;
-        Assert.Equal(2, (await _tree.GetNamesAsync()).Count);
+        Assert.Equal(Key(2), (await _tree.GetNamesAsync()).NameOf(KeyHash.Of(Key(2))));
         Assert.Equal(lists + 1, _store.Lists);
     }
 

@@ -8,6 +8,7 @@ using OrleansKv.Coordination.Batches;
 using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
 using OrleansKv.Membership;
+using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
@@ -20,6 +21,8 @@ internal sealed class TestReplica : IReplicaExchangeGrain
 {
     private readonly KeyRangeGrain _replica;
     private readonly Actor _actor;
+    private readonly FakeHeap _heap = new();
+    private readonly NodeMemory _memory;
     private ulong _minted;
 
     public TestReplica(string node, AntiEntropyOptions? options = null, params (string Name, int N)[] buckets)
@@ -43,6 +46,8 @@ internal sealed class TestReplica : IReplicaExchangeGrain
             .AddSingleton(options ?? new AntiEntropyOptions())
             .AddSingleton(new NodeLinks(coordination, new ReadyWork(TaskScheduler.Default), new Random(1), NullLogger<NodeLinks>.Instance))
             .AddSingleton(new AnswerPages(new DataTypeOptions(), time))
+            .AddSingleton(_memory = _heap.NewMemory())
+            .AddSingleton(Clients)
             .AddSingleton<Registers>()
             .BuildServiceProvider();
         _replica = new KeyRangeGrain(
@@ -65,6 +70,17 @@ internal sealed class TestReplica : IReplicaExchangeGrain
     public IRangeStore Store { get; }
 
     public ReplicaReads Reads { get; }
+
+    public ForegroundLatency Clients { get; } = new(new ManualTime());
+
+    /// <summary>What the exchanges that this replica began have cost.</summary>
+    public long PacedBytes { get; private set; }
+
+    public void UseMemory(long bytes)
+    {
+        _heap.LiveBytes = bytes;
+        _memory.Check();
+    }
 
     public async Task<VersionSet> PutAsync(ObjectKey key, string value, VersionSet? over = null)
     {
@@ -103,7 +119,10 @@ internal sealed class TestReplica : IReplicaExchangeGrain
         var result = new ExchangeResult();
         await new RangeExchange(
             new ExchangeScope(1, sharedBy), this, peer, static _ => ValueTask.FromResult<ConflictPolicy?>(ConflictPolicy.Siblings),
-            static _ => Task.CompletedTask, options ?? new AntiEntropyOptions(), TimeProvider.System, result, pushesOnly).RunAsync();
+            bytes => Task.FromResult(PacedBytes += bytes), options ?? new AntiEntropyOptions(), TimeProvider.System, result, pushesOnly)
+        {
+            Foreground = Clients,
+        }.RunAsync();
         return result;
     }
 

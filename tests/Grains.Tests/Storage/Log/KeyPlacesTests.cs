@@ -81,6 +81,17 @@ public sealed class KeyPlacesTests
         Assert.Same(moved, ArrayOf("live"));
     }
 
+    [Fact]
+    public void Removing_a_third_of_many_keys_frees_their_text()
+    {
+        for (var i = 0; i < 300; i++) Add($"{i}");
+        var before = ArrayOf("0");
+
+        for (var i = 1; i <= 100; i++) _places.Remove(new ObjectKey("b", $"{i}"));
+
+        Assert.NotSame(before, ArrayOf("0"));
+    }
+
     /// <summary>The dictionary compares hashes first, so only keys with the same hash would show a wrong answer here.</summary>
     [Theory]
     [InlineData("b", "key", true)]

@@ -12,13 +12,13 @@ public sealed class SegmentPreparationTests
             pieces.Add((offset, length));
             return Task.CompletedTask;
         };
-        await using var store = await LogStores.OpenAsync(directory, new() { SegmentBytes = 4 << 20 });
+        await using var store = await LogStores.OpenAsync(directory, new() { SegmentBytes = 1 << 20 });
         var range = await store.RangeAsync();
-        for (var i = 0; i < 50; i++) await range.PutAsync(LogStores.Key(i), new string('x', 50_000));
-        for (var i = 0; i < 50; i++) Assert.Equal(new string('x', 50_000), await range.ValueAsync(LogStores.Key(i)));
+        for (var i = 0; i < 20; i++) await range.PutAsync(LogStores.Key(i), new string('x', 50_000));
+        for (var i = 0; i < 20; i++) Assert.Equal(new string('x', 50_000), await range.ValueAsync(LogStores.Key(i)));
         Assert.NotEmpty(pieces);
         Assert.All(pieces.Zip(pieces.Skip(1)), static pair => Assert.True(pair.Second.Offset >= pair.First.Offset + pair.First.Length));
-        Assert.True(pieces[^1].Offset + pieces[^1].Length <= 4 << 20);
+        Assert.True(pieces[^1].Offset + pieces[^1].Length <= 1 << 20);
     }
 
     [Fact]

@@ -1,0 +1,93 @@
+using OrleansKv.Consensus;
+using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Replicas;
+
+/// <summary>Which keys a node still adds to those that it holds. The numbers are those of a metric.</summary>
+internal enum MemoryLevel
+{
+    Normal,
+
+    /// <summary>None from clients. A reserve is left for repair and deletes: replicas must agree on a key before they forget it.</summary>
+    Full,
+
+    /// <summary>None: the reserve is used up too.</summary>
+    Exhausted,
+}
+
+/// <summary>
+/// Decides whether the node has memory for another key. Only a full garbage collection changes the level, so garbage refuses nothing.
+/// Safe for concurrent use.
+/// </summary>
+internal sealed class NodeMemory(CoordinationOptions options, IHeap heap, TimeProvider time, ILogger<NodeMemory> logger)
+{
+    /// <summary>A fast import must not run far between two of the node's regular checks.</summary>
+    internal const int KeysPerCheck = 1_024;
+
+    /// <summary>A level ends below this share of its threshold.</summary>
+    private const double Hysteresis = 0.93;
+
+    /// <summary>Just below a threshold, the heap must grow by this share of the limit before it is collected again.</summary>
+    private const double GrowthToCollect = 0.02;
+
+    private static readonly TimeSpan LeastPause = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _lock = new();
+    private volatile MemoryLevel _level;
+    private long _collectedAt = time.GetTimestamp();
+    private int _newKeys;
+
+    public MemoryLevel Level => _level;
+
+    public long UsedBytes => heap.LiveBytes;
+
+    /// <summary>The live bytes at which the node is full.</summary>
+    public long LimitBytes => (long)(heap.LimitBytes * options.MaxMemoryShare);
+
+    /// <summary>True when what can be rebuilt should not be kept.</summary>
+    public bool IsShort => heap.SurvivedBytes > LimitBytes / 4 * 3;
+
+    private long ReserveEnd => LimitBytes + ((heap.LimitBytes - LimitBytes) / 3);
+
+    /// <summary>Nothing but a collection shows that a full node has room again. It takes longer on a large heap.</summary>
+    private TimeSpan PauseWhileFull => TimeSpan.FromSeconds(10 + (heap.LiveBytes >> 25));
+
+    /// <summary>False for a delete, and for a further cell of a counter that exists.</summary>
+    public static bool AddsValue(ObjectKey key, VersionSet set) => CellNames.IsBucket(key.Bucket)
+        ? !set.MayEnd() && !CellNames.IsShare(key.Key)
+        : set.Siblings.Any(static sibling => !sibling.Content.IsTombstone);
+
+    /// <summary>Whether a replica may add a key that it does not hold. The cluster's own records always fit.</summary>
+    public bool Admits(ObjectKey key, bool mayUseReserve)
+    {
+        if (Interlocked.Increment(ref _newKeys) % KeysPerCheck == 0) Check();
+        return _level <= (mayUseReserve ? MemoryLevel.Full : MemoryLevel.Normal)
+            || key.Bucket == BucketLookup.ReservedBucket || RegisterRecords.IsInternal(key.Bucket);
+    }
+
+    /// <summary>Sets the level by the last full collection, and starts another if that could change the level.</summary>
+    public void Check()
+    {
+        lock (_lock)
+        {
+            var (before, live, survived) = (_level, heap.LiveBytes, heap.SurvivedBytes);
+            _level = LevelAt(live);
+            if (before == MemoryLevel.Normal && _level != before) logger.MemoryFull(live >> 20, heap.LimitBytes >> 20);
+            if (before != MemoryLevel.Normal && _level == MemoryLevel.Normal) logger.MemoryFreed(live >> 20, heap.LimitBytes >> 20);
+
+            var pause = time.GetElapsedTime(_collectedAt);
+            var mayRise = LevelAt(survived) > _level && survived - live >= GrowthToCollect * heap.LimitBytes && pause >= LeastPause;
+            var mayFall = _level != MemoryLevel.Normal && pause >= PauseWhileFull;
+            if (!mayRise && !mayFall) return;
+            _collectedAt = time.GetTimestamp();
+            heap.Collect();
+        }
+    }
+
+    private MemoryLevel LevelAt(long bytes) =>
+        bytes >= ReserveEnd * (_level == MemoryLevel.Exhausted ? Hysteresis : 1) ? MemoryLevel.Exhausted
+        : bytes >= LimitBytes * (_level == MemoryLevel.Normal ? 1 : Hysteresis) ? MemoryLevel.Full
+        : MemoryLevel.Normal;
+}

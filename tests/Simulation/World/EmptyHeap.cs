@@ -1,0 +1,15 @@
+using OrleansKv.Replicas;
+
+namespace OrleansKv.Simulation.World;
+
+/// <summary>A run must not depend on the simulator's own memory.</summary>
+internal sealed class EmptyHeap : IHeap
+{
+    public long LimitBytes => 1L << 40;
+
+    public long LiveBytes => 0;
+
+    public long SurvivedBytes => 0;
+
+    public void Collect() => throw new InvalidOperationException("An empty heap is never collected.");
+}
