@@ -2,6 +2,7 @@ using OrleansKv.Benchmarks;
 using OrleansKv.Benchmarks.Http;
 using OrleansKv.Benchmarks.Peers;
 using OrleansKv.Benchmarks.Ring;
+using OrleansKv.Benchmarks.Size;
 using OrleansKv.Benchmarks.Store;
 
 Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
@@ -14,6 +15,8 @@ Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
     ["start"] = args => AloneAsync(args, StartBenchmark.RunAsync),
     ["growth"] = args => AloneAsync(args, GrowthBenchmark.RunAsync),
     ["background"] = args => AloneAsync(args, BackgroundBenchmark.RunAsync),
+    ["idle"] = args => AloneAsync(args, IdleBenchmark.RunAsync),
+    ["size"] = SizeBenchmark.RunAsync,
     ["store"] = StoreBenchmark.RunAsync,
     ["types"] = args => AloneAsync(args, TypesBenchmark.RunAsync),
     ["ring"] = args => AloneAsync(args, RingTable.RunAsync),

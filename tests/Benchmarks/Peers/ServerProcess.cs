@@ -12,7 +12,7 @@ internal sealed class ServerProcess : IAsyncDisposable
     /// <summary>Kills the server when nobody holds the other end of its input any more.</summary>
     private const string Keeper = """trap "" INT TERM HUP; exec 2>/dev/null; "$@" </dev/null >"$0" 2>&1 & echo $!; read -r _; kill -9 $!; wait""";
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
 
     private readonly Process _keeper;
@@ -20,6 +20,8 @@ internal sealed class ServerProcess : IAsyncDisposable
     private readonly string _log;
 
     private ServerProcess(Process keeper, Process server, string log) => (_keeper, _server, _log) = (keeper, server, log);
+
+    public int Id => _server.Id;
 
     /// <summary>What it has used of the processors.</summary>
     public TimeSpan ProcessorTime
