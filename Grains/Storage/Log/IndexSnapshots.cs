@@ -25,7 +25,7 @@ internal sealed class IndexSnapshots(
     private const long QuickLogBytes = 512L * 1024 * 1024;
 
     /// <summary>Fewer removed keys wait for the next regular snapshot.</summary>
-    internal const int ManyRemovals = 10_000;
+    internal const int ManyRemovals = 4_000;
 
     private int _triedFor;
 
