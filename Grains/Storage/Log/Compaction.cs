@@ -110,11 +110,12 @@ internal sealed class Compaction(
     {
         var before = _copiedBytes;
         var numbers = segments.Select(static segment => segment.Number).ToHashSet();
-        var records = new List<(LogRangeStore Range, ObjectKey Key, RecordPlace Place)>();
+        // Without their keys: a node near its memory limit has no room for a copy of those.
+        var records = new List<(LogRangeStore Range, RecordPlace Place)>();
         foreach (var range in ranges())
         {
-            foreach (var (key, place) in range.Index.Where(place => numbers.Contains(place.Segment) && !place.IsDamaged))
-                records.Add((range, key, place));
+            foreach (var place in range.Index.PlacesWhere(place => numbers.Contains(place.Segment) && !place.IsDamaged))
+                records.Add((range, place));
             if (range.Index.Count > KeysPerTurn) await Task.Yield();
         }
 
@@ -130,7 +131,7 @@ internal sealed class Compaction(
         logger.SegmentsCompacted(directory.Name, segments.Count, _copiedBytes - before);
     }
 
-    private async ValueTask CopyAsync(List<(LogRangeStore Range, ObjectKey Key, RecordPlace Place)> run, CancellationToken cancellationToken)
+    private async ValueTask CopyAsync(List<(LogRangeStore Range, RecordPlace Place)> run, CancellationToken cancellationToken)
     {
         var (start, last) = (run[0].Place, run[^1].Place);
         var length = last.Offset + last.Length - start.Offset;
@@ -145,16 +146,16 @@ internal sealed class Compaction(
             // Each record is read by itself then, and what cannot be read is said.
         }
 
-        foreach (var (range, key, place) in run)
+        foreach (var (range, place) in run)
         {
-            if (!range.Index.IsAt(key, place)) continue;
+            var record = buffer.AsMemory(place.Offset - start.Offset, place.Length);
+            if (range.KeyAt(place, record.Span) is not { } key || !range.Index.IsAt(key, place)) continue;
             if (Removal.Is(key, place) && place.Segment == log.Sealed()[0].Number && MayForget(place.Segment))
             {
                 range.Index.Forget(key, place);
                 continue;
             }
 
-            var record = buffer.AsMemory(place.Offset - start.Offset, place.Length);
             // What is not whole is read once more by itself, and marked if it is not whole then.
             if (!range.IsWhole(record.Span, key, place) && !await range.TryReadAsync(key, place, record)) continue;
             if (_waitingBytes + record.Length > Math.Min(CopyBytes, options.MaxQueuedBytes)) await FlushAsync(cancellationToken);

@@ -61,9 +61,11 @@ internal sealed class KeyPlaces
     /// <summary>One key keeps its whole array alive. After this the collector can free all old arrays.</summary>
     private void CopyLiveKeys()
     {
-        var old = _places;
-        (_places, _free, _liveChars, _deadChars) = (new(old.Count, ByHash.Instance), default, 0, 0);
-        foreach (var (text, place) in old) FindOrAdd(text, out _) = place;
+        // Aside, so that no key is lost if memory runs out.
+        var copy = new KeyPlaces();
+        copy.Reserve(Count);
+        foreach (var (text, place) in _places) copy.FindOrAdd(text, out _) = place;
+        (_places, _free, _deadChars) = (copy._places, copy._free, 0);
     }
 
     private sealed class ByHash : IEqualityComparer<KeyText>, IAlternateEqualityComparer<ulong, KeyText>

@@ -55,6 +55,14 @@ internal sealed class LogRangeStore(
         return false;
     }
 
+    /// <summary>The key of a record. If its head is damaged, the index is searched: null then means that the record is dead.</summary>
+    internal ObjectKey? KeyAt(RecordPlace place, ReadOnlySpan<byte> record)
+    {
+        var hasHead = RecordFormat.TryReadHead(record, log.StoreId, place.Position, out var head);
+        if (hasHead && RecordCodec.TryReadKey(head.KeyOf(record), out _, out var key)) return key;
+        return index.Where(place.Equals) is [var found] ? found.Key : default(ObjectKey?);
+    }
+
     /// <summary>True for the bytes of the whole record of the key that was written there.</summary>
     internal bool IsWhole(ReadOnlySpan<byte> record, ObjectKey key, RecordPlace place) =>
         RecordFormat.TryRead(record, log.StoreId, place.Position, out var head)

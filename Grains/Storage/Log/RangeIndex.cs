@@ -125,6 +125,19 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
         return found.ConvertAll(static entry => (entry.Key.ToKey(), entry.Value));
     }
 
+    /// <summary>The same without the keys.</summary>
+    public List<RecordPlace> PlacesWhere(Func<RecordPlace, bool> isWanted)
+    {
+        List<RecordPlace> found = [];
+        lock (_lock)
+        {
+            foreach (var (_, place) in _places)
+                if (isWanted(place)) found.Add(place);
+        }
+
+        return found;
+    }
+
     /// <summary>The keys whose newest record is in a segment up to one. That is most of them, so they get no strings.</summary>
     public List<(KeyText Key, RecordPlace Place)> UpTo(int segment)
     {
@@ -161,8 +174,8 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
         {
             if (!_places.TryFind(key, out var known) || known != place) return;
             Note(key, place, -1);
-            _places.Remove(key);
             cache.Remove(Range, key);
+            _places.Remove(key);
         }
     }
 
