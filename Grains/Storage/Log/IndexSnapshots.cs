@@ -46,7 +46,7 @@ internal sealed class IndexSnapshots(
         {
             await WriteAsync(_triedFor, pace, cancellationToken);
         }
-        catch (OperationCanceledException)
+        catch (Exception exception) when (exception is OperationCanceledException or OutOfMemoryException)
         {
             _triedFor = 0;
             throw;

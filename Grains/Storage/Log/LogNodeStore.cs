@@ -187,7 +187,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
             await _snapshots.WriteIfDueAsync(_snapshotPace, cancellationToken);
             _isMaintenanceWaiting = false;
         }
-        catch (Exception exception) when (exception is StoreFullException or StoreOverloadedException)
+        catch (Exception exception) when (exception is StoreFullException or StoreOverloadedException or OutOfMemoryException)
         {
             if (!_isMaintenanceWaiting) _logger.CompactionWaits(_directory.Name, exception.Message);
             _isMaintenanceWaiting = true;
