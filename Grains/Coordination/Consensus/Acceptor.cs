@@ -26,6 +26,8 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
     /// <summary>Changes when the replica forgets a record.</summary>
     public long Removals { get; private set; }
 
+    public NodeMemory Memory => node.Memory;
+
     public long FloorOf(string bucket) => MarksOf(bucket).Floor.Ballot;
 
     /// <summary>Completes when the votes that have begun are stored, or have failed.</summary>
@@ -82,7 +84,7 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
     private static ConsensusReply ReplyOf(WriteStatus status) => status switch
     {
         WriteStatus.Stored => ConsensusReply.Ok,
-        WriteStatus.StoreFull => new(ConsensusStatus.StoreFull),
+        WriteStatus.StoreFull or WriteStatus.MemoryFull => new(ConsensusStatus.StoreFull),
         _ => new(ConsensusStatus.StoreFailed),
     };
 

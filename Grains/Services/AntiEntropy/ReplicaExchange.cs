@@ -1,11 +1,12 @@
 using OrleansKv.Consensus;
+using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.AntiEntropy;
 
 /// <summary>A replica's side of anti-entropy.</summary>
 internal sealed class ReplicaExchange(
-    Replica replica, ReplicaIndexes indexes, ReplicaCheck check, Acceptor acceptor, ReapedRegisters reaped)
+    Replica replica, ReplicaIndexes indexes, ReplicaCheck check, Acceptor acceptor, ReapedRegisters reaped, ForegroundLatency foreground)
 {
     public ValueTask<TreeReply> GetRootAsync(ExchangeScope scope) =>
         AnswerAsync(scope, tree => [new TreeHash(0, tree.Hash(scope.SharedBy, 0, 0))]);
@@ -26,8 +27,9 @@ internal sealed class ReplicaExchange(
         try
         {
             var names = await indexes.GetNamesAsync();
-            return await reaped.RemoveFromAsync(await replica.Reads.ReadAllAsync(
+            var reply = await reaped.RemoveFromAsync(await replica.Reads.ReadAllAsync(
                 keys.Length, i => indexes.TryName(names, keys[i], out var key) ? key : null, withValues: true, maxBytes, atOnce: 1));
+            return reply with { IsIdle = !foreground.HasClients };
         }
         catch (IOException exception)
         {

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
@@ -28,8 +29,14 @@ internal sealed class Compaction(
     /// <summary>Bytes between two live records that are sooner read than skipped.</summary>
     private const int GapBytes = 16 * 1024;
 
-    /// <summary>Live bytes that one look through the index finds the places of.</summary>
+    /// <summary>Live bytes that one look through the index finds the places of, in a small store.</summary>
     private const long BytesAtOnce = 16 * 1024 * 1024;
+
+    /// <summary>A larger store is rewritten with so many looks. Otherwise their cost would grow with the square of its size.</summary>
+    private const int LooksPerRewrite = 32;
+
+    /// <summary>After a look through a range with more keys, requests get the thread.</summary>
+    private const int KeysPerTurn = 16_384;
 
     /// <summary>Removed keys that are always remembered sooner than the log is rewritten for them.</summary>
     internal const int LeastRemoved = 1000;
@@ -68,11 +75,11 @@ internal sealed class Compaction(
         var live = candidates.Sum(static candidate => candidate.Use.LiveBytes);
         var data = candidates.Sum(static candidate => (long)candidate.Segment.DataBytes);
         var chosen = new List<Segment>();
-        var copied = 0L;
+        var (copied, atOnce) = (0L, Math.Max(BytesAtOnce, live / LooksPerRewrite));
         foreach (var (segment, use) in candidates.OrderBy(static candidate => (double)candidate.Use.LiveBytes / Math.Max(1, candidate.Segment.DataBytes)))
         {
             copied += use.LiveBytes;
-            if (live >= options.CompactionLiveShare * data || (chosen.Count > 0 && copied > BytesAtOnce)) break;
+            if (live >= options.CompactionLiveShare * data || (chosen.Count > 0 && copied > atOnce)) break;
             chosen.Add(segment);
             data -= segment.DataBytes - use.LiveBytes;
         }
@@ -103,9 +110,16 @@ internal sealed class Compaction(
     {
         var before = _copiedBytes;
         var numbers = segments.Select(static segment => segment.Number).ToHashSet();
-        var records = ranges()
-            .SelectMany(range => range.Index.Where(place => numbers.Contains(place.Segment) && !place.IsDamaged).Select(found => (Range: range, found.Key, found.Place)))
-            .OrderBy(static record => record.Place.Position).ToList();
+        // Without their keys: a node near its memory limit has no room for a copy of those.
+        var records = new List<(LogRangeStore Range, RecordPlace Place)>();
+        foreach (var range in ranges())
+        {
+            foreach (var place in range.Index.PlacesWhere(place => numbers.Contains(place.Segment) && !place.IsDamaged))
+                records.Add((range, place));
+            if (range.Index.Count > KeysPerTurn) await Task.Yield();
+        }
+
+        records.Select(static record => record.Place.Position).ToArray().AsSpan().Sort(CollectionsMarshal.AsSpan(records));
         for (var first = 0; first < records.Count;)
         {
             var behind = RecordPlace.EndOfRun(records, static record => record.Place, first, GapBytes, CopyBytes);
@@ -117,7 +131,7 @@ internal sealed class Compaction(
         logger.SegmentsCompacted(directory.Name, segments.Count, _copiedBytes - before);
     }
 
-    private async ValueTask CopyAsync(List<(LogRangeStore Range, ObjectKey Key, RecordPlace Place)> run, CancellationToken cancellationToken)
+    private async ValueTask CopyAsync(List<(LogRangeStore Range, RecordPlace Place)> run, CancellationToken cancellationToken)
     {
         var (start, last) = (run[0].Place, run[^1].Place);
         var length = last.Offset + last.Length - start.Offset;
@@ -132,16 +146,16 @@ internal sealed class Compaction(
             // Each record is read by itself then, and what cannot be read is said.
         }
 
-        foreach (var (range, key, place) in run)
+        foreach (var (range, place) in run)
         {
-            if (!range.Index.IsAt(key, place)) continue;
+            var record = buffer.AsMemory(place.Offset - start.Offset, place.Length);
+            if (range.KeyAt(place, record.Span) is not { } key || !range.Index.IsAt(key, place)) continue;
             if (Removal.Is(key, place) && place.Segment == log.Sealed()[0].Number && MayForget(place.Segment))
             {
                 range.Index.Forget(key, place);
                 continue;
             }
 
-            var record = buffer.AsMemory(place.Offset - start.Offset, place.Length);
             // What is not whole is read once more by itself, and marked if it is not whole then.
             if (!range.IsWhole(record.Span, key, place) && !await range.TryReadAsync(key, place, record)) continue;
             if (_waitingBytes + record.Length > Math.Min(CopyBytes, options.MaxQueuedBytes)) await FlushAsync(cancellationToken);

@@ -7,7 +7,7 @@ namespace OrleansKv.Storage.Log;
 /// <summary>One key range of a log store.</summary>
 internal sealed class LogRangeStore(
     RangeIndex index, SegmentLog log, GroupCommit<PendingRecord> commits, DotEpochs epochs, int maxRecordBytes, ILogger logger)
-    : IRangeStore
+    : IRangeStore, IKeyNames
 {
     public RangeIndex Index => index;
 
@@ -26,6 +26,8 @@ internal sealed class LogRangeStore(
 
     public uint? FindDigest(ObjectKey key) =>
         index.TryFind(key, out var place) && !place.IsDamaged && !Removal.Is(key, place) ? place.Digest : null;
+
+    public ObjectKey? NameOf(ulong hash) => index.NameOf(hash);
 
     public ValueTask<uint> WriteAsync(ObjectKey key, VersionSet set) =>
         commits.AppendAsync(new PendingRecord(index, key, set, maxRecordBytes));
@@ -51,6 +53,14 @@ internal sealed class LogRangeStore(
         if (TryMakeAgain(key, place, buffer.Span)) return true;
         MarkDamaged(key, place, unreadable);
         return false;
+    }
+
+    /// <summary>The key of a record. If its head is damaged, the index is searched: null then means that the record is dead.</summary>
+    internal ObjectKey? KeyAt(RecordPlace place, ReadOnlySpan<byte> record)
+    {
+        var hasHead = RecordFormat.TryReadHead(record, log.StoreId, place.Position, out var head);
+        if (hasHead && RecordCodec.TryReadKey(head.KeyOf(record), out _, out var key)) return key;
+        return index.Where(place.Equals) is [var found] ? found.Key : default(ObjectKey?);
     }
 
     /// <summary>True for the bytes of the whole record of the key that was written there.</summary>
