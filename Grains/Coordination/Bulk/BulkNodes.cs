@@ -30,24 +30,4 @@ internal sealed class BulkNodes(Peers peers, ILogger logger)
             return [];
         }
     }
-
-    /// <summary>Has the next fallback that answers keep a write for a home replica. False if none does.</summary>
-    public async Task<bool> HandOffAsync(ReplicaReference home, FallbackList fallbacks, MergeCommand merge, DateTimeOffset deadline)
-    {
-        home.Calls.StandIn(peers.Time);
-        while (fallbacks.Next(home.Node) is { } fallback)
-        {
-            try
-            {
-                var call = fallback.Calls.Unanswered.CountAsync(fallback.Grain.MergeAsync(merge));
-                if (await call.WaitAsync(Waits.Replica(peers, deadline), peers.Time) == WriteStatus.Stored) return true;
-            }
-            catch (Exception exception)
-            {
-                logger.NodeNotReached(fallback.Node, exception.Reason());
-            }
-        }
-
-        return false;
-    }
 }

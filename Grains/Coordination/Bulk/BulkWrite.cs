@@ -48,8 +48,7 @@ internal sealed class BulkWrite(QuorumWriter writer, BulkNodes nodes, DataTarget
         foreach (var item in _items)
         {
             if (item.Stored == item.Route.Homes.Length) item.Outcome = withSets ? Written(item) : new WriteOutcome(null);
-            else if (item.Missed is { } missed) recoveries.Add(HandOffAsync(item, missed));
-            else if (item.Doubt is { } doubt) recoveries.Add(WriteAgainAsync(item, doubt));
+            else if (item.Stored > 0 || item.Doubt is not null) recoveries.Add(ResumeAsync(item));
         }
 
         await Task.WhenAll(recoveries);
@@ -129,7 +128,6 @@ internal sealed class BulkWrite(QuorumWriter writer, BulkNodes nodes, DataTarget
             var status = answers.IsEmpty ? WriteStatus.StoreFailed : answers[i];
             items[i].LacksDelete |= status == WriteStatus.StoredBesideDelete;
             if (status is WriteStatus.Stored or WriteStatus.StoredBesideDelete) items[i].Stored++;
-            else (items[i].Missed ??= []).Add((node, status));
         }
     }
 
@@ -144,52 +142,16 @@ internal sealed class BulkWrite(QuorumWriter writer, BulkNodes nodes, DataTarget
         return answers;
     }
 
-    /// <summary>Has fallbacks keep a version for the home replicas that missed it, and then counts the quorum.</summary>
-    private async Task HandOffAsync(Item item, List<(ReplicaReference Home, WriteStatus Status)> missed)
+    /// <summary>Goes on with a key alone after a replica has failed or its ring has changed.</summary>
+    private async Task ResumeAsync(Item item)
     {
-        var (homes, written) = (item.Route.Homes, Written(item));
-        var failed = missed.FindAll(static each => each.Status != WriteStatus.StaleRing);
-        if (target.IsSloppy)
-        {
-            var fallbacks = FallbacksOf(item.Key.Range, homes);
-            var merge = new MergeCommand(new(target.Key.Bucket, item.Key.Key), written.Set!, target.Bucket.Conflict, item.Key.RingVersion);
-            var kept = await Task.WhenAll(failed.Select(each => nodes.HandOffAsync(
-                each.Home, fallbacks, merge with { StandIn = new([each.Home.Node], target.Bucket.N) }, target.Deadline)));
-            item.Stored += kept.Count(static isKept => isKept);
-        }
-
-        var needed = target.W.Among(homes, _table).Count;
-        if (item.Stored >= needed) item.Outcome = written;
-        else if (failed.Count < missed.Count) await WriteAgainAsync(item, Task.FromResult(BulkReplicaGrain.Decode(item.Minted)));
-        else
-        {
-            var isFull = item.Stored + failed.Count(static each => each.Status == WriteStatus.StoreFull) >= needed;
-            var replicas = homes.Select(home => failed.FindIndex(each => each.Home.Node == home.Node) < 0
-                ? new ReplicaOutcome(home.Node, ReplicaStatus.Ok, null)
-                : new ReplicaOutcome(home.Node, ReplicaStatus.Failed, "It did not store the write, or did not answer in time."));
-            item.Outcome = new WriteOutcome(
-                new RequestError(isFull ? KvErrorCode.StoreFull : Doubtful.Code, Doubtful.Detail, needed, item.Stored, [.. replicas]));
-        }
-    }
-
-    /// <summary>Writes a key alone after its minter has failed or its ring has changed. The new version replaces the first one.</summary>
-    private async Task WriteAgainAsync(Item item, Task<WriteReply> first)
-    {
-        var own = target with { Key = new(target.Key.Bucket, item.Key.Key) };
-        var outcome = await writer.WriteAsync(own, item.Intent);
-        if (outcome.Error is { } error)
-        {
-            // A refusal may be due to the first version. No error may say that nothing was written.
-            error = outcome.Refusal is null ? error with { Detail = Doubtful.Detail } : Doubtful;
-            item.Outcome = new WriteOutcome(error with { Outcome = FailureOutcome.Unknown });
-            return;
-        }
-
-        item.Outcome = outcome;
-        var present = _peers.Replicas.HomeReplicas(item.Key.Range, target.Bucket.N);
-        var late = new LateMints(_peers, writer.Repair, own, _policy, item.Key.Range, present);
-        late.Add(new WriteReply(WriteStatus.Stored, outcome.Set, outcome.Dot), isKept: true);
-        _ = late.WatchAsync(first);
+        var write = new QuorumWrite(writer, target with { Key = new(target.Key.Bucket, item.Key.Key) }, item.Intent, _policy);
+        var outcome = await (item.Doubt is { } doubt
+            ? write.ResumeAsync(item.Route.Homes[0].Node, doubt)
+            : write.ResumeAsync(BulkReplicaGrain.Decode(item.Minted)));
+        // A refusal may be due to the first version. No error may say that nothing was written.
+        var error = outcome.Refusal is null ? outcome.Error : Doubtful;
+        item.Outcome = error is null ? outcome : new(error with { Detail = Doubtful.Detail, Outcome = FailureOutcome.Unknown });
     }
 
     private static WriteOutcome Written(Item item)
@@ -224,9 +186,6 @@ internal sealed class BulkWrite(QuorumWriter writer, BulkNodes nodes, DataTarget
 
         /// <summary>How many replicas have acknowledged the version.</summary>
         public int Stored { get; set; }
-
-        /// <summary>The nodes that have not, and why.</summary>
-        public List<(ReplicaReference Home, WriteStatus Status)>? Missed { get; set; }
 
         public bool LacksDelete { get; set; }
 

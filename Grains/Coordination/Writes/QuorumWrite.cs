@@ -38,6 +38,7 @@ internal sealed class QuorumWrite
     private bool _isForgottenByMinter;
     private MergeCommand? _merge;
     private LateMints? _late;
+    private string? _givenUp;
     private long _bytes;
     private int _full;
     private bool _lacksMemory;
@@ -107,6 +108,21 @@ internal sealed class QuorumWrite
             : await MissedAsync("Too few replicas acknowledged the write. It exists on some of them and may become visible.", syncWait);
     }
 
+    /// <summary>Takes over a write whose version is minted and stored.</summary>
+    public Task<WriteOutcome> ResumeAsync(WriteReply minted)
+    {
+        _minted = minted;
+        return RunAsync(TimeSpan.Zero);
+    }
+
+    /// <summary>Takes over a write whose minter has been given up, and may have made a version all the same.</summary>
+    public Task<WriteOutcome> ResumeAsync(string minter, Task<WriteReply> reply)
+    {
+        (_givenUp, _mayBeMinted) = (minter, true);
+        _ = Late().WatchAsync(reply);
+        return RunAsync(TimeSpan.Zero);
+    }
+
     /// <summary>What the request needs in any kind of bucket.</summary>
     private Minter MinterOfRequest()
     {
@@ -164,14 +180,14 @@ internal sealed class QuorumWrite
         for (var i = 0; i < _homes; i++)
         {
             var node = _places[i].Replica.Node;
-            if (_peers.IsWorthAsking(node, _fallbacks, _quorum.Needed)) continue;
+            if (node != _givenUp && _peers.IsWorthAsking(node, _fallbacks, _quorum.Needed)) continue;
             if (Replace(i) < 0) (withoutFallback ??= []).Add(node);
             _quorum.Close(i, ReplicaStatus.Down, null);
         }
 
         if (withoutFallback is null || _fallbacks is null) return;
         // One of those that are left keeps the write for them, a home replica where there is nobody else.
-        var keeper = _places.FindLastIndex(target => _peers.IsReachable(target.Replica.Node));
+        var keeper = _places.FindLastIndex(target => target.Replica.Node != _givenUp && _peers.IsReachable(target.Replica.Node));
         if (keeper < 0) return;
         var targets = _places[keeper].StandIn?.Targets ?? [];
         _places[keeper] = _places[keeper] with { StandIn = new StandIn([.. targets, .. withoutFallback], _target.Bucket.N) };

@@ -35,17 +35,14 @@ internal sealed class DuplicatesAreHarmless : ICheck
         }
         foreach (var onNode in versions.GroupBy(static version => version.Node))
         {
-            // A bulk write that gives its minter up starts again, and may ask the same replica.
-            if (onNode.Count() > operation.Attempts * (operation.IsBulk ? 2 : 1))
+            if (onNode.Count() > operation.Attempts)
                 yield return (onNode.Last().At, $"{onNode.Key} minted {onNode.Count()} versions of {operation}, which was sent {operation.Attempts} times");
         }
         if (versions.Count == 1 || lineage.IsLastWriteWins) yield break;
 
         // A coordinator that gave a replica up hears of what that minted after all as long as the call lasts.
         var left = versions.Where(version => lineage.Left.Contains(version.Dot) && !(lineage.MintingOf(version) is { } minting && minting.Completed - minting.At > LongestStore)).ToList();
-        // If that fails too, nothing replaces the first version.
-        var failedInBulk = operation.IsBulk ? operation.Attempts - operation.Acknowledged : 0;
-        if (history.LostNothing && left.Count > operation.Attempts + failedInBulk)
+        if (history.LostNothing && left.Count > operation.Attempts)
             yield return (left[^1].At, $"{operation}, sent {operation.Attempts} times, has {left.Count} siblings in the end: {string.Join("; ", left.Select(static version => version.Describe()))}");
         if (operation is { Kind: OperationKind.Delete, ContextUse: ContextUse.None }) yield break;
         // A replica that lost its disk has forgotten what it is to keep; another check says so.
