@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-using OrleansKv.DataTypes;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 

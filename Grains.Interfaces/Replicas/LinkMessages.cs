@@ -1,6 +1,4 @@
-using System.Collections.Immutable;
 using Orleans.Concurrency;
-using OrleansKv.Consensus;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;

@@ -7,7 +7,6 @@ using OrleansKv.Coordination;
 using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.DataTypes;
 

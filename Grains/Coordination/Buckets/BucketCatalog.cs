@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Collections.Immutable;
 using OrleansKv.Access;
 using OrleansKv.Consensus;
 using OrleansKv.DataTypes;
@@ -43,7 +42,8 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
     public KnownBuckets Tell(string? bucket = null)
     {
         var (isAll, reserved) = (IsAll, Reservations());
-        return new(bucket is null ? [.. ListWritten()] : FindWritten(bucket) is { } known ? [known] : [], isAll) { Reservations = reserved };
+        ImmutableArray<WrittenBucket> written = bucket is null ? [.. ListWritten()] : FindWritten(bucket) is { } known ? [known] : [];
+        return new(written, isAll) { Reservations = reserved };
     }
 
     /// <summary>To be read before the properties, which take a reservation's place.</summary>

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging;
 using OrleansKv.Consensus;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;

@@ -1,4 +1,3 @@
-using OrleansKv.Consensus;
 using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
 

@@ -2,8 +2,6 @@ using System.Runtime.InteropServices;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Listing;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
-using OrleansKv.Storage;
 
 namespace OrleansKv.Consensus;
 

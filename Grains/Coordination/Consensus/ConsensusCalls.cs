@@ -1,9 +1,5 @@
 using System.Collections.Concurrent;
-using Microsoft.Extensions.Logging;
 using OrleansKv.Coordination;
-using OrleansKv.Membership;
-using OrleansKv.Replicas;
-using OrleansKv.Storage;
 using OrleansKv.Telemetry;
 
 namespace OrleansKv.Consensus;

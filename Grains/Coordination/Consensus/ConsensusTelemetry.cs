@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging;
 using OrleansKv.Telemetry;
 
 namespace OrleansKv.Consensus;

@@ -1,5 +1,4 @@
 using OrleansKv.Listing;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Consensus;
 

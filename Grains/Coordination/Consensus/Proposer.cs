@@ -1,7 +1,5 @@
 using OrleansKv.Coordination;
-using OrleansKv.Membership;
 using OrleansKv.Replicas;
-using OrleansKv.Storage;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Consensus;
@@ -189,8 +187,10 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
         /// <summary>The ballot of the proposal with its change; 0 if it made none.</summary>
         public long Ballot { get; set; }
 
-        public void Reply(ConsensusStatus status, long now) => SetResult(
-            new ConsensusReply(
-                Refusal ?? status, Ballot) { Answer = status == ConsensusStatus.Ok || Ballot > 0 ? Answer : null, Now = now });
+        public void Reply(ConsensusStatus status, long now) => SetResult(new ConsensusReply(Refusal ?? status, Ballot)
+        {
+            Answer = status == ConsensusStatus.Ok || Ballot > 0 ? Answer : null,
+            Now = now,
+        });
     }
 }

@@ -1,8 +1,6 @@
 using OrleansKv.Coordination;
-using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
-using OrleansKv.Storage;
 
 namespace OrleansKv.Consensus;
 

@@ -1,4 +1,3 @@
-using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 

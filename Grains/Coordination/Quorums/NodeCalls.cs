@@ -1,5 +1,4 @@
 using OrleansKv.Configuration;
-using OrleansKv.Replicas;
 
 namespace OrleansKv.Coordination;
 

@@ -1,6 +1,3 @@
-using Microsoft.Extensions.Logging;
-using OrleansKv.DataTypes;
-using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Telemetry;

@@ -2,7 +2,6 @@ using OrleansKv.Configuration;
 using OrleansKv.Consensus;
 using OrleansKv.Pacing;
 using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;

@@ -1,6 +1,5 @@
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
-using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;

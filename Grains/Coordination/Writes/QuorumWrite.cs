@@ -1,7 +1,5 @@
-using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
-using OrleansKv.Storage;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;

@@ -1,6 +1,4 @@
 using System.Buffers;
-using System.Collections.Immutable;
-using OrleansKv.DataTypes;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Consensus;

@@ -1,4 +1,3 @@
-using OrleansKv.DataTypes;
 using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;

@@ -11,7 +11,6 @@ using OrleansKv.DataTypes;
 using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
-using OrleansKv.Storage;
 using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 

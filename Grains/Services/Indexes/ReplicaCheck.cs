@@ -1,7 +1,6 @@
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
 using OrleansKv.Ring;
-using OrleansKv.Storage;
 using OrleansKv.Telemetry;
 
 namespace OrleansKv.Replicas;

@@ -3,7 +3,6 @@ using OrleansKv.DataTypes;
 using OrleansKv.Listing;
 using OrleansKv.Reaping;
 using OrleansKv.Storage;
-using OrleansKv.Telemetry;
 
 namespace OrleansKv.Replicas;
 

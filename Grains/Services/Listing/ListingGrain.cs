@@ -6,11 +6,9 @@ using OrleansKv.Access.Clients;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
-using OrleansKv.Membership;
 using OrleansKv.Pacing;
 using OrleansKv.Pinning;
 using OrleansKv.Telemetry;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Listing;
 

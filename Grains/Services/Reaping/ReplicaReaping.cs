@@ -1,9 +1,6 @@
 using OrleansKv.AntiEntropy;
-using OrleansKv.Membership;
 using OrleansKv.Replicas;
-using OrleansKv.Storage;
 using OrleansKv.Telemetry;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Reaping;
 

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
 using OrleansKv.Pacing;
-using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Storage.Log;

@@ -1,6 +1,4 @@
-using OrleansKv.Membership;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;

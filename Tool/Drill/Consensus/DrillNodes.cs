@@ -1,5 +1,4 @@
 using OrleansKv.Hosting;
-using OrleansKv.Silo;
 using OrleansKv.Silo.Seeds;
 using OrleansKv.Silo.Up;
 

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace OrleansKv.Drill.Linearizability;
 
 /// <summary>The sequential specification: a single copy of a key. The default is a key that was never written.</summary>

@@ -6,7 +6,6 @@ using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
-using OrleansKv.Membership;
 using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;

@@ -4,7 +4,6 @@ using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Reaping;
 using OrleansKv.Replicas;
-using OrleansKv.Storage;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Consensus;

@@ -1,5 +1,4 @@
 using System.Text;
-using OrleansKv.DataTypes;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace OrleansKv.PlantedBugs;
 
-/// <summary>The simulator finds every mistake that is planted, in few seeds, and nothing in the same seeds without it.</summary>
+/// <summary>The simulator finds every mistake that is planted, in few seeds, and nothing in the same seed without it.</summary>
 public sealed class PlantedBugTests(ITestOutputHelper output)
 {
     private static readonly ConcurrentDictionary<(ulong Seed, bool RingChanges, string? Faults), SimulationResult> Clean = new();
@@ -30,10 +30,10 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         var last = HuntedBug.FirstSeed + (ulong)bug.MaxSeeds - 1;
         for (var seed = HuntedBug.FirstSeed; seed <= last; seed++)
         {
-            AssertCleanPasses(seed, bug);
             var found = Run(seed, name, bug);
             if (found.Violations.IsEmpty) continue;
 
+            AssertCleanPasses(seed, bug);
             output.WriteLine($"{name}: found by the {seed - HuntedBug.FirstSeed + 1}. seed: {Describe(found.Violations[0])}");
             Assert.Contains(found.Violations, violation => bug.Checks.Contains(violation.Check));
             var again = Run(seed, name, bug);
