@@ -69,7 +69,7 @@ internal static class BulkReader
         }
 
         if (key is null || value is null) throw Bad(index, "It needs a key and a value.");
-        return new BulkPut(key, value, type is "" ? null : type, context, ifAbsent, ttl, id);
+        return new BulkPut(key, [.. value], type is "" ? null : type, context, ifAbsent, ttl, id);
     }
 
     private static TimeSpan TtlOf(string text, int index) => text == "none" ? TimeSpan.Zero

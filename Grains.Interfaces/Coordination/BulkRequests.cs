@@ -31,7 +31,7 @@ internal sealed record BulkRequest(
     public PutRequest Single(int index, DateTimeOffset deadline)
     {
         var put = Puts[index];
-        var (value, condition) = (ImmutableCollectionsMarshal.AsImmutableArray(put.Value), put.IfAbsent ? BulkPut.Absent : null);
+        var (value, condition) = (put.Value, put.IfAbsent ? BulkPut.Absent : null);
         return new(new ObjectKey(Bucket, put.Key), value, put.ContentType, put.Context, condition, W, Timeout, Sloppy, put.Ttl, deadline)
         {
             IdempotencyKey = put.IdempotencyKey,
@@ -41,16 +41,21 @@ internal sealed record BulkRequest(
 }
 
 /// <summary>One put of a bulk write.</summary>
-[GenerateSerializer, Immutable, Alias("kv.BulkPut")]
+[GenerateSerializer(IncludePrimaryConstructorParameters = false), Immutable, Alias("kv.BulkPut")]
 internal sealed record BulkPut(
     [property: Id(0)] string Key,
-    [property: Id(1)] byte[] Value,
+    ImmutableArray<byte> Value,
     [property: Id(2)] string? ContentType = null,
     [property: Id(3)] string? Context = null,
     [property: Id(4)] bool IfAbsent = false,
     [property: Id(5)] TimeSpan? Ttl = null,
     [property: Id(6)] string? IdempotencyKey = null)
 {
+    [Id(1)]
+    private readonly byte[]? _bytes = ImmutableCollectionsMarshal.AsArray(Value);
+
+    public ImmutableArray<byte> Value => ImmutableCollectionsMarshal.AsImmutableArray(_bytes);
+
     public static Precondition Absent { get; } = new(MustBeAbsent: true, []);
 }
 

@@ -76,14 +76,16 @@ internal sealed class BulkReplicaGrain(Peers peers) : Grain, IBulkReplicaGrain
         ? new(minted.Status, set, set.Siblings[minted.Sibling].Dot)
         : new(minted.Status, null, default);
 
-    private static VersionSet Decode(byte[] bytes) =>
-        VersionSetCodec.TryRead(bytes, out var set) ? set : throw new FormatException("A version set of a bulk write is damaged.");
+    private static VersionSet Decode(CallBatch bytes) =>
+        VersionSetCodec.TryRead(bytes.Value.AsSpan(), out var set)
+            ? set
+            : throw new FormatException("A version set of a bulk write is damaged.");
 
     private static BulkMinted Encode(WriteReply reply)
     {
         if (reply.Set is not { } set) return new(reply.Status, null, 0);
         var buffer = ArrayPool<byte>.Shared.Rent((int)VersionSetCodec.MaxLengthOf(set));
-        var bytes = buffer[..VersionSetCodec.Write(set, buffer)];
+        var bytes = new CallBatch(ImmutableArray.Create(buffer, 0, VersionSetCodec.Write(set, buffer)));
         ArrayPool<byte>.Shared.Return(buffer);
         var sibling = 0;
         while (set.Siblings[sibling].Dot != reply.Dot) sibling++;

@@ -120,7 +120,7 @@ internal sealed class BulkWrite(QuorumWriter writer, BulkNodes nodes, DataTarget
 
     private async Task MergeAsync(ReplicaReference node, List<Item> items)
     {
-        var call = nodes.CallAsync(node, items.Sum(static item => (long)item.Minted.Set!.Length), grain => grain.MergeAsync(
+        var call = nodes.CallAsync(node, items.Sum(static item => (long)item.Minted.Set!.Value.Length), grain => grain.MergeAsync(
             target.Key.Bucket, target.Bucket.Conflict, [.. items.Select(static item => new BulkMerge(item.Key, item.Minted.Set!))]));
         var answers = await AnswersAsync(call, StoreWait());
         for (var i = 0; i < items.Count; i++)

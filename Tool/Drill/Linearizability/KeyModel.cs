@@ -1,3 +1,6 @@
+using static System.Globalization.CultureInfo;
+using static System.Globalization.NumberStyles;
+
 namespace OrleansKv.Drill.Linearizability;
 
 /// <summary>The sequential specification: a single copy of a key. The default is a key that was never written.</summary>
@@ -27,7 +30,7 @@ internal readonly record struct KeyModel(string? Value, long Revision, bool Seen
     }
 
     public static long? Number(string? value) =>
-        long.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number : null;
+        long.TryParse(value, AllowLeadingSign, InvariantCulture, out var number) ? number : null;
 
     public override string ToString() =>
         (Value is null ? "no value" : $"\"{Value}\"") + (Seen ? " at" : " after") + $" revision {Revision}";
@@ -54,7 +57,7 @@ internal readonly record struct KeyModel(string? Value, long Revision, bool Seen
             return null;
         }
 
-        var sum = (number + call.By).ToString(CultureInfo.InvariantCulture);
+        var sum = (number + call.By).ToString(InvariantCulture);
         return call.Value is null || call.Value == sum ? Write(call, sum, Expires) : null;
     }
 

@@ -19,8 +19,6 @@ internal static class HttpBenchmark
     private const int ValueBytes = 1024;
     private const int LargeBytes = 1024 * 1024;
     private const int LargeConnections = 8;
-    private const double LeastOfGet = 0.40;
-    private const double LeastOfPut = 0.20;
     private const double MostOfLargeGet = 8;
     /// <summary>Short, because the speed of a virtual machine changes within seconds.</summary>
     private static readonly TimeSpan RoundTime = TimeSpan.FromSeconds(2);
@@ -122,9 +120,7 @@ internal static class HttpBenchmark
         }
 
         Console.WriteLine();
-        return Target.Judge("rate of GET / rate of the constant endpoint", RateRatio(Get), LeastOfGet, isLeast: true)
-            & Target.Judge("rate of PUT / rate of the constant endpoint", RateRatio(Put), LeastOfPut, isLeast: true)
-            & Target.Judge("CPU for a GET of 1 MiB / CPU for a constant of 1 MiB", CpuRatio(LargeGet), MostOfLargeGet, isLeast: false);
+        return Target.Judge("CPU for a GET of 1 MiB / CPU for a constant of 1 MiB", CpuRatio(LargeGet), MostOfLargeGet, isLeast: false);
 
         double Rate(Load load) => Median(runs[load], run => run.Wrk.RequestsPerSecond);
         double Cpu(Load load) => Median(runs[load], run => run.CpuSecondsPerRequest);

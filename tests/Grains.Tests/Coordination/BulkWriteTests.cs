@@ -60,7 +60,7 @@ public sealed class BulkWriteTests : IAsyncLifetime
     private async Task<PutResult[]> PutAsync(string bucket, bool isSloppy = true)
     {
         _calls.Clear();
-        var puts = Enumerable.Range(0, 100).Select(static i => new BulkPut($"k{i}", "v"u8.ToArray(), IfAbsent: true));
+        var puts = Enumerable.Range(0, 100).Select(static i => new BulkPut($"k{i}", [.. "v"u8], IfAbsent: true));
         var result = await _kv.ServiceOf<IGrainFactory>(Entry).GetGrain<IBulkGrain>(_coordinators++).PutManyAsync(
             new BulkRequest(bucket, [.. puts], new(QuorumKind.Count, 3), TimeSpan.FromSeconds(30), isSloppy), CancellationToken.None);
         Assert.Null(result.Error);
