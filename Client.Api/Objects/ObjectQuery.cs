@@ -48,6 +48,7 @@ internal readonly record struct ObjectQuery(
         "sibling" when value.Length > 0 => this with { Sibling = value },
         "sibling" => throw new BadInputException("sibling is empty; it must be the id of a sibling."),
         "ttl" when value == NoTtl => this with { Ttl = TimeSpan.Zero },
+        "ttl" when value == KeptTtl.Text => this with { Ttl = KeptTtl.Value },
         "ttl" when TtlText.TryParse(value, out var ttl) => this with { Ttl = ttl },
         "ttl" => throw new BadInputException($"ttl is '{value}'; it must be {NoTtl}, or {TtlText.Rule}."),
         "sloppy" when value is "true" or "false" => this with { Sloppy = value == "true" },

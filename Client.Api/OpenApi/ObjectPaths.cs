@@ -81,7 +81,9 @@ internal static class ObjectPaths
             [
                 .. Key(),
                 .. WriteParameters(),
-                OperationBuilder.InQuery("ttl", DocumentSchemas.Ttl("How long the value lives; the bucket's ttl when left out; none: for ever.", pattern: "^(none|[0-9]{1,9}(ms|s|m|h|d))$")),
+                OperationBuilder.InQuery("ttl", DocumentSchemas.Ttl(
+                    "How long the value lives; the bucket's ttl when left out; none: for ever; keep: as before, in a linearizable bucket.",
+                    pattern: "^(none|keep|[0-9]{1,9}(ms|s|m|h|d))$")),
                 OperationBuilder.InHeader(HeaderNames.Context,
                     "The context of the read whose versions this write replaces; without it the write is concurrent with all."),
                 OperationBuilder.InHeader("If-None-Match", "Only *: write when the key has no value."),

@@ -163,6 +163,10 @@ internal sealed record RegisterOperation([property: Id(0)] RegisterAction Action
     /// <summary>In Unix milliseconds. It spares work that nobody waits for; safety does not depend on it.</summary>
     [Id(8)]
     public long Deadline { get; init; }
+
+    /// <summary>Whether the time to live is only for a key without a value.</summary>
+    [Id(9)]
+    public bool KeepsExpiry { get; init; }
 }
 
 /// <summary>The numbers are stored.</summary>

@@ -72,6 +72,7 @@ public sealed partial class CoordinatorGrain : IBulkGrain
     {
         var context = CausalContext.Empty;
         if ((RequestRules.Check(put.Key) ?? RequestRules.CheckContent(put, _peers.Options)) is not null) return null;
+        if (put.Ttl == KeptTtl.Value) return null;
         if (put.Context is { } token && !_tokens.TryDecode(put.Key, token, out context, out _)) return null;
         return new(ValueChecksum.Create(put.Value, put.ContentType, ExpiryOf(put.Ttl ?? target.Bucket.Ttl)), context, put.Precondition);
     }

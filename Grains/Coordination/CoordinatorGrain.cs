@@ -146,6 +146,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         if (refusal is not null) return Refused(refusal);
         var bucket = target!.Bucket;
         if (target.IsLinearizable) return await _linearizable.WriteAsync(target, request, isDelete);
+        if (request.Ttl == KeptTtl.Value) return Refused(RequestRules.TtlNotKept);
         if (bucket.Type is not null)
             return await WriteDataAsync(target, isPut: !isDelete, isConditional: token is not null || precondition is not null);
         var context = CausalContext.Empty;

@@ -48,7 +48,7 @@ internal sealed class Replica(
 
     public IDotCounter Counter => store.Counter;
 
-    public ReplicaReads Reads { get; } = new(id, store, node.Ring, node.Completeness, observers, node.Failure, logger);
+    public ReplicaReads Reads { get; } = new(id, store, node.Ring, node.Completeness, observers, node.Failure, node.StateOf, logger);
 
     /// <summary>The keys whose writes have begun and are not committed yet.</summary>
     public ICollection<ObjectKey> InFlight => _inFlight.Keys;

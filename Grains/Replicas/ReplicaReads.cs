@@ -9,7 +9,7 @@ namespace OrleansKv.Replicas;
 /// <summary>Reads what a <see cref="Replica"/> has committed. It never serves a value that fails its checksum.</summary>
 internal sealed class ReplicaReads(
     KeyRangeId id, IRangeStore store, CurrentRing ring, RangeCompleteness completeness, ICommitObserver[] observers, StoreFailure failure,
-    ILogger logger)
+    Func<string, BucketState> stateOf, ILogger logger)
 {
     /// <summary>
     /// True for a coordinator that goes by an older layout of the range: the replicas that it asks may have no quorum in common with those
@@ -28,8 +28,8 @@ internal sealed class ReplicaReads(
     public ReadReply? TryRead(ObjectKey key, long ringVersion)
     {
         if (IsStale(ringVersion)) return Replies.StaleRing;
-        var upTo = completeness.CompleteUpTo(id.Range, ringVersion);
-        return store.TryRead(key, out var set) ? ReplyOf(set, Math.Min(upTo, completeness.CompleteUpTo(id.Range, ringVersion))) : null;
+        var upTo = CompleteUpTo(key, ringVersion);
+        return store.TryRead(key, out var set) ? ReplyOf(set, Math.Min(upTo, CompleteUpTo(key, ringVersion))) : null;
     }
 
     public async ValueTask<ReadReply> ReadAsync(ObjectKey key, long ringVersion)
@@ -39,9 +39,9 @@ internal sealed class ReplicaReads(
         {
             // As of before the read, which may take so long that what it finds is filled over meanwhile, and as of after it, which may have
             // found damage.
-            var before = completeness.CompleteUpTo(id.Range, ringVersion);
+            var before = CompleteUpTo(key, ringVersion);
             var set = await ReadRecordAsync(key);
-            if (ReplyOf(set, Math.Min(before, completeness.CompleteUpTo(id.Range, ringVersion))) is { } reply) return reply;
+            if (ReplyOf(set, Math.Min(before, CompleteUpTo(key, ringVersion))) is { } reply) return reply;
         }
         catch (RecordDamagedException)
         {
@@ -61,9 +61,9 @@ internal sealed class ReplicaReads(
     public ReadReply? TryAnswerSame(ObjectKey key, long ringVersion, uint digest)
     {
         // As of before and after the look, as with a read.
-        var before = completeness.CompleteUpTo(id.Range, ringVersion);
+        var before = CompleteUpTo(key, ringVersion);
         if (IsStale(ringVersion) || store.FindDigest(key) != digest) return null;
-        var upTo = Math.Min(before, completeness.CompleteUpTo(id.Range, ringVersion));
+        var upTo = Math.Min(before, CompleteUpTo(key, ringVersion));
         return upTo == int.MaxValue ? Replies.Same : new ReadReply(ReadStatus.Same, null, upTo);
     }
 
@@ -142,6 +142,10 @@ internal sealed class ReplicaReads(
         logger.StoreNotRead(id, exception.Reason());
         return new FetchReply(ExchangeStatus.StoreFailed, 0, []);
     }
+
+    /// <summary>A restored disk may lack only votes, and a crash without syncs may take only plain records.</summary>
+    private int CompleteUpTo(ObjectKey key, long ringVersion) => completeness.CompleteUpTo(
+        id.Range, ringVersion, stateOf(key.Bucket) == BucketState.Linearizable ? RecordKinds.Votes : RecordKinds.Plain);
 
     /// <summary>Null where what was read is damaged.</summary>
     private static ReadReply? ReplyOf(VersionSet? set, int upTo)

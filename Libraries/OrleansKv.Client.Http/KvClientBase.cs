@@ -56,7 +56,7 @@ public abstract class KvClientBase : IKvClient, IAsyncDisposable, IDisposable
             ContentType = RequestCheck.ContentType(options.ContentType),
             Context = RequestCheck.Context(options.Context),
             Timeout = RequestCheck.Timeout(options.Timeout),
-            Ttl = RequestCheck.Ttl(options.Ttl),
+            Ttl = options.Ttl == KeptTtl.Value ? options.Ttl : RequestCheck.Ttl(options.Ttl),
             IdempotencyKey = RequestCheck.Id(options.IdempotencyKey),
         };
 

@@ -45,11 +45,13 @@ public sealed partial class ClusterCostTests(ProcessCluster cluster)
     {
         await cluster.AwaitWholeAsync();
         var nodes = Enumerable.Range(1, ProcessCluster.Nodes).ToDictionary(static node => $"node-{node}", cluster.UrlOf);
-        await using var anywhere = new KvClient(new KvClientOptions { Endpoints = [.. nodes.Values] });
+        await using var anywhere = new KvClient(new KvClientOptions { Endpoints = [cluster.UrlOf(1)] });
+        await using var listed = new KvClient(new KvClientOptions { Endpoints = [.. nodes.Values] });
         await using var routed = new KvClient(new KvClientOptions { NodeUrls = nodes });
-        foreach (var client in new[] { anywhere, routed }) await PutAndGetAsync(client);
+        foreach (var client in new[] { anywhere, listed, routed }) await PutAndGetAsync(client);
 
         await AwaitCostAsync(() => PutAndGetAsync(routed), RoutedLeast * Keys, RoutedMost * Keys);
+        await AwaitCostAsync(() => PutAndGetAsync(listed), RoutedLeast * Keys, RoutedMost * Keys);
         // A coordinator has a replica of the key in three cases of five.
         await AwaitCostAsync(() => PutAndGetAsync(anywhere), 3.5 * Keys, 4.2 * Keys);
     }

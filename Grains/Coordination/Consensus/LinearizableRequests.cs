@@ -35,7 +35,8 @@ internal sealed class LinearizableRequests(Registers registers, CurrentRing ring
         {
             Content = isDelete ? null : ValueChecksum.Create(request.Value, request.ContentType),
             Condition = request.Precondition,
-            Ttl = MillisecondsOf(request.Ttl ?? target.Bucket.Ttl),
+            Ttl = MillisecondsOf(request.Ttl is { } ttl && ttl != KeptTtl.Value ? ttl : target.Bucket.Ttl),
+            KeepsExpiry = request.Ttl == KeptTtl.Value,
         };
         return ResultOf(await RunAsync(target, operation, request.IdempotencyKey, request.IsRepeat), hasTag: !isDelete);
     }

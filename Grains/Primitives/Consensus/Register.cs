@@ -88,7 +88,7 @@ internal sealed class Register(Proposal? accepted, long floor)
         var exists = !_content.IsTombstone;
         if (operation.Condition is { } condition && !PreconditionCheck.Holds(condition, exists ? TagOf(Notes.Revision) : null))
             return new RegisterAnswer(AnswerKind.ConditionFailed);
-        long? expiry = operation.Ttl == 0 ? null : now + operation.Ttl;
+        var expiry = exists && operation.KeepsExpiry ? _content.ExpiresAt : operation.Ttl == 0 ? null : now + operation.Ttl;
         return operation.Action switch
         {
             RegisterAction.Put => Set(Until(operation.Content!, expiry), revision, now),

@@ -13,6 +13,8 @@ internal static class RequestRules
     /// <summary>Throws where text or bytes are not valid, instead of replacing a part of them.</summary>
     public static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
+    public static RequestError TtlNotKept { get; } = Invalid("ttl=keep is for puts to linearizable buckets.").NotDone();
+
     public static RequestError? Check(ObjectKey key) => CheckBucket(key.Bucket) ?? CheckKey(key.Key);
 
     public static RequestError? CheckBucket(string? bucket)
@@ -30,7 +32,7 @@ internal static class RequestRules
         if (request.Value.IsDefault) return Invalid("There is no value.");
         if (request.Value.Length > options.MaxValueBytes)
             return new RequestError(KvErrorCode.ValueTooLarge, $"The value has {request.Value.Length} bytes; {options.MaxValueBytes} is the limit.");
-        if (request.Ttl is { } ttl && CheckTtl(ttl, options) is { } badTtl) return badTtl;
+        if (request.Ttl is { } ttl && ttl != KeptTtl.Value && CheckTtl(ttl, options) is { } badTtl) return badTtl;
         if (request.ContentType is not { } type) return null;
         if (type.Length > options.MaxContentTypeLength)
             return Invalid($"The media type has {type.Length} characters; {options.MaxContentTypeLength} is the limit.");
@@ -41,7 +43,8 @@ internal static class RequestRules
 
     /// <summary>Checks how long a value is to live; zero is for ever.</summary>
     public static RequestError? CheckTtl(TimeSpan ttl, CoordinationOptions options) =>
-        ttl != TimeSpan.Zero && BucketRules.CheckTtl(ttl, options.MaxTtl) is { } reason ? Invalid(reason) : null;
+        ttl == KeptTtl.Value ? TtlNotKept
+        : ttl != TimeSpan.Zero && BucketRules.CheckTtl(ttl, options.MaxTtl) is { } reason ? Invalid(reason) : null;
 
     public static RequestError? CheckTimeout(TimeSpan? timeout, CoordinationOptions options) =>
         timeout is { } asked && (asked < TimeSpan.FromMilliseconds(1) || asked > options.MaxRequestTimeout)

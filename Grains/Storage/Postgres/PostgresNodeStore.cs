@@ -233,6 +233,7 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
                 Epochs = new DotEpochs(_node, meta?.Epoch ?? 0, reason is null ? meta!.Mark : null, _time, _random);
                 MayHaveForgotten = reason is not null;
                 Origin = await session.ReadOriginAsync();
+                _hasVoted = await session.HasVotesAsync();
             }
             else if (_hasVoted && reason is not null && (!synced || meta!.History != session.Server.History))
             {

@@ -115,6 +115,19 @@ internal sealed class WriterSession(NpgsqlConnection connection, string schema, 
         return $"{server.History}/{await command.ExecuteScalarAsync()}";
     }
 
+    /// <summary>Whether the store has a promise. It looks into each key range, which the primary key makes cheap.</summary>
+    internal async ValueTask<bool> HasVotesAsync()
+    {
+        await using var command = new NpgsqlCommand(
+            $"""
+            SELECT EXISTS (
+              SELECT FROM generate_series(0, (SELECT max(range) FROM {_quoted}.records WHERE range < 65536)) AS r,
+                LATERAL (SELECT FROM {_quoted}.records WHERE range = r AND bucket >= '$paxos:' AND bucket < '$paxos;' LIMIT 1) AS vote)
+            """,
+            Connection);
+        return await command.ExecuteScalarAsync() is true;
+    }
+
     public ValueTask DisposeAsync() => Connection.DisposeAsync();
 
     private static NpgsqlBatchCommand OfKeys(List<PendingWrite> writes, string sql) => new(sql)

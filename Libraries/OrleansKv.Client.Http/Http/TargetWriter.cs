@@ -31,7 +31,7 @@ internal static class TargetWriter
         if (sloppy is { } isSloppy)
             Add("sloppy", isSloppy ? "true" : "false");
         if (ttl is { } life)
-            Add("ttl", life == TimeSpan.Zero ? "none" : TtlOf(life));
+            Add("ttl", life == TimeSpan.Zero ? "none" : life == KeptTtl.Value ? KeptTtl.Text : TtlOf(life));
         if (withValue)
             Add("value", "true");
         return new Uri(target.ToString(), AsWritten);

@@ -1,5 +1,6 @@
 using OrleansKv.Client.Buckets;
 using OrleansKv.Client.Transport;
+using OrleansKv.Coordination;
 
 namespace OrleansKv.Client;
 
@@ -35,7 +36,7 @@ public static class KvUpdateExtensions
             {
                 Condition = KvCondition.Unchanged(read.ETag),
                 ContentType = options.ContentType ?? read.Value?.ContentType,
-                Ttl = options.Ttl ?? read.Value?.TtlAt(read.ReadAt ?? client.Clock().GetUtcNow()),
+                Ttl = options.Ttl ?? KeptTtl.Value,
             };
             try
             {

@@ -105,6 +105,8 @@ public sealed partial class LinearizableTests(ClientCluster cluster) : IClassFix
         var read = await _other.GetAsync(Bucket, _key);
         Assert.Equal(("0203", "a/b"), (Convert.ToHexString(read.Value!.Bytes.Span), read.Value.ContentType));
         Assert.InRange((read.Value.ExpiresAt - read.ReadAt)!.Value.TotalMinutes, 59, 61);
+        await _other.UpdateAsync(Bucket, _key, static old => old);
+        Assert.Equal(read.Value.ExpiresAt, (await _other.GetAsync(Bucket, _key)).Value!.ExpiresAt);
 
         _network.Expect(Fault.RequestIsLost, Fault.RequestIsLost);
         await FailsAsync(KvCodes.ClusterUnavailable, FailureOutcome.NotDone, client.UpdateAsync(Bucket, _key, static _ => null));
