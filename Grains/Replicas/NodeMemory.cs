@@ -1,6 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Storage;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
@@ -64,7 +65,7 @@ internal sealed class NodeMemory(CoordinationOptions options, IHeap heap, TimePr
     {
         if (Interlocked.Increment(ref _newKeys) % KeysPerCheck == 0) Check();
         return _level <= (mayUseReserve ? MemoryLevel.Full : MemoryLevel.Normal)
-            || key.Bucket == BucketLookup.ReservedBucket || RegisterRecords.IsInternal(key.Bucket);
+            || key.Bucket == SyncedWrites.Buckets || RegisterRecords.IsInternal(key.Bucket);
     }
 
     /// <summary>Sets the level by the last full collection, and starts another if that could change the level.</summary>

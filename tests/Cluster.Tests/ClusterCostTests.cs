@@ -134,6 +134,8 @@ public sealed partial class ClusterCostTests(ProcessCluster cluster)
             foreach (var line in (await http.GetStringAsync("/metrics")).Split('\n'))
             {
                 if (SentRequests().Match(line) is { Success: true } sent) requests += Value(sent);
+                // A lone mint on another node is three one-way messages: the call and two replies.
+                if (SentOneWay().Match(line) is { Success: true } oneWay) requests += Value(oneWay) / 3;
                 if (RemoteLookUps().Match(line) is { Success: true } lookUp) lookUps += Value(lookUp);
             }
         }
@@ -164,6 +166,9 @@ public sealed partial class ClusterCostTests(ProcessCluster cluster)
 
     [GeneratedRegex("""^orleans_messaging_sent_messages_size_bytes_count\{(?=[^}]*ConnectionDirection="SiloToSilo")(?=[^}]*MessageDirection="Request")[^}]*\} (?<value>\S+)""")]
     private static partial Regex SentRequests();
+
+    [GeneratedRegex("""^orleans_messaging_sent_messages_size_bytes_count\{(?=[^}]*MessageDirection="OneWay")[^}]*\} (?<value>\S+)""")]
+    private static partial Regex SentOneWay();
 
     [GeneratedRegex("""^orleans_directory_lookups_remote_sent_total\{[^}]*\} (?<value>\S+)""")]
     private static partial Regex RemoteLookUps();

@@ -69,6 +69,10 @@ public sealed class BulkWriteTests : IAsyncLifetime
 
     private Task CountAsync(IOutgoingGrainCallContext context)
     {
+        // In this bucket the merge fails too when it is sent again alone.
+        if (context.Request.GetArgumentCount() > 0 && context.Request.GetArgument(0) is MergeCommand { Key.Bucket: "strict" }
+            && KeyRangeId.Parse($"{context.TargetId.Key}").Node == Other)
+            throw new IOException("The node is away.");
         if (context.InterfaceMethod.DeclaringType != typeof(IBulkReplicaGrain)) return context.Invoke();
         _calls.Enqueue(context.MethodName);
         var fails = context.MethodName == _failing && context.TargetId.Key.ToString() == Other;
