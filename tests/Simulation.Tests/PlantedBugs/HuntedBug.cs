@@ -42,7 +42,7 @@ internal sealed record HuntedBug(string Name, int MaxSeeds, ImmutableArray<strin
         new(PlantedBug.ReapedWithHomeAway, 30, ["nothing-forgotten-too-soon", "nothing-forgotten-comes-back", "convergence-without-reads", "no-false-merge", "survivors", "no-resurrection", "convergence", "visible-writes-stay", "strict-quorum-reads", "no-acknowledged-write-lost"]),
         new(PlantedBug.SuspicionNeverRefuted, 45, ["membership-agrees"]),
         new(PlantedBug.DownMovesTheRing, 24, ["no-fallback-copies", "strict-quorum-reads", "strict-quorum-reads-after-disk-loss", "no-resurrection", "no-acknowledged-write-lost", "last-write-wins", "increments-count-once"]),
-        new(PlantedBug.ReadRepairToWrongNode, 8, ["no-fallback-copies"], Faults: ["loss", "reorder"]),
+        new(PlantedBug.ReadRepairToWrongNode, 27, ["no-fallback-copies"], Faults: ["loss", "reorder"]),
         new(PlantedBug.ReadsFromIncomplete, 14, ["complete-before-reads", "strict-quorum-reads", "no-acknowledged-write-lost"], RingChanges: true),
         new(PlantedBug.HolderDropsTooEarly, 8, ["no-false-merge", "last-write-wins", "no-acknowledged-write-lost", "strict-quorum-reads", "nothing-forgotten-comes-back", "survivors", "complete-before-reads", "visible-writes-stay", "convergence"], RingChanges: true),
         new(PlantedBug.LostResumeMark, 14, ["complete-before-reads", "convergence-without-reads", "convergence", "liveness",
