@@ -57,6 +57,13 @@ internal sealed class MachineClock(EventLoop loop)
     /// <summary>The time of day by a clock that is right.</summary>
     public static DateTimeOffset ToTimeOfDay(TimeSpan instant) => Start + instant;
 
+    /// <summary>Sets the clock right: its rate, its offset, and the error that its drift has built up.</summary>
+    public void Correct()
+    {
+        ChangeRate(1);
+        Offset = loop.Now - Elapsed;
+    }
+
     public void ChangeRate(double rate)
     {
         NoteError();
