@@ -50,10 +50,12 @@ internal sealed record ReadDone([property: Id(0)] ReadReply Reply) : LinkMessage
     public override long Bytes() => BytesOf(Reply.Set);
 }
 
+/// <summary>A new write for a home replica. Its set is encoded as in the log, which costs less than its many small objects.</summary>
 [GenerateSerializer, Immutable, Alias("kv.MergeCall")]
-internal sealed record MergeCall([property: Id(0)] int Range, [property: Id(1)] MergeCommand Command) : LinkMessage
+internal sealed record MergeCall(
+    [property: Id(0)] string Bucket, [property: Id(1)] ConflictPolicy Conflict, [property: Id(2)] BulkMerge Merge) : LinkMessage
 {
-    public override long Bytes() => BytesOf(Command.Set);
+    public override long Bytes() => Merge.Set.Value.Length;
 }
 
 [GenerateSerializer, Immutable, Alias("kv.MergeDone")]

@@ -48,7 +48,8 @@ internal sealed class LinkGrain(NodeLinks links, ConsensusCalls consensus, Peers
             link.Post(id, call switch
             {
                 ReadCall read => new ReadDone(await ReadAsync(read)),
-                MergeCall merge => new MergeDone(await (await peers.OpenOwnAsync(merge.Range)).MergeAsync(merge.Command)),
+                MergeCall(var bucket, var conflict, var merge) => new MergeDone(
+                    await (await peers.OpenOwnAsync(merge.Key.Range)).MergeAsync(EncodedSets.CommandOf(bucket, conflict, merge))),
                 MintCall mint => await MintAsync(link, id, mint),
                 _ => await consensus.ServeAsync((ConsensusRequest)call),
             });

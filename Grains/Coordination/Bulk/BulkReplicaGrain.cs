@@ -1,4 +1,3 @@
-using System.Buffers;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
@@ -63,33 +62,22 @@ internal sealed class BulkReplicaGrain(Peers peers) : Grain, IBulkReplicaGrain
     {
         var statuses = await Task.WhenAll(sets.Select(merge =>
         {
-            var command = new MergeCommand(new(bucket, merge.Key.Key), Decode(merge.Set), conflict, merge.Key.RingVersion)
-            {
-                IsNewWrite = true,
-            };
+            var command = EncodedSets.CommandOf(bucket, conflict, merge);
             return Own(merge.Key)?.MergeAsync(command) ?? GrainOf(merge.Key).MergeAsync(command).AsTask();
         }));
         return [.. statuses];
     }
 
-    internal static WriteReply Decode(BulkMinted minted) => minted.Set is { } bytes && Decode(bytes) is var set
+    internal static WriteReply Decode(BulkMinted minted) => minted.Set is { } bytes && EncodedSets.Decode(bytes) is var set
         ? new(minted.Status, set, set.Siblings[minted.Sibling].Dot)
         : new(minted.Status, null, default);
-
-    private static VersionSet Decode(CallBatch bytes) =>
-        VersionSetCodec.TryRead(bytes.Value.AsSpan(), out var set)
-            ? set
-            : throw new FormatException("A version set of a bulk write is damaged.");
 
     private static BulkMinted Encode(WriteReply reply)
     {
         if (reply.Set is not { } set) return new(reply.Status, null, 0);
-        var buffer = ArrayPool<byte>.Shared.Rent((int)VersionSetCodec.MaxLengthOf(set));
-        var bytes = new CallBatch(ImmutableArray.Create(buffer, 0, VersionSetCodec.Write(set, buffer)));
-        ArrayPool<byte>.Shared.Return(buffer);
         var sibling = 0;
         while (set.Siblings[sibling].Dot != reply.Dot) sibling++;
-        return new(reply.Status, bytes, sibling);
+        return new(reply.Status, EncodedSets.Encode(set), sibling);
     }
 
     private Replica? Own(BulkKey key) => peers.OwnReplicas.Find(key.Range);

@@ -12,6 +12,9 @@ namespace OrleansKv.Coordination;
 /// </summary>
 internal sealed class ReplicaCalls(WorkUnderWay requests, NodeLinks links, ProcessLoad? process = null)
 {
+    /// <summary>To copy a larger value costs more than a message of its own.</summary>
+    private const int MaxEncodedBytes = 32 * 1024;
+
     private static readonly TimeSpan LongestCall = TimeSpan.Parse(IKeyRangeGrain.LongestCall, null);
 
     /// <summary>How many client requests run on this node; in its whole process where that has several nodes.</summary>
@@ -33,8 +36,10 @@ internal sealed class ReplicaCalls(WorkUnderWay requests, NodeLinks links, Proce
     public Task<WriteStatus> MergeAsync(ReplicaReference replica, MergeCommand command)
     {
         if (replica.Own is { } own) return own.MergeAsync(command);
-        return LinkTo(replica) is { } link ? CallAsync(link, new MergeCall(replica.Range, command))
-            : replica.Grain.MergeAsync(command).AsTask();
+        var isSmallWrite = command is { IsNewWrite: true, StandIn: null } && command.Set.ValueBytes() <= MaxEncodedBytes;
+        if (!isSmallWrite || LinkTo(replica) is not { } link) return replica.Grain.MergeAsync(command).AsTask();
+        var merge = new BulkMerge(new BulkKey(command.Key.Key, replica.Range, command.RingVersion), EncodedSets.Encode(command.Set));
+        return CallAsync(link, new MergeCall(command.Key.Bucket, command.Conflict, merge));
 
         static async Task<WriteStatus> CallAsync(NodeLink link, MergeCall call) =>
             As<MergeDone>(await link.CallAsync(call, LongestCall)).Status;

@@ -13,7 +13,7 @@ namespace OrleansKv.Benchmarks.Peers;
 internal sealed class PeersBenchmark(int rounds, TimeSpan roundTime)
 {
     /// <summary>.NET needs so long to optimize the code that a load runs. The other stores get one round.</summary>
-    private const int WarmUpRounds = 4;
+    private const int WarmUpRounds = 6;
 
     private long _errors;
 

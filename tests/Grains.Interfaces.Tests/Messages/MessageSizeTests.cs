@@ -21,7 +21,7 @@ public sealed class MessageSizeTests
     private static readonly object[] Messages =
     [
         new BackupRecords(Content.Value),
-        new LinkBatch(new("node-1", 1), [new Envelope(1, new MergeCall(0, new(Key, Set, ConflictPolicy.Siblings, 1)))]),
+        new LinkBatch(new("node-1", 1), [new Envelope(1, new ReadDone(new(ReadStatus.Found, Set)))]),
         new CallBatch(Content.Value),
         new BulkRequest("bucket", [new BulkPut("key", Content.Value)]),
         new BulkMint(default, Content, null, false),
@@ -63,7 +63,7 @@ public sealed class MessageSizeTests
     {
         BackupRecords records => records.Value,
         CallBatch batch => batch.Value,
-        LinkBatch { Messages: [{ Message: MergeCall call }] } => ValueIn(call.Command),
+        LinkBatch { Messages: [{ Message: ReadDone done }] } => ValueIn(done.Reply),
         BulkRequest bulk => bulk.Puts[0].Value,
         BulkMint mint => mint.Content.Value,
         BulkMinted minted => minted.Set!.Value,

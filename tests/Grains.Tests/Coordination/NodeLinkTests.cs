@@ -77,8 +77,8 @@ public sealed class NodeLinkTests
 
     private Task<LinkMessage> Call(int bytes = 0, Action<MintDone>? onEarly = null)
     {
-        var merge = new MergeCommand(FakeReplicas.Key, FakeReplicas.Minted("n", 1, new string('v', bytes)), ConflictPolicy.Siblings, 1);
-        return _nodes.Work.BeginAsync(() => _link.CallAsync(new MergeCall(0, merge), TimeSpan.FromSeconds(5), onEarly));
+        var merge = new MergeCall("b", ConflictPolicy.Siblings, new BulkMerge(default, new CallBatch([.. new byte[bytes]])));
+        return _nodes.Work.BeginAsync(() => _link.CallAsync(merge, TimeSpan.FromSeconds(5), onEarly));
     }
 
     private void Pass(int milliseconds)
