@@ -56,7 +56,7 @@ computing=(
 
 case "${1:-quick}" in
   quick) KV_TEST_FILTER='Part!=slow' at_once=3 ;;
-  real) KV_TEST_FILTER='Part=real' at_once=2 clusters=(Tool Silo) computing=(Simulation) ;;
+  real) KV_TEST_FILTER='Part=real' at_once=2 clusters=(Tool Silo) computing=() ;;
   # Slow tests put their clusters under load.
   slow) KV_TEST_FILTER='' at_once=2 ;;
   *) KV_TEST_FILTER=$1 at_once=2 ;;
@@ -67,14 +67,14 @@ trap 'for group in $(jobs -p); do kill -- "-$group" 2>/dev/null || true; done; r
 trap 'exit 130' INT
 
 # These take the processor time that all others leave.
-start 19 2 "${computing[@]}"
-background=$!
+[ ${#computing[@]} -eq 0 ] || start 19 2 "${computing[@]}"
+background=${!:-}
 # Each node of these tests is a process of its own. Their start would starve other clusters.
 start 0 1 Cluster
 wait $!
 start 0 "${KV_TEST_JOBS:-$at_once}" "${clusters[@]}"
 wait $!
-wait "$background"
+[ -z "$background" ] || wait "$background"
 
 awk '
   /^(Passed|Failed|Skipped)! / {

@@ -15,9 +15,8 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
 
     public static TheoryData<string> RareBugs => [.. HuntedBug.All.Where(static bug => bug.IsRare).Select(static bug => bug.Name)];
 
-    /// <summary>These run beside the real cases, which mostly wait.</summary>
     [Theory]
-    [Trait("Part", "slow"), Trait("Part", "real")]
+    [Trait("Part", "slow")]
     [MemberData(nameof(CommonBugs))]
     public void A_planted_bug_is_found_and_found_again_by_its_seed(string name) => Hunt(name);
 
