@@ -33,7 +33,12 @@ public sealed class NodeRemindersTests
     {
         var stores = new ConcurrentDictionary<string, FaultyNodeStore>();
         await using var kv = await KvTestCluster.StartAsync(
-            4, static options => options with { Handoff = options.Handoff with { RetryInterval = Period } },
+            4, static options => options with
+            {
+                Ring = KvTestCluster.SmallRing,
+                Handoff = options.Handoff with { RetryInterval = Period },
+                AntiEntropy = options.AntiEntropy with { Interval = Period * 10 },
+            },
             node => stores.GetOrAdd(node, static name => new FaultyNodeStore(new Actor(name, 1))));
         kv.EntersByFirstNode = true;
         var (key, _) = await kv.FindKeyAsync(static homes => !homes.Contains("Silo_0"));
@@ -47,8 +52,9 @@ public sealed class NodeRemindersTests
         await kv.RestartAsync("Silo_3");
         await Eventually.TrueAsync(async () => (await grain.GetStatusAsync()).Running == 0, "no exchange runs");
         var before = await ExchangesAsync("Silo_0");
-        // Another node's rounds serve as the clock.
-        for (var round = 0; round < 3; round++) await MoreExchangesAsync("Silo_1", await ExchangesAsync("Silo_1"));
+        // Another node's rounds serve as the clock: it repeats an exchange only after the interval.
+        var clock = await kv.Grains.GetGrain<IAntiEntropyGrain>("Silo_1").GetStatusAsync();
+        await MoreExchangesAsync("Silo_1", clock.Exchanges + (2 * clock.Ranges.Length));
         Assert.Equal((1, before), (await HintsAsync(), await ExchangesAsync("Silo_0")));
 
         await reminders.RegisterOrUpdateReminder(grain.GetGrainId(), AntiEntropyGrain.HandoffReminder, Period, Period);
