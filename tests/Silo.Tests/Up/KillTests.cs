@@ -8,7 +8,6 @@ namespace OrleansKv.Silo.Up;
 /// <summary>The process is ended in the middle of writes, as by a power switch, again and again on the same directory.</summary>
 public sealed class KillTests(PostgresServer postgres) : IClassFixture<PostgresServer>, IDisposable
 {
-    private const int Rounds = 2;
     private const int Connections = 64;
     private const int AcknowledgedPerRound = 500;
 
@@ -20,6 +19,10 @@ public sealed class KillTests(PostgresServer postgres) : IClassFixture<PostgresS
     [Fact]
     public Task Every_acknowledged_put_reads_back_after_a_kill_of_nodes_with_log_stores() =>
         KillAgainAndAgainAsync(() => Start("--data", _data.Info.FullName));
+
+    [Fact]
+    [Trait("Part", "slow")]
+    public Task Twenty_kills_under_load_lose_nothing() => KillAgainAndAgainAsync(() => Start("--data", _data.Info.FullName), kills: 20);
 
     [Fact]
     [Trait("Part", "slow")]
@@ -43,16 +46,16 @@ public sealed class KillTests(PostgresServer postgres) : IClassFixture<PostgresS
         Assert.DoesNotContain("hidden", exception.ToString());
     }
 
-    private async Task KillAgainAndAgainAsync(Func<Process> start)
+    private async Task KillAgainAndAgainAsync(Func<Process> start, int kills = 2)
     {
-        for (var round = 0; round <= Rounds; round++)
+        for (var round = 0; round <= kills; round++)
         {
             using var process = start();
             try
             {
                 var url = await UrlAsync(process);
                 await AssertAllAreThereAsync(url);
-                if (round < Rounds) await WriteUntilKilledAsync(process, url, round);
+                if (round < kills) await WriteUntilKilledAsync(process, url, round);
             }
             finally
             {
