@@ -13,6 +13,7 @@ using OrleansKv.Client.Api.Plans;
 using OrleansKv.Client.Api.Repair;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Deletions;
 using OrleansKv.Membership;
 using OrleansKv.Ring;
 using OrleansKv.Versioning;
@@ -28,8 +29,10 @@ namespace OrleansKv.Client.Api;
         typeof(EnumConverter<Consistency>), typeof(EnumConverter<NodeStatus>), typeof(EnumConverter<ReplicaState>),
         typeof(EnumConverter<MemberStatus>), typeof(EnumConverter<NodeRole>), typeof(EnumConverter<RingChangeKind>),
         typeof(EnumConverter<RingPlanStatus>), typeof(EnumConverter<MovePhase>),
+        typeof(EnumConverter<DeletionScope>), typeof(EnumConverter<DeletionState>),
     ])]
 [JsonSerializable(typeof(BucketDocument))]
+[JsonSerializable(typeof(DeletionsDocument))]
 [JsonSerializable(typeof(BucketsDocument))]
 [JsonSerializable(typeof(KeysDocument))]
 [JsonSerializable(typeof(ClusterDocument))]

@@ -5,6 +5,7 @@ using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Coordination;
+using OrleansKv.Deletions;
 using OrleansKv.Membership;
 using OrleansKv.Ring;
 
@@ -62,6 +63,10 @@ internal sealed class ClusterGrains(IGrainFactory grains, Lanes lanes)
     /// <summary>Takes what a backup has.</summary>
     /// <exception cref="ClusterUnavailableException">No silo of the cluster hosts it yet.</exception>
     public IRestoreGrain Restore => At<IRestoreGrain>(lanes.Next());
+
+    /// <summary>Deletes many keys.</summary>
+    /// <exception cref="ClusterUnavailableException">No silo of the cluster hosts it yet.</exception>
+    public IDeletionGrain Deletions => At<IDeletionGrain>(lanes.Next());
 
     /// <summary>Plans changes of the ring.</summary>
     /// <exception cref="ClusterUnavailableException">No silo of the cluster hosts it yet.</exception>

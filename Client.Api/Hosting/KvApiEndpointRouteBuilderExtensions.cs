@@ -111,6 +111,7 @@ public static class KvApiEndpointRouteBuilderExtensions
     {
         var objects = services.GetRequiredService<ObjectEndpoints>();
         var buckets = services.GetRequiredService<BucketEndpoints>();
+        var deletions = services.GetRequiredService<DeletionEndpoints>();
         var lists = services.GetRequiredService<ListEndpoints>();
         var cluster = services.GetRequiredService<ClusterEndpoints>();
         Map(AccessNeed.Read, "/v1/buckets/{bucket}/keys/{key}", Get, objects.GetAsync, RawRoute.Object);
@@ -123,6 +124,8 @@ public static class KvApiEndpointRouteBuilderExtensions
         Map(AccessNeed.Write, "/v1/buckets/{bucket}/keys", Post, services.GetRequiredService<BulkEndpoint>().PostAsync, RawRoute.Keys);
         Map(AccessNeed.Bucket, "/v1/buckets/{bucket}", Get, buckets.GetAsync, RawRoute.Bucket);
         Map(AccessNeed.AdministerBucket, "/v1/buckets/{bucket}", Put, buckets.PutAsync, RawRoute.Bucket);
+        Map(AccessNeed.AdministerBucket, "/v1/buckets/{bucket}/deletions", Get, WithoutQuery(deletions.ListAsync), RawRoute.Deletions);
+        Map(AccessNeed.AdministerAndDelete, "/v1/buckets/{bucket}/deletions", Post, WithoutQuery(deletions.StartAsync), RawRoute.Deletions);
         Map(AccessNeed.Read, "/v1/cluster/locate/{bucket}/{key}", Get, WithoutQuery(cluster.LocateAsync), RawRoute.Locate);
 
         void Map(AccessNeed need, string pattern, string[] methods, RequestDelegate handler, RawRoute route) =>

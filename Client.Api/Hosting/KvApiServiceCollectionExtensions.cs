@@ -80,6 +80,7 @@ public static class KvApiServiceCollectionExtensions
         services.AddSingleton<FrontDoor>();
         services.AddSingleton<ObjectEndpoints>();
         services.AddSingleton<BulkEndpoint>();
+        services.AddSingleton<DeletionEndpoints>();
         services.AddSingleton<BucketEndpoints>();
         services.AddSingleton<KeyStream>();
         services.AddSingleton<ListEndpoints>();

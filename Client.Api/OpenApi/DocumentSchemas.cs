@@ -47,6 +47,7 @@ internal static class DocumentSchemas
                 ("siblings", Whole("How many live values it holds."))))))),
         ("Health", Health()),
         .. BulkPaths.Schemas(Problem()),
+        .. DeletionPaths.Schemas(document),
         .. NodeSchemas.All(document),
         .. RepairSchemas.All(document),
         .. PlanSchemas.All(document),

@@ -51,6 +51,9 @@ internal enum RawRoute
 
     /// <summary><c>/v1/cluster/locate/{bucket}/{key}</c>.</summary>
     Locate,
+
+    /// <summary><c>/v1/buckets/{bucket}/deletions</c>.</summary>
+    Deletions,
 }
 
 /// <summary>Marks an endpoint that is chosen by the raw request target, see <see cref="RawEndpoints"/>.</summary>

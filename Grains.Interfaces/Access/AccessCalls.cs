@@ -139,6 +139,9 @@ public enum AccessNeed
 
     /// <summary>The right to administer the cluster.</summary>
     AdministerCluster,
+
+    /// <summary>The rights to administer the bucket and to delete its keys.</summary>
+    AdministerAndDelete,
 }
 
 /// <summary>

@@ -53,6 +53,7 @@ public sealed record AccessKey(
             AccessNeed.ReadAndWrite => AccessRights.Read | AccessRights.Write,
             AccessNeed.ReadAndList => AccessRights.Read | AccessRights.List,
             AccessNeed.AdministerBucket => AccessRights.Administer,
+            AccessNeed.AdministerAndDelete => AccessRights.Administer | AccessRights.Delete,
             _ => throw new ArgumentOutOfRangeException(nameof(need), need, "This need is not known."),
         };
         return rights != AccessRights.None && rights.HasFlag(wanted);

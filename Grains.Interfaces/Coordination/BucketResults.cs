@@ -1,4 +1,5 @@
 using OrleansKv.Access;
+using OrleansKv.Deletions;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
@@ -26,6 +27,10 @@ public sealed record KnownBuckets(
     /// <summary>The buckets that may be about to become linearizable; null from earlier releases.</summary>
     [Id(3)]
     internal ImmutableArray<BucketReservation>? Reservations { get; init; }
+
+    /// <summary>The unfinished deletions of all buckets; null from earlier releases.</summary>
+    [Id(4)]
+    internal ImmutableArray<Deletion>? Deletions { get; init; }
 }
 
 /// <summary>The properties that somebody has given a bucket.</summary>

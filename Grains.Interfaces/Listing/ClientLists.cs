@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
+using OrleansKv.Deletions;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
@@ -148,4 +149,8 @@ public sealed record HeldNames(
 
     /// <summary>The keys.</summary>
     public ImmutableArray<byte> Keys => ImmutableCollectionsMarshal.AsImmutableArray(_keys);
+
+    /// <summary>The bucket's unfinished deletions, which the coordinator may have missed; null for none.</summary>
+    [Id(4)]
+    internal ImmutableArray<Deletion>? Deletions { get; init; }
 }

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using OrleansKv.Deletions;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
@@ -233,7 +234,12 @@ public sealed record MergeCommand(
 public sealed record ReadReply(
     [property: Id(0)] ReadStatus Status,
     [property: Id(1)] VersionSet? Set,
-    [property: Id(2)] int CompleteUpTo = int.MaxValue);
+    [property: Id(2)] int CompleteUpTo = int.MaxValue)
+{
+    /// <summary>An unfinished deletion that covers the key. The coordinator may have missed it.</summary>
+    [Id(3)]
+    internal Deletion? Deletion { get; init; }
+}
 
 /// <summary>How a replica answered a read.</summary>
 [GenerateSerializer, Alias("kv.ReadStatus")]

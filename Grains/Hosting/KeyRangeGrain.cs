@@ -44,7 +44,10 @@ public sealed class KeyRangeGrain(
             throw new InvalidOperationException($"The ring has {ring.Snapshot.KeyRanges} key ranges; there is no range {id.Range}.");
         var (range, buckets) = (await store.OpenRangeAsync(id.Range, cancellationToken), Get<BucketLookup>());
         Indexes = new ReplicaIndexes(range, time);
-        var node = new ReplicaNode(store, failure, completeness, ring, clock, time, options, buckets.StateOf, Get<NodeMemory>());
+        var node = new ReplicaNode(store, failure, completeness, ring, clock, time, options, buckets.StateOf, Get<NodeMemory>())
+        {
+            Deletions = Get<Peers>().Deletions,
+        };
         var merging = new ReplicaMerging(Indexes.GetOrderAsync, Get<ValueMerges>(), Get<DataTypeOptions>(), logger);
         var (acceptor, links) = (new Acceptor(node, Indexes.FindOrderAsync), Get<ConsensusCalls>());
         acceptor.Replica = _replica = new Replica(id, range, node, merging, buckets.HasType, observers: [Indexes, hints, acceptor], logger);
@@ -55,7 +58,7 @@ public sealed class KeyRangeGrain(
         _handOver = new ReplicaHandOver(_replica, Indexes, _check, hints, ring);
         var registers = new RegisterReaping(acceptor, buckets, Get<Registers>(), Get<Peers>(), Get<DataTypeOptions>());
         _reaping = new ReplicaReaping(_replica, Indexes, _check, registers, logger);
-        _listing = new ReplicaListing(id, _replica.Reads, Indexes, completeness, buckets, node.Memory, logger);
+        _listing = new ReplicaListing(id, _replica.Reads, Indexes, completeness, buckets, node.Memory, node.Deletions, logger);
         links.Add(id.Range, new RangeConsensus(acceptor, Indexes.FindOrderAsync, Get<Peers>(), links, Get<AnswerPages>()));
         replicas.Add(id.Range, _replica);
 

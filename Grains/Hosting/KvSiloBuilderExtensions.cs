@@ -10,6 +10,7 @@ using OrleansKv.Configuration;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Deletions;
 using OrleansKv.Handoff;
 using OrleansKv.Listing;
 using OrleansKv.Logging;
@@ -43,7 +44,7 @@ public static class KvSiloBuilderExtensions
         // Every metric is there, at 0, before its first event.
         KvMetrics.Start(
             typeof(MembershipMetrics), typeof(ReplicaMetrics), typeof(CoordinationMetrics), typeof(ListMetrics), typeof(HandoffMetrics),
-            typeof(AntiEntropyMetrics), typeof(ReapMetrics), typeof(ConsensusMetrics));
+            typeof(AntiEntropyMetrics), typeof(ReapMetrics), typeof(ConsensusMetrics), typeof(DeletionMetrics));
         silo.Services.AddNode(options);
         silo.Services.AddCoordination(options);
         silo.Services.AddSparingLogs();
@@ -75,6 +76,7 @@ public static class KvSiloBuilderExtensions
             // The ring that the node starts with is noted whether anybody asks or not.
             grains.GetGrain<IRingGrain>(node).GetTokensAsync().AsTask(),
             grains.GetGrain<IAntiEntropyGrain>(node).StartAsync().AsTask(),
+            grains.GetGrain<ISweepGrain>(node).StartAsync().AsTask(),
             grains.GetGrain<IReapGrain>(node).StartAsync().AsTask());
     }
 
@@ -107,6 +109,8 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton(WithRingLog<RingChanges>);
         services.AddSingleton<PlanViews>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<RingJournal>());
+        services.AddSingleton<DeletionTable>().AddSingleton<DeletionJournal>().AddSingleton<StoreSweep>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<DeletionJournal>());
         services.AddSingleton<NodeReminders>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<NodeReminders>());
         services.AddSingleton<ActiveNodes>();
@@ -124,6 +128,7 @@ public static class KvSiloBuilderExtensions
         {
             var (catalog, time) = (ActivatorUtilities.CreateInstance<BucketCatalog>(provider), provider.GetRequiredService<TimeProvider>());
             if (provider.GetRequiredService<AccessOptions>().Key is { } key) catalog.Access.Join([key], time.GetUtcNow());
+            provider.GetRequiredService<DeletionTable>().Dropped += bucket => catalog.ForgetIfDropped(bucket);
             return catalog;
         });
         services.AddSingleton(provider => CoordinationMetrics.Nodes.Add(
@@ -161,6 +166,7 @@ public static class KvSiloBuilderExtensions
         .LogSparingly<RepairGrain>()
         .LogSparingly<HintTable>()
         .LogSparingly<ReapGrain>()
+        .LogSparingly<SweepGrain>()
         .LogSparingly<RingGrain>()
         .LogSparingly<LogNodeStore>()
         .LogSparingly<PostgresNodeStore>();

@@ -227,7 +227,8 @@ internal sealed class RingGrain(
             if (newest?.Facts.RingVersion > agreement.State.Version) await FollowAsync(newest.Node);
             await agreement.KeepAsync();
             await _history.KeepAsync();
-            if (_bucketKeeper.HasFailed) await KeepBucketsAsync();
+            var keepsDropped = _bucketKeeper.Stored?.Buckets.Any(each => buckets.IsDropped(each.Bucket, new(each.Written))) == true;
+            if (_bucketKeeper.HasFailed || keepsDropped) await KeepBucketsAsync();
             if (_deciding.IsCompleted) _deciding = decisions.FinishOldAsync();
             if (access.IsStale) _ = access.ReadAsync();
             End();

@@ -3,6 +3,7 @@ using OrleansKv.AntiEntropy;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Deletions;
 using OrleansKv.Membership;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
@@ -15,7 +16,10 @@ namespace OrleansKv.Replicas;
 /// <summary>What all replicas of a node share.</summary>
 internal sealed record ReplicaNode(
     INodeStore Store, StoreFailure Failure, RangeCompleteness Completeness, CurrentRing Ring, HybridLogicalClock Clock, TimeProvider Time,
-    VersioningOptions Options, Func<string, BucketState> StateOf, NodeMemory Memory);
+    VersioningOptions Options, Func<string, BucketState> StateOf, NodeMemory Memory)
+{
+    public DeletionTable Deletions { get; init; } = new();
+}
 
 /// <summary>Whether a bucket takes writes that are not decided by consensus.</summary>
 internal enum BucketState
@@ -31,7 +35,7 @@ internal enum BucketState
 /// One key range on one node: a vnode. It runs in the turns of the grain that creates it. A write computes its version set within one turn
 /// from the newest one, stored or in flight. So the turns order the writes of a key, and writes wait for the store together.
 /// </summary>
-internal sealed class Replica(
+internal sealed partial class Replica(
     KeyRangeId id, IRangeStore store, ReplicaNode node, ReplicaMerging merging, Func<string, bool> hasType, ICommitObserver[] observers,
     ILogger logger)
 {
@@ -48,7 +52,8 @@ internal sealed class Replica(
 
     public IDotCounter Counter => store.Counter;
 
-    public ReplicaReads Reads { get; } = new(id, store, node.Ring, node.Completeness, observers, node.Failure, node.StateOf, logger);
+    public ReplicaReads Reads { get; } =
+        new(id, store, node.Ring, node.Completeness, observers, node.Failure, node.StateOf, node.Deletions, logger);
 
     /// <summary>The keys whose writes have begun and are not committed yet.</summary>
     public ICollection<ObjectKey> InFlight => _inFlight.Keys;
@@ -80,9 +85,12 @@ internal sealed class Replica(
             if (command.KnownDigest is { } digest && RecordCodec.DigestOf(id.Range, command.Key, current) != digest)
                 return Refused(WriteStatus.HoldsOther);
             if (command.Known is { } known) current = VersionSets.Sync(current, known);
+            // In this order: a deletion that arrives in between must not count as applied.
+            var cutoff = Math.Max(node.Deletions.CutoffOf(command.Key), DeletedCounts.MarkOf(command.Key, current));
+            current = node.Deletions.Apply(command.Key, current);
             if (command.Precondition is { } precondition && !PreconditionCheck.Holds(precondition, current, node.Time.GetUtcNow()))
                 return Refused(WriteStatus.PreconditionFailed);
-            if (Mint(command, current, around, out var dot, out var next) is { } reason) return Refused(reason);
+            if (Mint(command, current, around, cutoff, out var dot, out var next) is { } reason) return Refused(reason);
             if (flight.IsNewKey && !node.Memory.Admits(command.Key, !current.IsNothing || !NodeMemory.AddsValue(command.Key, next)))
                 return Refused(WriteStatus.MemoryFull);
             minted = new WriteReply(WriteStatus.Stored, next, dot);
@@ -130,6 +138,9 @@ internal sealed class Replica(
         try
         {
             var current = flight.Newest ?? await LoadAsync(command.Key, flight);
+            current = node.Deletions.Apply(command.Key, current);
+            if (node.Deletions.Apply(command.Key, command.Set) is var left && !ReferenceEquals(left, command.Set))
+                command = command with { Set = left };
             if (flight.IsNewKey && !node.Memory.Admits(command.Key, !command.IsNewWrite || !NodeMemory.AddsValue(command.Key, command.Set)))
                 return WriteStatus.MemoryFull;
             var next = VersionSets.Sync(current, command.Set, command.Conflict);
@@ -248,7 +259,7 @@ internal sealed class Replica(
         _tellsEarly && (conflict != ConflictPolicy.LastWriteWins || set.Context.LatestWrite.Time <= node.Time.GetUtcNow());
 
     /// <summary>Makes the version of a write, within one turn; returns why it cannot be made, or null.</summary>
-    private WriteStatus? Mint(WriteCommand command, VersionSet current, Surroundings around, out Dot dot, out VersionSet next)
+    private WriteStatus? Mint(WriteCommand command, VersionSet current, Surroundings around, long cutoff, out Dot dot, out VersionSet next)
     {
         (dot, next) = (default, current);
         var namesPresent = command.Precondition is not null && PreconditionCheck.NamesVersions(command.Precondition);
@@ -257,12 +268,13 @@ internal sealed class Replica(
         NoteKnown(current.Context);
         NoteKnown(context);
         dot = Counter.Next();
-        var (timestamp, content) = (node.Clock.Next(), command.Content);
+        var (timestamp, content) = (NextAfter(cutoff), command.Content);
         if (command.Conflict == ConflictPolicy.Merge)
         {
             // What is damaged must not become a part of what is written.
             if (current.Siblings.Any(sibling => IsDamaged(sibling.Content))) return WriteStatus.StoredContentDamaged;
             if (merging.Join(command, current, around, dot, timestamp, ref context, out content) is { } refusal) return refusal;
+            content = DeletedCounts.Mark(command.Key, content, cutoff);
         }
 
         if (!VersionSets.AllowsWrite(current, context, command.Conflict, node.Options))
@@ -350,8 +362,8 @@ internal sealed class Replica(
         return flight.Newest ?? flight.SetLoaded(stored);
     }
 
-    private ValueTask<VersionSet> ReadNewestAsync(ObjectKey key) =>
-        _inFlight.TryGetValue(key, out var flight) && flight.Newest is { } newest ? new(newest) : ReadStoredAsync(key);
+    private async ValueTask<VersionSet> ReadNewestAsync(ObjectKey key) => node.Deletions.Apply(
+        key, _inFlight.TryGetValue(key, out var flight) && flight.Newest is { } newest ? newest : await ReadStoredAsync(key));
 
     private async ValueTask<VersionSet> ReadStoredAsync(ObjectKey key)
     {

@@ -1,4 +1,5 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Deletions;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Telemetry;
@@ -9,7 +10,7 @@ namespace OrleansKv.Replicas;
 /// <summary>Reads what a <see cref="Replica"/> has committed. It never serves a value that fails its checksum.</summary>
 internal sealed class ReplicaReads(
     KeyRangeId id, IRangeStore store, CurrentRing ring, RangeCompleteness completeness, ICommitObserver[] observers, StoreFailure failure,
-    Func<string, BucketState> stateOf, ILogger logger)
+    Func<string, BucketState> stateOf, DeletionTable deletions, ILogger logger)
 {
     /// <summary>
     /// True for a coordinator that goes by an older layout of the range: the replicas that it asks may have no quorum in common with those
@@ -29,7 +30,7 @@ internal sealed class ReplicaReads(
     {
         if (IsStale(ringVersion)) return Replies.StaleRing;
         var upTo = CompleteUpTo(key, ringVersion);
-        return store.TryRead(key, out var set) ? ReplyOf(set, Math.Min(upTo, CompleteUpTo(key, ringVersion))) : null;
+        return store.TryRead(key, out var set) ? ReplyOf(key, set, Math.Min(upTo, CompleteUpTo(key, ringVersion))) : null;
     }
 
     public async ValueTask<ReadReply> ReadAsync(ObjectKey key, long ringVersion)
@@ -41,7 +42,7 @@ internal sealed class ReplicaReads(
             // found damage.
             var before = CompleteUpTo(key, ringVersion);
             var set = await ReadRecordAsync(key);
-            if (ReplyOf(set, Math.Min(before, CompleteUpTo(key, ringVersion))) is { } reply) return reply;
+            if (ReplyOf(key, set, Math.Min(before, CompleteUpTo(key, ringVersion))) is { } reply) return reply;
         }
         catch (RecordDamagedException)
         {
@@ -62,7 +63,7 @@ internal sealed class ReplicaReads(
     {
         // As of before and after the look, as with a read.
         var before = CompleteUpTo(key, ringVersion);
-        if (IsStale(ringVersion) || store.FindDigest(key) != digest) return null;
+        if (IsStale(ringVersion) || store.FindDigest(key) != digest || deletions.FindUnfinished(key) is not null) return null;
         var upTo = Math.Min(before, CompleteUpTo(key, ringVersion));
         return upTo == int.MaxValue ? Replies.Same : new ReadReply(ReadStatus.Same, null, upTo);
     }
@@ -146,6 +147,12 @@ internal sealed class ReplicaReads(
     /// <summary>A restored disk may lack only votes, and a crash without syncs may take only plain records.</summary>
     private int CompleteUpTo(ObjectKey key, long ringVersion) => completeness.CompleteUpTo(
         id.Range, ringVersion, stateOf(key.Bucket) == BucketState.Linearizable ? RecordKinds.Votes : RecordKinds.Plain);
+
+    private ReadReply? ReplyOf(ObjectKey key, VersionSet? set, int upTo)
+    {
+        var reply = ReplyOf(set, upTo);
+        return reply is not null && deletions.FindUnfinished(key) is { } deletion ? reply with { Deletion = deletion } : reply;
+    }
 
     /// <summary>Null where what was read is damaged.</summary>
     private static ReadReply? ReplyOf(VersionSet? set, int upTo)

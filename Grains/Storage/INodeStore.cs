@@ -37,6 +37,11 @@ public interface INodeStore
     /// <summary>Bytes of the records that it keeps, replaced ones included; null where it does not know.</summary>
     long? DataBytes => null;
 
+    /// <summary>Asks the store to free space soon, because many keys may have been removed.</summary>
+    internal void Shrink()
+    {
+    }
+
     /// <summary>Opens a key range, empty if the store does not hold it yet. The same range is opened by one owner at a time.</summary>
     ValueTask<IRangeStore> OpenRangeAsync(int range, CancellationToken cancellationToken);
 
@@ -106,7 +111,7 @@ internal static class SyncedWrites
     public const string States = "$states";
 
     /// <summary>Bucket properties and access keys.</summary>
-    public const string Buckets = "$buckets";
+    public const string Buckets = Deletions.DeletionTable.PropertiesBucket;
 
     public static bool Include(ObjectKey key, VersionSet set) => set.IsRegister() || key.Bucket is States or Buckets;
 }

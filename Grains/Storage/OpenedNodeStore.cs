@@ -22,6 +22,8 @@ internal sealed class OpenedNodeStore(Func<ValueTask<INodeStore>> open) : INodeS
 
     public long? DataBytes => Store.DataBytes;
 
+    void INodeStore.Shrink() => Store.Shrink();
+
     private INodeStore Store => Volatile.Read(ref _store) ?? throw new InvalidOperationException("The node's store is not open: the silo has not started, or has stopped.");
 
     public ValueTask<IRangeStore> OpenRangeAsync(int range, CancellationToken cancellationToken) => Store.OpenRangeAsync(range, cancellationToken);

@@ -8,7 +8,7 @@ namespace OrleansKv.Client;
 /// the request is refused or fails, and <see cref="OperationCanceledException"/> when its caller cancels it; a write that was cancelled may have been made. A
 /// bucket is 1 to 64 of <c>A-Z a-z 0-9 . _ -</c>, a key 1 to 1,024 bytes as UTF-8.
 /// </summary>
-public interface IKvClient
+public partial interface IKvClient
 {
     /// <summary>Reads a key. A key without a value is a result, <see cref="KvGetResult.IsFound"/>, and no exception.</summary>
     /// <param name="bucket">The bucket.</param>

@@ -11,7 +11,7 @@ using OrleansKv.Replicas;
 namespace OrleansKv.Client;
 
 /// <summary>What the clients have in common, whichever way their requests go: <c>KvHttpClient</c> and, in the package OrleansKv.Client, <c>KvClient</c>.</summary>
-public abstract class KvClientBase : IKvClient, IAsyncDisposable, IDisposable
+public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDisposable
 {
     private readonly KvClientOptions _options;
     private readonly IKvTransport _transport;

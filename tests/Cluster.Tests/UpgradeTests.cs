@@ -92,7 +92,7 @@ public sealed class UpgradeTests
                 var lost = await load.StopAndFindLostAsync(cluster.UrlOf(process));
                 Assert.Empty(load.Errors);
                 Assert.Empty(lost);
-                if (after is null && process > 0) await TryLinearizableAsync(cluster, process);
+                if (after is null && process > 0) await TryNewFeaturesAsync(cluster, process);
             }
 
             foreach (var load in loads) Assert.Empty(await load.StopAndFindLostAsync(cluster.FrontDoor));
@@ -105,7 +105,7 @@ public sealed class UpgradeTests
     }
 
     /// <summary>Asks the node that was just upgraded. Node 1 is the last.</summary>
-    private static async Task TryLinearizableAsync(ProcessCluster cluster, int node)
+    private static async Task TryNewFeaturesAsync(ProcessCluster cluster, int node)
     {
         await cluster.AwaitWholeAsync();
         using var http = new HttpClient { BaseAddress = new Uri(cluster.UrlOf(node), "/v1/buckets/") };
@@ -115,6 +115,10 @@ public sealed class UpgradeTests
         // A refused bucket still takes plain writes.
         using var written = await http.PutAsJsonAsync($"names-{node}/keys/ada", 17);
         Assert.Equal((HttpStatusCode.NoContent, node == 1), (written.StatusCode, written.Headers.Contains("X-Kv-Revision")));
+        using var emptied = await http.PostAsJsonAsync($"names-{node}/deletions", new { scope = "keys" });
+        Assert.Contains(node == 1 ? "\"cutoff\"" : "earlier release", await emptied.Content.ReadAsStringAsync());
+        using var read = await http.GetAsync($"names-{node}/keys/ada");
+        Assert.Equal(node == 1 ? HttpStatusCode.NotFound : HttpStatusCode.OK, read.StatusCode);
     }
 
     /// <summary>Builds the programs of a release from the repository's history. Returns where they are.</summary>

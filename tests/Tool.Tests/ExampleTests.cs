@@ -57,6 +57,11 @@ public sealed class ExampleTests(BuiltPackages packages, ExampleTests.Cluster cl
         static (before, after) => Assert.Equal(("""["bread","milk"]""", """["bread","milk"]"""), (before, after)));
 
     [Fact]
+    public async Task A_program_deletes_a_prefix_and_drops_its_bucket_as_the_manual_says() =>
+        Assert.Matches(
+            @"^2026/1\s+Done\s*$", await packages.RunAsync(await MakeAsync("console", "docs/develop/deletions.md"), "dotnet", "run"));
+
+    [Fact]
     public async Task Hosts_read_what_others_have_protected_as_the_readme_says()
     {
         var (readme, folder) = (new Readme("Libraries/OrleansKv.AspNetCore/README.md"), await MakeAsync("web", "Libraries/OrleansKv.AspNetCore/README.md"));

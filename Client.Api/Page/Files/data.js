@@ -1,6 +1,7 @@
 // Buckets, their keys, and values.
 
 import { Problem, bucketPath, json } from './api.js';
+import { deletionsOf } from './deletions.js';
 import { el, show, their } from './dom.js';
 import { Pages } from './pages.js';
 import { facts, link, problemText, way } from './parts.js';
@@ -34,6 +35,7 @@ async function openBucket(main, bucket, signal) {
   let properties = null;
   let pages = null;
   let prefix = '';
+  const deletions = deletionsOf(bucket, signal, () => draw(), load);
 
   const draw = () =>
     signal.aborted ||
@@ -73,6 +75,7 @@ async function openBucket(main, bucket, signal) {
           el('button', null, 'Show'),
         ),
       ),
+      deletions(prefix, properties),
       names(pages, 'key', prefix ? 'No key begins like that.' : 'This bucket has no keys.', key => ['data', bucket, key]),
     );
 
@@ -82,12 +85,16 @@ async function openBucket(main, bucket, signal) {
     pages.more();
   }
 
-  read('');
-  properties = await json(bucketPath(bucket), { signal }).catch(problem => {
-    if (problem instanceof Problem) return problem;
-    throw problem;
-  });
-  draw();
+  async function load() {
+    read(prefix);
+    properties = await json(bucketPath(bucket), { signal }).catch(problem => {
+      if (problem instanceof Problem) return problem;
+      throw problem;
+    });
+    draw();
+  }
+
+  await load();
 }
 
 const names = (pages, thing, nothing, partsOf) =>

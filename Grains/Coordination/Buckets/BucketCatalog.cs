@@ -2,13 +2,14 @@ using System.Collections.Concurrent;
 using OrleansKv.Access;
 using OrleansKv.Consensus;
 using OrleansKv.DataTypes;
+using OrleansKv.Deletions;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
 
 /// <summary>The bucket properties that this node knows, bounded in number. The one written last wins.</summary>
-internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider time)
+internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider time, DeletionTable? deletions = null)
 {
     /// <summary>How long a look-up that met no quorum stands for others of the same bucket: requests come by the thousand, and a node that comes back is to be noticed at once.</summary>
     public static readonly TimeSpan FailurePause = TimeSpan.FromMilliseconds(200);
@@ -43,7 +44,7 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
     {
         var (isAll, reserved) = (IsAll, Reservations());
         ImmutableArray<WrittenBucket> written = bucket is null ? [.. ListWritten()] : FindWritten(bucket) is { } known ? [known] : [];
-        return new(written, isAll) { Reservations = reserved };
+        return new(written, isAll) { Reservations = reserved, Deletions = deletions?.Unfinished };
     }
 
     /// <summary>To be read before the properties, which take a reservation's place.</summary>
@@ -120,8 +121,18 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
             ? known with { AskedAt = learnt.AskedAt }
             : learnt with { IsCertain = isCertain || (known.IsCertain && known.Written == written) });
         if (learnt.IsLinearizable) _reserved.TryRemove(bucket, out _);
+        if (ForgetIfDropped(bucket)) return false;
         return learnt.IsWritten && !isKnown;
     }
+
+    /// <summary>True for properties that were written before their bucket was dropped.</summary>
+    public bool IsDropped(string bucket, HybridTimestamp written) =>
+        written != default && deletions?.CutoffOf((BucketLookup.ReservedBucket, bucket)) is > 0 and var cutoff
+        && written.UnixMilliseconds <= cutoff;
+
+    public bool ForgetIfDropped(string bucket) =>
+        _entries.TryGetValue(bucket, out var entry) && !entry.IsLinearizable && IsDropped(bucket, entry.Written)
+        && _entries.TryRemove(bucket, out _);
 
     /// <summary>Learns what the node has kept, and returns what it is to keep.</summary>
     public BucketCatalogState Join(BucketCatalogState kept)

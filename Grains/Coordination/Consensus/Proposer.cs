@@ -125,7 +125,7 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
         if (found.Status != ConsensusStatus.Ok) return found.Status;
         if (found.Accepted is null && !range.Acceptor.Memory.Admits(key, mayUseReserve: false) && RefuseCreators(batch))
             return ConsensusStatus.Ok;
-        var register = new Register(found.Accepted, range.Acceptor.FloorOf(key.Bucket));
+        var register = new Register(found.Accepted, range.Acceptor.FloorOf(key.Bucket), range.Peers.Deletions.CutoffOf(key));
         Dictionary<ulong, PastAnswer>? paged = null;
         if (pages.AreNeeded(register.Notes) && batch.Exists(static waiting => waiting.Operation.Id != 0))
         {

@@ -79,9 +79,12 @@ internal sealed class CellPages(Peers peers, DataTarget target, string prefix, b
 
         (IsLast, _after) = (end is null, _cells + end);
         var homes = lists.Count(static list => list.IsHome);
+        // Digests do not tell which cells are deleted, so these are read.
+        var isSwept = peers.Deletions.FindUnfinished(target.Key) is null;
         // What fallbacks alone know to have ended is nowhere.
         return found.Values.Where(static known => known.Homes > 0 || !RecordDigest.MayEnd(known.Cell.Digest))
-            .Select(known => new FoundCell(known.Cell with { Path = prefix + known.Cell.Path }, known.IsSame && known.Homes == homes));
+            .Select(known => new FoundCell(
+                known.Cell with { Path = prefix + known.Cell.Path }, isSwept && known.IsSame && known.Homes == homes));
     }
 
     private List<ShownCell> Read(HeldNames names) => withContent

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OrleansKv.Deletions;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
@@ -9,12 +10,14 @@ namespace OrleansKv.Coordination;
 /// <summary>The cluster as this node calls it: where the replicas are, which nodes are worth a call, and how long to wait.</summary>
 internal sealed record Peers(
     CurrentRing Ring, ActiveNodes Nodes, IMemberStates Members, OwnZone Zone, OwnReplicas OwnReplicas, IGrainFactory Grains,
-    CoordinationOptions Options, TimeProvider Time, RingSync? Sync = null)
+    CoordinationOptions Options, TimeProvider Time, RingSync? Sync = null, DeletionTable? Deletions = null)
 {
     /// <summary>Until now the others took the place of the node itself.</summary>
     private readonly ConcurrentDictionary<string, NodeCalls> _calls =
         new(StringComparer.Ordinal) { [Zone.Node] = new NodeCalls(Options, stoodInForAt: Time.GetTimestamp()) };
     private volatile ReplicaTable? _replicas;
+
+    public DeletionTable Deletions { get; } = Deletions ?? new();
 
     /// <summary>True for a node that is worth a call: it has a silo, answers what it is asked, and nothing is heard against it.</summary>
     public bool IsReachable(string node) =>

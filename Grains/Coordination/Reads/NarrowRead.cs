@@ -82,7 +82,7 @@ internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
             answers.Keep(i, set);
         }
 
-        var joined = answers.Join();
+        var joined = _peers.Deletions.Apply(target.Key, answers.Join());
         reader.ValueSizes.Note(_position, joined.ValueBytes());
         for (var i = 0; i < replies.Length; i++)
         {
@@ -148,7 +148,7 @@ internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
         {
             var reply = await reader.Calls.ReadAsync(home, target.Key, ringVersion, known);
             home.Calls.Latency(reply.Set?.ValueBytes() >= _peers.Options.DigestReadFromBytes).Record(_peers.Time.GetElapsedTime(started));
-            return reply;
+            return _peers.Deletions.Apply(target.Key, reply);
         }
         catch (Exception)
         {

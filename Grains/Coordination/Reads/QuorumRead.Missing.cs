@@ -24,7 +24,8 @@ internal sealed partial class QuorumRead
     {
         var wait = Waits.Replica(_peers, _target.Deadline);
         var asked = _fallbacks!.Keepers().Select(keeper => keeper.ReadBesideAsync(_target.Key, _ringVersion, wait, _peers.Time));
-        return (await Task.WhenAll(asked)).Aggregate(VersionSet.Empty, (kept, set) => VersionSets.Sync(kept, set, _target.Bucket.Conflict));
+        return (await Task.WhenAll(asked)).Select(set => _peers.Deletions.Apply(_target.Key, set))
+            .Aggregate(VersionSet.Empty, (kept, set) => VersionSets.Sync(kept, set, _target.Bucket.Conflict));
     }
 
     /// <summary>The home replicas whose answers count.</summary>

@@ -168,7 +168,7 @@ internal sealed partial class QuorumRead
     /// <summary>The join of the answers so far; in a read with digests, of those that <see cref="WaitAsync"/> had values for.</summary>
     public VersionSet Join()
     {
-        var joined = _fetch?.Result ?? _answers.Join();
+        var joined = _peers.Deletions.Apply(_target.Key, _fetch?.Result ?? _answers.Join());
         _reader.ValueSizes.Note(_position, joined.ValueBytes());
         return joined;
     }
@@ -247,7 +247,7 @@ internal sealed partial class QuorumRead
             var reply = isLate ? await counted.WaitAsync(Waits.Replica(_peers, _target.Deadline), _peers.Time) : await counted;
             var isLarge = reply.Set?.ValueBytes() >= _peers.Options.DigestReadFromBytes && !forDigest;
             target.Calls.Latency(isLarge).Record(_peers.Time.GetElapsedTime(asked));
-            Take(replica, reply, forDigest);
+            Take(replica, _peers.Deletions.Apply(_target.Key, reply), forDigest);
         }
         catch (Exception exception)
         {

@@ -136,7 +136,10 @@ internal sealed class RangeReplicas(
             var read = replies.Min(static reply => reply.Handled);
             var isRead = keys[..read].ToHashSet(StringComparer.Ordinal);
             foreach (var (key, set) in replies.SelectMany(static reply => reply.Versions))
-                if (isRead.Contains(key.Key)) sets[key.Key] = sets.TryGetValue(key.Key, out var other) ? VersionSets.Sync(other, set) : set;
+            {
+                if (!isRead.Contains(key.Key)) continue;
+                sets[key.Key] = peers.Deletions.Apply(key, sets.TryGetValue(key.Key, out var other) ? VersionSets.Sync(other, set) : set);
+            }
             return read;
         }
         catch (Exception exception)
@@ -156,6 +159,7 @@ internal sealed class RangeReplicas(
         try
         {
             var names = await CallAsync(replica.Node, grain => withCells ? grain.ListCellsAsync(request) : grain.ListKeysAsync(request));
+            if (names.Deletions is { } deletions) peers.Deletions.Learn(deletions);
             // What is read next is read from those that were in time.
             if (_isOver) return;
             if (names.Status != ExchangeStatus.Ok)

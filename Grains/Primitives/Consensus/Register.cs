@@ -10,7 +10,8 @@ namespace OrleansKv.Consensus;
 /// <summary>The state of a linearizable key, and the change functions on it. A proposer makes one for each batch. No I/O.</summary>
 /// <param name="accepted">The state to continue from; null if there is none.</param>
 /// <param name="floor">The highest ballot of a key that the range has forgotten.</param>
-internal sealed class Register(Proposal? accepted, long floor)
+/// <param name="cutoff">A value that was written up to this time is deleted, in Unix milliseconds; 0 for none.</param>
+internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
 {
     private static readonly RegisterAnswer Missing = new(AnswerKind.Missing);
 
@@ -29,9 +30,12 @@ internal sealed class Register(Proposal? accepted, long floor)
     public static long? NumberOf(ValueContent content) =>
         long.TryParse(content.Value.AsSpan(), NumberStyles.Integer, CultureInfo.InvariantCulture, out var number) ? number : null;
 
-    /// <summary>Expiry is a change too. Otherwise a proposer with a slower clock could show the value again.</summary>
+    /// <summary>Expiry and the cutoff are changes too. Otherwise another proposer could show the value again.</summary>
     public void Expire(DateTimeOffset now)
     {
+        // Without a revision, as after reaping, so that a backup can be restored.
+        if (cutoff > 0 && !_content.IsTombstone && _written.UnixMilliseconds <= cutoff)
+            Set(RegisterRecords.Nothing, revision: 0, now.ToUnixTimeMilliseconds());
         // No client has written, so a later record of a backup may still replace it.
         var restoredFrom = Notes.RestoredFrom;
         if (_content.HasExpired(now)) Set(RegisterRecords.Nothing, Notes.Revision, _content.ExpiresAt!.Value);
@@ -128,6 +132,7 @@ internal sealed class Register(Proposal? accepted, long floor)
 
     private RegisterAnswer Set(ValueContent content, long revision, long now)
     {
+        if (cutoff > 0) now = Math.Max(now, cutoff + 1);
         (_content, _written, Notes.Revision, Notes.RestoredFrom) = (content, TimeOf(now), revision, 0);
         Changes++;
         return new RegisterAnswer(AnswerKind.Done, revision);

@@ -109,7 +109,7 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
             }
             var table = _peers.Replicas;
             var range = KeySpace.RangeOf(key.Bucket, key.Key, table.Ring.KeyRanges);
-            var merge = new MergeCommand(key, set, properties.Conflict, table.Ring.VersionOf(range));
+            var merge = new MergeCommand(key, _peers.Deletions.Revive(key, set), properties.Conflict, table.Ring.VersionOf(range));
             foreach (var home in table.HomeReplicas(range, properties.N).Concat(table.OtherHomeReplicas(range, properties.N)))
             {
                 var id = new KeyRangeId(range, home.Node);

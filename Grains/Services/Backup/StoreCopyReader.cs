@@ -5,6 +5,7 @@ using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
+using OrleansKv.Deletions;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;
@@ -28,10 +29,11 @@ public sealed class StoreCopyReader : IAsyncDisposable
     private readonly List<Segment> _segments;
     private readonly List<Found> _found;
     private readonly ulong _storeId;
+    private readonly DeletionTable _deletions;
 
-    private StoreCopyReader(List<Segment> segments, ulong storeId, List<Found> found, long damaged)
+    private StoreCopyReader(List<Segment> segments, ulong storeId, List<Found> found, long damaged, DeletionTable deletions)
     {
-        (_segments, _storeId, _found, Damaged) = (segments, storeId, found, damaged);
+        (_segments, _storeId, _found, Damaged, _deletions) = (segments, storeId, found, damaged, deletions);
         Bytes = found.Sum(static record => (long)record.Place.Length);
     }
 
@@ -44,7 +46,10 @@ public sealed class StoreCopyReader : IAsyncDisposable
     /// <summary>Opens a copy.</summary>
     /// <exception cref="StoreUnusableException">It is none that this program can read; the message says why.</exception>
     /// <exception cref="IOException">It cannot be read.</exception>
-    public static async ValueTask<StoreCopyReader> OpenAsync(IStoreDirectory directory)
+    public static ValueTask<StoreCopyReader> OpenAsync(IStoreDirectory directory) => OpenAsync(directory, new DeletionTable());
+
+    /// <summary>The copies of a backup share a table: a node that was down holds keys whose deletion only the others know.</summary>
+    internal static async ValueTask<StoreCopyReader> OpenAsync(IStoreDirectory directory, DeletionTable deletions)
     {
         var segments = await SegmentCatalog.OpenAsync(directory, node: null);
         try
@@ -71,7 +76,11 @@ public sealed class StoreCopyReader : IAsyncDisposable
             }
 
             found.Sort(static (left, right) => left.Place.Position.CompareTo(right.Place.Position));
-            return new StoreCopyReader(segments, header.StoreId, found, damaged);
+            var reader = new StoreCopyReader(segments, header.StoreId, found, damaged, deletions);
+            var states = log.Indexes.Values.Where(static index => index.Range >= NodeStates.FirstRange);
+            foreach (var (key, place) in states.SelectMany(static index => index.Where(static _ => true)))
+                if (key.Key.StartsWith($"{DeletionRecord.Name}/", StringComparison.Ordinal)) await reader.LearnDeletionsAsync(place);
+            return reader;
         }
         catch
         {
@@ -113,7 +122,9 @@ public sealed class StoreCopyReader : IAsyncDisposable
                 }
 
                 if (part != BackupPart.Buckets && HasEnded(record.Span, head, place, now) != (part == BackupPart.Ended)) continue;
-                if (piece.Length > 0 && piece.Length + place.Length > PieceBytes)
+                record = WithoutDeleted(record, head);
+                if (record.IsEmpty) continue;
+                if (piece.Length > 0 && piece.Length + record.Length > PieceBytes)
                 {
                     yield return piece.ToArray();
                     piece.SetLength(0);
@@ -143,6 +154,31 @@ public sealed class StoreCopyReader : IAsyncDisposable
         RecordDigest.MayEnd(place.Digest)
         && VersionSetCodec.TryRead(head.BodyOf(record), out var set)
         && set.Live(now).IsEmpty;
+
+    private async ValueTask LearnDeletionsAsync(RecordPlace place)
+    {
+        var record = new byte[place.Length];
+        await FillAsync(place, record);
+        if (TryOpen(record, place, out var head) && VersionSetCodec.TryRead(head.BodyOf(record), out var set)
+            && set.Siblings is [var state])
+            _deletions.Learn(JsonSerializer.Deserialize<DeletionRecord>(state.Content.Value.AsSpan())!.Deletions);
+        else Damaged++;
+    }
+
+    /// <summary>The record as a finished sweep would have left it; empty for nothing.</summary>
+    private Memory<byte> WithoutDeleted(Memory<byte> record, RecordHead head)
+    {
+        if (_deletions.All.IsEmpty || !RecordCodec.TryReadKey(head.KeyOf(record.Span), out var range, out var key)) return record;
+        var cutoff = _deletions.CutoffOf(key);
+        if (cutoff == 0 || !VersionSetCodec.TryRead(head.BodyOf(record.Span), out var set)) return record;
+        var left = _deletions.Apply(key, set);
+        if (left.IsNothing || RegisterRecords.ProposalOf(left)?.Written.UnixMilliseconds <= cutoff) return default;
+        if (ReferenceEquals(left, set)) return record;
+        var (buffer, length) = RecordCodec.Set(range, key, left, Array.MaxLength);
+        record = buffer[..length];
+        RecordBuffers.Return(buffer);
+        return record;
+    }
 
     private bool TryOpen(ReadOnlySpan<byte> record, RecordPlace place, out RecordHead head) =>
         RecordFormat.TryRead(record, _storeId, place.Position, out head) && head.Length == place.Length;

@@ -63,10 +63,17 @@ internal sealed class RangeListing(
         }
     }
 
+    /// <summary>Indexes do not tell which keys an unfinished deletion has taken, so those are read.</summary>
+    private List<FoundName> NamesOf(RangeReplicas replicas, int max, out bool isLast) =>
+    [
+        .. NameMerge.Of(replicas.Answers.Select(static answer => answer.Names), max, out isLast).Select(found =>
+            reader.Peers.Deletions.FindUnfinished((_held, found.Name)) is null ? found : new(found.Name, HasValue: false, IsSame: false)),
+    ];
+
     /// <summary>Finds out which of the keys have values; null when a replica does not answer.</summary>
     private async Task<RangePage?> ReadAsync(RangeReplicas replicas, int max)
     {
-        var names = NameMerge.Of(replicas.Answers.Select(static answer => answer.Names), max, out var isLast);
+        var names = NamesOf(replicas, max, out var isLast);
         var sets = new Dictionary<string, VersionSet>(StringComparer.Ordinal);
         var end = names.Count;
         // First, where all replicas hold the same, one of them is asked. Then all are: where they differ, and for what that one had lost.
@@ -125,7 +132,7 @@ internal sealed class RangeListing(
     {
         // No key of such a value has a NUL: what begins with one is none.
         if (prefix.Contains(CellNames.End)) return new RangePage([], null, IsLast: true);
-        var found = NameMerge.Of(replicas.Answers.Select(static answer => answer.Names), int.MaxValue, out var isLast)
+        var found = NamesOf(replicas, int.MaxValue, out var isLast)
             .GroupBy(static cell => CellNames.ValueOf(cell.Name).ToString()).ToList();
         if (await FindThereAsync(replicas, found) is not { } there) return null;
         var (keys, upTo, bytes, done) = (new List<ListedKey>(), (string?)null, 0L, 0);

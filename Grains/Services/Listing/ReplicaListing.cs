@@ -5,6 +5,7 @@ using Orleans.Placement;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Deletions;
 using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
@@ -16,7 +17,7 @@ namespace OrleansKv.Listing;
 /// <summary>A replica's side of listings. Used in the replica's turns only.</summary>
 internal sealed class ReplicaListing(
     KeyRangeId id, ReplicaReads reads, ReplicaIndexes indexes, RangeCompleteness completeness, BucketLookup buckets, NodeMemory memory,
-    ILogger logger)
+    DeletionTable deletions, ILogger logger)
 {
     /// <summary>The most bytes of names in an answer, but for the last one.</summary>
     private const int MaxBytes = 1 << 20;
@@ -68,8 +69,12 @@ internal sealed class ReplicaListing(
             }
 
             if (reads.IsStale(request.RingVersion)) return Without(ExchangeStatus.StaleRing);
+            var unfinished = deletions.Unfinished.RemoveAll(each => each.Bucket != CellNames.OwnerOf(request.Bucket));
             return new HeldNames(
-                ExchangeStatus.Ok, keys, isLast, Math.Min(before, completeness.CompleteUpTo(id.Range, request.RingVersion, kinds)));
+                ExchangeStatus.Ok, keys, isLast, Math.Min(before, completeness.CompleteUpTo(id.Range, request.RingVersion, kinds)))
+            {
+                Deletions = unfinished.IsEmpty ? null : unfinished,
+            };
         }
         catch (IOException exception)
         {

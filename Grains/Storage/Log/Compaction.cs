@@ -40,6 +40,8 @@ internal sealed class Compaction(
     /// <summary>Removed keys that are always remembered sooner than the log is rewritten for them.</summary>
     internal const int LeastRemoved = 1000;
 
+    private const int LeastShrunk = 4 * 1024 * 1024;
+
     private readonly List<PendingRecord> _copies = [];
     private int _waitingBytes;
     private long _copiedBytes;
@@ -61,6 +63,18 @@ internal sealed class Compaction(
             // What turned out to be damaged stays until its keys are written again.
             if (!chosen.Exists(segment => state.Usage.Of(segment.Number) is { IsDead: true } or { DamagedKeys: > 0 })) return;
         }
+    }
+
+    /// <summary>Replaces the newest segment if it is far larger than all that is live. Otherwise it would stay until it is full.</summary>
+    internal async ValueTask ShrinkAsync(CancellationToken cancellationToken)
+    {
+        if (log.Newest is not { } newest) return;
+        var live = log.Sealed().Append(newest).Sum(segment => state.Usage.Of(segment.Number).LiveBytes);
+        if (newest.Capacity < LeastShrunk + (4 * live)) return;
+        await commits.AppendAsync(new PendingRecord([]) { SealsSegment = true });
+        await RunAsync(cancellationToken);
+        // A segment gets its size from that of the log, which is small only now.
+        await commits.AppendAsync(new PendingRecord([]) { SealsSegment = true });
     }
 
     /// <summary>

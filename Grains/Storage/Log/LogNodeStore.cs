@@ -31,6 +31,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     private readonly BackgroundPace _snapshotPace;
     private readonly CancellationTokenSource _stop = new();
     private Task _maintenance = Task.CompletedTask;
+    private bool _isShrinkDue;
     private bool _isMaintenanceWaiting;
     private bool _isFullLogged;
     private Actor? _refusedUnder;
@@ -189,6 +190,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
         {
             // The last records may say that segments are dead or removed. They must be durable before compaction deletes those.
             if (_log.HasUnsure) await SyncAsync();
+            if (Interlocked.Exchange(ref _isShrinkDue, false)) await _compaction.ShrinkAsync(cancellationToken);
             await _compaction.RunAsync(cancellationToken);
             await _snapshots.WriteIfDueAsync(_snapshotPace, cancellationToken);
             _isMaintenanceWaiting = false;
@@ -199,6 +201,8 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
             _isMaintenanceWaiting = true;
         }
     }
+
+    void INodeStore.Shrink() => Volatile.Write(ref _isShrinkDue, true);
 
     /// <summary>It runs in turns on the scheduler that the store was opened on, and waits by the store's clock alone.</summary>
     private void StartMaintenance()

@@ -75,6 +75,8 @@ internal sealed class SegmentLog(
 
     internal int Count => _segments.Count;
 
+    internal Segment? Newest => _newest;
+
     internal long DataBytes => _segments.Values.Sum(static segment => (long)segment.DataBytes);
 
     /// <summary>Bytes of records that were written since the store was opened.</summary>

@@ -55,6 +55,8 @@ internal static class TargetWriter
     public static Uri Values(string address, string bucket, string form) =>
         List($"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}/keys", ("values", form));
 
+    public static Uri Deletions(string address, string bucket) => List($"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}/deletions");
+
     public static Uri Ring(string address) => new($"{address}/v1/cluster/ring", AsWritten);
 
     /// <summary>A time to live of whole milliseconds, or of whole seconds when it is long, as the API reads it.</summary>

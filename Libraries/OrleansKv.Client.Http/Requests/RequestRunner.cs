@@ -81,7 +81,7 @@ internal sealed class RequestRunner(
             var mayRetry = failure.MayPass && (movesOn || retries < options.MaxRetries);
             if (mayRetry && !failure.IsCertainlyUndone && !call.MayRepeat)
             {
-                mayRetry = !failure.IsOfPlainBucket
+                mayRetry = call.Key is not null && !failure.IsOfPlainBucket
                     && await IsLinearizableAsync(call, addresses.Upcoming, limit - time.GetElapsedTime(started), cancellationToken);
             }
             if (!mayRetry)

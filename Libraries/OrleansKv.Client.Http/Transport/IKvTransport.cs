@@ -33,6 +33,11 @@ internal interface IKvTransport : IAsyncDisposable
     Task<KvUpdateResult> UpdateAsync(
         string address, ObjectKey key, KvOperation operation, KvUpdateOptions options, CancellationToken cancellationToken);
 
+    Task<KvDeletion> StartDeletionAsync(
+        string address, string bucket, KvDeletionScope scope, string? prefix, CancellationToken cancellationToken);
+
+    Task<ImmutableArray<KvDeletion>> ListDeletionsAsync(string address, string bucket, CancellationToken cancellationToken);
+
     Task<BucketProperties> GetBucketAsync(string address, string bucket, CancellationToken cancellationToken);
 
     Task<BucketProperties> PutBucketAsync(string address, string bucket, BucketProperties properties, CancellationToken cancellationToken);

@@ -18,7 +18,8 @@ namespace OrleansKv.Client.OverOrleans;
 /// <param name="nodes">Clients of single nodes, or null.</param>
 /// <param name="owned">The same where the library keeps them; needed without the application's client.</param>
 /// <param name="accessKey">The access key that goes with each call; null: none.</param>
-internal sealed class OrleansTransport(IGrainFactory? grains, IKvNodeClients? nodes, NodeClientHosts? owned, string? accessKey = null) : IKvTransport
+internal sealed partial class OrleansTransport(
+    IGrainFactory? grains, IKvNodeClients? nodes, NodeClientHosts? owned, string? accessKey = null) : IKvTransport
 {
     private const string AnyNode = "";
 

@@ -22,7 +22,7 @@ internal static class DataCommand
     [
         GetCommand.Create(console), PutCommand.Create(console), DeleteCommand.Create(console), TouchCommand.Create(console),
         .. OperationCommands.Create(console),
-        BucketCommand.Create(console), StatusCommand.Create(console),
+        BucketCommand.Create(console), .. DeletionCommands.Create(console), StatusCommand.Create(console),
         ListCommand.Create(console), ExportCommand.Create(console), ImportCommand.Create(console),
         KeysCommand.Create(console), HotCommand.Create(console), LockCommand.Create(console), MigrateCommand.Create(console),
     ];

@@ -16,6 +16,7 @@ public sealed class DocumentTests : ApiTest
     private const string ObjectPath = "/v1/buckets/{bucket}/keys/{key}";
     private const string TouchPath = ObjectPath + "/touch";
     private const string BucketPath = "/v1/buckets/{bucket}";
+    private const string DeletionsPath = BucketPath + "/deletions";
     private const string PlansPath = "/v1/cluster/plans";
     private const string RestorePath = "/v1/cluster/restore";
     private const string KeysPath = "/v1/keys";
@@ -195,6 +196,7 @@ public sealed class DocumentTests : ApiTest
             SlowAsync("POST", ObjectPath, Object("slow")),
             SlowAsync("POST", "/v1/buckets/{bucket}/keys", "/v1/buckets/slow/keys"),
             SlowAsync("PUT", BucketPath, "/v1/buckets/slow"),
+            SlowAsync("POST", DeletionsPath, "/v1/buckets/slow/deletions"),
             SlowAsync("POST", PlansPath, PlansPath),
             SlowAsync("POST", KeysPath, KeysPath),
             SlowAsync("POST", RestorePath, RestorePath, "application/octet-stream"));
@@ -242,6 +244,15 @@ public sealed class DocumentTests : ApiTest
         await Answers(413, "PUT", BucketPath, "/v1/buckets/b", "{}".PadRight(20_000));
         await Answers(415, "PUT", BucketPath, "/v1/buckets/b", "{}", "text/plain");
         await FaultsAsync(status => Answers(status, "PUT", BucketPath, "/v1/buckets/b", "{}"), [.. codes, KvErrorCode.BucketInUse, KvErrorCode.StoreFull]);
+        const string deletions = "/v1/buckets/b/deletions", all = """{"scope":"keys"}""";
+        await Answers(200, "GET", DeletionsPath, deletions);
+        await Answers(400, "GET", DeletionsPath, deletions + "?x=1");
+        await FaultsAsync(status => Answers(status, "GET", DeletionsPath, deletions));
+        await Answers(202, "POST", DeletionsPath, deletions, all);
+        await Answers(400, "POST", DeletionsPath, deletions, """{"scope":"prefix","scope":"keys"}""");
+        await Answers(413, "POST", DeletionsPath, deletions, all.PadRight(20_000));
+        await Answers(415, "POST", DeletionsPath, deletions, all, "text/plain");
+        await FaultsAsync(status => Answers(status, "POST", DeletionsPath, deletions, all), [.. codes, KvErrorCode.BucketInUse]);
         await Answers(200, "GET", LocatePath, "/v1/cluster/locate/b/k");
         await Answers(400, "GET", LocatePath, "/v1/cluster/locate/b/");
         await FaultsAsync(status => Answers(status, "GET", LocatePath, "/v1/cluster/locate/b/k"), codes);

@@ -9,6 +9,7 @@ using OrleansKv.AntiEntropy;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Deletions;
 using OrleansKv.Listing;
 using OrleansKv.Logging;
 using OrleansKv.Membership;
@@ -28,7 +29,7 @@ public sealed class ClientAccessTests : IAsyncLifetime
     private static readonly Type[] OfNodes =
     [
         typeof(IGossipGrain), typeof(INodeListGrain), typeof(IReapGrain), typeof(IAntiEntropyGrain), typeof(IRingGrain),
-        typeof(IRingAgreementGrain),
+        typeof(IRingAgreementGrain), typeof(ISweepGrain),
     ];
 
     private static readonly GrainId Replica = GrainId.Create("keyrange", "0@Silo_0");

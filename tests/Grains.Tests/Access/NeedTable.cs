@@ -18,6 +18,7 @@ internal static class NeedTable
         [AccessNeed.ReadAndWrite] = "read and write",
         [AccessNeed.ReadAndList] = "read and list",
         [AccessNeed.AdministerBucket] = "administer",
+        [AccessNeed.AdministerAndDelete] = "administer and delete",
         [AccessNeed.AdministerCluster] = "administer the cluster",
     };
 

@@ -1,8 +1,11 @@
 using System.Globalization;
 using System.Text;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Deletions;
+using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;
+using OrleansKv.Storage.States;
 
 namespace OrleansKv.Backup;
 
@@ -58,6 +61,19 @@ public sealed class StoreCopyTests : IDisposable
         File.Delete(segment);
         File.CreateSymbolicLink(segment, "/dev/null");
         Assert.Contains(segment, Assert.Throws<IOException>(copy.Sync).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Deleted_keys_that_the_node_had_yet_to_remove_are_not_read()
+    {
+        await using var store = await LogStores.OpenAsync(new SystemStoreDirectory(Path.Combine(_path, "store")));
+        var (range, states) = (await store.RangeAsync(), await store.RangeAsync(NodeStates.FirstRange));
+        foreach (var key in new[] { "old/1", "new/1" }) await range.PutAsync(("b", key), "v");
+        var cutoff = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
+        var known = NodeStates.Serialize(new DeletionRecord { Deletions = [new("id", "b", DeletionScope.Prefix, "old/", cutoff)] });
+        await states.PutAsync((SyncedWrites.States, "deletions/sweep/n1"), Encoding.UTF8.GetString(known));
+        new StoreCopy(Path.Combine(_path, "store"), Path.Combine(_path, "copy")).TakeAll();
+        Assert.Equal("new/1", Assert.Single(await ReadAsync(Path.Combine(_path, "copy"))).Key);
     }
 
     private async Task CopyUnderLoadAsync(string targets)

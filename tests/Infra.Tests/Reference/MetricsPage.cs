@@ -11,7 +11,7 @@ internal static class MetricsPage
         ("Requests", "^kv_(request|read|replica|hedges|digest|merges|list)"),
         ("Front door and TLS", "^kv_(http|certificate)"),
         ("Membership and discovery", "^kv_(member|gossip|address|connections|clustering)"),
-        ("Handoff, anti-entropy and tombstones", "^kv_(hints|handoff|antientropy|reminder|tombstones|reaped)"),
+        ("Handoff, anti-entropy and tombstones", "^kv_(hints|handoff|antientropy|reminder|tombstones|reaped|deletions)"),
         ("Log store", "^kv_store"),
         ("Process", "^(kestrel|dotnet)"),
         ("Client library", "^kv_client"),

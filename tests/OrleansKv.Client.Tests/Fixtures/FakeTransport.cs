@@ -55,6 +55,13 @@ internal sealed class FakeTransport(params string[] endpoints) : IKvTransport
         return new() { RingVersion = await TryAsync(address, cancellationToken) };
     }
 
+    public Task<KvDeletion> StartDeletionAsync(
+        string address, string bucket, KvDeletionScope scope, string? prefix, CancellationToken cancellationToken) =>
+        throw new NotSupportedException();
+
+    public Task<ImmutableArray<KvDeletion>> ListDeletionsAsync(string address, string bucket, CancellationToken cancellationToken) =>
+        throw new NotSupportedException();
+
     public async Task<BucketProperties> GetBucketAsync(string address, string bucket, CancellationToken cancellationToken)
     {
         BucketReads++;

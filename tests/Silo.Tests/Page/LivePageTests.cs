@@ -46,6 +46,27 @@ public sealed class LivePageTests(PageBrowser browser) : IClassFixture<PageBrows
     }
 
     [Fact]
+    public async Task A_prefix_is_deleted_and_a_bucket_dropped_once_its_name_is_typed()
+    {
+        foreach (var key in new[] { "old-1", "new-1" }) await browser.PutAsync($"/v1/buckets/doomed/keys/{key}", [1], "text/plain");
+        await using (var filtered = await browser.OpenAsync("data/doomed"))
+        {
+            await filtered.SeeAsync("Copies of each key");
+            await filtered.TypeAsync("Only keys that begin with", "old\n");
+            await filtered.ClickAsync("Delete these keys");
+            await filtered.TypeAsync("Type the name of the bucket", "doomed\n");
+            await filtered.SeeAsync("Deleted the keys that begin with old. All nodes have removed their copies.");
+        }
+        await using var tab = await browser.OpenAsync("data/doomed");
+        await tab.SeeAsync("1 key in all");
+        await tab.ClickAsync("Drop the bucket");
+        await tab.TypeAsync("Type the name of the bucket", "doom\n");
+        await tab.TypeAsync("Type the name of the bucket", "ed");
+        await tab.ClickAsync("Delete for good");
+        await tab.SeeAsync("This bucket has no keys.");
+    }
+
+    [Fact]
     public async Task A_linearizable_key_is_shown_with_its_revision()
     {
         await Eventually.TrueAsync(

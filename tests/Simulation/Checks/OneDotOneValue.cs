@@ -1,6 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Simulation.Deletions;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Versioning;
 
@@ -78,6 +79,8 @@ internal sealed class OneDotOneValue : ICheck
         if (!minted.TryGetValue((key, value.Dot), out var version)) return $"{value.Dot.Describe()}, which nobody minted for the key";
         if (ReferenceEquals(version.Version, value)) return null;
         if (value.Written != version.Version.Written) return $"{value.Written.Value} as the time of {version.Describe()}, which is {version.Version.Written.Value}";
+        // A deletion trims the counters of nodes that had missed it.
+        if (key.Bucket == $"$data:{DeletionWorkload.Counters}") return null;
         return AreEqual(value.Content, version.Version.Content) ? null : $"another content than that of {version.Describe()}";
     }
 

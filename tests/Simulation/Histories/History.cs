@@ -1,6 +1,7 @@
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Simulation.Deletions;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.Runs;
@@ -63,6 +64,8 @@ internal sealed class History(SimulationPlan plan)
     public IEnumerable<RegisterCall> LinearizableCalls() => Registers.GroupBy(static call => call.Key.Bucket)
         .Where(bucket => LinearizableBuckets.Contains(bucket.Key) || bucket.Any(static call => call.Result.Revision is not null))
         .SelectMany(static bucket => bucket);
+
+    public DeletionHistory Deletions { get; } = new();
 
     /// <summary>The lists of keys that came to their end.</summary>
     public List<KeyList> Lists { get; } = [];

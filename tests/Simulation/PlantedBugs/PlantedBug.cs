@@ -151,6 +151,9 @@ internal static class PlantedBug
     /// <summary>A store does not notice that it is a copy.</summary>
     public const string RestoredDiskVotes = "restored-disk-votes";
 
+    /// <summary>A deletion counts as finished without the nodes that did not answer, and is never told to them.</summary>
+    public const string DeletionSkipsAbsent = "deletion-skips-absent";
+
     /// <summary>A restored replica passes on a key that the others have reaped.</summary>
     public const string OldDiskRevivesKey = "old-disk-revives-key";
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using OrleansKv.Simulation.Checks;
+using OrleansKv.Simulation.Deletions;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Linearizable;
@@ -28,6 +29,7 @@ internal sealed class SimulationRun
     private readonly SimulationOptions _options;
     private readonly SimulatedWorld _world;
     private readonly RegisterWorkload _registers;
+    private readonly DeletionWorkload _deletions;
     private readonly List<Task> _tasks = [];
     private ImmutableArray<SimulatedClient> _clients;
 
@@ -37,6 +39,7 @@ internal sealed class SimulationRun
         _world = new SimulatedWorld(
             DirectedScenario.Named(options.Scenario)?.PlanFor(options.Seed) ?? SimulationPlan.Create(options), sink);
         _registers = new RegisterWorkload(_world);
+        _deletions = new DeletionWorkload(_world);
     }
 
     /// <param name="options">The seed, and what is not left to it.</param>
@@ -91,11 +94,13 @@ internal sealed class SimulationRun
 
     private void RunAtRandom()
     {
+        Await(_deletions.CreateAsync, BootLimit, "the buckets for deletions are made");
         RunSafetyPhase();
         RunLivenessPhase();
         RecordBeliefs();
         if (!_world.Plan.IsOnlyLinearizable) _world.History.TimersAtRest = _world.Loop.LiveTimers;
         Await(_registers.ReadAllAsync, LivenessLimit, "every linearizable key can be read after the reaping");
+        Await(_deletions.FinishAsync, LivenessLimit, "every living node finishes the deletions");
         Await(_registers.WriteAllAsync, LivenessLimit, "every linearizable key can be written");
     }
 
@@ -123,6 +128,7 @@ internal sealed class SimulationRun
         if (_world.Plan.DataClients > 0) _tasks.Add(_world.Outside.Run(() => new DataClients(_world).RunAsync()));
         if (_world.Plan.RegisterClients > 0) _tasks.Add(_world.Outside.Run(_registers.RunAsync));
         if (plainClients > 0 && Lister.TakesPart(_world.Plan)) _tasks.Add(_world.Outside.Run(() => new Lister(_world).RunAsync()));
+        _tasks.Add(_world.Outside.Run(_deletions.RunAsync));
         _world.Loop.RunUntil(() => _world.IsSafetyOver, TimeSpan.MaxValue);
     }
 

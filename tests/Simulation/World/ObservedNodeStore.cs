@@ -42,6 +42,10 @@ internal sealed class ObservedNodeStore : INodeStore
 
     public IReadOnlyCollection<string> Losses => _store.Losses;
 
+    public long? DataBytes => _store.DataBytes;
+
+    void INodeStore.Shrink() => _store.Shrink();
+
     public static void Sends(WriteCommand command) => Contexts.AddOrUpdate(command, RequestContext.Values);
 
     public static void Receives(WriteCommand command) => RequestContext.Values = Contexts.TryGetValue(command, out var sent) ? sent : null;

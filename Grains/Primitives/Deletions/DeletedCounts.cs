@@ -1,0 +1,48 @@
+using System.Buffers;
+using System.Globalization;
+using OrleansKv.DataTypes;
+using OrleansKv.Replicas;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Deletions;
+
+/// <summary>
+/// Each version of a counter holds all earlier increments. So a node that has missed a deletion would bring the old count back with one
+/// increment. Nodes that know the deletion mark their versions with its cutoff, in the unused media type. Other versions are trimmed.
+/// </summary>
+internal static class DeletedCounts
+{
+    /// <summary>The latest cutoff that a minter of the set knew; 0 for none.</summary>
+    public static long MarkOf(ObjectKey key, VersionSet set) =>
+        IsCounter(key) ? set.Siblings.Aggregate(0L, static (latest, version) => Math.Max(latest, MarkOf(version.Content))) : 0;
+
+    public static ValueContent Mark(ObjectKey key, ValueContent content, long cutoff) => cutoff > 0 && IsCounter(key)
+        ? ValueChecksum.Create(content.Value, cutoff.ToString(CultureInfo.InvariantCulture), content.ExpiresAt)
+        : content;
+
+    /// <summary>
+    /// The content with only the increments that are known to be later than the cutoff; null if it stays as it is. Sums have no time, so
+    /// they go. Every replica computes the same bytes, so the version keeps its dot.
+    /// </summary>
+    public static ValueContent? Trim(ObjectKey key, VersionedValue version, long cutoff)
+    {
+        var content = version.Content;
+        if (!IsCounter(key) || MarkOf(content) >= cutoff || !ValueChecksum.Verify(content)) return null;
+        var cell = Cells.ReadCounter(VersionSet.Empty with { Siblings = [version] }, isRemoval: true);
+        if (cell.Parts.All(part => part.UpTo == part.RemovedUpTo && !part.Entries.Any(IsDeleted))) return null;
+        var parts = cell.Parts.Select(
+            part => part with { UpTo = 0, Sum = 0, RemovedUpTo = 0, RemovedSum = 0, Entries = part.Entries.RemoveAll(IsDeleted) });
+        var bytes = new ArrayBufferWriter<byte>();
+        var total = (cell with { Parts = [.. parts.Where(static part => !part.Entries.IsEmpty)] })
+            .Write(bytes, CellNames.IsShare(key.Key) ? CounterIds.None : null);
+        var expiry = total.IsThere ? content.ExpiresAt : version.Written.UnixMilliseconds;
+        return ValueChecksum.Create([.. bytes.WrittenSpan], content.ContentType, expiry);
+
+        bool IsDeleted(CounterEntry entry) => entry.At <= cutoff / 1_000;
+    }
+
+    private static bool IsCounter(ObjectKey key) => CellNames.IsBucket(key.Bucket) && CellNames.TypeOf(key.Key) == DataType.Counter;
+
+    private static long MarkOf(ValueContent content) =>
+        long.TryParse(content.ContentType, CultureInfo.InvariantCulture, out var cutoff) && ValueChecksum.Verify(content) ? cutoff : 0;
+}

@@ -1,0 +1,51 @@
+using OrleansKv.Deletions;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Replicas;
+
+/// <summary>A replica's side of deletions of many keys.</summary>
+internal sealed partial class Replica
+{
+    /// <summary>The keys that are stored or being written. It may be called on any thread.</summary>
+    /// <exception cref="IOException">The store cannot be read.</exception>
+    public async Task<List<ObjectKey>> ListAsync()
+    {
+        await _turns;
+        List<ObjectKey> keys = [.. InFlight];
+        keys.AddRange((await store.ListAsync()).Select(static stored => stored.Key));
+        return keys;
+    }
+
+    /// <summary>Removes the deleted versions of a key from the store. It may be called on any thread.</summary>
+    /// <exception cref="IOException">The store cannot be read or written.</exception>
+    public async Task<(VersionSet Held, VersionSet Left)> PurgeAsync(ObjectKey key)
+    {
+        await _turns;
+        var flight = Enter(key);
+        try
+        {
+            var held = flight.Newest ?? await LoadAsync(key, flight);
+            var left = node.Deletions.Apply(key, held);
+            // A damaged record may be of a later write. It is left to repair.
+            if (!ReferenceEquals(held, WriteInFlight.DamagedRecord)) await CommitAsync(key, flight, left, standIn: null);
+            return (held, left);
+        }
+        catch (IOException exception)
+        {
+            NotStored(exception);
+            throw;
+        }
+        finally
+        {
+            Leave(key, flight);
+        }
+    }
+
+    /// <summary>A timestamp that the cutoff spares, however slow this node's clock is.</summary>
+    private HybridTimestamp NextAfter(long cutoff)
+    {
+        if (cutoff == 0) return node.Clock.Next();
+        node.Clock.Observe(DeletionTable.After(cutoff));
+        return CausalContexts.Later(node.Clock.Next(), DeletionTable.After(cutoff));
+    }
+}

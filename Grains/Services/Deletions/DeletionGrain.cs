@@ -1,0 +1,124 @@
+using System.Globalization;
+using Orleans.Concurrency;
+using Orleans.GrainDirectory;
+using OrleansKv.Access.Clients;
+using OrleansKv.Coordination;
+using OrleansKv.Pinning;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Telemetry;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Deletions;
+
+/// <summary>Starts a deletion: reads the clocks of the nodes, and gives them a range tombstone with the latest one as its cutoff.</summary>
+[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
+internal sealed class DeletionGrain(
+    Peers peers, DeletionTable table, BucketLookup buckets, VersioningOptions versioning, Random random, ILogger<DeletionGrain> logger)
+    : Grain, IDeletionGrain, IOpenToClients
+{
+    private static readonly RequestError TooFew = new(KvErrorCode.QuorumNotMet, "Too few nodes answered. Nothing was deleted.");
+
+    private static readonly RequestError InDoubt =
+        new(KvErrorCode.QuorumNotMet, "Too few nodes confirmed the deletion. It may still take effect: see the bucket's deletions.")
+        {
+            Outcome = FailureOutcome.Unknown,
+        };
+
+    private static readonly RequestError StaysLinearizable =
+        new(KvErrorCode.BucketInUse, "A linearizable bucket cannot be dropped, because its consistency never changes. Empty it instead.");
+
+    private static readonly RequestError TooMany = new(
+        KvErrorCode.Overloaded,
+        $"The cluster remembers {DeletionTable.Capacity} deletions, which is the limit. It forgets finished ones while all nodes are up.");
+
+    /// <summary>A start has four steps.</summary>
+    private TimeSpan StepTime => peers.Options.RequestTimeout / 4;
+
+    public async ValueTask<DeletionsResult> StartAsync(string bucket, DeletionScope scope, string? prefix)
+    {
+        if ((RequestRules.CheckBucket(bucket) ?? CheckScope(scope, prefix)) is { } invalid) return Refused(invalid);
+        var (unknown, properties) = await buckets.FindAsync(bucket, peers.Time.GetUtcNow() + StepTime);
+        if (properties is null) return Refused(unknown!);
+        if (scope == DeletionScope.Bucket && buckets.StateOf(bucket) != BucketState.Plain) return Refused(StaysLinearizable);
+
+        var known = await AskAsync(peers.MembersAndSpares, (IRingGrain node) => node.FindBucketAsync(bucket));
+        if (known.FirstOrDefault(static each => each.Value.Deletions is null).Key is { } old) return Refused(NotUpgraded(old));
+        var clocks = await SyncAsync(known.Keys, [], bucket: null);
+        if ((AreEnough(clocks, properties) ? Check(clocks) : TooFew) is { } refusal) return Refused(refusal);
+
+        var cutoff = clocks.Values.Max(static report => report.Clock);
+        var deletion = new Deletion(random.NextInt64().ToString("x16", CultureInfo.InvariantCulture), bucket, scope, prefix, cutoff);
+        logger.DeletionStarted(deletion.Id, bucket, scope);
+        DeletionMetrics.Started.Add(1, EnumText.Of(scope));
+        var stored = (await SyncAsync(clocks.Keys, [deletion], bucket: null))
+            .Where(report => report.Value.Sweeps.Any(each => each.Deletion.Id == deletion.Id)).ToDictionary();
+        if (!AreEnough(stored, properties)) return new(InDoubt, []);
+        // An absent node's writes are judged by its clock, and its increments in whole seconds. Later ones must be past the cutoff.
+        if (!peers.Ring.Snapshot.Nodes.All(stored.ContainsKey))
+            await Task.Delay(TimeSpan.FromMilliseconds(properties.Type is null ? 1 : 1_000 - (cutoff % 1_000)), peers.Time);
+        return new(null, [StatusOf(deletion, stored)]);
+    }
+
+    public async ValueTask<DeletionsResult> ListAsync(string bucket)
+    {
+        if (RequestRules.CheckBucket(bucket) is { } invalid) return Refused(invalid);
+        var reports = await SyncAsync(peers.Ring.Snapshot.Nodes, [], bucket);
+        return new(null, [.. table.All.Where(each => each.Bucket == bucket).Select(each => StatusOf(each, reports))]);
+    }
+
+    private static DeletionsResult Refused(RequestError error) => new(error.NotDone(), []);
+
+    private static RequestError NotUpgraded(string node) =>
+        new(KvErrorCode.QuorumNotMet, $"Node {node} runs an earlier release, which cannot delete many keys. Upgrade or remove it first.");
+
+    private static RequestError? CheckScope(DeletionScope scope, string? prefix) => (scope, prefix) switch
+    {
+        (DeletionScope.Prefix, null or "") => RequestRules.Invalid("The prefix is empty. To delete all keys, empty the bucket."),
+        (DeletionScope.Prefix, _) => RequestRules.CheckLength(prefix, "prefix"),
+        (DeletionScope.Keys or DeletionScope.Bucket, null) => null,
+        _ => RequestRules.Invalid("Only the scope 'prefix' takes a prefix."),
+    };
+
+    private RequestError? Check(Dictionary<string, SweepReport> reports)
+    {
+        var absent = peers.Ring.Snapshot.Nodes.Except(reports.Keys);
+        if (absent.Intersect(reports.Values.SelectMany(static each => each.OldNodes)).FirstOrDefault() is { } old) return NotUpgraded(old);
+        if (table.All.Length >= DeletionTable.Capacity) return TooMany;
+        var (slow, fast) = (reports.MinBy(static each => each.Value.Clock), reports.MaxBy(static each => each.Value.Clock));
+        return fast.Value.Clock - slow.Value.Clock <= versioning.MaxClockDrift.TotalMilliseconds ? null : new RequestError(
+            KvErrorCode.QuorumNotMet, $"The clock of node {fast.Key} is more than MaxClockDrift ahead of {slow.Key}. Nothing was deleted.");
+    }
+
+    /// <summary>A majority. Unless the bucket is eventual, also a write quorum of every range, so that each read meets one.</summary>
+    private bool AreEnough(Dictionary<string, SweepReport> reports, BucketProperties bucket)
+    {
+        var (ring, w) = (peers.Ring.Snapshot, QuorumArithmetic.Resolve(bucket.W, bucket.N));
+        if (2 * ring.Nodes.Count(reports.ContainsKey) <= ring.Nodes.Count()) return false;
+        return bucket.Consistency == Consistency.Eventual || Enumerable.Range(0, ring.KeyRanges)
+            .All(range => ring.LayoutOf(range).WriteHomes(bucket.N).Count(node => !reports.ContainsKey(node)) <= bucket.N - w);
+    }
+
+    private DeletionStatus StatusOf(Deletion deletion, Dictionary<string, SweepReport> reports)
+    {
+        var nodes = peers.Ring.Snapshot.Nodes.Where(_ => deletion.FinishedAt is null).Order(StringComparer.Ordinal).ToList();
+        var percents = nodes.Where(reports.ContainsKey).ToDictionary(
+            static node => node, node => reports[node].Sweeps.FirstOrDefault(each => each.Deletion.Id == deletion.Id)?.Percent ?? 0);
+        var pending = nodes.FindAll(node => percents.GetValueOrDefault(node) < 100);
+        var percent = pending.Count == 0 ? 100 : (int)percents.Values.DefaultIfEmpty().Average();
+        var state = pending.Count == 0 ? DeletionState.Done : percent == 100 ? DeletionState.Waiting : DeletionState.Running;
+        var cutoff = DateTimeOffset.FromUnixTimeMilliseconds(deletion.Cutoff);
+        return new DeletionStatus(deletion.Id, deletion.Scope, deletion.Prefix, cutoff, state, percent, [.. pending]);
+    }
+
+    private async Task<Dictionary<string, SweepReport>> SyncAsync(IEnumerable<string> nodes, ImmutableArray<Deletion> news, string? bucket)
+    {
+        var reports = await AskAsync(nodes, (ISweepGrain node) => node.SyncAsync(news, 0, bucket));
+        table.Learn([.. reports.Values.SelectMany(static report => report.Sweeps).Select(static each => each.Deletion)]);
+        return reports;
+    }
+
+    private Task<Dictionary<string, T>> AskAsync<TGrain, T>(IEnumerable<string> nodes, Func<TGrain, ValueTask<T>> ask)
+        where TGrain : IGrainWithStringKey =>
+        peers.AskAllAsync(nodes, ask, StepTime, (node, exception) => logger.DeletionsNotSynced(node, exception.Reason()));
+}

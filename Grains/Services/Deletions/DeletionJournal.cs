@@ -1,0 +1,42 @@
+using OrleansKv.Storage.States;
+
+namespace OrleansKv.Deletions;
+
+/// <summary>
+/// Keeps a node's deletions in its store. They are read before the silo takes calls, so that a replica never takes back what it has swept.
+/// Used in the turns of the sweep grain.
+/// </summary>
+internal sealed class DeletionJournal(NodeStates states, DeletionTable table, ILocalSiloDetails silo)
+    : ILifecycleParticipant<ISiloLifecycle>
+{
+    private readonly StateKeeper<DeletionRecord> _keeper =
+        states.KeeperOf<DeletionRecord>(DeletionRecord.Name, GrainId.Create("sweep", silo.Name));
+
+    /// <summary>The ids of the deletions for which this node has swept its store.</summary>
+    public ImmutableSortedSet<string> Swept { get; set; } = [];
+
+    /// <summary>See <see cref="SweepReport.OldNodes"/>.</summary>
+    public ImmutableSortedSet<string> OldNodes { get; set; } = [];
+
+    public DeletionRecord Durable => _keeper.Stored!;
+
+    /// <summary>Not in the ring journal's stage: two reads may share a lock, and a wait for it leaves the simulator's thread.</summary>
+    public void Participate(ISiloLifecycle lifecycle) =>
+        lifecycle.Subscribe(nameof(DeletionJournal), ServiceLifecycleStage.RuntimeServices - 1, _ => LoadAsync());
+
+    /// <summary>False if the store did not take it. A state is always synced, and with it the removals before it.</summary>
+    public Task<bool> SaveAsync() => _keeper.SaveAsync(stored =>
+    {
+        var all = table.All;
+        if (table.ForgottenUpTo != stored.ForgottenUpTo) Swept = Swept.Intersect(all.Select(static each => each.Id));
+        var record = new DeletionRecord { Deletions = all, ForgottenUpTo = table.ForgottenUpTo, Swept = Swept, OldNodes = OldNodes };
+        return record == stored ? stored : record;
+    });
+
+    private async Task LoadAsync()
+    {
+        var stored = await _keeper.ReadAsync();
+        table.Learn(stored.Deletions, stored.ForgottenUpTo);
+        (Swept, OldNodes) = (stored.Swept, stored.OldNodes);
+    }
+}

@@ -1,0 +1,84 @@
+using OrleansKv.Consensus;
+using OrleansKv.Coordination;
+using OrleansKv.Pacing;
+using OrleansKv.Replicas;
+using OrleansKv.Storage;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Deletions;
+
+/// <summary>Removes deleted versions from this node's store, also those kept for other nodes. Runs in the sweep grain's turns.</summary>
+internal sealed class StoreSweep(
+    Peers peers, INodeStore store, BucketLookup buckets, Registers registers, ForegroundLatency foreground, ILogger<SweepGrain> logger)
+{
+    /// <summary>With the costs below: 32,768 small keys a second, or 4,096 linearizable ones.</summary>
+    private const long BytesPerSecond = 128 << 20;
+    private const int BytesPerKey = 4 << 10;
+    private const int BytesPerRegister = 32 << 10;
+    private const int BytesPerName = 64;
+    private const int MaxSlowdown = 16;
+
+    /// <summary>Values are read whole, so batches grow only while they cost less than this.</summary>
+    private const int BatchBytes = 1 << 20;
+    private const int LeastBatch = 8;
+
+    private readonly BackgroundPace _pace = new(BytesPerSecond, MaxSlowdown, foreground, peers.Time);
+    private readonly HashSet<string> _failedBuckets = [];
+    private List<Deletion> _running = [];
+    private int _percent;
+
+    public int PercentOf(Deletion deletion) => _running.Exists(each => each.Id == deletion.Id) ? _percent : 0;
+
+    /// <summary>Passes over the store once, and returns the deletions of which nothing is left.</summary>
+    /// <exception cref="IOException">The store cannot be read or written.</exception>
+    public async Task<List<Deletion>> RunAsync(List<Deletion> deletions, CancellationToken cancellationToken)
+    {
+        (_running, _percent) = (deletions, 0);
+        _failedBuckets.Clear();
+        var byBucket = deletions.ToLookup(static each => each.Bucket);
+        var ranges = (await store.ListRangesAsync()).Union(peers.OwnReplicas.Ranges)
+            .Where(range => range < peers.Ring.Snapshot.KeyRanges).ToList();
+        foreach (var (done, range) in ranges.Index())
+        {
+            _percent = 100 * done / ranges.Count;
+            var replica = await peers.OpenOwnAsync(range);
+            var keys = await replica.ListAsync();
+            await _pace.SpendAsync((long)keys.Count * BytesPerName, cancellationToken);
+            keys.RemoveAll(key => !byBucket[DeletionTable.OwnerOf(key)].Any(each => DeletionTable.Covers(each, key)));
+            for (var (next, batch) = (0, LeastBatch); next < keys.Count;)
+            {
+                var cost = (await Task.WhenAll(keys.Skip(next).Take(batch).Select(key => SweepAsync(replica, key)))).Sum();
+                (next, batch) = (next + batch, cost < BatchBytes ? 2 * batch : Math.Max(LeastBatch, batch / 2));
+                await _pace.SpendAsync(cost, cancellationToken);
+            }
+        }
+        store.Shrink();
+        return deletions.FindAll(each => !_failedBuckets.Contains(each.Bucket));
+    }
+
+    /// <summary>Returns the cost in bytes.</summary>
+    private async Task<long> SweepAsync(Replica replica, ObjectKey key)
+    {
+        if (_failedBuckets.Contains(key.Bucket)) return BytesPerKey;
+        var cutoff = peers.Deletions.CutoffOf(key);
+        var (held, left) = await replica.PurgeAsync(key);
+        if (left.IsNothing && !held.IsNothing) DeletionMetrics.Removed.Add(1);
+        if (RegisterRecords.ProposalOf(left) is not { Content.IsTombstone: false } record || record.Written.UnixMilliseconds > cutoff)
+            return BytesPerKey + held.ValueBytes();
+        if (await DeleteRegisterAsync(key, cutoff)) DeletionMetrics.Removed.Add(1);
+        else _failedBuckets.Add(key.Bucket);
+        return BytesPerRegister + held.ValueBytes();
+    }
+
+    /// <summary>A read turns a deleted value into a tombstone by consensus, if the proposer has heard of the deletion.</summary>
+    private async Task<bool> DeleteRegisterAsync(ObjectKey key, long cutoff)
+    {
+        var deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
+        var (unknown, bucket) = await buckets.FindAsync(key.Bucket, deadline);
+        var (error, read, _) = bucket is { Consistency: Consistency.Linearizable }
+            ? await registers.RunAsync(key, bucket.N, RegisterOperation.Read, deadline)
+            : new RegisterResult(unknown);
+        if (error is not null) logger.SweepFailed(error.Detail);
+        return error is null && read is not null && (read.Content is null || read.Written.UnixMilliseconds > cutoff);
+    }
+}

@@ -1,0 +1,36 @@
+using System.Text;
+using OrleansKv.Silo.Up;
+
+namespace OrleansKv.Silo.Data;
+
+public sealed class DeletionCommandTests
+{
+    [Fact]
+    public async Task Keys_go_only_after_a_yes_and_can_be_imported_again()
+    {
+        await using var up = await UpApplication.StartAsync(new UpSettings(1, 0, StoreSettings.Memory), CancellationToken.None);
+        foreach (var key in new[] { "a/1", "b/1" }) await RunAsync("put", "shop", key, "v");
+        var export = await RunAsync("export", "shop");
+
+        Assert.Equal(2, (await RunAsync("empty", "shop")).Code);
+        Assert.Equal(2, (await RunAsync("delete-prefix", "shop", "", "--yes")).Code);
+        Assert.Equal(2, (await RunAsync("delete-prefix", "shop", "--yes")).Code);
+        foreach (var no in new[] { "", "\n", "no\n" }) Assert.Equal(1, (await AnswerAsync(no, "drop", "shop")).Code);
+        var asked = await AnswerAsync("y\n", "delete-prefix", "shop", "a/");
+        Assert.Matches("^Delete the keys of 'shop' that begin with 'a/' .*Removing copies: 100%", asked.Error);
+        Assert.Equal("b/1\n", (await RunAsync("ls", "shop")).Text);
+
+        Assert.Contains("\"state\":\"done\"", (await RunAsync("drop", "shop", "--yes", "--json")).Text);
+        Assert.Equal("", (await RunAsync("ls")).Text);
+        Assert.Equal(0, (await CommandRun.RunAsync(up.Url, export.Bytes, false, "import", "-")).Code);
+        Assert.Equal("v", (await RunAsync("get", "shop", "a/1")).Text);
+        await RunAsync("empty", "shop", "--yes", "--no-wait");
+        Assert.Equal("", (await RunAsync("ls", "shop")).Text);
+        Assert.Equal(3, (await RunAsync("deletions", "shop")).Text.Count('\n'));
+
+        Task<CommandRun.Result> RunAsync(params string[] args) => CommandRun.RunAsync(up.Url, [], false, args);
+
+        Task<CommandRun.Result> AnswerAsync(string answer, params string[] args) =>
+            CommandRun.RunAsync(up.Url, Encoding.UTF8.GetBytes(answer), true, args);
+    }
+}

@@ -1,0 +1,176 @@
+using OrleansKv.Backup;
+using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
+using OrleansKv.Deletions;
+using OrleansKv.Listing;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Simulation.Deletions;
+using OrleansKv.Storage;
+using OrleansKv.Storage.Log;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Simulation.Tests.Scenarios;
+
+/// <summary>Emptying and dropping the bucket "b" under faults.</summary>
+public sealed class DeletionTests
+{
+    private static readonly ObjectKey Key = new("b", "k0");
+    private static readonly BucketProperties Counters = Scenario.Plain with { Conflict = ConflictPolicy.Merge, Type = DataType.Counter };
+
+    [Fact]
+    public Task What_only_an_absent_node_holds_goes_although_all_restart_and_the_called_node_is_wiped() => Scenario.RunAsync(3, kv =>
+    {
+        kv.Write(2, Scenario.Put("b", 0));
+        var links = Isolate(kv, 2);
+        kv.Write(2, Scenario.Put("b", 1) with { W = 1 });
+        Assert.Null(Start(kv));
+        kv.Write(2, Scenario.Put("b", 2) with { W = 1 });
+        Assert.Equal((DeletionState.Waiting, "n2"), (Status(kv).State, Status(kv).PendingNodes.Single()));
+
+        foreach (var node in kv.Nodes) node.Kill();
+        kv.Nodes[0].Wipe();
+        links.ForEach(static link => link.Mend());
+        foreach (var node in kv.Nodes.Reverse()) kv.Run(node.StartAsync);
+        kv.Pass(20);
+        Assert.Equal(DeletionState.Done, Status(kv).State);
+        Assert.All([0, 1, 2], at => Assert.Equal(["k2"], Keys(kv, at)));
+    });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public Task A_node_that_was_cut_off_learns_the_deletion_with_its_first_quorum(bool lists) => Scenario.RunAsync(3, kv =>
+    {
+        kv.Write(2, Scenario.Put("b", 0));
+        var links = Isolate(kv, 2);
+        Assert.Null(Start(kv));
+        links.ForEach(static link => link.Mend());
+        if (lists) Assert.Empty(Keys(kv, 2));
+        else Assert.True(kv.At(2, node => node.Coordinator.GetAsync(new(Key, null, null), default)) is { Error: null, Siblings: [] });
+    });
+
+    [Fact]
+    public Task An_increment_on_a_cut_off_node_counts_without_bringing_the_old_count_back() => Scenario.RunAsync(3, kv =>
+    {
+        kv.MakeBucket("b", Counters);
+        Increment(kv, 2, 100);
+        kv.Pass(1);
+        var links = Isolate(kv, 2);
+        Assert.Null(Start(kv));
+        Increment(kv, 2, 1);
+        Increment(kv, 0, 10);
+        links.ForEach(static link => link.Mend());
+        kv.Pass(10);
+        Assert.Equal(11, kv.At(2, node => node.Data.ReadAsync(new DataRead(Key, 3), default)).Value!.Number);
+    });
+
+    [Theory]
+    [InlineData(Consistency.Eventual)]
+    [InlineData(Consistency.Linearizable)]
+    public Task Clocks_of_nodes_that_answer_may_differ_up_to_the_drift_limit(Consistency consistency) => Scenario.RunAsync(3, kv =>
+    {
+        kv.MakeBucket("b", Scenario.Plain with { Consistency = consistency });
+        kv.Nodes[1].Clock.Offset = TimeSpan.FromSeconds(61);
+        Assert.Contains("clock of node n1", Start(kv)!.Detail, StringComparison.Ordinal);
+        kv.Nodes[1].Clock.Offset = TimeSpan.FromSeconds(59);
+        kv.Pass(3);
+        for (var i = 0; i < 5; i++) kv.Write(1, Scenario.Put("b", i));
+        Assert.Null(Start(kv));
+        for (var i = 5; i < 9; i++) kv.Write(2, Scenario.Put("b", i));
+        Assert.Equal(["k5", "k6", "k7", "k8"], Keys(kv, 0));
+    });
+
+    [Fact]
+    public Task A_minority_deletes_nothing_and_neither_does_a_majority_beside_an_absent_old_node() => Scenario.RunAsync(3, kv =>
+    {
+        kv.Write(0, Scenario.Put("b", 0));
+        kv.Nodes[2].Kill();
+        kv.Nodes[1].Service<DeletionJournal>().OldNodes = ["n2"];
+        Assert.Contains("n2 runs an earlier release", Start(kv)!.Detail, StringComparison.Ordinal);
+        kv.Nodes[1].Kill();
+        Assert.Equal(FailureOutcome.NotDone, Start(kv)!.Outcome);
+        kv.Run(kv.Nodes[1].StartAsync);
+        kv.Pass(3);
+        Assert.Equal(["k0"], Keys(kv, 0));
+    });
+
+    [Fact]
+    public Task A_full_table_refuses_deletions_until_finished_ones_are_forgotten_and_a_drop_outlasts_that() => Scenario.RunAsync(3, kv =>
+    {
+        kv.MakeBucket("b", Counters);
+        var (table, now) = (kv.Nodes[0].Service<DeletionTable>(), kv.Nodes[0].Clock.UtcNow.ToUnixTimeMilliseconds());
+        table.Learn([.. Enumerable.Range(1, DeletionTable.Capacity - 1).Select(i => new Deletion($"{i}", "x", default, $"{i}", now))]);
+        Assert.Null(Start(kv, DeletionScope.Bucket));
+        Assert.Equal(KvErrorCode.Overloaded, Start(kv)!.Code);
+        kv.Pass(3);
+        foreach (var node in kv.Nodes) node.Clock.Offset = TimeSpan.FromMinutes(1);
+        kv.Pass(3);
+        foreach (var node in kv.Nodes) node.Kill();
+        foreach (var node in kv.Nodes) kv.Run(node.StartAsync);
+        kv.Pass(3);
+        Assert.All(kv.Nodes, static node => Assert.Empty(node.Service<DeletionTable>().All));
+        Assert.Empty(kv.At(0, node => node.Lists.ListBucketsAsync(null, null, default)).Names);
+        Assert.Null(Start(kv));
+    });
+
+    [Theory]
+    [InlineData(Consistency.Strong, true)]
+    [InlineData(Consistency.Linearizable, false)]
+    public Task A_backup_brings_back_what_was_deleted(Consistency consistency, bool drops) => Scenario.RunAsync(3, kv =>
+    {
+        kv.MakeBucket("b", Scenario.Plain with { Consistency = consistency });
+        kv.Write(0, Scenario.Put("b", 0));
+        kv.Pass(1);
+        BackupRecords[] backup = [Copy(kv, ("$buckets", "b")), Copy(kv, Key)];
+        Assert.Null(Start(kv, drops ? DeletionScope.Bucket : DeletionScope.Keys));
+        Assert.Empty(Keys(kv, 1));
+        foreach (var records in backup)
+            Assert.Null(kv.At(1, node => node.Service<IGrainFactory>().GetGrain<IRestoreGrain>(0).RestoreAsync(records)));
+        kv.Pass(3);
+        Assert.Equal(["k0"], Keys(kv, 2));
+        Assert.Equal(consistency, kv.At(2, node => node.Coordinator.GetBucketAsync("b", default)).Properties!.Consistency);
+    });
+
+    [Fact]
+    public Task The_log_shrinks_without_further_writes() => Scenario.RunAsync(3, kv =>
+    {
+        for (var i = 0; i < 16; i++) kv.Write(0, Scenario.Put("b", i) with { Value = [.. new byte[256 << 10]] });
+        Assert.InRange(kv.Nodes[0].Service<INodeStore>().DataBytes!.Value, 4 << 20, 5 << 20);
+        Assert.Null(Start(kv));
+        kv.Pass(5);
+        Assert.All(kv.Nodes, static node => Assert.InRange(node.Service<INodeStore>().DataBytes!.Value, 0, 100_000));
+    });
+
+    private static List<World.NetworkLink> Isolate(Scenario kv, int node)
+    {
+        var links = kv.LinksAround(each => each == node);
+        links.ForEach(static link => link.Cut());
+        return links;
+    }
+
+    private static RequestError? Start(Scenario kv, DeletionScope scope = DeletionScope.Keys) =>
+        kv.At(0, node => DeletionWorkload.GrainOf(node).StartAsync("b", scope, null)).Error;
+
+    private static DeletionStatus Status(Scenario kv) => kv.At(1, node => DeletionWorkload.GrainOf(node).ListAsync("b")).Deletions.Single();
+
+    private static void Increment(Scenario kv, int at, long amount) => Assert.Null(
+        kv.At(at, node => node.Data.UpdateAsync(new DataUpdate(Key, DataOperation.Increment(amount), W: 1), default)).Error);
+
+    private static string[] Keys(Scenario kv, int at)
+    {
+        var page = kv.At(at, node => node.Lists.ListKeysAsync(new KeyListRequest("b"), default));
+        Assert.Equal((null, null), (page.Error, page.Next));
+        return [.. page.Names.Order(StringComparer.Ordinal)];
+    }
+
+    private static BackupRecords Copy(Scenario kv, ObjectKey key)
+    {
+        var ring = kv.Nodes[0].Service<CurrentRing>().Snapshot;
+        var range = KeySpace.RangeOf(key.Bucket, key.Key, ring.KeyRanges);
+        var set = kv.At(0, node => node.Replica(range).ReadAsync(key, ring.VersionOf(range))).Set!;
+        var (buffer, length) = RecordCodec.Set(range, key, set, maxBytes: 1 << 20);
+        RecordFormat.Place(buffer, storeId: 0, position: 0, allBeforeIsDurable: false);
+        return new BackupRecords([.. buffer[..length]]);
+    }
+}

@@ -1,0 +1,31 @@
+using OrleansKv.Deletions;
+using OrleansKv.Replicas;
+
+namespace OrleansKv.Simulation.Deletions;
+
+/// <summary>What a <see cref="DeletionWorkload"/> did and saw.</summary>
+internal sealed class DeletionHistory
+{
+    public List<BitWrite> Writes { get; } = [];
+
+    public List<BitRead> Reads { get; } = [];
+
+    /// <summary>Without those that were certainly not done.</summary>
+    public List<DeletionCall> Calls { get; } = [];
+
+    /// <summary>The values in the stores at the end.</summary>
+    public List<(string Node, ObjectKey Key, DateTimeOffset Written)> Held { get; } = [];
+
+    /// <summary>Whether the bucket that may be dropped has its properties at the end.</summary>
+    public bool KeepsProperties { get; set; }
+}
+
+internal sealed record BitWrite(ObjectKey Key, long Bit, TimeSpan Started, TimeSpan? Acknowledged);
+
+internal sealed record BitRead(ObjectKey Key, long Bits, TimeSpan Started, bool IsFinal);
+
+/// <summary>A deletion without an answer may have taken effect.</summary>
+internal sealed record DeletionCall(string Bucket, string Prefix, TimeSpan Started, TimeSpan Ended, DeletionStatus? Answer)
+{
+    public bool Covers(ObjectKey key) => key.Bucket == Bucket && key.Key.StartsWith(Prefix, StringComparison.Ordinal);
+}

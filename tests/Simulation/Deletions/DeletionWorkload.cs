@@ -1,0 +1,156 @@
+using System.Globalization;
+using System.Text;
+using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
+using OrleansKv.Deletions;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Simulation.World;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Simulation.Deletions;
+
+/// <summary>
+/// Writes to buckets of every kind while their prefixes are deleted, and while they are emptied and dropped. Each write to a key has its
+/// own bit, as a sibling, an element or an increment. So a read tells exactly which writes are left.
+/// </summary>
+internal sealed class DeletionWorkload(SimulatedWorld world)
+{
+    public const string Counters = "deleted-counters", Strong = "deleted-strong";
+
+    private const string Dropped = "deleted-lww";
+    private const int MaxBits = 48;
+
+    private static readonly TimeSpan Retry = TimeSpan.FromMilliseconds(500);
+    private static readonly BucketProperties Plain =
+        new(3, QuorumSize.Quorum, QuorumSize.Quorum, ConflictPolicy.Siblings, Consistency.Eventual);
+
+    private static readonly (string Name, BucketProperties Properties)[] Kinds =
+    [
+        ("deleted-siblings", Plain),
+        (Strong, Plain with { Consistency = Consistency.Strong }),
+        (Dropped, Plain with { Conflict = ConflictPolicy.LastWriteWins }),
+        (Counters, Plain with { Conflict = ConflictPolicy.Merge, Type = DataType.Counter }),
+        ("deleted-sets", Plain with { Conflict = ConflictPolicy.Merge, Type = DataType.Set }),
+        ("deleted-registers", Plain with { Conflict = ConflictPolicy.LastWriteWins, Consistency = Consistency.Linearizable }),
+    ];
+
+    private readonly Random _random = Randomness.Stream(world.Plan.Seed, "deletions");
+    private (string Name, BucketProperties Properties)[] _buckets = [];
+
+    private DeletionHistory History => world.History.Deletions;
+
+    public static IDeletionGrain GrainOf(SimulatedNode node) => node.Service<IGrainFactory>().GetGrain<IDeletionGrain>(0);
+
+    /// <summary>Half of the runs get three of the buckets.</summary>
+    public async Task CreateAsync()
+    {
+        if (world.Plan.IsOnlyLinearizable || world.Plan.NodeOptions.Members.Length < Plain.N || !_random.Chance(0.5)) return;
+        _buckets = [.. Kinds.OrderBy(_ => _random.Next()).Take(3)];
+        foreach (var (name, properties) in _buckets)
+            await InsistAsync(node => node.Coordinator.PutBucketAsync(name, properties, default), static result => result.Error is null);
+    }
+
+    public Task RunAsync() => Task.WhenAll(_buckets.SelectMany(bucket => new[]
+    {
+        RepeatAsync(0.7, () => WriteAsync(bucket.Name, bucket.Properties)),
+        RepeatAsync(10, () => DeleteAsync(bucket.Name)),
+    }));
+
+    /// <summary>Waits for the sweeps, and then looks at every key, at what the stores hold of it, and at a dropped bucket.</summary>
+    public async Task FinishAsync()
+    {
+        foreach (var (bucket, _) in _buckets.Where(each => !world.History.LostProperties(each.Name)))
+        {
+            await InsistAsync(
+                node => GrainOf(node).ListAsync(bucket),
+                result => result.Deletions.All(each => each.PendingNodes.All(node => node == world.History.DeadNode)));
+            foreach (var key in History.Writes.Select(static write => write.Key).Where(key => key.Bucket == bucket).Distinct())
+            {
+                while (!await ReadAsync(key, isFinal: true)) await world.DelayAsync(Retry);
+                await InspectStoresAsync(key);
+            }
+        }
+        var read = _buckets.Any(static each => each.Name == Dropped)
+            ? await InsistAsync(static node => node.Coordinator.GetBucketAsync(Dropped, default), static result => result.Error is null)
+            : null;
+        History.KeepsProperties = read?.Properties!.Conflict == ConflictPolicy.LastWriteWins;
+    }
+
+    private async Task RepeatAsync(double seconds, Func<Task> step)
+    {
+        while (!world.IsSafetyOver)
+        {
+            if (_random.Chance(Retry.TotalSeconds / seconds)) await step();
+            await world.DelayAsync(_random.Exponential(Retry));
+        }
+    }
+
+    private async Task WriteAsync(string bucket, BucketProperties properties)
+    {
+        var number = properties.Conflict == ConflictPolicy.LastWriteWins ? History.Writes.Count : _random.Next(3);
+        var key = new ObjectKey(bucket, $"{_random.Pick(["a", "b"])}/{number}");
+        var earlier = History.Writes.Count(write => write.Key == key);
+        if (earlier >= MaxBits) return;
+        if (bucket == Strong) await ReadAsync(key, isFinal: false);
+        var (started, bit) = (world.Now, 1L << earlier);
+        var operation = properties.Type == DataType.Set ? DataOperation.ChangeSet([$"{bit}"], []) : DataOperation.Increment(bit);
+        var put = new PutRequest(key, [.. Encoding.ASCII.GetBytes($"{bit}")], null, null, null, null, null);
+        var isAcknowledged = properties.Type is null
+            ? await CallAsync(node => node.Coordinator.PutAsync(put, default)) is { Error: null }
+            : await CallAsync(node => node.Data.UpdateAsync(new DataUpdate(key, operation), default)) is { Error: null };
+        History.Writes.Add(new BitWrite(key, bit, started, isAcknowledged ? world.Now : null));
+    }
+
+    private async Task DeleteAsync(string bucket)
+    {
+        var (started, prefix) = (world.Now, _random.Pick<string?>(["a/", "b/1", null]));
+        var scope = prefix is not null ? DeletionScope.Prefix : bucket == Dropped ? DeletionScope.Bucket : DeletionScope.Keys;
+        var result = await CallAsync(node => GrainOf(node).StartAsync(bucket, scope, prefix));
+        if (result?.Error?.Outcome == FailureOutcome.NotDone) return;
+        History.Calls.Add(new DeletionCall(bucket, prefix ?? "", started, world.Now, result?.Deletions.FirstOrDefault()));
+    }
+
+    private async Task<bool> ReadAsync(ObjectKey key, bool isFinal)
+    {
+        var started = world.Now;
+        if (await CallAsync(node => node.Coordinator.GetAsync(new GetRequest(key, null, null), default)) is not { Error: null } read)
+            return false;
+        var bits = read.Siblings.Select(static sibling => Encoding.ASCII.GetString(sibling.Content.Value.AsSpan()))
+            .SelectMany(static text => text.Split(['[', ']', '"', ','], StringSplitOptions.RemoveEmptyEntries))
+            .Aggregate(0L, static (all, text) => all | long.Parse(text, CultureInfo.InvariantCulture));
+        History.Reads.Add(new BitRead(key, bits, started, isFinal));
+        return true;
+    }
+
+    private async Task InspectStoresAsync(ObjectKey key)
+    {
+        var range = KeySpace.RangeOf(key.Bucket, key.Key, world.Ring.KeyRanges);
+        foreach (var node in world.Nodes.Where(node => node.IsUp && world.Ring.Contains(node.Name)))
+        {
+            var held = await node.Process!.Run(() => node.Replica(range).ReadAsync(key, world.Ring.VersionOf(range)).AsTask());
+            foreach (var version in held.Set?.Siblings ?? [])
+                if (!version.Content.IsTombstone) History.Held.Add((node.Name, key, version.Written.Time));
+        }
+    }
+
+    private async Task<T> InsistAsync<T>(Func<SimulatedNode, ValueTask<T>> call, Func<T, bool> isGood) where T : class
+    {
+        while (true)
+        {
+            if (await CallAsync(call) is { } result && isGood(result)) return result;
+            await world.DelayAsync(Retry);
+        }
+    }
+
+    /// <summary>Calls any node, and waits until the call has ended or the node has died. Null without an answer.</summary>
+    private async Task<T?> CallAsync<T>(Func<SimulatedNode, ValueTask<T>> call) where T : class
+    {
+        if (world.Nodes.Where(static node => node.IsUp).ToList() is not { Count: > 0 } up) return null;
+        var node = _random.Pick(up);
+        var process = node.Process!;
+        var answer = process.Run(async () => node.IsUp ? await call(node) : null);
+        while (!answer.IsCompleted && !process.IsDead) await Task.WhenAny(answer, world.DelayAsync(Retry));
+        return !answer.IsCompleted || answer.Exception?.InnerException is OrleansException or TimeoutException ? null : await answer;
+    }
+}
