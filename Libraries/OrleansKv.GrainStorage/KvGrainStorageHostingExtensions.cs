@@ -90,7 +90,8 @@ public static class KvGrainStorageHostingExtensions
                 $"The grain storage '{name}' has no way to OrleansKv: this silo is no node, and its services have no IKvClient. "
                 + "Add one with services.AddOrleansKv(...).");
         }
-        var options = new KvClientOptions { Orleans = new KvOrleansOptions() };
+        // Nobody can configure this client, so only the node's limit applies.
+        var options = new KvClientOptions { Orleans = new KvOrleansOptions(), MaxValueBytes = 64 << 20 };
         return new KvClient(options, provider.GetRequiredService<IGrainFactory>(), time: provider.GetRequiredService<TimeProvider>());
     }
 

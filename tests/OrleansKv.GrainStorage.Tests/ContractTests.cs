@@ -200,6 +200,27 @@ public sealed class ContractTests(StorageCluster cluster) : IClassFixture<Storag
         Assert.Equal(8, (await ReadAsync(cluster.StorageOf("node-2"), grain)).State.Count);
     }
 
+    [Theory]
+    [MemberData(nameof(Ways))]
+    [InlineData("large client")]
+    public async Task A_state_that_is_too_large_names_the_settings_to_raise(string way)
+    {
+        var storage = way == "large client" ? cluster.OverHttp(static options => options with { MaxValueBytes = 2 << 20 }) : Storage(way);
+        var (grain, state) = (NewGrain(), new GrainState<Inventory>(new Inventory { Name = new string('x', 1 << 20) }));
+        var refusal = await Assert.ThrowsAsync<KvException>(() => storage.WriteStateAsync(StateName, grain, state));
+        foreach (var section in new[] { "KvClientOptions.", "Kv:Coordination:", "Kv:Api:" })
+            Assert.Contains(section + "MaxValueBytes", refusal.Message, StringComparison.Ordinal);
+        state.State.Name = new string('x', 1_000_000);
+        await storage.WriteStateAsync(StateName, grain, state);
+    }
+
+    [Fact]
+    public async Task The_caller_of_a_grain_on_a_node_learns_that_only_the_nodes_limit_is_too_low()
+    {
+        var refusal = await Assert.ThrowsAsync<OrleansException>(() => cluster.Kv.Grains.GetGrain<ICounterGrain>("big").GrowAsync(1 << 20));
+        Assert.Contains("is the limit. Raise Kv:Coordination:MaxValueBytes", refusal.ToString(), StringComparison.Ordinal);
+    }
+
     private IGrainStorage Storage(string way)
     {
         var name = way.StartsWith("linearizable", StringComparison.Ordinal) ? StorageCluster.New : "Default";

@@ -6,6 +6,8 @@ public interface ICounterGrain : IGrainWithStringKey
     Task<int> AddOneAsync();
 
     Task<int> GetAsync();
+
+    Task GrowAsync(int characters);
 }
 
 public sealed class CounterGrain([PersistentState("counter")] IPersistentState<Inventory> state) : Grain, ICounterGrain
@@ -18,4 +20,10 @@ public sealed class CounterGrain([PersistentState("counter")] IPersistentState<I
     }
 
     public Task<int> GetAsync() => Task.FromResult(state.State.Count);
+
+    public Task GrowAsync(int characters)
+    {
+        state.State.Name = new string('x', characters);
+        return state.WriteStateAsync();
+    }
 }

@@ -161,6 +161,14 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
         {
             return ((await client.PutAsync(bucket, key, bytes, options, cancellationToken)).ETag, null);
         }
+        catch (KvException refusal) when (refusal.Code == KvCodes.ValueTooLarge)
+        {
+            throw refusal.Restate(
+                $"The grain state of {bytes.Length} bytes is too large. {refusal.Message} Raise Kv:Coordination:MaxValueBytes on every "
+                + "node, up to 64 MiB. If this silo adds a client, also raise KvClientOptions.MaxValueBytes and, over HTTP, "
+                + "Kv:Api:MaxValueBytes.",
+                refusal.IsCertainlyUndone);
+        }
         catch (KvException exception) when (!exception.IsCertainlyUndone || exception.IsFinalRefusal)
         {
             return (null, exception);
