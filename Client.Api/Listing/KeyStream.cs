@@ -71,6 +71,38 @@ internal sealed class KeyStream(ICoordinators coordinators, FrontDoorAdmission a
         await WriteLinesAsync(context, unread, WriteUnread);
     }
 
+    /// <summary>Writes one page as a JSON document. Its entries have the form of a stream's lines.</summary>
+    public async Task WritePageAsync(HttpContext context, string bucket, ListQuery query)
+    {
+        var page = await GetAsync(new KeyListRequest(bucket, query.Prefix, query.After, query.Limit), query, context.RequestAborted);
+        context.Response.Headers.Vary = "Accept";
+        if (page.Error is not null)
+        {
+            await problems.WriteAsync(context, page.Error);
+            return;
+        }
+
+        var bytes = page.Keys.Sum(static listed => listed.ValueBytes());
+        using var room = await WaitForRoomAsync(bytes, context.RequestAborted);
+        limits.Spend(context.Features.Get<ClientBudget>(), bytes);
+        var body = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(body, JsonText.Options))
+        {
+            json.WriteStartObject();
+            json.WriteStartArray("keys");
+            foreach (var listed in page.Keys) json.WriteStringValue(listed.Key);
+            foreach (var unread in page.Unread) json.WriteStringValue(unread.Key);
+            json.WriteEndArray();
+            json.WriteStartArray("entries");
+            foreach (var listed in page.Keys) WriteKey(json, listed, withValues: true);
+            foreach (var unread in page.Unread) WriteUnread(json, unread);
+            json.WriteEndArray();
+            json.WriteString("next", page.Next);
+            json.WriteEndObject();
+        }
+        await JsonText.SendAsync(context, body.WrittenMemory, "application/json");
+    }
+
     /// <summary>Tries again until there is a page.</summary>
     /// <exception cref="ClusterUnavailableException">There was none for too long.</exception>
     private async Task<StreamPage> GetInTimeAsync(KeyListRequest request, ListQuery query, CancellationToken cancellationToken)

@@ -28,13 +28,19 @@ internal sealed class ListEndpoints(ICoordinators coordinators, KeyStream stream
         var isStream = Negotiation.Prefers(context.Request.Headers.Accept, KeyStream.MediaType);
         var bucket = RawPath.Of(context).GetBucket();
         var query = ListQuery.Parse(context.Request.QueryString.Value, isStream ? ListQuery.OfStream : ListQuery.OfKeys);
+        if (query.IsValuePage)
+        {
+            if (isStream) throw new BadInputException("values=page is for pages. A stream takes values=true.");
+            await stream.WritePageAsync(context, bucket, query);
+            return;
+        }
         if (isStream)
         {
             await stream.WriteAsync(context, bucket, query);
             return;
         }
         if (query.WithValues == true)
-            throw new BadInputException($"values=true needs 'Accept: {KeyStream.MediaType}': values come as a stream only.");
+            throw new BadInputException($"values=true needs 'Accept: {KeyStream.MediaType}'. For a page with values, use values=page.");
 
         var request = new KeyListRequest(bucket, query.Prefix, query.After, query.Limit);
         var page = await coordinators.AskAsync((IListingGrain lists, CancellationToken token) => lists.ListKeysAsync(request, token),
@@ -64,6 +70,9 @@ internal readonly record struct ListQuery(string? Prefix, string? After, int? Li
     /// <summary>What a stream of all keys may be asked with.</summary>
     public static readonly string[] OfStream = ["prefix", "values"];
 
+    /// <summary>Whether one page with values is wanted.</summary>
+    public bool IsValuePage { get; private init; }
+
     public static ListQuery Parse(string? text, string[] known)
     {
         var query = default(ListQuery);
@@ -80,8 +89,9 @@ internal readonly record struct ListQuery(string? Prefix, string? After, int? Li
         "limit" when int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var limit) => this with { Limit = limit },
         "limit" => throw new BadInputException($"limit is '{value}'; it must be a whole number."),
         _ when value is "true" or "false" => this with { WithValues = value == "true" },
+        _ when value is "page" => this with { WithValues = true, IsValuePage = true },
         _ when value is "operations" => this with { WithValues = true, AsOperations = true },
-        _ => throw new BadInputException($"values is '{value}'; it must be true, false or operations."),
+        _ => throw new BadInputException($"values is '{value}'; it must be page, true, false or operations."),
     };
 }
 

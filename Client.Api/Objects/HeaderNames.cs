@@ -20,6 +20,9 @@ internal static class HeaderNames
     /// </summary>
     public const string ReadAt = "X-Kv-Read-At";
 
+    /// <summary>When a value that expires was written, to the millisecond.</summary>
+    public const string WrittenAt = "X-Kv-Written-At";
+
     /// <summary>The version of the ring that the coordinator goes by: a client that knows an older one is told so by it.</summary>
     public const string RingVersion = "X-Kv-Ring-Version";
 

@@ -72,7 +72,10 @@ internal sealed class ObjectEndpoints(
         var latest = LastWritten(picked, result);
         headers.LastModified = latest.ToString("R", CultureInfo.InvariantCulture);
         if (picked?.Content.ExpiresAt is { } expiry)
+        {
             headers[HeaderNames.Expires] = ExpiryText(expiry);
+            headers[HeaderNames.WrittenAt] = ExpiryText(latest.ToUnixTimeMilliseconds());
+        }
         if (result.ReadAt is { } readAt)
             headers[HeaderNames.ReadAt] = ExpiryText(readAt.ToUnixTimeMilliseconds());
         if (etag is not null && !EntityTags.Matches(context.Request.Headers.IfMatch, etag))

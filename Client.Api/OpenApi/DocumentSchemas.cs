@@ -21,7 +21,7 @@ internal static class DocumentSchemas
         ("Bucket", Bucket(required: true)),
         ("BucketChange", Bucket(required: false)),
         ("Buckets", Object(("buckets", Array(Text("A bucket."))), ("next", Nullable(Text("What after takes for the next page; null after the last one."))))),
-        ("Keys", Object(("keys", Array(Text("A key."))), ("next", Nullable(Text("What after takes for the next page; null after the last one."))))),
+        ("Keys", Keys()),
         ("Cluster", Object(
             ("name", Text("The cluster's name.")),
             ("answeredBy", Text("The node that answers.")),
@@ -148,6 +148,21 @@ internal static class DocumentSchemas
         },
         AdditionalPropertiesAllowed = false,
     };
+
+    private static OpenApiSchema Keys()
+    {
+        var version = Object(("value", Text("In base64.")), ("contentType", Text("The media type.")), ("expires", Text("The expiry.")));
+        version.Required!.IntersectWith(["value"]);
+        var problem = Object(("code", Text("The error code.")), ("detail", Text("Why the value cannot be read.")));
+        var entry = Object(("key", Text("The key.")), ("versions", Array(version)), ("problem", problem));
+        entry.Required!.IntersectWith(["key"]);
+        var page = Object(
+            ("keys", Array(Text("A key."))),
+            ("entries", Array(entry)),
+            ("next", Nullable(Text("What after takes for the next page; null after the last one."))));
+        page.Required!.Remove("entries");
+        return page;
+    }
 
     private static OpenApiSchema Health()
     {

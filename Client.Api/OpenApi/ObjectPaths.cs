@@ -13,6 +13,7 @@ internal static class ObjectPaths
     private static readonly (string, string) LastModified = ("Last-Modified", "When the value, or the latest sibling, was written.");
     private static readonly (string, string) Expires = (HeaderNames.Expires, "When the value begins to read as deleted; absent for one that lives for ever.");
 
+    private static readonly (string, string) WrittenAt = (HeaderNames.WrittenAt, "When a value that expires was written.");
     private static readonly (string, string) ReadAt = (HeaderNames.ReadAt, "When a value that expires was read, by the clock that it expires by; absent where none does.");
 
     private static readonly (string, string) RingVersion = (HeaderNames.RingVersion, "The version of the ring that the coordinator goes by.");
@@ -43,10 +44,10 @@ internal static class ObjectPaths
 
     private static OpenApiOperation Read(OperationBuilder operations, string id, string summary, bool withBody)
     {
-        var found = OperationBuilder.Bare("The value.", Context, ETag, LastModified, Expires, ReadAt, RingVersion, Revision);
+        var found = OperationBuilder.Bare("The value.", Context, ETag, LastModified, Expires, WrittenAt, ReadAt, RingVersion, Revision);
         var several = OperationBuilder.Bare("Concurrent writes left several values.", Context, ETag, LastModified, ReadAt, RingVersion, ("Vary", "Accept"));
         var unchanged = OperationBuilder.Bare(
-            "The client's entity tag is the present one.", Context, ETag, LastModified, Expires, ReadAt, RingVersion, Revision);
+            "The client's entity tag is the present one.", Context, ETag, LastModified, Expires, WrittenAt, ReadAt, RingVersion, Revision);
         if (withBody)
         {
             found.Content = new Dictionary<string, OpenApiMediaType> { ["*/*"] = OperationBuilder.AnyBytes() };

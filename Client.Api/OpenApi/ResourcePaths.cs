@@ -92,8 +92,9 @@ internal static class ListPaths
                 After(),
                 Limit(),
                 OperationBuilder.InQuery("values", DocumentSchemas.Choice(
-                    $"Whether each line has the values as well, or the operations that make them; both need Accept: {KeyStream.MediaType}.",
-                    "true", "false", "operations")),
+                    $"Whether each line has the values as well, or the operations that make them; both need Accept: {KeyStream.MediaType}."
+                    + " Without it, page adds the values to a page.",
+                    "true", "false", "operations", "page")),
                 OperationBuilder.InHeader("Accept", $"{KeyStream.MediaType} to get all keys as a stream; after and limit have no place there."),
             ],
             [(200, page)],

@@ -28,6 +28,8 @@ public sealed partial class CoordinatorGrain
         var (refusal, target) = await _runner.PrepareAsync(request.Key, r: null, request.W, request.Timeout, request.Sloppy);
         if (refusal is not null) return Refused(refusal);
         if (target!.IsLinearizable) return await _linearizable.TouchAsync(target, request);
+        if (target.Bucket.Type is { } type)
+            return Refused(RequestRules.Invalid($"The values of the bucket are of the type '{EnumText.Of(type)}', which takes no touch."));
         if (target.Bucket.Conflict != ConflictPolicy.LastWriteWins) return Refused(RequestRules.Invalid(AmongSiblings));
 
         while (true)

@@ -146,9 +146,10 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         if (refusal is not null) return Refused(refusal);
         var bucket = target!.Bucket;
         if (target.IsLinearizable) return await _linearizable.WriteAsync(target, request, isDelete);
-        if (request.Ttl == KeptTtl.Value) return Refused(RequestRules.TtlNotKept);
         if (bucket.Type is not null)
             return await WriteDataAsync(target, isPut: !isDelete, isConditional: token is not null || precondition is not null);
+        var keepsExpiry = request.Ttl == KeptTtl.Value;
+        if (keepsExpiry && precondition?.ETags is null or { IsDefaultOrEmpty: true } or ["*"]) return Refused(RequestRules.TtlNotKept);
         var context = CausalContext.Empty;
         if (token is not null && !_tokens.TryDecode(key, token, out context, out var problem))
             return Refused(RequestRules.Invalid($"The context is not usable: {problem}"));
@@ -158,11 +159,20 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         var started = _peers.Time.GetTimestamp();
         var content = isDelete
             ? ValueChecksum.CreateTombstone()
-            : ValueChecksum.Create(request.Value, request.ContentType, ExpiryOf(request.Ttl ?? bucket.Ttl));
+            : ValueChecksum.Create(request.Value, request.ContentType, keepsExpiry ? null : ExpiryOf(request.Ttl ?? bucket.Ttl));
         if (precondition is not null || (isDelete && token is null))
         {
             (var error, known) = await _reader.ReadAsync(target, isForCondition: precondition is not null);
             if (error is not null) return Refused(error);
+            if (keepsExpiry)
+            {
+                // The replica checks the condition again. This check makes sure that the expiry is that of the replaced versions.
+                var now = _peers.Time.GetUtcNow();
+                if (!PreconditionCheck.Holds(precondition!, known!, now))
+                    return Refused(new(KvErrorCode.PreconditionFailed, "The condition does not hold for the key's present version."));
+                var longest = known!.Live(now).MaxBy(static version => version.Content.ExpiresAt ?? long.MaxValue)!;
+                content = ValueChecksum.Create(request.Value, request.ContentType, longest.Content.ExpiresAt);
+            }
             if (isDelete && token is null)
             {
                 if (known!.Siblings.IsEmpty && precondition is null) return new PutResult(null, null, null) { RingVersion = RingVersion };

@@ -108,6 +108,25 @@ public partial interface IKvClient
     /// <exception cref="NotSupportedException">This implementation cannot list.</exception>
     IAsyncEnumerable<string> ListBucketsAsync(CancellationToken cancellationToken = default) => throw new NotSupportedException("This client cannot list buckets.");
 
+    /// <summary>Reads one page of keys, and the token of the next.</summary>
+    /// <param name="bucket">The bucket.</param>
+    /// <param name="options">The prefix, the page size and the token to resume with; null: the first page of all keys.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <exception cref="KvException">The request was refused or failed.</exception>
+    /// <exception cref="NotSupportedException">This implementation cannot list pages.</exception>
+    Task<KvPage<string>> ListKeysPageAsync(string bucket, KvListOptions? options = null, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException("This client cannot list pages.");
+
+    /// <summary>Reads one page of keys with their values, and the token of the next.</summary>
+    /// <param name="bucket">The bucket.</param>
+    /// <param name="options">The prefix, the page size and the token to resume with; null: the first page of all keys.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <exception cref="KvException">The request was refused or failed.</exception>
+    /// <exception cref="NotSupportedException">This implementation cannot list pages.</exception>
+    Task<KvPage<KvEntry>> ListValuesPageAsync(
+        string bucket, KvListOptions? options = null, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException("This client cannot list values.");
+
     /// <summary>
     /// Lists the keys of a bucket that have a value, each once, in no order that means anything. The list comes in pages; after a failure that may pass, the client goes on where it was.
     /// </summary>

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Client.Batches;
 using OrleansKv.Client.Buckets;
@@ -26,11 +25,14 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
         var ring = new RingCache(transport, options, unreachable, time, logger);
         _runner = new RequestRunner(options, transport, ring, unreachable, new Backoff(options, random ?? Random.Shared.NextDouble), time, logger);
         Bulk = new BulkPuts(this, transport as Http.HttpTransport, _runner, options, time);
+        Recent = new RecentBuckets(this, time);
     }
 
     internal TimeProvider Time { get; }
 
     internal BucketKinds Buckets => _runner.Buckets;
+
+    internal RecentBuckets Recent { get; }
 
     /// <inheritdoc/>
     public async Task<KvGetResult> GetAsync(string bucket, string key, KvGetOptions? options = null, CancellationToken cancellationToken = default)
@@ -140,9 +142,10 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
         properties = properties with { Ttl = RequestCheck.Ttl(properties.Ttl) };
 
         // All properties are replaced: a second time they are the same.
-        return await _runner.RunAsync(
+        var inForce = await _runner.RunAsync(
             new Call("put-bucket", null, null, IsWrite: true, MayRepeat: true),
             (address, token) => _transport.PutBucketAsync(address, bucket, properties, token), static _ => 0, cancellationToken);
+        return Recent.Note(bucket, inForce);
     }
 
     /// <inheritdoc/>
@@ -160,19 +163,6 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
     public Task<ImmutableArray<KvOutcome<KvWriteResult>>> DeleteManyAsync(IReadOnlyList<KvDelete> deletes, CancellationToken cancellationToken = default) =>
         Batch.RunAsync(deletes, static delete => delete.Key, _options.BatchConcurrency, (delete, token) => DeleteAsync(delete.Key.Bucket, delete.Key.Key, delete.Options, token), cancellationToken);
 
-    /// <inheritdoc/>
-    public IAsyncEnumerable<string> ListBucketsAsync(CancellationToken cancellationToken = default) =>
-        ListAsync("list-buckets", (address, after, token) => _transport.ListBucketsAsync(address, after, token), cancellationToken);
-
-    /// <inheritdoc/>
-    public IAsyncEnumerable<string> ListKeysAsync(string bucket, KvListOptions? options = null, CancellationToken cancellationToken = default)
-    {
-        options ??= new KvListOptions();
-        RequestCheck.Bucket(bucket);
-        var sent = new KvListOptions { Prefix = RequestCheck.Prefix(options.Prefix), PageSize = RequestCheck.PageSize(options.PageSize) };
-        return ListAsync("list-keys", (address, after, token) => _transport.ListKeysAsync(address, bucket, sent, after, token), cancellationToken);
-    }
-
     /// <summary>Closes the connections that the client has made itself; the application's Orleans client stays as it is.</summary>
     public ValueTask DisposeAsync()
     {
@@ -186,23 +176,6 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
         GC.SuppressFinalize(this);
         // On a thread of its own: the caller's may be the one that the work would go on with.
         Task.Run(async () => await _transport.DisposeAsync()).GetAwaiter().GetResult();
-    }
-
-    /// <summary>Each page is a request of its own, which is tried again by itself: names are given out only once their page is whole.</summary>
-    private async IAsyncEnumerable<string> ListAsync(
-        string operation, Func<string, string?, CancellationToken, Task<ListPage>> list, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        var call = new Call(operation, null, null, IsWrite: false, MayRepeat: true);
-        string? next = null;
-        do
-        {
-            var after = next;
-            var page = await _runner.RunAsync(call, (address, token) => list(address, after, token), static _ => 0, cancellationToken);
-            foreach (var name in page.Names)
-                yield return name;
-            next = page.Next;
-        }
-        while (next is not null);
     }
 
     private async Task<KvGetResult> ResolveAsync(ObjectKey key, KvGetResult read, KvResolver resolver, KvGetOptions options, CancellationToken cancellationToken)

@@ -115,6 +115,12 @@ public sealed record KvListOptions
 
     /// <summary>How many keys the client asks for at once, 1 to 10,000; 1,000 by default.</summary>
     public int PageSize { get; init; } = ListLimits.DefaultPage;
+
+    /// <summary>
+    /// The <see cref="KvPage{T}.Next"/> of a page with the same bucket and prefix; null or empty: from the start. A token never expires,
+    /// and works with any client.
+    /// </summary>
+    public string? After { get; init; }
 }
 
 /// <summary>How to carry out an operation.</summary>

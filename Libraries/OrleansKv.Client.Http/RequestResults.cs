@@ -21,7 +21,10 @@ public sealed record KvGetResult(ImmutableArray<KvValue> Siblings, string? Conte
     {
         0 => null,
         1 => Siblings[0],
-        _ => throw new InvalidOperationException($"The key has {Siblings.Length} siblings: resolve them, or read with a resolver."),
+        _ => throw new InvalidOperationException(
+            $"The key has {Siblings.Length} siblings: a write without the Context of a read adds a value and replaces none. "
+            + "To replace values, use client.Bucket<T>(name).SetAsync, or pass KvPutOptions.Context, or give the bucket conflict=lww. "
+            + "To read these siblings, pass merge to GetJsonAsync, or use KvGetOptions.Resolver or KvGetResult.Siblings."),
     };
 
     /// <summary>
@@ -59,6 +62,9 @@ public sealed record KvValue(ReadOnlyMemory<byte> Bytes, string ContentType, Dat
 {
     /// <summary>What a value without a media type is read with.</summary>
     internal const string DefaultContentType = "application/octet-stream";
+
+    /// <summary><see cref="LastModified"/> to the millisecond. HTTP tells it only for siblings and for values that expire.</summary>
+    internal DateTimeOffset? WrittenAt { get; init; }
 
     /// <summary>The time to live with which a write keeps this expiry. Zero is for ever, and the store takes at least a second.</summary>
     internal TimeSpan TtlAt(DateTimeOffset now) =>

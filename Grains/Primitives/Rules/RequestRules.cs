@@ -13,7 +13,8 @@ internal static class RequestRules
     /// <summary>Throws where text or bytes are not valid, instead of replacing a part of them.</summary>
     public static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    public static RequestError TtlNotKept { get; } = Invalid("ttl=keep is for puts to linearizable buckets.").NotDone();
+    public static RequestError TtlNotKept { get; } =
+        Invalid("ttl=keep is for puts to linearizable buckets, and for puts with an entity tag in If-Match.").NotDone();
 
     public static RequestError? Check(ObjectKey key) => CheckBucket(key.Bucket) ?? CheckKey(key.Key);
 

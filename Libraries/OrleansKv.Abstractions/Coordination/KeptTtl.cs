@@ -1,6 +1,6 @@
 namespace OrleansKv.Coordination;
 
-/// <summary>The time to live of a put that keeps the expiry of the value which it replaces. Only linearizable buckets take it.</summary>
+/// <summary>The time to live of a put that keeps the expiry of the value which it replaces.</summary>
 internal static class KeptTtl
 {
     public const string Text = "keep";

@@ -23,8 +23,9 @@ internal sealed class BucketKinds
         var properties = await client.GetBucketAsync(bucket, cancellationToken);
         kinds?.Note(bucket, properties);
         if (properties.Consistency == Consistency.Linearizable) return;
+        var type = properties.Type is { } known ? $", with the type '{EnumText.Of(known)}'" : "";
         throw KvErrors.Invalid(
-            $"{user} needs a linearizable bucket, and '{bucket}' is {EnumText.Of(properties.Consistency)}. "
+            $"{user} needs a linearizable bucket, and '{bucket}' is {EnumText.Of(properties.Consistency)}{type}. "
             + "Make one before its first write: kv bucket NAME consistency=linearizable");
     }
 

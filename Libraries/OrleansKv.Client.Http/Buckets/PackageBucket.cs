@@ -25,7 +25,7 @@ internal sealed class PackageBucket(IKvClient client, string name, Func<BucketPr
             return;
         var found = await client.GetBucketAsync(name, cancellationToken);
         if (found.Type is not null)
-            throw new KvException(KvCodes.BucketInUse, $"The bucket '{name}' is for values of a data type. Choose another bucket.");
+            throw new KvException(KvCodes.BucketInUse, $"{BucketTypes.Describe(name, found)}. Choose another bucket.");
         IsLinearizable = found.Consistency == Consistency.Linearizable;
         // A linearizable bucket has no concurrent versions and no stale reads, which suits every package.
         var needed = IsLinearizable ? found with { Ttl = change(found).Ttl } : change(found);

@@ -1,3 +1,4 @@
+using OrleansKv.Client.Buckets;
 using OrleansKv.Client.Http.Documents;
 
 namespace OrleansKv.Client;
@@ -49,11 +50,11 @@ public static class KvDataExtensions
     /// <param name="key">The key.</param>
     /// <param name="options">How to read; null: as the bucket says.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="KvException">The read was refused or failed.</exception>
-    /// <exception cref="JsonException">The value is no counter.</exception>
+    /// <exception cref="KvException">The read was refused or failed, or the bucket has another type.</exception>
+    /// <exception cref="JsonException">The counter does not fit in 64 bits.</exception>
     public static async Task<long> GetCounterAsync(
         this IKvClient client, string bucket, string key, KvGetOptions? options = null, CancellationToken cancellationToken = default) =>
-        (await client.GetJsonAsync(bucket, key, ClientJson.Default.Int64, null, options, cancellationToken)).Value;
+        await BucketTypes.ReadAsync(client, bucket, key, KvDataType.Counter, ClientJson.Default.Int64, options, cancellationToken);
 
     /// <summary>Puts texts into a set.</summary>
     /// <param name="client">The client.</param>
@@ -87,12 +88,12 @@ public static class KvDataExtensions
     /// <param name="key">The key.</param>
     /// <param name="options">How to read; null: as the bucket says.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="KvException">The read was refused or failed.</exception>
-    /// <exception cref="JsonException">The value is no set.</exception>
+    /// <exception cref="KvException">The read was refused or failed, or the bucket has another type.</exception>
     public static async Task<IReadOnlySet<string>> GetSetAsync(
         this IKvClient client, string bucket, string key, KvGetOptions? options = null, CancellationToken cancellationToken = default) =>
         new HashSet<string>(
-            (await client.GetJsonAsync(bucket, key, ClientJson.Default.StringArray, null, options, cancellationToken)).Value ?? [],
+            await BucketTypes.ReadAsync(client, bucket, key, KvDataType.Set, ClientJson.Default.StringArray, options, cancellationToken)
+                ?? [],
             StringComparer.Ordinal);
 
     /// <summary>Gives a register a text.</summary>

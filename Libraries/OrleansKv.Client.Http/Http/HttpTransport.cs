@@ -264,14 +264,21 @@ internal sealed partial class HttpTransport : IKvTransport
     {
         var headers = response.Content.Headers;
         var bytes = await response.Content.ReadAsByteArrayAsync(cancellationToken);
-        return new KvValue(bytes, HeaderOf(headers, "Content-Type") ?? KvValue.DefaultContentType, headers.LastModified ?? DateTimeOffset.UnixEpoch, TimeOf(response, ExpiresHeader));
+        var type = HeaderOf(headers, "Content-Type") ?? KvValue.DefaultContentType;
+        return new KvValue(bytes, type, headers.LastModified ?? DateTimeOffset.UnixEpoch, TimeOf(response, ExpiresHeader))
+        {
+            WrittenAt = TimeOf(response, "X-Kv-Written-At"),
+        };
     }
 
     private static DateTimeOffset? TimeOf(HttpResponseMessage response, string header) =>
         HeaderOf(response.Headers, header) is { } text ? DateTimeOffset.Parse(text, CultureInfo.InvariantCulture) : null;
 
     private static KvValue ValueOf(SiblingDocument sibling) => new(
-        sibling.Value, sibling.ContentType, DateTimeOffset.FromUnixTimeSeconds(sibling.LastModified.ToUnixTimeSeconds()), sibling.Expires);
+        sibling.Value, sibling.ContentType, DateTimeOffset.FromUnixTimeSeconds(sibling.LastModified.ToUnixTimeSeconds()), sibling.Expires)
+    {
+        WrittenAt = sibling.LastModified,
+    };
 
     private static string? ETagOf(HttpResponseMessage response) => HeaderOf(response.Headers, "ETag")?.Trim('"');
 

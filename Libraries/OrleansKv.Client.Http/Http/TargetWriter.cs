@@ -44,9 +44,10 @@ internal static class TargetWriter
 
     public static Uri Buckets(string address, string? after) => List($"{address}/v1/buckets", ("after", after));
 
-    public static Uri Keys(string address, string bucket, KvListOptions options, string? after) => List(
+    public static Uri Keys(string address, string bucket, KvListOptions options, string? after, string? values = null) => List(
         $"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}/keys",
-        ("prefix", options.Prefix), ("after", after), ("limit", options.PageSize.ToString(CultureInfo.InvariantCulture)));
+        ("prefix", options.Prefix), ("after", after), ("limit", options.PageSize.ToString(CultureInfo.InvariantCulture)),
+        ("values", values));
 
     public static Uri Bulk(string address, string bucket, KvPutOptions? options) => List(
         $"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}/keys",

@@ -1,4 +1,5 @@
 using System.Text;
+using OrleansKv.Client.Buckets;
 
 namespace OrleansKv.Client;
 
@@ -7,7 +8,7 @@ public static class KvJsonExtensions
 {
     private const string Json = "application/json";
 
-    /// <summary>Writes a value as JSON.</summary>
+    /// <summary>Writes a value as JSON. Without a context it may become a sibling; <see cref="KvBucket{T}"/> replaces values.</summary>
     /// <typeparam name="T">What is written.</typeparam>
     /// <param name="client">The client.</param>
     /// <param name="bucket">The bucket.</param>
@@ -53,12 +54,18 @@ public static class KvJsonExtensions
             };
         }
         var result = await client.GetAsync(bucket, key, options, cancellationToken);
-        return result.Value is { } value
-            ? new KvJsonResult<T>(true, JsonSerializer.Deserialize(value.Bytes.Span, type), result.Context, result.ETag)
+        if (result.Value is not { } value) return new(false, default, result.Context, result.ETag);
+        try
+        {
+            return new(true, JsonSerializer.Deserialize(value.Bytes.Span, type), result.Context, result.ETag)
             {
                 Revision = result.Revision,
-            }
-            : new KvJsonResult<T>(false, default, result.Context, result.ETag);
+            };
+        }
+        catch (JsonException exception)
+        {
+            throw await BucketTypes.ExplainAsync(client, bucket, exception, cancellationToken);
+        }
     }
 }
 

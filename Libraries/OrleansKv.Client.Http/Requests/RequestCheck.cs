@@ -52,6 +52,14 @@ internal static class RequestCheck
         ? size
         : throw KvErrors.Invalid($"The page size must be 1 to {ListLimits.MaxPage}; it is {size}.");
 
+    public static KvListOptions List(string bucket, KvListOptions? options)
+    {
+        Bucket(bucket);
+        options ??= new KvListOptions();
+        var after = string.IsNullOrEmpty(options.After) ? null : options.After;
+        return options with { Prefix = Prefix(options.Prefix), PageSize = PageSize(options.PageSize), After = after };
+    }
+
     /// <summary>Checks a context; null is none.</summary>
     public static string? Context(string? context) => context is null || (context.Length is > 0 and <= MaxHeaderLength && IsPrintable(context))
         ? context

@@ -44,6 +44,9 @@ internal interface IKvTransport : IAsyncDisposable
 
     Task<ListPage> ListBucketsAsync(string address, string? after, CancellationToken cancellationToken);
 
+    Task<KvPage<KvEntry>> ListValuesAsync(
+        string address, string bucket, KvListOptions options, string? after, CancellationToken cancellationToken);
+
     Task<ListPage> ListKeysAsync(string address, string bucket, KvListOptions options, string? after, CancellationToken cancellationToken);
 
     Task<RingTable> GetRingAsync(string address, CancellationToken cancellationToken);

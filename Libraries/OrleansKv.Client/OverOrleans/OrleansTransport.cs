@@ -102,6 +102,20 @@ internal sealed partial class OrleansTransport(
     public async Task<ListPage> ListBucketsAsync(string address, string? after, CancellationToken cancellationToken) =>
         PageOf(await CallAsync<IListingGrain, NamePage>(address, grain => grain.ListBucketsAsync(after, null, cancellationToken), cancellationToken));
 
+    public async Task<KvPage<KvEntry>> ListValuesAsync(
+        string address, string bucket, KvListOptions options, string? after, CancellationToken cancellationToken)
+    {
+        var request = new KeyListRequest(bucket, options.Prefix, after, options.PageSize);
+        var page = await CallAsync<IListingGrain, ValuePage>(
+            address, grain => grain.ListValuesAsync(request, cancellationToken), cancellationToken);
+        var error = page.Error is null ? null : CoordinatorErrors.Of(page.Error, 0);
+        // With a token, the error is that of the listed key alone.
+        if (error is not null && page.Next is null) throw error;
+        return new([.. page.Keys.Select(listed => new KvEntry(listed.Key, [.. listed.Versions.Select(Listed)], error))], page.Next);
+
+        static KvListedValue Listed(ValueContent content) => new(content.Value.AsMemory(), content.ContentType, ExpiryOf(content));
+    }
+
     public async Task<ListPage> ListKeysAsync(string address, string bucket, KvListOptions options, string? after, CancellationToken cancellationToken)
     {
         var request = new KeyListRequest(bucket, options.Prefix, after, options.PageSize);
@@ -198,8 +212,14 @@ internal sealed partial class OrleansTransport(
             content.ContentType ?? KvValue.DefaultContentType,
             // To the second, as HTTP tells it.
             DateTimeOffset.FromUnixTimeSeconds(version.Written.Time.ToUnixTimeSeconds()),
-            content.ExpiresAt is { } expiry ? DateTimeOffset.FromUnixTimeMilliseconds(expiry) : null);
+            ExpiryOf(content))
+        {
+            WrittenAt = version.Written.Time,
+        };
     }
+
+    private static DateTimeOffset? ExpiryOf(ValueContent content) =>
+        content.ExpiresAt is { } expiry ? DateTimeOffset.FromUnixTimeMilliseconds(expiry) : null;
 }
 
 /// <summary>Makes the exceptions of what coordinators refuse or fail at: the same that the HTTP API leads to.</summary>

@@ -122,6 +122,20 @@ public sealed class ListTests : ApiTest
     }
 
     [Fact]
+    public async Task A_page_with_values_names_one_that_cannot_be_read_and_goes_on()
+    {
+        foreach (var key in new[] { "a", "b" }) await PutAsync(Object(key), [1]);
+        Cluster.Unreadable["a"] = new RequestError(KvErrorCode.ValueDamaged, "Damaged.");
+        Assert.Equal(
+            """{"keys":["a"],"entries":[{"key":"a","problem":{"code":"value-damaged","detail":"Damaged."}}],"next":"a"}""",
+            await Client.GetStringAsync("/v1/buckets/b/keys?values=page"));
+        Assert.Equal(
+            """{"keys":["b"],"entries":[{"key":"b","versions":[{"value":"AQ=="}]}],"next":null}""",
+            await Client.GetStringAsync("/v1/buckets/b/keys?values=page&after=a"));
+        Assert.Equal(HttpStatusCode.BadRequest, (await GetAsync("/v1/buckets/b/keys?values=page", ("Accept", Lines))).StatusCode);
+    }
+
+    [Fact]
     public async Task Values_that_merge_come_as_the_operations_that_make_them()
     {
         foreach (var key in new[] { "a", "b" })

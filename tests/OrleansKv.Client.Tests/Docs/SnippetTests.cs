@@ -77,12 +77,12 @@ public sealed partial class SnippetTests(ClientCluster cluster) : IClassFixture<
 
         await Programs.OverHttpAsync(Url);
         await Programs.AnyWayAsync(Url);
-        Assert.Equal("hello", Encoding.UTF8.GetString((await client.GetAsync("demo", "greeting")).Value!.Bytes.Span));
+        Assert.Equal("hello", await client.Bucket<string>("greetings").GetAsync("grace"));
 
         var builder = Host.CreateEmptyApplicationBuilder(null);
         Lines.RegisterAnyWay(builder, Url);
         using var host = builder.Build();
-        Assert.True((await host.Services.GetRequiredService<IKvClient>().GetAsync("demo", "greeting")).IsFound);
+        Assert.True((await host.Services.GetRequiredService<IKvClient>().GetAsync("greetings", "grace")).IsFound);
     }
 
     [Fact]

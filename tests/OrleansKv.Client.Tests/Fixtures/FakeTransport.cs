@@ -84,6 +84,13 @@ internal sealed class FakeTransport(params string[] endpoints) : IKvTransport
         return Pages[after ?? ""];
     }
 
+    public async Task<KvPage<KvEntry>> ListValuesAsync(
+        string address, string bucket, KvListOptions options, string? after, CancellationToken cancellationToken)
+    {
+        var page = await ListBucketsAsync(address, after, cancellationToken);
+        return new([.. page.Names.Select(static name => new KvEntry(name, []))], page.Next);
+    }
+
     public Task<ListPage> ListKeysAsync(string address, string bucket, KvListOptions options, string? after, CancellationToken cancellationToken) =>
         ListBucketsAsync(address, after, cancellationToken);
 

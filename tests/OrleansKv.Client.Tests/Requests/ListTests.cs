@@ -36,6 +36,17 @@ public sealed class ListTests
     }
 
     [Fact]
+    public async Task Only_the_last_page_may_be_empty()
+    {
+        _transport.Pages[""] = new ListPage([], "t1");
+        _transport.Pages["t1"] = new ListPage(["k1"], "t2");
+        _transport.Pages["t2"] = new ListPage([], null);
+        var page = await Client().ListValuesPageAsync("b");
+        Assert.Equal(("k1", "t2"), (Assert.Single(page.Items).Key, page.Next));
+        Assert.Empty((await Client().ListValuesPageAsync("b", new() { After = page.Next })).Items);
+    }
+
+    [Fact]
     public void What_cannot_be_listed_is_refused_at_once()
     {
         var client = Client();

@@ -12,6 +12,7 @@ public sealed class AccessTests(ClientCluster cluster) : IClassFixture<ClientClu
     {
         var root = await AddAsync("root", new AccessGrant(null, AccessRights.Administer), new AccessGrant("b", AccessRights.Write));
         var reader = await AddAsync("reader", new AccessGrant("b", AccessRights.Read));
+        var lister = await AddAsync("lister", new AccessGrant("b", AccessRights.List));
         foreach (var way in Enum.GetValues<Way>())
         {
             await using var nobody = cluster.Client(way);
@@ -22,6 +23,9 @@ public sealed class AccessTests(ClientCluster cluster) : IClassFixture<ClientClu
             await using var reads = cluster.Client(way, options => options with { AccessKey = reader });
             Assert.True((await reads.GetAsync("b", "k")).IsFound);
             Assert.Equal((403, KvCodes.Forbidden), await TryAsync(reads));
+            await using var lists = cluster.Client(way, options => options with { AccessKey = lister });
+            Assert.Equal(["k"], (await lists.ListKeysPageAsync("b")).Items);
+            Assert.Equal(403, (await Assert.ThrowsAsync<KvException>(() => lists.ListValuesPageAsync("b"))).Status);
         }
 
         using var http = new HttpClient { BaseAddress = cluster.Urls["Silo_0"] };

@@ -10,6 +10,7 @@ namespace OrleansKv.Client.Http.Documents;
 [JsonSerializable(typeof(RingDocument))]
 [JsonSerializable(typeof(BucketsDocument))]
 [JsonSerializable(typeof(KeysDocument))]
+[JsonSerializable(typeof(EntriesDocument))]
 [JsonSerializable(typeof(PutResultsDocument))]
 [JsonSerializable(typeof(long))]
 internal sealed partial class ClientJson : JsonSerializerContext;
@@ -40,6 +41,13 @@ internal sealed record BucketsDocument([property: JsonRequired] string[] Buckets
 
 /// <summary>A page of a bucket's keys.</summary>
 internal sealed record KeysDocument([property: JsonRequired] string[] Keys, string? Next);
+
+/// <summary>A page of keys with their values.</summary>
+internal sealed record EntriesDocument([property: JsonRequired] EntryDocument[] Entries, string? Next);
+
+internal sealed record EntryDocument([property: JsonRequired] string Key, VersionDocument[]? Versions, ProblemDocument? Problem);
+
+internal sealed record VersionDocument([property: JsonRequired] byte[] Value, string? ContentType, DateTimeOffset? Expires);
 
 /// <summary>The answer to a bulk write.</summary>
 internal sealed record PutResultsDocument([property: JsonRequired] PutResultDocument[] Results);

@@ -1,0 +1,19 @@
+using OrleansKv.Client.Http.Documents;
+
+namespace OrleansKv.Client.Http;
+
+internal sealed partial class HttpTransport
+{
+    public async Task<KvPage<KvEntry>> ListValuesAsync(
+        string address, string bucket, KvListOptions options, string? after, CancellationToken cancellationToken)
+    {
+        var target = TargetWriter.Keys(address, bucket, options, after, values: "page");
+        var document = await FetchAsync(target, ClientJson.Default.EntriesDocument, cancellationToken);
+        return new([.. document.Entries.Select(EntryOf)], document.Next);
+    }
+
+    private static KvEntry EntryOf(EntryDocument entry) => new(
+        entry.Key,
+        [.. (entry.Versions ?? []).Select(static version => new KvListedValue(version.Value, version.ContentType, version.Expires))],
+        entry.Problem is { } problem ? new KvException(problem.Code ?? KvCodes.Internal, problem.Detail) : null);
+}
