@@ -11,6 +11,8 @@ namespace OrleansKv.Caching;
 /// </summary>
 /// <remarks>
 /// The cluster counts these times by its own clock. So an entry ends at the same moment for all hosts, even if their clocks differ.
+/// The store keeps a value for at least a second. A shorter life is padded to that, and readers take the padding off again. If it does not
+/// slide, it is written as equal sliding and total times, which hosts of earlier releases can read too.
 /// </remarks>
 /// <param name="Sliding">How long it lives after each use; null: uses change nothing.</param>
 /// <param name="Total">How long it lives at most; null: there is no limit. Without either, it lives as long as the bucket says.</param>
@@ -28,6 +30,15 @@ internal readonly record struct EntryLife(TimeSpan? Sliding, TimeSpan? Total)
     /// <summary>What the store takes as a time to live, unless it is configured otherwise.</summary>
     private static readonly TimeSpan Least = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Most = TimeSpan.FromDays(3_650);
+
+    /// <summary>
+    /// Whether the distributed cache drops the entry at once. ASP.NET's Redis cache does that with short lives, and its tests expect it of
+    /// a quarter of a second.
+    /// </summary>
+    public bool IsTooShort => (Sliding ?? Total) <= TimeSpan.FromMilliseconds(250);
+
+    /// <summary>How much longer the store keeps the value than the entry lives.</summary>
+    public TimeSpan Padding => (Sliding ?? Total) is { } life && life < Least ? Least - life : TimeSpan.Zero;
 
     /// <summary>What an application asks for.</summary>
     /// <param name="options">The application's options.</param>
@@ -61,13 +72,14 @@ internal readonly record struct EntryLife(TimeSpan? Sliding, TimeSpan? Total)
     /// <summary>The options with which to write such an entry.</summary>
     public KvPutOptions ToPut()
     {
-        if (Sliding is not { } sliding)
+        if (Sliding is null && Padding == TimeSpan.Zero)
             return new KvPutOptions { Ttl = Total };
+        var sliding = (Sliding ?? Total)!.Value;
         var type = string.Create(CultureInfo.InvariantCulture, $"{SlidingType}{sliding.Ticks / TimeSpan.TicksPerMillisecond}");
         if (Total is { } total)
             type += string.Create(CultureInfo.InvariantCulture, $"{TotalParameter}{total.Ticks / TimeSpan.TicksPerMillisecond}");
         var withSpare = sliding + (sliding / Spare);
-        return new KvPutOptions { ContentType = type, Ttl = withSpare > Total ? Total : InBounds(withSpare) };
+        return new KvPutOptions { ContentType = type, Ttl = (withSpare > Total ? Total : InBounds(withSpare)) + Padding };
     }
 
     /// <summary>
@@ -81,17 +93,21 @@ internal readonly record struct EntryLife(TimeSpan? Sliding, TimeSpan? Total)
         if (Sliding is not { } wanted)
             return null;
         if (readAt is not { } now)
-            return wanted;
-        // No use changes LastModified: it is when the entry was set. So this is what is left of its whole life.
-        if (value.LastModified + Total - now is { } rest && rest < wanted)
+            return wanted == Total ? null : wanted + Padding;
+        var left = value.ExpiresAt - Padding - now;
+        if (left <= TimeSpan.Zero)
+            return TimeSpan.Zero;
+        if (wanted == Total)
+            return null;
+        // No use changes the time of the write. Nodes of earlier releases tell it only to the second.
+        if ((value.WrittenAt ?? value.LastModified) + Total - now is { } rest && rest < wanted)
             wanted = rest;
         if (wanted <= TimeSpan.Zero)
             return TimeSpan.Zero;
-        return value.ExpiresAt - now >= wanted ? null : InBounds(wanted);
+        return left >= wanted ? null : wanted < Least ? Least : wanted;
     }
 
-    /// <summary>The nearest time to live that the store takes; null stays null.</summary>
-    public static TimeSpan? InBounds(TimeSpan? time) => time < Least ? Least : time > Most ? Most : time;
+    private static TimeSpan? InBounds(TimeSpan? time) => time > Most ? Most : time;
 
     private static TimeSpan? Parse(ReadOnlySpan<char> milliseconds) =>
         long.TryParse(milliseconds, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number <= Most.TotalMilliseconds

@@ -31,8 +31,11 @@ internal sealed class KvDistributedCache(CacheEntries entries, TimeProvider time
     {
         ArgumentNullException.ThrowIfNull(key);
         ArgumentNullException.ThrowIfNull(options);
-        var put = EntryLife.Of(options, time.GetUtcNow()).ToPut();
-        await entries.WriteAsync(key, value.IsSingleSegment ? value.First : value.ToArray(), put, token);
+        var life = EntryLife.Of(options, time.GetUtcNow());
+        if (life.IsTooShort)
+            await entries.RemoveAsync(key, token);
+        else
+            await entries.WriteAsync(key, value.IsSingleSegment ? value.First : value.ToArray(), life.ToPut(), token);
     }
 
     /// <summary>A read of the whole value: how long it is to live stands there.</summary>

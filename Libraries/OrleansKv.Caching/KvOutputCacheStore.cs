@@ -1,3 +1,7 @@
+using System.Buffers;
+using System.Globalization;
+using System.IO.Pipelines;
+using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.AspNetCore.OutputCaching;
 using OrleansKv.Client;
@@ -9,9 +13,15 @@ namespace OrleansKv.Caching;
 /// evicted. Responses keep the generations of their tags, and are found as long as these are still the same. So an eviction is one write,
 /// however many responses have the tag.
 /// </summary>
-internal sealed class KvOutputCacheStore(CacheEntries entries) : IOutputCacheStore
+internal sealed class KvOutputCacheStore(CacheEntries entries) : IOutputCacheBufferStore
 {
     private const string TaggedType = "application/octet-stream; tagged=1";
+
+    /// <summary>
+    /// A response that lives less than a second has its <see cref="EntryLife.Padding"/> as the generation of an extra tag: this prefix, and
+    /// ticks. No real generation looks like that, so hosts of earlier releases take the response for evicted.
+    /// </summary>
+    private const string Padded = "padding=";
 
     /// <summary>
     /// The longest that a response lives. Generations live longer, so that none is forgotten while there are responses of an older one.
@@ -19,41 +29,41 @@ internal sealed class KvOutputCacheStore(CacheEntries entries) : IOutputCacheSto
     private static readonly TimeSpan MostLife = TimeSpan.FromDays(30);
     private static readonly TimeSpan GenerationLife = MostLife + TimeSpan.FromDays(1);
 
-    public async ValueTask<byte[]?> GetAsync(string key, CancellationToken cancellationToken)
-    {
-        ArgumentNullException.ThrowIfNull(key);
-        if (await entries.ReadAsync(NameOf(key), cancellationToken) is not { IsFound: true } read)
-            return null;
-        var value = read.Siblings[^1];
-        var bytes = value.Bytes.ToArray();
-        if (value.ContentType != TaggedType)
-            return bytes;
+    public async ValueTask<byte[]?> GetAsync(string key, CancellationToken cancellationToken) =>
+        (await FindAsync(key, cancellationToken))?.ToArray();
 
-        using var reader = new BinaryReader(new MemoryStream(bytes), Encoding.UTF8);
-        var kept = new (string Tag, string Generation)[reader.Read7BitEncodedInt()];
-        for (var i = 0; i < kept.Length; i++)
-            kept[i] = (reader.ReadString(), reader.ReadString());
-        var generations = await GenerationsAsync([.. kept.Select(static each => each.Tag)], cancellationToken);
-        return kept.Select(static each => each.Generation).SequenceEqual(generations) ? bytes[(int)reader.BaseStream.Position..] : null;
+    public async ValueTask<bool> TryGetAsync(string key, PipeWriter destination, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(destination);
+        if (await FindAsync(key, cancellationToken) is not { } response)
+            return false;
+        await destination.WriteAsync(response, cancellationToken);
+        return true;
     }
 
     public async ValueTask SetAsync(string key, byte[] value, string[]? tags, TimeSpan validFor, CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(key);
         ArgumentNullException.ThrowIfNull(value);
-        var put = new EntryLife(null, EntryLife.InBounds(validFor < MostLife ? validFor : MostLife)).ToPut();
-        if (tags is { Length: > 0 })
-        {
-            var generations = await GenerationsAsync(tags, cancellationToken);
-            // Without them, nobody could tell whether it was evicted.
-            if (generations.Contains(null))
-                return;
-            value = WithTags(value, tags, generations!);
-            put = put with { ContentType = TaggedType };
-        }
+        await SetAsync(key, new ReadOnlySequence<byte>(value), tags.AsMemory(), validFor, cancellationToken);
+    }
+
+    public async ValueTask SetAsync(
+        string key, ReadOnlySequence<byte> value, ReadOnlyMemory<string> tags, TimeSpan validFor, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        var names = tags.ToArray();
+        var generations = await GenerationsAsync(names, cancellationToken);
+        // Without them, nobody could tell whether it was evicted.
+        if (generations.Contains(null))
+            return;
+        var life = new EntryLife(null, TimeSpan.FromTicks(Math.Clamp(validFor.Ticks, 0, MostLife.Ticks)));
+        if (life.Padding > TimeSpan.Zero)
+            (names, generations) = ([.. names, ""], [.. generations, $"{Padded}{life.Padding.Ticks}"]);
+        var put = new KvPutOptions { ContentType = names.Length > 0 ? TaggedType : null, Ttl = life.Total + life.Padding };
+        var bytes = names.Length > 0 ? WithTags(value, names, generations!) : value.IsSingleSegment ? value.First : value.ToArray();
         try
         {
-            await entries.WriteAsync(NameOf(key), value, put, cancellationToken);
+            await entries.WriteAsync(NameOf(key), bytes, put, cancellationToken);
         }
         catch (KvException exception) when (exception.Code == KvCodes.ValueTooLarge)
         {
@@ -69,6 +79,32 @@ internal sealed class KvOutputCacheStore(CacheEntries entries) : IOutputCacheSto
         await entries.WriteAsync(TagNameOf(tag), Guid.NewGuid().ToByteArray(), put, cancellationToken, mustSucceed: true);
     }
 
+    private async Task<ReadOnlyMemory<byte>?> FindAsync(string key, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        if (await entries.ReadAsync(NameOf(key), cancellationToken) is not { IsFound: true } read)
+            return null;
+        var value = read.Siblings[^1];
+        if (value.ContentType != TaggedType)
+            return value.Bytes;
+
+        var bytes = MemoryMarshal.TryGetArray(value.Bytes, out var array) ? array : value.Bytes.ToArray();
+        using var reader = new BinaryReader(new MemoryStream(bytes.Array!, bytes.Offset, bytes.Count, writable: false), Encoding.UTF8);
+        var kept = new (string Tag, string Generation)[reader.Read7BitEncodedInt()];
+        for (var i = 0; i < kept.Length; i++)
+            kept[i] = (reader.ReadString(), reader.ReadString());
+        if (kept is [.., (_, var last)] && last.StartsWith(Padded, StringComparison.Ordinal))
+        {
+            if (value.ExpiresAt - read.ReadAt <= TimeSpan.FromTicks(long.Parse(last[Padded.Length..], CultureInfo.InvariantCulture)))
+                return null;
+            kept = kept[..^1];
+        }
+        var generations = await GenerationsAsync([.. kept.Select(static each => each.Tag)], cancellationToken);
+        if (!kept.Select(static each => each.Generation).SequenceEqual(generations))
+            return null;
+        return value.Bytes[(int)reader.BaseStream.Position..];
+    }
+
     /// <summary>The present generation of each tag: empty for one that was never evicted, null where the cluster did not answer.</summary>
     private Task<string?[]> GenerationsAsync(string[] tags, CancellationToken cancellationToken) =>
         Task.WhenAll(tags.Select(tag => GenerationAsync(tag, cancellationToken)));
@@ -80,7 +116,7 @@ internal sealed class KvOutputCacheStore(CacheEntries entries) : IOutputCacheSto
         return read.IsFound ? Convert.ToHexString(read.Siblings[^1].Bytes.Span) : "";
     }
 
-    private static byte[] WithTags(byte[] value, string[] tags, string[] generations)
+    private static byte[] WithTags(ReadOnlySequence<byte> value, string[] tags, string[] generations)
     {
         using var whole = new MemoryStream();
         using var writer = new BinaryWriter(whole, Encoding.UTF8);
@@ -90,7 +126,8 @@ internal sealed class KvOutputCacheStore(CacheEntries entries) : IOutputCacheSto
             writer.Write(tag);
             writer.Write(generation);
         }
-        writer.Write(value);
+        foreach (var segment in value)
+            writer.Write(segment.Span);
         return whole.ToArray();
     }
 

@@ -100,7 +100,8 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
             RegisterAction.Restore => Restore(operation.Restored!),
             _ when !exists => Missing,
             RegisterAction.Delete => Set(RegisterRecords.Nothing, revision, now),
-            RegisterAction.Touch => Set(Until(_content, expiry), revision, now),
+            // A touch keeps the time of the write: a cache counts its absolute expiry from it.
+            RegisterAction.Touch => Set(Until(_content, expiry), revision, _written.UnixMilliseconds),
             _ => new RegisterAnswer(AnswerKind.Done, Notes.Revision, 0, _content, _written),
         };
     }

@@ -8,11 +8,11 @@ using OrleansKv.Testing.FrontDoors;
 
 namespace OrleansKv.Caching.Fixtures;
 
-/// <summary>Three real nodes with a front door. A test moves their time of day.</summary>
+/// <summary>Three real nodes with a front door. Their time of day stands still until a test moves it.</summary>
 public sealed class CacheCluster : IAsyncLifetime
 {
     private const int Members = 3;
-    private readonly ShiftedTime _time = new();
+    private readonly StoppedTime _time = new();
     private readonly List<ServiceProvider> _hosts = [];
     private InProcessTestCluster _cluster = null!;
     private FrontDoor _door = null!;
@@ -23,7 +23,7 @@ public sealed class CacheCluster : IAsyncLifetime
     /// <summary>A client of the cluster, for looking behind the cache.</summary>
     public KvClient Client { get; private set; } = null!;
 
-    public void Pass(TimeSpan time) => _time.Shift += time;
+    public void Pass(TimeSpan time) => _time.Pass(time);
 
     public async Task InitializeAsync()
     {
@@ -54,7 +54,7 @@ public sealed class CacheCluster : IAsyncLifetime
     public IBufferDistributedCache Host(TimeSpan wrongBy = default, Func<KvCacheOptions, KvCacheOptions>? configure = null, bool overOrleans = false)
     {
         var services = new ServiceCollection();
-        services.AddSingleton<TimeProvider>(new ShiftedTime { Shift = _time.Shift + wrongBy });
+        services.AddSingleton<TimeProvider>(new ShiftedTime { Shift = Now - DateTimeOffset.UtcNow + wrongBy });
         Configure(services, configure, overOrleans);
         var host = services.BuildServiceProvider();
         _hosts.Add(host);
@@ -69,6 +69,16 @@ public sealed class CacheCluster : IAsyncLifetime
         await _door.DisposeAsync();
         await _cluster.StopAllSilosAsync();
         await _cluster.DisposeAsync();
+    }
+
+    /// <summary>Timers still run by the machine's clock.</summary>
+    private sealed class StoppedTime : TimeProvider
+    {
+        private long _milliseconds = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+
+        public void Pass(TimeSpan time) => Interlocked.Add(ref _milliseconds, (long)time.TotalMilliseconds);
+
+        public override DateTimeOffset GetUtcNow() => DateTimeOffset.FromUnixTimeMilliseconds(Interlocked.Read(ref _milliseconds));
     }
 }
 
