@@ -19,23 +19,9 @@ internal static class BucketTypes
         IKvClient client, string bucket, string key, DataType wanted, JsonTypeInfo<T> type, KvGetOptions? options,
         CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(client);
-        var read = await client.GetAsync(bucket, key, options, cancellationToken);
-        if (!read.IsFound)
-        {
-            await CheckAsync(client, bucket, type, $"a {EnumText.Of(wanted)}", cancellationToken);
-            return default;
-        }
-        try
-        {
-            return JsonSerializer.Deserialize(read.Value!.Bytes.Span, type);
-        }
-        catch (Exception exception) when (exception is JsonException || read.HasSiblings)
-        {
-            var properties = await client.GetBucketAsync(bucket, cancellationToken);
-            if (properties.Type == wanted) throw;
-            throw KvErrors.Invalid($"{Describe(bucket, properties)}, and the value is not a {EnumText.Of(wanted)}.");
-        }
+        var read = await client.GetJsonAsync(bucket, key, type, null, options, cancellationToken);
+        if (!read.IsFound) await CheckAsync(client, bucket, type, $"a {EnumText.Of(wanted)}", cancellationToken);
+        return read.Value;
     }
 
     /// <summary>Throws if no value of the bucket could be read as the type. It usually needs no request.</summary>
@@ -47,10 +33,10 @@ internal static class BucketTypes
         if (!Fits(properties, type)) throw KvErrors.Invalid($"{Describe(bucket, properties)}, which cannot be read as {wanted}.");
     }
 
-    /// <summary>Adds the bucket's type, if it has one, to the error of a value.</summary>
+    /// <summary>Adds the bucket's type to the error of a value.</summary>
     public static async Task<JsonException> ExplainAsync(
         IKvClient client, string bucket, JsonException error, CancellationToken cancellationToken) =>
-        client is KvClientBase own && await own.Recent.FindAsync(bucket, cancellationToken) is { Type: not null } properties
+        client is KvClientBase own && await own.Recent.FindAsync(bucket, cancellationToken) is { } properties
             ? new($"{Describe(bucket, properties)}. {error.Message}", error.Path, error.LineNumber, error.BytePositionInLine, error)
             : error;
 

@@ -50,8 +50,8 @@ public static class KvDataExtensions
     /// <param name="key">The key.</param>
     /// <param name="options">How to read; null: as the bucket says.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="KvException">The read was refused or failed, or the bucket has another type.</exception>
-    /// <exception cref="JsonException">The counter does not fit in 64 bits.</exception>
+    /// <exception cref="KvException">The read was refused or failed, or the key is missing in a bucket of another type.</exception>
+    /// <exception cref="JsonException">The value is no counter.</exception>
     public static async Task<long> GetCounterAsync(
         this IKvClient client, string bucket, string key, KvGetOptions? options = null, CancellationToken cancellationToken = default) =>
         await BucketTypes.ReadAsync(client, bucket, key, KvDataType.Counter, ClientJson.Default.Int64, options, cancellationToken);
@@ -88,7 +88,8 @@ public static class KvDataExtensions
     /// <param name="key">The key.</param>
     /// <param name="options">How to read; null: as the bucket says.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="KvException">The read was refused or failed, or the bucket has another type.</exception>
+    /// <exception cref="KvException">The read was refused or failed, or the key is missing in a bucket of another type.</exception>
+    /// <exception cref="JsonException">The value is no set.</exception>
     public static async Task<IReadOnlySet<string>> GetSetAsync(
         this IKvClient client, string bucket, string key, KvGetOptions? options = null, CancellationToken cancellationToken = default) =>
         new HashSet<string>(

@@ -136,8 +136,11 @@ public sealed class TypedBucketTests(ClientCluster cluster) : IClassFixture<Clie
         if (kind != "register") calls.Add(() => carts.SetAsync("k", new("a")));
         foreach (var key in kind == "register" ? ["k"] : new[] { "k", "missing" })
         {
-            if (kind != "counter") calls.AddRange(() => client.GetCounterAsync(_bucket, key), () => client.IncrementAsync(_bucket, key));
-            if (kind != "set") calls.Add(() => client.GetSetAsync(_bucket, key));
+            // Programs of earlier releases catch a JsonException for a stored value of another type.
+            Func<string, Func<Task>, Task> says = key == "k" ? SaysAsync<JsonException> : SaysAsync<KvException>;
+            if (kind != "counter") await says($"'{kind}'", () => client.GetCounterAsync(_bucket, key));
+            if (kind != "set") await says($"'{kind}'", () => client.GetSetAsync(_bucket, key));
+            if (kind != "counter") calls.Add(() => client.IncrementAsync(_bucket, key));
             if (kind is "counter" or "set") calls.AddRange(() => carts.GetAsync(key), () => carts.ListPageAsync());
         }
         foreach (var call in calls) await SaysAsync<KvException>($"'{kind}'", call);
@@ -151,7 +154,7 @@ public sealed class TypedBucketTests(ClientCluster cluster) : IClassFixture<Clie
         await using var client = await OpenAsync(way, kind);
         await client.Bucket<int>(_bucket).SetAsync("k", 7);
         Assert.Equal(7, await client.GetCounterAsync(_bucket, "k"));
-        await SaysAsync<KvException>("has no type", () => client.GetSetAsync(_bucket, "k"));
+        await SaysAsync<JsonException>("has no type", () => client.GetSetAsync(_bucket, "k"));
     }
 
     [Theory]
