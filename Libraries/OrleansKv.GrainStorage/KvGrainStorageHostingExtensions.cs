@@ -5,6 +5,7 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Providers;
 using Orleans.Runtime.Hosting;
+using Orleans.Serialization;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 using OrleansKv.Client;
@@ -58,6 +59,9 @@ public static class KvGrainStorageHostingExtensions
         services.TryAddSingleton(TimeProvider.System);
         services.TryAddEnumerable(ServiceDescriptor.Transient<
             IPostConfigureOptions<KvGrainStorageOptions>, DefaultStorageProviderSerializerOptionsConfigurator<KvGrainStorageOptions>>());
+        // Otherwise the caller of a grain whose storage fails gets only "Could not find a codec".
+        services.Configure<ExceptionSerializationOptions>(
+            static options => options.SupportedNamespacePrefixes.Add(typeof(KvException).Namespace!));
         services.AddTransient<IConfigurationValidator>(provider => new Check(provider, name));
         return services.AddGrainStorage(name, Create);
     }
