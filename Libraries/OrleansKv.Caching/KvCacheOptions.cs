@@ -3,9 +3,12 @@ using OrleansKv.Client.Requests;
 
 namespace OrleansKv.Caching;
 
-/// <summary>The settings of a cache. They are checked when it is added.</summary>
-public sealed record KvCacheOptions
+/// <summary>The settings of a cache. Output caching uses the options named <c>OutputCache</c>.</summary>
+public sealed record KvCacheOptions : KvCacheOptionsBase
 {
+    /// <summary>The name of the options for output caching.</summary>
+    public const string OutputCacheName = "OutputCache";
+
     private static readonly TimeSpan LeastTimeout = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan MostTimeout = TimeSpan.FromMinutes(1);
 
@@ -13,24 +16,24 @@ public sealed record KvCacheOptions
     /// The bucket of the entries, which the cache sets to last-write-wins. Output caching uses <c>output-cache</c> instead. 1 to 64 of
     /// <c>A-Z a-z 0-9 . _ -</c>; default <c>cache</c>.
     /// </summary>
-    public string Bucket { get; init; } = "cache";
+    public new string Bucket { get; set; } = "cache";
 
     /// <summary>
     /// A prefix of all keys, so that applications can share a bucket. At most 256 printable ASCII characters; default none.
     /// </summary>
-    public string KeyPrefix { get; init; } = "";
+    public new string KeyPrefix { get; set; } = "";
 
     /// <summary>How long a call waits. Leave room for a front door's failover after 2 s. 10 ms to 1 min; default 3 s.</summary>
-    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(3);
+    public new TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
     /// Whether a failure of the cluster throws. If false, reads miss, writes are skipped, and a warning is logged once a minute. Set it for
     /// sessions: ASP.NET replaces a session that it does not find. Default false.
     /// </summary>
-    public bool ThrowOnFailure { get; init; }
+    public new bool ThrowOnFailure { get; set; }
 
     /// <summary>The service key of the <see cref="IKvClient"/> to use. Default the unnamed client.</summary>
-    public string? Client { get; init; }
+    public new string? Client { get; set; }
 
     /// <exception cref="ArgumentException">A setting is out of its bounds; the message names it.</exception>
     internal void Validate()

@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Caching;
 using OrleansKv.Client;
+using OrleansKv.Client.Hosting;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -23,9 +24,9 @@ public static class KvCacheServiceCollectionExtensions
     public static IServiceCollection AddOrleansKvCache(
         this IServiceCollection services, Func<KvCacheOptions, KvCacheOptions>? configure = null)
     {
-        var options = Prepare(services, new KvCacheOptions(), configure);
+        Prepare(services, "", new KvCacheOptions(), configure);
         return services.AddSingleton<IDistributedCache>(
-            provider => new KvDistributedCache(EntriesOf(provider, options), provider.GetRequiredService<TimeProvider>()));
+            provider => new KvDistributedCache(EntriesOf(provider, ""), provider.GetRequiredService<TimeProvider>()));
     }
 
     /// <summary>
@@ -38,24 +39,29 @@ public static class KvCacheServiceCollectionExtensions
     public static IServiceCollection AddOrleansKvOutputCache(
         this IServiceCollection services, Func<KvCacheOptions, KvCacheOptions>? configure = null)
     {
-        var options = Prepare(services, new KvCacheOptions { Bucket = "output-cache" }, configure);
-        return services.AddSingleton<IOutputCacheStore>(provider => new KvOutputCacheStore(EntriesOf(provider, options)));
+        Prepare(services, KvCacheOptions.OutputCacheName, new KvCacheOptions { Bucket = "output-cache" }, configure);
+        return services.AddSingleton<IOutputCacheStore>(
+            provider => new KvOutputCacheStore(EntriesOf(provider, KvCacheOptions.OutputCacheName)));
     }
 
-    private static KvCacheOptions Prepare(
-        IServiceCollection services, KvCacheOptions defaults, Func<KvCacheOptions, KvCacheOptions>? configure)
+    private static void Prepare(
+        IServiceCollection services, string name, KvCacheOptions defaults, Func<KvCacheOptions, KvCacheOptions>? configure)
     {
         ArgumentNullException.ThrowIfNull(services);
-        var options = configure?.Invoke(defaults) ?? defaults;
-        options.Validate();
+        RecordOptions<KvCacheOptions>.SetDefaults(services, name, defaults);
+        RecordOptions<KvCacheOptions>.Add(services, name, configure, static options => options.Validate());
+        RecordOptions<KvCacheOptions>.Validate(services, name, static (_, options) => options.Validate());
         services.TryAddSingleton(TimeProvider.System);
         services.AddLogging();
-        return options;
     }
 
-    private static CacheEntries EntriesOf(IServiceProvider provider, KvCacheOptions options) => new(
-        provider.GetRequiredKeyedService<IKvClient>(options.Client),
-        options,
-        provider.GetRequiredService<ILogger<CacheEntries>>(),
-        provider.GetRequiredService<TimeProvider>());
+    private static CacheEntries EntriesOf(IServiceProvider provider, string name)
+    {
+        var options = RecordOptions<KvCacheOptions>.Get(provider, name) with { };
+        options.Validate();
+        var logger = provider.GetRequiredService<ILogger<CacheEntries>>();
+        RecordOptions<KvCacheOptions>.WarnOfUnnamed(provider, name, logger);
+        var client = provider.GetRequiredKeyedService<IKvClient>(options.Client is "" ? null : options.Client);
+        return new(client, options, logger, provider.GetRequiredService<TimeProvider>());
+    }
 }

@@ -3,6 +3,7 @@ using OrleansKv.Client.Batches;
 using OrleansKv.Client.Buckets;
 using OrleansKv.Client.Requests;
 using OrleansKv.Client.Routing;
+using OrleansKv.Client.Telemetry;
 using OrleansKv.Client.Transport;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
@@ -18,8 +19,11 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
 
     internal KvClientBase(KvClientOptions options, IKvTransport transport, ILogger? logger, TimeProvider? time, Func<double>? random = null)
     {
+        // The caller may change its options after they were checked.
+        options = options with { };
         (_options, _transport) = (options, transport);
         logger ??= NullLogger.Instance;
+        if (options is { HasAddress: false, Bound: { } bound }) logger.DefaultEndpoint(bound.Section.Path, transport.Endpoints[0]);
         Time = time ??= TimeProvider.System;
         var unreachable = new UnreachableAddresses(options.UnreachableFor, time);
         var ring = new RingCache(transport, options, unreachable, time, logger);

@@ -9,6 +9,7 @@ using Orleans.Serialization;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;
 using OrleansKv.Client;
+using OrleansKv.Client.Hosting;
 using OrleansKv.GrainStorage;
 using OrleansKv.GrainStorage.States;
 
@@ -71,10 +72,11 @@ public static class KvGrainStorageHostingExtensions
         var options = provider.GetRequiredService<IOptionsMonitor<KvGrainStorageOptions>>().Get(name);
         options.Validate();
         var serviceId = provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
-        var client = options.Client is { } clientName
+        var client = options.Client is { Length: > 0 } clientName
             ? NamedClient(provider, name, clientName)
             : provider.GetService<IKvClient>() ?? OwnClient(provider, name);
         var logger = provider.GetRequiredService<ILogger<KvGrainStorage>>();
+        RecordOptions<KvGrainStorageOptions>.WarnOfUnnamed(provider, name, logger);
         return new KvGrainStorage(
             new StateStore(client, options.Bucket, serviceId, options.ClearedStateLifetime, logger), options.GrainStorageSerializer,
             provider.GetRequiredService<IActivatorProvider>(), provider.GetRequiredService<TimeProvider>());

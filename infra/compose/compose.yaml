@@ -72,6 +72,7 @@ services:
       dockerfile: infra/docker/Silo.Dockerfile
       args:
         REGISTRY: ${REGISTRY:-}
+        KV_VERSION: ${KV_VERSION:-}
     environment: { <<: *node-settings, Kv__Node__Name: node-1, Kv__Node__AdvertisedAddress: node-1 }
     volumes: ["node-1-data:/data", "./certs/node-1:/tls:ro", "./certs/access:/access:ro"]
 
@@ -104,6 +105,7 @@ services:
       dockerfile: infra/docker/ClientApi.Dockerfile
       args:
         REGISTRY: ${REGISTRY:-}
+        KV_VERSION: ${KV_VERSION:-}
     volumes: ["./certs/front-door-1:/tls:ro"]
 
   front-door-2:

@@ -4,6 +4,8 @@ ARG REGISTRY=
 FROM ${REGISTRY}dotnet/sdk:10.0 AS build
 WORKDIR /source
 COPY . .
+# The build has no Git history to take the version from.
+ARG KV_VERSION=
 RUN --mount=type=cache,target=/root/.nuget/packages,sharing=locked \
     dotnet publish Client.Api/Client.Api.csproj -c Release -p:UseAppHost=false -o /app
 

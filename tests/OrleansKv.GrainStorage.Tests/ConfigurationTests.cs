@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Storage;
@@ -55,6 +56,23 @@ public sealed class ConfigurationTests(StorageCluster cluster) : IClassFixture<S
     {
         var failure = await FailureAsync(static silo => silo.AddOrleansKvGrainStorageAsDefault(static options => options.Bucket = "a b"));
         Assert.Contains("KvGrainStorageOptions.Bucket is 'a b'", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("ServiceKey=shop")]
+    [InlineData("ConnectionName=kv")]
+    [InlineData("ConnectionString=URL")]
+    public async Task Configuration_alone_adds_a_storage(string setting)
+    {
+        var (builder, url) = (Host.CreateEmptyApplicationBuilder(null), $"{cluster.Kv.Urls["node-1"]}");
+        string[] settings = ["ProviderType=OrleansKv", "Bucket=configured", setting.Replace("URL", url, StringComparison.Ordinal)];
+        builder.Configuration.AddCommandLine(
+            [$"ConnectionStrings:kv={url}", .. settings.Select(static each => $"Orleans:GrainStorage:Default:{each}")]);
+        builder.UseOrleans(silo => silo.UseLocalhostClustering(serviceId: "app").Services.AddKeyedSingleton("shop", cluster.Kv.Client));
+        using var host = builder.Build();
+        var grain = GrainId.Create("inventory", setting.Split('=')[0]);
+        await host.Services.GetRequiredService<IGrainStorage>().WriteStateAsync("stock", grain, new GrainState<Inventory>(new Inventory()));
+        Assert.True((await cluster.Kv.Client.GetAsync("configured", $"app/stock/{grain}")).IsFound);
     }
 
     private static void Check(KvGrainStorageOptions options, bool isValid)

@@ -22,6 +22,10 @@ public sealed class BuiltPackages : IAsyncLifetime, ICollectionFixture<BuiltPack
     /// <summary>The folder with the packages of this checkout.</summary>
     public string Own { get; } = Path.Combine(RepositoryFiles.Root, "artifacts", "packages");
 
+    /// <summary>The version of all packages.</summary>
+    public string Version =>
+        Path.GetFileNameWithoutExtension(System.IO.Directory.GetFiles(Own, "OrleansKv.Testing.*").Single())["OrleansKv.Testing.".Length..];
+
     /// <summary>The folder with those of a clone, which are built when a test first asks for them.</summary>
     public Task<string> Cloned => _cloned.Value;
 
@@ -75,6 +79,28 @@ public sealed class BuiltPackages : IAsyncLifetime, ICollectionFixture<BuiltPack
 
     /// <summary>Makes a folder below <see cref="Directory"/>.</summary>
     public string EmptyFolder() => System.IO.Directory.CreateDirectory(Path.Combine(Directory, Guid.NewGuid().ToString("N"))).FullName;
+
+    /// <summary>Makes a console project named App that can use ASP.NET Core and these packages. Returns its folder.</summary>
+    public string Project(string framework, params string[] ids)
+    {
+        var folder = EmptyFolder();
+        File.WriteAllText(Path.Combine(folder, "App.csproj"), $"""
+            <Project Sdk="Microsoft.NET.Sdk.Web">
+              <PropertyGroup>
+                <TargetFramework>{framework}</TargetFramework>
+                <Nullable>enable</Nullable>
+                <ImplicitUsings>enable</ImplicitUsings>
+                <TreatWarningsAsErrors>true</TreatWarningsAsErrors>
+                <InvariantGlobalization>true</InvariantGlobalization>
+              </PropertyGroup>
+              <ItemGroup>
+                {string.Concat(ids.Select(id => $"<PackageReference Include='{id}' Version='{Version}' />"))}
+                <Reference Include="lib/*.dll" />
+              </ItemGroup>
+            </Project>
+            """);
+        return folder;
+    }
 
     /// <summary>Installs the tool as its README says, but not for all of this user's folders. Returns the program.</summary>
     public async Task<string> InstallToolAsync(string source)

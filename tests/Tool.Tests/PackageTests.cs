@@ -22,7 +22,11 @@ public sealed class PackageTests(BuiltPackages packages)
     [InlineData("OrleansKv.AspNetCore", "OrleansKv.Client.Http")]
     [InlineData("OrleansKv.Client", "OrleansKv.Client.Http", "OrleansKv.Grains.Interfaces", "Microsoft.Orleans.Client", "Microsoft.Orleans.Sdk")]
     [InlineData("OrleansKv.Client.Api", "OrleansKv.Grains.Interfaces", "Microsoft.OpenApi", "Microsoft.Orleans.Clustering.AdoNet", "Microsoft.Orleans.Sdk")]
-    [InlineData("OrleansKv.Client.Http", "OrleansKv.Abstractions", "Microsoft.Extensions.Logging.Abstractions")]
+    [InlineData("OrleansKv.Client.Http", "OrleansKv.Abstractions", "Microsoft.Extensions.Logging.Abstractions",
+        "Microsoft.Extensions.Features", "Microsoft.Extensions.ServiceDiscovery", "System.Text.Json",
+        "Microsoft.Extensions.Configuration.Binder")]
+    [InlineData("OrleansKv.Aspire", "OrleansKv.AspNetCore", "OpenTelemetry.Api.ProviderBuilderExtensions")]
+    [InlineData("OrleansKv.Aspire.Hosting", "Aspire.Hosting")]
     [InlineData("OrleansKv.Grains", "OrleansKv.Grains.Interfaces", "Microsoft.Orleans.Reminders", "Microsoft.Orleans.Sdk", "Microsoft.Orleans.Server", "Npgsql")]
     [InlineData("OrleansKv.OpenTelemetry", "OpenTelemetry.Api")]
     [InlineData("OrleansKv.Grains.Interfaces", "OrleansKv.Abstractions", "Microsoft.Orleans.Connections.Security", "Microsoft.Orleans.Sdk")]
@@ -30,11 +34,15 @@ public sealed class PackageTests(BuiltPackages packages)
     [InlineData("OrleansKv.Testing", "OrleansKv.Client.Api", "OrleansKv.Grains", "OrleansKv.Client", "Microsoft.Orleans.Sdk", "Microsoft.Orleans.TestingHost")]
     public async Task A_package_says_what_it_is_and_brings_only_what_its_users_need(string id, params string[] dependencies)
     {
-        using var package = ZipFile.OpenRead(Assert.Single(Directory.GetFiles(packages.Own, $"{id}.?.?.?.nupkg")));
+        using var package = ZipFile.OpenRead(Assert.Single(Directory.GetFiles(packages.Own, $"{id}.{packages.Version}.nupkg")));
         await using var file = package.GetEntry($"{id}.nuspec")!.Open();
         var metadata = (await XDocument.LoadAsync(file, LoadOptions.None, CancellationToken.None)).Descendants().ToLookup(static element => element.Name.LocalName);
 
-        Assert.Equal(dependencies.Order(), metadata["dependency"].Select(static dependency => dependency.Attribute("id")!.Value).Order());
+        Assert.Equal(dependencies.Order(), metadata["dependency"].Select(static dependency => dependency.Attribute("id")!.Value)
+            .Distinct().Order());
+        Assert.All(
+            metadata["dependency"].Where(static each => each.Attribute("id")!.Value.StartsWith("OrleansKv", StringComparison.Ordinal)),
+            dependency => Assert.Equal(packages.Version, dependency.Attribute("version")!.Value));
         Assert.NotEmpty(Assert.Single(metadata["description"]).Value);
         Assert.Equal("MIT", Assert.Single(metadata["license"]).Value);
         Assert.Equal((await packages.RunAsync(RepositoryFiles.Root, "git", "rev-parse", "HEAD")).Trim(), Assert.Single(metadata["repository"]).Attribute("commit")!.Value);
@@ -53,7 +61,8 @@ public sealed class PackageTests(BuiltPackages packages)
         {
             var (own, cloned) = (Path.Combine(packages.Own, name!), Path.Combine(clone, name!));
             // Only these have an assembly with several log classes, or one that refers to it.
-            if (name!.StartsWith("OrleansKv.Grains.0", StringComparison.Ordinal) || name.StartsWith("OrleansKv.0", StringComparison.Ordinal)) Compare(own, cloned);
+            if (name!.Split($".{packages.Version}")[0] is "OrleansKv.Grains" or "OrleansKv" or "OrleansKv.Aspire.Hosting")
+                Compare(own, cloned);
             else Assert.True(File.ReadAllBytes(own).AsSpan().SequenceEqual(File.ReadAllBytes(cloned)), $"{name} differs.");
         });
     }

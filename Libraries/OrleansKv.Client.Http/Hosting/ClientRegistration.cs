@@ -1,11 +1,14 @@
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Options;
+using Microsoft.Extensions.ServiceDiscovery;
+using OrleansKv.Client.Routing;
 
 namespace OrleansKv.Client.Hosting;
 
 /// <summary>
-/// Adds a client to an application's services, under a name or without one. Settings of several calls for one client add up, as those of
-/// .NET's options do.
+/// Adds a client to an application's services, under a name or without one. It uses the options of the same name.
 /// </summary>
 internal static class ClientRegistration
 {
@@ -23,41 +26,60 @@ internal static class ClientRegistration
         where TClient : KvClientBase
     {
         ArgumentNullException.ThrowIfNull(services);
-        var settings = SettingsOf(services, name);
-        var options = configure?.Invoke(settings.Options) ?? settings.Options;
-        options.Validate();
-        settings.Options = options;
+        var optionsName = name ?? Options.DefaultName;
+        if (configure is not null)
+        {
+            // Null is what Get<KvClientOptions>() returns for a missing section.
+            RecordOptions<KvClientOptions>.Add(
+                services, optionsName, options => configure(options) ?? options with { NeedsAddress = true }, OptionsCheck.CheckEach);
+        }
+        var entry = EntryOf(services, optionsName);
 
         // Without a name the key is null, which is the same as none.
-        services.TryAddKeyedSingleton(name, (provider, _) => create(provider, settings.Options));
+        services.TryAddKeyedSingleton(name, (provider, _) =>
+            create(provider, Complete(provider, RecordOptions<KvClientOptions>.Get(provider, optionsName))));
         var client = ServiceDescriptor.KeyedSingleton<IKvClient>(name, (provider, _) =>
             name is null ? provider.GetRequiredService<TClient>() : provider.GetRequiredKeyedService<TClient>(name));
-        if (replaces && settings.Registered is { } former)
+        if (replaces && entry.Registered is { } former)
             services.Remove(former);
         services.TryAdd(client);
         if (services.Contains(client))
-            settings.Registered = client;
+            entry.Registered = client;
         return services;
     }
 
-    private static Settings SettingsOf(IServiceCollection services, string? name)
+    private static Entry EntryOf(IServiceCollection services, string name)
     {
         var known = services.Select(static service => service.IsKeyedService ? null : service.ImplementationInstance)
-            .OfType<Settings>()
-            .FirstOrDefault(settings => settings.Name == name);
+            .OfType<Entry>()
+            .FirstOrDefault(entry => entry.Name == name);
         if (known is not null)
             return known;
-        var settings = new Settings(name);
-        services.AddSingleton(settings);
-        return settings;
+        services.AddOptions<KvClientOptions>(name).PostConfigure<IServiceProvider>(static (options, provider) =>
+        {
+            if (provider.GetService<IConfiguration>() is IConfigurationRoot root) OptionsText.PreferLaterSource(options, root);
+        });
+        RecordOptions<KvClientOptions>.Validate(services, name, static (provider, options) => Complete(provider, options));
+        var entry = new Entry(name);
+        services.AddSingleton(entry);
+        return entry;
     }
 
-    /// <summary>The settings of a client, as far as they are known.</summary>
-    private sealed class Settings(string? name)
+    /// <summary>Adds what the application's services know, and checks the result.</summary>
+    private static KvClientOptions Complete(IServiceProvider provider, KvClientOptions options)
     {
-        public string? Name => name;
+        // A missing section, or one bound under another client's name, leaves no trace in the options themselves.
+        options = options with { NeedsAddress = options.NeedsAddress || RecordOptions<KvClientOptions>.IsConfigured(provider) };
+        options.Validate();
+        if (options.Endpoints.Any(ServiceNames.MayBeName)) options.Resolver = provider.GetService<ServiceEndpointResolver>();
+        ServiceNames.Check(options);
+        return options;
+    }
 
-        public KvClientOptions Options { get; set; } = new();
+    /// <summary>A client that has been added.</summary>
+    private sealed class Entry(string name)
+    {
+        public string Name => name;
 
         /// <summary>What the application's services have for <see cref="IKvClient"/> from here; null when that is the application's own.</summary>
         public ServiceDescriptor? Registered { get; set; }

@@ -11,9 +11,23 @@ internal static class OptionsCheck
 
     public static void Check(KvClientOptions options)
     {
+        CheckEach(options);
+        Check(options.NodeUrlTemplate is null || options.Endpoints.Count + options.NodeUrls.Count > 0, nameof(options.NodeUrlTemplate),
+            $"'{options.NodeUrlTemplate}' without any address to read the ring from", "used with Endpoints or NodeUrls");
+        CheckTime(nameof(options.MaxRetryDelay), options.MaxRetryDelay, options.RetryDelay, TimeSpan.FromMinutes(1),
+            $"{options.RetryDelay} (KvClientOptions.RetryDelay) to 1 minute");
+        Check(options.HasAddress || !options.NeedsAddress, nameof(options.Endpoints), "empty",
+            $"set when options come from configuration. Check {options.Bound?.Section.Path ?? "the section or connection string"}");
+    }
+
+    /// <summary>Checks what does not depend on settings that may still be added.</summary>
+    public static void CheckEach(KvClientOptions options)
+    {
+        if (options.Problem is { } problem) throw new ArgumentException(problem);
         Check(options.Endpoints.Count <= MaxAddresses, nameof(options.Endpoints), $"{options.Endpoints.Count} addresses", $"at most {MaxAddresses}");
         foreach (var endpoint in options.Endpoints)
-            Check(IsBase(endpoint), nameof(options.Endpoints), $"with '{endpoint}'", "absolute addresses with http or https, and no query");
+            Check(IsEndpoint(endpoint), nameof(options.Endpoints), $"with '{endpoint}'",
+                "absolute addresses with http or https, and no query");
         Check(options.NodeUrls.Count <= MaxAddresses, nameof(options.NodeUrls), $"{options.NodeUrls.Count} addresses", $"at most {MaxAddresses}");
         foreach (var (node, url) in options.NodeUrls)
             Check(node.Length > 0 && IsBase(url), nameof(options.NodeUrls), $"with '{node}' at '{url}'", "names of nodes with absolute addresses with http or https, and no query");
@@ -21,14 +35,12 @@ internal static class OptionsCheck
         {
             Check(template.Contains(Node, StringComparison.Ordinal) && Uri.TryCreate(template.Replace(Node, "n", StringComparison.Ordinal), UriKind.Absolute, out var url) && IsBase(url),
                 nameof(options.NodeUrlTemplate), $"'{template}'", "an absolute address with http or https that has {node} in it, and no query");
-            Check(options.Endpoints.Count + options.NodeUrls.Count > 0, nameof(options.NodeUrlTemplate), $"'{template}' without any address to read the ring from", "used with Endpoints or NodeUrls");
         }
         CheckTime(nameof(options.Timeout), options.Timeout, Least, TimeSpan.FromHours(1), "10 ms to 1 hour");
         CheckTime(nameof(options.AttemptTimeout), options.AttemptTimeout, Least, TimeSpan.FromHours(1), "10 ms to 1 hour");
         CheckTime(nameof(options.ConnectTimeout), options.ConnectTimeout, Least, TimeSpan.FromMinutes(5), "10 ms to 5 minutes");
         Check(options.MaxRetries >= 0, nameof(options.MaxRetries), options.MaxRetries, "0 or more");
         CheckTime(nameof(options.RetryDelay), options.RetryDelay, TimeSpan.FromMilliseconds(1), TimeSpan.FromMinutes(1), "1 ms to 1 minute");
-        CheckTime(nameof(options.MaxRetryDelay), options.MaxRetryDelay, options.RetryDelay, TimeSpan.FromMinutes(1), $"{options.RetryDelay} (KvClientOptions.RetryDelay) to 1 minute");
         Check(options.BatchConcurrency is >= 1 and <= 1_024, nameof(options.BatchConcurrency), options.BatchConcurrency, "1 to 1024 requests");
         CheckTime(nameof(options.RingRefresh), options.RingRefresh, TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1), "100 ms to 1 hour");
         CheckTime(nameof(options.UnreachableFor), options.UnreachableFor, TimeSpan.Zero, TimeSpan.FromMinutes(10), "0 to 10 minutes");
@@ -41,9 +53,11 @@ internal static class OptionsCheck
             Check(key.Length is >= 32 and <= 256 && !key.AsSpan().ContainsAnyExceptInRange('!', '~'), nameof(options.AccessKey), "not a key", "32 to 256 printable ASCII characters without spaces");
     }
 
+    public static bool IsEndpoint([NotNullWhen(true)] Uri? url) => url is
+    { IsAbsoluteUri: true, Host: not "", Query: "", Fragment: "", UserInfo: "", Scheme: "http" or "https" or "https+http" or "http+https" };
+
     /// <summary>An address that paths can be put behind.</summary>
-    private static bool IsBase(Uri? url) =>
-        url is { IsAbsoluteUri: true, Query: "", Fragment: "", UserInfo: "", Scheme: "http" or "https" };
+    private static bool IsBase(Uri? url) => IsEndpoint(url) && url.Scheme is "http" or "https";
 
     private static void Check(KvOrleansOptions options)
     {

@@ -26,10 +26,12 @@ internal sealed partial class HttpTransport : IKvTransport
     private readonly HttpClient _http;
     private readonly Dictionary<string, string> _nodes;
     private readonly string? _template;
-    private readonly EndpointNodes? _learned;
+    private volatile EndpointNodes? _learned;
 
     public HttpTransport(KvClientOptions options)
     {
+        ServiceNames.Check(options);
+        if (options.Resolver is { } resolver) _services = new ServiceNames([.. options.Endpoints], resolver);
         _http = new HttpClient(options.CreateHttpHandler?.Invoke() ?? DefaultHandler(options)) { Timeout = System.Threading.Timeout.InfiniteTimeSpan };
         if (options.AccessKey is { } key)
             _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", key);
@@ -48,7 +50,7 @@ internal sealed partial class HttpTransport : IKvTransport
 
     public bool LearnsNodes => _learned is not null;
 
-    public ImmutableArray<string> Endpoints { get; }
+    public ImmutableArray<string> Endpoints { get; private set; }
 
     public string? AddressOf(string node)
     {

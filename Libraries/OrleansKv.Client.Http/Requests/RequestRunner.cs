@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using OrleansKv.Client.Buckets;
+using OrleansKv.Client.Http;
 using OrleansKv.Client.Routing;
 using OrleansKv.Client.Telemetry;
 using OrleansKv.Client.Transport;
@@ -134,8 +135,21 @@ internal sealed class RequestRunner(
 
     private async ValueTask<RequestAddresses> AddressesAsync(Call call, CancellationToken cancellationToken)
     {
+        if (transport is HttpTransport { Discovers: true } http) await DiscoverAsync(http, cancellationToken);
         var homes = call.Key is { } key && await ring.GetAsync(cancellationToken) is { } table ? table.HomesOf(key) : [];
         return new RequestAddresses(transport, homes, Interlocked.Increment(ref _turn), unreachable);
+    }
+
+    private async Task DiscoverAsync(HttpTransport http, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await http.DiscoverAsync(cancellationToken).WaitAsync(options.Timeout, time, cancellationToken);
+        }
+        catch (TimeoutException exception)
+        {
+            throw KvErrors.NotSent($"Service discovery did not answer within {options.Timeout}.", exception);
+        }
     }
 
     private void Note(KvException failure, string address)

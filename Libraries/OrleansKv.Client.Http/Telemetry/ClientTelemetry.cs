@@ -20,6 +20,12 @@ internal static partial class ClientLog
 
     [LoggerMessage(6004, LogLevel.Warning, "The client of node {Node} could not be connected; it is tried again after {Pause}.")]
     public static partial void NodeNotConnected(this ILogger logger, Exception exception, string node, TimeSpan pause);
+
+    [LoggerMessage(6010, LogLevel.Warning, "The configuration has no {Setting}, so the client uses {Address}.")]
+    public static partial void DefaultEndpoint(this ILogger logger, string setting, string address);
+
+    [LoggerMessage(6011, LogLevel.Warning, "The unnamed {Options} have no effect. Configure those with the name '{Name}'.")]
+    public static partial void UnnamedOptions(this ILogger logger, string options, string name);
 }
 
 /// <summary>The client's meter and activity source, both named <see cref="Name"/>. No tag ever holds a key, a bucket or a value.</summary>

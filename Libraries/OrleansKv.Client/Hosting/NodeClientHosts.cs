@@ -159,7 +159,7 @@ internal static class TransportComposition
 
         if (orleans.Tls is { } tls)
             ClusterTls.Read(tls);
-        var clients = new NodeClientHosts(orleans, logger);
+        var clients = new NodeClientHosts(orleans with { }, logger);
         return new OrleansTransport(grains, clients, clients, options.AccessKey);
     }
 }

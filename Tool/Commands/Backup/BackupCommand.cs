@@ -1,3 +1,4 @@
+using System.Reflection;
 using OrleansKv.Backup;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Plans;
@@ -82,7 +83,8 @@ internal static class BackupCommand
         }
 
         foreach (var copy in copies) copy.Sync();
-        var version = typeof(BackupCommand).Assembly.GetName().Version!.ToString(3);
+        var version = typeof(BackupCommand).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!
+            .InformationalVersion.Split('+')[0];
         var nodes = copies.Zip(names, static (copy, name) => new BackupNode(name, copy.Name, copy.Files, copy.Bytes))
             .Select(node => node with { Tail = StoreCopy.TailOf(node.PathIn(target)) });
         var manifest = new BackupManifest(BackupManifest.CurrentFormat, version, began, DateTimeOffset.UtcNow, [.. nodes], cluster);

@@ -36,7 +36,7 @@ public sealed class DockerfileTests
         var file = Dockerfile.Load(Images[name].Path);
 
         Assert.Equal(["${REGISTRY}dotnet/sdk:10.0 AS build", "${REGISTRY}dotnet/aspnet:10.0-noble-chiseled"], file.All("FROM"));
-        Assert.Equal("REGISTRY=", Assert.Single(file.All("ARG")));
+        Assert.Equal(["REGISTRY=", "KV_VERSION="], file.All("ARG"));
         Assert.Equal("$APP_UID", Assert.Single(file.All("USER")));
     }
 

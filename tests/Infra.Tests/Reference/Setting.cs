@@ -1,4 +1,5 @@
 using System.Collections;
+using System.ComponentModel;
 using System.Globalization;
 using System.Reflection;
 using System.Text.RegularExpressions;
@@ -9,7 +10,8 @@ namespace OrleansKv.Infra.Reference;
 internal sealed partial record Setting(PropertyInfo Property, string Default, string Bounds, string Meaning)
 {
     public static IEnumerable<Setting> AllOf(Type options) => options.GetProperties(Product.Declared)
-        .Where(static property => property.SetMethod is { IsPublic: true }).OrderBy(static property => property.MetadataToken).Select(Read);
+        .Where(static property => property.SetMethod is { IsPublic: true } && !property.IsDefined(typeof(EditorBrowsableAttribute)))
+        .OrderBy(static property => property.MetadataToken).Select(Read);
 
     /// <summary>New options with the defaults of the code.</summary>
     public static object OwnerOf(PropertyInfo property) => Activator.CreateInstance(

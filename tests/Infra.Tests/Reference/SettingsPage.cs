@@ -75,7 +75,8 @@ internal static class SettingsPage
         AddSections(page, FrontDoor.Except(Node));
         AddVariables(page);
         page.Add("## Libraries", """
-            Set these options in C#. The store options are for a node that you host yourself. Its `KvNodeOptions` has the tuning sections
+            Set these options in C#, or [bind them to configuration](../develop/configuration.md).
+            The store options are for a node that you host yourself. Its `KvNodeOptions` has the tuning sections
             above as properties, and also `Members`, `Joining` for a node that joins later, and `Merges` for your own merge functions.
             """);
         AddSections(page, InCode);

@@ -37,7 +37,7 @@ public sealed class InstrumentationTests(WebCluster cluster) : IClassFixture<Web
         Assert.Contains("kv.request.duration", names);
     }
 
-    private sealed class Kept<T> : BaseExporter<T> where T : class
+    internal sealed class Kept<T> : BaseExporter<T> where T : class
     {
         public ConcurrentQueue<T> Items { get; } = new();
 

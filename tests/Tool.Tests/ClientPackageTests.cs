@@ -1,0 +1,93 @@
+using OrleansKv.Infra;
+
+namespace OrleansKv.Tool;
+
+/// <summary>The client's package with configuration, on .NET 8, and with Native AOT.</summary>
+[Collection(BuiltPackages.Name)]
+[Trait("Part", "slow")]
+public sealed class ClientPackageTests(BuiltPackages packages, HttpCluster cluster) : IClassFixture<HttpCluster>
+{
+    /// <summary>Checks the binder and the registration ahead of the console sample, which then uses the same cluster.</summary>
+    private const string Binding = """
+        var builder = Host.CreateApplicationBuilder(args[1..]);
+        builder.Services.AddServiceDiscovery().AddOrleansKvHttp(options => options with { MaxRetries = 7 })
+            .Configure<KvClientOptions>(builder.Configuration.GetSection("Store"));
+        using var host = builder.Build();
+        await host.Services.GetRequiredService<IKvClient>().GetAsync("b", "k");
+        var retries = host.Services.GetRequiredService<Microsoft.Extensions.Options.IOptions<KvClientOptions>>().Value.MaxRetries;
+        var other = builder.Configuration.GetSection("Other").Get<KvClientOptions>()!;
+        Console.WriteLine($"bound: {retries} {other.Timeout} {other.BatchConcurrency} {other.NodeUrls["n"]} {other.Orleans?.Tls?.Name}");
+        Console.WriteLine($"net{Environment.Version.ToString(2)} {!System.Runtime.CompilerServices.RuntimeFeature.IsDynamicCodeCompiled}");
+
+        """;
+
+    [Fact]
+    public async Task Every_form_of_configuration_in_the_manual_reaches_the_cluster()
+    {
+        var (page, folder) = (new Readme("docs/develop/configuration.md"), packages.EmptyFolder());
+        await File.WriteAllTextAsync(Path.Combine(folder, "app.cs"), page.Blocks("csharp")[0]);
+        foreach (var command in page.Blocks("sh")[0].Trim().Split('\n'))
+            Assert.Equal("found: False\n", await packages.RunAsync(folder, "bash", "-ec", cluster.Aim(command)));
+    }
+
+    /// <summary>The client's SnippetTests check that these files have all code of its pages.</summary>
+    [Fact]
+    public async Task The_snippets_of_the_manual_compile_and_their_requests_succeed()
+    {
+        var folder = packages.Project("net10.0", "OrleansKv.Client");
+        foreach (var file in RepositoryFiles.Find("tests/OrleansKv.Client.Tests/Docs/Snippets", "*.cs"))
+            File.Copy(RepositoryFiles.PathOf(file), Path.Combine(folder, Path.GetFileName(file)));
+        await File.WriteAllTextAsync(Path.Combine(folder, "Main.cs"), """
+            using Snippets;
+
+            await Programs.OverHttpAsync(new Uri(args[0]));
+            await Programs.AnyWayAsync(new Uri(args[0]));
+            var builder = Host.CreateEmptyApplicationBuilder(null);
+            Lines.Register(builder, new Uri(args[0]));
+            using var host = builder.Build();
+            var kv = host.Services.GetRequiredService<OrleansKv.Client.IKvClient>();
+            await Lines.ReadManyAsync(kv, default);
+            await Lines.ListAsync(kv, default);
+            Console.WriteLine($"{await Lines.CountAsync(kv, default)} {await Lines.ReserveAsync(kv, "window", "ada", default)}");
+            """);
+        Assert.EndsWith("1 True\n", await packages.RunAsync(folder, "dotnet", "run", cluster.Url), StringComparison.Ordinal);
+    }
+
+    /// <summary>The program is self-contained, so it runs on the runtime of its target, which need not be installed.</summary>
+    [Theory]
+    [InlineData("net8.0", false)]
+    [InlineData("net8.0", true)]
+    [InlineData("net10.0", true)]
+    public async Task The_console_sample_publishes_without_a_warning_and_runs(string framework, bool isNative)
+    {
+        var folder = packages.Project(framework, "OrleansKv.Client.Http");
+        var sample = RepositoryFiles.Read("samples/ConsoleSample/Program.cs");
+        await File.WriteAllTextAsync(
+            Path.Combine(folder, "Program.cs"), sample.Insert(sample.IndexOf("await using", StringComparison.Ordinal), Binding));
+        var log = await packages.RunAsync(
+            folder, "dotnet", "publish", "--use-current-runtime", "--self-contained", $"-p:PublishAot={isNative}", "-o", "out");
+        Assert.DoesNotContain("warning IL", log, StringComparison.Ordinal);
+
+        var output = await packages.RunAsync(
+            folder, Path.Combine(folder, "out/App"), cluster.Url, "Store:Endpoints=https+http://kv", $"Services:kv:http:0={cluster.Url}",
+            "Other:BatchConcurrency=3", "Other:NodeUrls:n=http://n", "Other:Orleans:Tls:Name=tls");
+        Assert.Subset(output.Split('\n').ToHashSet(), new HashSet<string>
+        {
+            "bound: 7 00:00:15 3 http://n/ tls", $"{framework} {isNative}", "resolved: bread, milk", "counted: 10",
+            "batch: 100 written, 0 failed", "after: False",
+        });
+    }
+
+    [Fact]
+    public async Task A_web_application_gets_its_client_from_a_connection_string_as_the_readme_says()
+    {
+        var (readme, folder) = (new Readme("Libraries/OrleansKv.Aspire/README.md"), packages.Project("net10.0"));
+        await packages.RunAsync(folder, "bash", "-ec", readme.Blocks("sh")[0]);
+        await File.WriteAllTextAsync(Path.Combine(folder, "Program.cs"), readme.Blocks("csharp")[0]);
+        var url = $"http://127.0.0.1:{BuiltPackages.FreePort()}";
+        await using var app = await packages.ServeAsync(
+            folder, "Application started.", [.. cluster.Aim(readme.Blocks("sh")[1]).Trim().Split(' '), "--urls", url]);
+        using var http = new HttpClient();
+        Assert.Equal(("false", "Healthy"), (await http.GetStringAsync($"{url}/orders/1"), await http.GetStringAsync($"{url}/health")));
+    }
+}

@@ -1,0 +1,80 @@
+using OrleansKv.Infra;
+
+namespace OrleansKv.Tool;
+
+/// <summary>Version.targets, in a small repository with this one's build settings.</summary>
+[Trait("Part", "slow")]
+public sealed class VersionTests : IAsyncLifetime
+{
+    private const string Commit = "git commit -q --allow-empty -m";
+    private readonly string _folder = Directory.CreateTempSubdirectory("kv-version-").FullName;
+
+    public async Task InitializeAsync()
+    {
+        foreach (var file in new[] { "Directory.Build.props", "Directory.Build.targets", "Version.targets" })
+            File.Copy(RepositoryFiles.PathOf(file), Path.Combine(_folder, file));
+        await File.WriteAllTextAsync(Path.Combine(_folder, "App.csproj"), """<Project Sdk="Microsoft.NET.Sdk" />""");
+        await RunAsync($"git init -q; git config user.name a; git config user.email a@example.org; git add .; {Commit} first");
+    }
+
+    public Task DisposeAsync()
+    {
+        Directory.Delete(_folder, recursive: true);
+        return Task.CompletedTask;
+    }
+
+    [Fact]
+    public async Task Versions_rise_with_each_commit_and_differ_between_branches()
+    {
+        string[] rising =
+        [
+            "0.2.0", await AfterAsync("true"), await AfterAsync($"{Commit} same-second"),
+            await AfterAsync($"GIT_COMMITTER_DATE=2040-01-01T00:00:00Z {Commit} later"),
+        ];
+        Assert.Equal(rising, rising.Distinct().OrderBy(Version.Parse));
+        Assert.Equal(rising[^1], await AfterAsync("git clone -q --depth 1 file://$PWD shallow; cd shallow"));
+        Assert.DoesNotContain(await AfterAsync($"git checkout -q HEAD~2; {Commit} sibling"), rising);
+    }
+
+    [Fact]
+    public async Task A_tag_names_its_own_commit_alone()
+    {
+        Assert.Equal("7.1.0-rc.1", await AfterAsync("git tag v7.1.0-rc.1"));
+        Assert.Equal("7.1.0", await AfterAsync($"{Commit} release; git tag -a v7.1.0 -m release"));
+        Assert.Matches(@"^7\.1\.\d{8}\.\d+$", await AfterAsync("echo >>App.csproj"));
+        Assert.Matches(@"^7\.1\.\d{8}\.\d+$", await AfterAsync($"{Commit} next -a"));
+        Assert.Equal("8.0.0", await AfterAsync("export KV_VERSION=8.0.0"));
+    }
+
+    [Fact]
+    public async Task Sources_without_a_history_of_their_own_still_get_a_version()
+    {
+        Assert.EndsWith(".1-unknown", await AfterAsync("mkdir copy; cp *.* copy; cd copy"), StringComparison.Ordinal);
+        Assert.EndsWith(".100", await AfterAsync("cd copy; export SOURCE_DATE_EPOCH=1735689700"), StringComparison.Ordinal);
+        Assert.EndsWith(".1-unknown", await AfterAsync("cd copy; git init -q"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_commit_changes_only_the_assemblies_that_report_their_version(bool reports)
+    {
+        var build = $"dotnet build -o out -p:ReportsVersion={reports} >&2; cksum out/App.dll";
+        Assert.Equal(reports, await RunAsync(build) != await RunAsync($"{Commit} next; {build}"));
+    }
+
+    private async Task<string> AfterAsync(string commands) =>
+        (await RunAsync($"{commands}; dotnet msbuild -t:SetVersion -getProperty:PackageVersion")).Trim();
+
+    private Task<string> RunAsync(string commands) => new ChildProgram("bash", "-ec", commands)
+    {
+        Directory = _folder,
+        Environment =
+        {
+            ["GIT_AUTHOR_DATE"] = "2027-01-01T00:00:00Z",
+            ["GIT_COMMITTER_DATE"] = "2027-01-01T00:00:00Z",
+            ["SOURCE_DATE_EPOCH"] = null,
+            ["KV_VERSION"] = null,
+        },
+    }.SucceedAsync();
+}
