@@ -57,7 +57,7 @@ internal sealed class GatewayCoordinators(ClusterGrains grains, Lanes lanes, Fai
     public ValueTask<DataResult> UpdateAsync(DataUpdate request, CancellationToken cancellationToken) => RunAsync(
         request, request.Timeout, isWrite: false, mayRepeat: true,
         static (grains, lane, request, bounds, cancellation) =>
-            grains.At<IDataGrain>(lane).UpdateAsync(request with { Timeout = bounds.Timeout }, cancellation),
+            grains.At<IDataGrain>(lane).SendAsync(request with { Timeout = bounds.Timeout }, cancellation),
         static result => result.Error, cancellationToken);
 
     public ValueTask<BucketResult> GetBucketAsync(string bucket, CancellationToken cancellationToken) => RunAsync(

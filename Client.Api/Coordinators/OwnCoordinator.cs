@@ -23,7 +23,7 @@ internal sealed class OwnCoordinator(ClusterGrains grains, ICoordinatorGrain? ow
     public ValueTask<PutResult> TouchAsync(TouchRequest request, CancellationToken cancellationToken) => Coordinator.TouchAsync(request, cancellationToken);
 
     public ValueTask<DataResult> UpdateAsync(DataUpdate request, CancellationToken cancellationToken) =>
-        grains.At<IDataGrain>(0).UpdateAsync(request, cancellationToken);
+        grains.At<IDataGrain>(0).SendAsync(request, cancellationToken);
 
     public ValueTask<BucketResult> GetBucketAsync(string bucket, CancellationToken cancellationToken) => Coordinator.GetBucketAsync(bucket, cancellationToken);
 

@@ -169,7 +169,7 @@ internal sealed class KeyStream(ICoordinators coordinators, FrontDoorAdmission a
         return new StreamPage(null, keys.DrainToImmutable(), unread.DrainToImmutable(), page.Next);
 
         static ValueContent OperationOf(DataValue value) =>
-            new([.. DataText.OperationOf(value)], DataText.OperationMediaType, Checksum: 0, IsTombstone: false);
+            new([.. DataText.OperationOf(value)], DataText.OperationMediaType, Checksum: 0, IsTombstone: false, value.ExpiresAt);
     }
 
     /// <summary>A client that is slow to read has the values held until then.</summary>

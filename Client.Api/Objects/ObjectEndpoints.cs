@@ -25,13 +25,20 @@ internal sealed class ObjectEndpoints(
     public async Task GetAsync(HttpContext context)
     {
         var (key, query) = TargetOf(context, ObjectQuery.OfRead);
-        var result = await coordinators.GetAsync(new GetRequest(key, query.Quorum, query.Timeout, query.Sloppy, query.Sibling is { } sibling ? SiblingId.Read(sibling) : null), context.RequestAborted);
+        var request = new GetRequest(key, query.Quorum, query.Timeout, query.Sloppy, query.Sibling is { } id ? SiblingId.Read(id) : null);
+        var aborted = context.RequestAborted;
+        var result = await (query.Part is { } part ? GetPartAsync(request, part, aborted) : coordinators.GetAsync(request, aborted));
         NoteVersions(context, result.RingVersion, result.Revision);
         if (result.Error is not null)
             await problems.WriteAsync(context, result.Error);
+        else if (query.Part is not null && result.Siblings.IsEmpty)
+            await problems.WriteAsync(context, ProblemKind.KeyNotFound, "The key has no value with this field.");
         else
             await AnswerInBoundsAsync(context, result, query.Sibling);
     }
+
+    private ValueTask<GetResult> GetPartAsync(GetRequest request, DataPart part, CancellationToken aborted) =>
+        coordinators.AskAsync((IExtendedDataGrain data, CancellationToken token) => data.GetPartAsync(request, part, token), aborted);
 
     /// <summary>A client that is slow to read its answer has the values held until then.</summary>
     private async Task AnswerInBoundsAsync(HttpContext context, GetResult result, string? sibling)
@@ -231,7 +238,8 @@ internal sealed class ObjectEndpoints(
         var update = new DataUpdate(key, OperationReader.Read(body), id, query.Quorum, query.Timeout, query.Sloppy, query.WithValue);
         // It may be sent to several coordinators.
         if (id is null) update = update with { Id = Guid.NewGuid().ToString("N"), IsIdGenerated = true };
-        var result = await coordinators.UpdateAsync(update, context.RequestAborted);
+        var result = await coordinators.UpdateAsync(update with { Ttl = query.Ttl }, context.RequestAborted);
+        if (result.Value?.ExpiresAt is { } expiry) context.Response.Headers[HeaderNames.Expires] = ExpiryText(expiry);
         NoteVersions(context, result.RingVersion, result.Revision);
         if (result.Error is not null)
             await problems.WriteAsync(context, result.Error);

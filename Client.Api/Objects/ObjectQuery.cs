@@ -1,6 +1,7 @@
 using System.Globalization;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
 
 namespace OrleansKv.Client.Api.Objects;
 
@@ -9,7 +10,7 @@ namespace OrleansKv.Client.Api.Objects;
 /// <param name="Timeout">How long the request may take; null: the configured default.</param>
 /// <param name="Sibling">Which sibling to answer with; null: all.</param>
 /// <param name="Sloppy">Whether fallbacks count; null: unless the bucket is strong.</param>
-/// <param name="Ttl">How long the value of a put lives; zero: for ever; null: as the bucket says.</param>
+/// <param name="Ttl">How long the value of a write lives; zero: for ever; null: as the bucket says.</param>
 /// <param name="WithValue">Whether an operation is answered with the value that it led to.</param>
 internal readonly record struct ObjectQuery(
     QuorumSize? Quorum, TimeSpan? Timeout, string? Sibling, bool? Sloppy, TimeSpan? Ttl, bool WithValue)
@@ -18,24 +19,31 @@ internal readonly record struct ObjectQuery(
     private const string NoTtl = "none";
 
     /// <summary>What a read may carry.</summary>
-    public static readonly string[] OfRead = ["r", "timeout", "sloppy", "sibling"];
+    public static readonly string[] OfRead = ["r", "timeout", "sloppy", "sibling", "field", "contains", "count"];
 
     /// <summary>What a put may carry.</summary>
     public static readonly string[] OfPut = ["w", "timeout", "sloppy", "ttl"];
 
     /// <summary>What an operation may carry.</summary>
-    public static readonly string[] OfUpdate = ["w", "timeout", "sloppy", "value"];
+    public static readonly string[] OfUpdate = ["w", "timeout", "sloppy", "value", "ttl"];
 
     /// <summary>What a delete may carry.</summary>
     public static readonly string[] OfDelete = ["w", "timeout", "sloppy"];
+
+    /// <summary>What to read of a set or a map; null: all of it.</summary>
+    public DataPart? Part { get; private init; }
+
+    private DataPart PartSoFar => Part ?? new DataPart([]);
 
     /// <summary>Reads a query.</summary>
     public static ObjectQuery Parse(string? text, string[] known)
     {
         var query = default(ObjectQuery);
         var reader = new QueryReader(text);
-        while (reader.Read(known)) query = query.With(reader.Name, reader.DecodeValue());
-        return query;
+        while (reader.Read(known, repeatable: "field")) query = query.With(reader.Name, reader.DecodeValue());
+        return query is { Part: not null, Sibling: not null }
+            ? throw new BadInputException("sibling cannot be combined with field, contains or count.")
+            : query;
     }
 
     private ObjectQuery With(ReadOnlySpan<char> name, string value) => name switch
@@ -51,6 +59,10 @@ internal readonly record struct ObjectQuery(
         "ttl" when value == KeptTtl.Text => this with { Ttl = KeptTtl.Value },
         "ttl" when TtlText.TryParse(value, out var ttl) => this with { Ttl = ttl },
         "ttl" => throw new BadInputException($"ttl is '{value}'; it must be {NoTtl}, or {TtlText.Rule}."),
+        "field" => this with { Part = PartSoFar with { Fields = PartSoFar.Fields.Add(value) } },
+        "contains" => this with { Part = PartSoFar with { Element = value } },
+        "count" when value == "true" => this with { Part = PartSoFar with { IsCount = true } },
+        "count" when value == "false" => this,
         "sloppy" when value is "true" or "false" => this with { Sloppy = value == "true" },
         "value" when value is "true" or "false" => this with { WithValue = value == "true" },
         _ => throw new BadInputException($"{name} is '{value}'; it must be true or false."),

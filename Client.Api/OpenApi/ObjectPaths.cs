@@ -66,6 +66,14 @@ internal static class ObjectPaths
                 Timeout(),
                 Sloppy(),
                 OperationBuilder.InQuery("sibling", DocumentSchemas.Text("The id of the sibling to answer with.")),
+                OperationBuilder.InQuery("field", new OpenApiSchema
+                {
+                    Type = JsonSchemaType.Array,
+                    Items = new OpenApiSchema { Type = JsonSchemaType.String },
+                    Description = "Reads only this field of a map. Repeat it for nested maps, outermost first.",
+                }),
+                OperationBuilder.InQuery("contains", DocumentSchemas.Text("Answers true or false: whether the set has this element.")),
+                OperationBuilder.InQuery("count", DocumentSchemas.Choice("Whether to answer with the size of the set.", "true", "false")),
                 OperationBuilder.InHeader("If-None-Match", "Entity tags, or *: answer 304 when one of them is the present one."),
                 OperationBuilder.InHeader("Accept", "multipart/mixed to get siblings in that form."),
             ],
@@ -104,7 +112,7 @@ internal static class ObjectPaths
 
     private static OpenApiOperation Update(OperationBuilder operations, ApiOptions options)
     {
-        var value = OperationBuilder.Bare("Done. This is the value now.", RingVersion, Revision);
+        var value = OperationBuilder.Bare("Done. This is the value now.", Expires, RingVersion, Revision);
         value.Content = new Dictionary<string, OpenApiMediaType>
         {
             ["application/json"] = new() { Schema = new OpenApiSchema { Description = "The value." } },
@@ -117,6 +125,9 @@ internal static class ObjectPaths
                 .. WriteParameters(),
                 OperationBuilder.InQuery(
                     "value", DocumentSchemas.Choice("Whether to answer with the value that it led to.", "true", "false")),
+                OperationBuilder.InQuery("ttl", DocumentSchemas.Ttl(
+                    "Starts the value's expiry, unless it has one; the bucket's ttl when left out; none: the change never expires.",
+                    pattern: "^(none|[0-9]{1,9}(ms|s|m|h|d))$")),
             ],
             [(200, value), (204, OperationBuilder.Bare("Done. The value was not asked for, or there is none now.", RingVersion))],
             ProblemKind.InvalidArgument, ProblemKind.RequestTimeout, ProblemKind.ValueTooLarge, ProblemKind.UnsupportedMediaType,

@@ -35,15 +35,15 @@ internal ref struct QueryReader
         ? value
         : throw new BadInputException($"The value of the query parameter '{Name}' {reason}.");
 
-    /// <summary>Goes to the next parameter, which must be a known one and not a repeat; false at the end.</summary>
-    public bool Read(string[] known)
+    /// <summary>Goes to the next parameter, which must be a known one and not a repeat, unless it may be; false at the end.</summary>
+    public bool Read(string[] known, string? repeatable = null)
     {
         if (!Read()) return false;
         var index = Array.IndexOf(known, Name.ToString());
         if (index < 0)
             throw new BadInputException($"The query parameter '{Name}' is not known here; known are: {string.Join(", ", known)}.");
         if ((_seen & (1 << index)) != 0) throw new BadInputException($"The query parameter '{Name}' is given more than once.");
-        _seen |= 1 << index;
+        if (known[index] != repeatable) _seen |= 1 << index;
         return true;
     }
 

@@ -55,6 +55,12 @@ public sealed record DataUpdate(
     /// <summary>A front door has sent it to another coordinator before.</summary>
     [Id(8)]
     internal bool IsRepeat { get; init; }
+
+    /// <summary>
+    /// The time to live, unless the value has an expiry; zero: for ever; null: the bucket's. See <see cref="DataCalls"/>.
+    /// </summary>
+    [Id(9)]
+    internal TimeSpan? Ttl { get; init; }
 }
 
 /// <summary>Asks for the removal of a value. There is no error when there is none.</summary>

@@ -18,6 +18,10 @@ public sealed record DataValue(
     [property: Id(3)] ImmutableArray<string> Elements,
     [property: Id(4)] ImmutableArray<DataField> Fields)
 {
+    /// <summary>When all that was read expires, in Unix milliseconds; null if some of it stays. Not set on the fields inside.</summary>
+    [Id(5)]
+    internal long? ExpiresAt { get; init; }
+
     /// <summary>A counter.</summary>
     public static DataValue Counter(long number) => new(DataType.Counter, number, null, [], []);
 

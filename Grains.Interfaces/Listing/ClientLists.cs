@@ -128,7 +128,16 @@ public sealed record HeldNamesRequest(
     [property: Id(3)] int MaxKeys,
     [property: Id(4)] long RingVersion,
     [property: Id(5)] bool IsGrouped = false,
-    [property: Id(6)] bool OnlyThere = false);
+    [property: Id(6)] bool OnlyThere = false)
+{
+    /// <summary>The time by which cells expire, in Unix milliseconds.</summary>
+    [Id(7)]
+    internal long At { get; init; }
+
+    /// <summary>Whether the cells are elements of a set, of which only the number is wanted.</summary>
+    [Id(8)]
+    internal bool IsCount { get; init; }
+}
 
 /// <summary>A replica's answer with the names of keys.</summary>
 /// <param name="Status">What happened.</param>

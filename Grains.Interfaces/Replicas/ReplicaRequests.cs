@@ -195,6 +195,9 @@ public enum WriteStatus
 
     /// <summary>The replica does not hold the key, and its node is near its memory limit. Nothing was written.</summary>
     MemoryFull,
+
+    /// <summary>The CRDT expires, and the operation does not say when its change does. Nothing was written.</summary>
+    NeedsExpiry,
 }
 
 /// <summary>

@@ -134,4 +134,12 @@ public sealed record NodeIntroduction(
     /// <summary>False from releases without linearizable buckets and links.</summary>
     [Id(10)]
     internal bool KnowsConsensus { get; init; }
+
+    /// <summary>False from releases without expiry and partial reads of CRDTs.</summary>
+    [Id(12)]
+    internal bool KnowsExpiry { get; init; }
+
+    /// <summary>Whether the node has heard that of all nodes.</summary>
+    [Id(13)]
+    internal bool AllKnowExpiry { get; init; }
 }

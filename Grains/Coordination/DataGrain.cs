@@ -12,12 +12,14 @@ namespace OrleansKv.DataTypes;
 
 /// <summary>Runs requests for values that merge by themselves, as <see cref="CoordinatorGrain"/> does all others.</summary>
 [StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
-public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IOpenToClients
+public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IExtendedDataGrain, IOpenToClients
 {
     private readonly Peers _peers = services.GetRequiredService<Peers>();
     private readonly RequestRunner _runner = services.GetRequiredService<RequestRunner>();
     private readonly LinearizableRequests _linearizable = services.GetRequiredService<LinearizableRequests>();
     private readonly DataValues _values = services.GetRequiredService<DataValues>();
+    private readonly PartReads _parts = services.GetRequiredService<PartReads>();
+    private readonly ExpirySupport _support = services.GetRequiredService<ExpirySupport>();
 
     /// <inheritdoc/>
     public ValueTask<DataResult> UpdateAsync(DataUpdate request, CancellationToken cancellationToken) =>
@@ -32,6 +34,14 @@ public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IO
     /// <inheritdoc/>
     public ValueTask<DataResult> ReadAsync(DataRead request, CancellationToken cancellationToken) =>
         RunAsync(KvOperation.Get, request, 0, static (self, request) => self.ReadCoreAsync(request), cancellationToken);
+
+    ValueTask<DataResult> IExtendedDataGrain.UpdateWithTtlAsync(DataUpdate request, CancellationToken cancellationToken) =>
+        UpdateAsync(request, cancellationToken);
+
+    ValueTask<GetResult> IExtendedDataGrain.GetPartAsync(GetRequest request, DataPart part, CancellationToken cancellationToken) =>
+        _runner.MeasureAsync(
+            KvOperation.Get, this, (request, part), 0, static (self, read) => self.GetPartCoreAsync(read.request, read.part),
+            static (self, error) => self._values.ResultOf((error, null)), static result => result.Error, cancellationToken);
 
     /// <summary>A key of a value that has cells stands before a NUL in their names.</summary>
     internal static RequestError? CheckKey(ObjectKey key) => RequestRules.Check(key)
@@ -48,6 +58,7 @@ public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IO
     private async Task<DataResult> UpdateCoreAsync(DataUpdate request)
     {
         if (request.Operation is not { } operation) return Answer(RequestRules.Invalid("There is no operation."));
+        if (request.Ttl is { } life && RequestRules.CheckTtl(life, _peers.Options) is { } badTtl) return Answer(badTtl.NotDone());
         if (RequestRules.CheckId(request.Id) is { } badId) return Answer(badId.NotDone());
         var (refusal, target) = await FindAsync(request.Key, null, request.W, request.Timeout, request.Sloppy);
         if (refusal is not null) return Answer(refusal);
@@ -59,7 +70,9 @@ public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IO
                 $"The values of the bucket are of the type '{type}', and the operation is for a {OperationPlan.NameOf(operation.Type)}."));
         }
 
-        var (error, value) = await _values.UpdateAsync(target, operation, request.Id, request.WithValue);
+        var ttl = request.Ttl ?? target.Bucket.Ttl;
+        if (ttl is not null && await _support.CheckAsync(target.Deadline) is { } unsupported) return Answer(unsupported);
+        var (error, value) = await _values.UpdateAsync(target, operation, request.Id, request.WithValue, ttl);
         return Answer(error, value);
     }
 
@@ -78,6 +91,13 @@ public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IO
         if (target!.IsLinearizable) return await _linearizable.ReadCounterAsync(target);
         var (error, value) = await _values.ReadAsync(target);
         return Answer(error, value);
+    }
+
+    private async Task<GetResult> GetPartCoreAsync(GetRequest request, DataPart part)
+    {
+        var (refusal, target) = await FindAsync(request.Key, request.R, null, request.Timeout, request.Sloppy);
+        refusal ??= PartReads.Check(target!.Bucket.Type, part) ?? await _support.CheckAsync(target.Deadline);
+        return _values.ResultOf(refusal is null ? await _parts.ReadAsync(target!, part) : (refusal, null));
     }
 
     private async Task<(RequestError? Refusal, DataTarget? Target)> FindAsync(

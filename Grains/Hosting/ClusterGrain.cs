@@ -13,7 +13,6 @@ using OrleansKv.Listing;
 using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
-using OrleansKv.Storage;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Membership;
@@ -120,12 +119,12 @@ internal sealed class ClusterGrain(
     {
         var request = new HeldNamesRequest(
             CellNames.BucketOf(key.Bucket), CellNames.PrefixOf(key.Key), null, 1, ringVersion, IsGrouped: true);
-        var names = await GrainFactory.Replica<IReplicaListGrain>(id.Range, id.Node).ListKeysAsync(request).AsTask()
+        var present = request with { IsGrouped = false, OnlyThere = true, At = peers.Time.GetUtcNow().ToUnixTimeMilliseconds() };
+        var replica = GrainFactory.Replica<IReplicaListGrain>(id.Range, id.Node);
+        var lists = await Task.WhenAll(replica.ListKeysAsync(present).AsTask(), replica.ListKeysAsync(request).AsTask())
             .WaitAsync(Waits.Replica(peers, deadline), peers.Time);
-        if (names.Status != ExchangeStatus.Ok) return WithoutValue(id.Node, ReplicaState.Unreachable);
-        var state = HeldName.Unpack(names.Keys.AsSpan()) is not [var any] ? ReplicaState.Missing
-            : RecordDigest.MayEnd(any.Digest) ? ReplicaState.Deleted
-            : ReplicaState.Present;
+        if (lists.Any(static names => names.Status != ExchangeStatus.Ok)) return WithoutValue(id.Node, ReplicaState.Unreachable);
+        var state = !lists[0].Keys.IsEmpty ? ReplicaState.Present : lists[1].Keys.IsEmpty ? ReplicaState.Missing : ReplicaState.Deleted;
         return new ReplicaView(id.Node, IsHome: true, state, null, state == ReplicaState.Present ? 1 : 0);
     }
 

@@ -48,7 +48,8 @@ public sealed class KeyRangeGrain(
         {
             Deletions = Get<Peers>().Deletions,
         };
-        var merging = new ReplicaMerging(Indexes.GetOrderAsync, Get<ValueMerges>(), Get<DataTypeOptions>(), logger);
+        var merging = new ReplicaMerging(
+            cell => Indexes.GetCellsAsync(cell, _replica.Reads.ReadSoundAsync), Get<ValueMerges>(), Get<DataTypeOptions>(), time, logger);
         var (acceptor, links) = (new Acceptor(node, Indexes.FindOrderAsync), Get<ConsensusCalls>());
         acceptor.Replica = _replica = new Replica(id, range, node, merging, buckets.HasType, observers: [Indexes, hints, acceptor], logger);
         _batches = new BatchReceiver(replicas, Get<Peers>());

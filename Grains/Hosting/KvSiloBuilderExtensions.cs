@@ -147,7 +147,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton(provider => new ValueMerges(
             options.Merges, options.Coordination.MaxValueBytes, provider.GetRequiredService<ILogger<ValueMerges>>()));
         services.AddSingleton<OperationIds>();
-        services.AddSingleton<DataValues>();
+        services.AddSingleton<DataValues>().AddSingleton<PartReads>().AddSingleton<ExpirySupport>();
         services.AddSingleton(options.Access);
         services.AddSingleton<AccessLookup>();
         services.AddSingleton(provider => new ContextTokens(options.Versioning, provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId));

@@ -27,7 +27,7 @@ internal sealed class RingGrain(
     CurrentRing ring, RingAgreement agreement, RingChanges changes, PlanViews plans, Peers peers, BucketLookup lookup,
     AccessLookup access, HintTable hints, IMemberStates members, INodeStore store, NodeStates states, KvNodeOptions options,
     BucketCatalog buckets, ReadRepair readRepair, WorkUnderWay requests, BucketDecisions decisions, OwnReplicas replicas,
-    IOptions<ClusterOptions> cluster, ILogger<RingGrain> logger, IHostApplicationLifetime? lifetime = null)
+    ExpirySupport expiry, IOptions<ClusterOptions> cluster, ILogger<RingGrain> logger, IHostApplicationLifetime? lifetime = null)
     : Grain, IRingGrain, IRingAgreementGrain
 {
     private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(200);
@@ -39,6 +39,7 @@ internal sealed class RingGrain(
         states.KeeperOf<BucketCatalogState>("buckets", GrainId.Create("ring", peers.Node));
     private IGrainTimer? _asking;
     private Task _deciding = Task.CompletedTask;
+    private Task _askingForExpiry = Task.CompletedTask;
     private bool _isEnding;
     private (RingSnapshot Snapshot, RingView View)? _view;
 
@@ -132,6 +133,8 @@ internal sealed class RingGrain(
             peers.Time.GetUtcNow(), identity, own.Weight, own.Zone, holdsKeys)
         {
             KnowsConsensus = true,
+            KnowsExpiry = true,
+            AllKnowExpiry = buckets.AllKnowExpiry,
         };
     }
 
@@ -193,6 +196,7 @@ internal sealed class RingGrain(
     {
         buckets.Learn(bucket, properties, written);
         await KeepBucketsAsync();
+        if (properties.Type is not null && !buckets.AllKnowExpiry) await AskForExpiryAsync();
     }
 
     public async ValueTask AccessChangedAsync(ImmutableArray<AccessKey> keys)
@@ -206,6 +210,13 @@ internal sealed class RingGrain(
     /// reached, and learns what earlier lives of it have kept.
     /// </summary>
     private Task KeepBucketsAsync() => _bucketKeeper.SaveAsync(buckets.Join);
+
+    /// <summary>Asks before the first request with a ttl, which may come while a node is down.</summary>
+    private async Task AskForExpiryAsync()
+    {
+        await expiry.AskAsync(peers.Options.ReplicaTimeout / 2);
+        if (buckets.AllKnowExpiry && _bucketKeeper.Stored?.AllKnowExpiry != true) await KeepBucketsAsync();
+    }
 
     /// <summary>A node whose store is new, because it lost its disk perhaps, knows of no bucket until another has told it of all.</summary>
     private async Task AskForBucketsAsync()
@@ -230,6 +241,7 @@ internal sealed class RingGrain(
             var keepsDropped = _bucketKeeper.Stored?.Buckets.Any(each => buckets.IsDropped(each.Bucket, new(each.Written))) == true;
             if (_bucketKeeper.HasFailed || keepsDropped) await KeepBucketsAsync();
             if (_deciding.IsCompleted) _deciding = decisions.FinishOldAsync();
+            if (_askingForExpiry.IsCompleted && buckets.HasTypes) _askingForExpiry = AskForExpiryAsync();
             if (access.IsStale) _ = access.ReadAsync();
             End();
             await agreement.FinishAsync(peers.Time.GetUtcNow() + peers.Options.RequestTimeout);

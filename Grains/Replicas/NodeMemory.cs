@@ -57,7 +57,7 @@ internal sealed class NodeMemory(CoordinationOptions options, IHeap heap, TimePr
 
     /// <summary>False for a delete, and for a further cell of a counter that exists.</summary>
     public static bool AddsValue(ObjectKey key, VersionSet set) => CellNames.IsBucket(key.Bucket)
-        ? !set.MayEnd() && !CellNames.IsShare(key.Key)
+        ? CellExpiry.EndOf(set) > 0 && !CellNames.IsShare(key.Key)
         : set.Siblings.Any(static sibling => !sibling.Content.IsTombstone);
 
     /// <summary>Whether a replica may add a key that it does not hold. The cluster's own records always fit.</summary>

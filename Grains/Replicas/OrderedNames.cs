@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using OrleansKv.DataTypes;
 using OrleansKv.Storage;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Listing;
 
@@ -14,15 +15,19 @@ namespace OrleansKv.Listing;
 /// used as a queue has had many more elements than it has.</param>
 internal sealed class OrderedNames(bool areCells = false)
 {
+    private const int ReadsAtOnce = 32;
+
     private readonly SortedSet<string> _names = new(StringComparer.Ordinal);
 
-    /// <summary>The cells that are there.</summary>
-    private readonly SortedSet<string> _there = new(StringComparer.Ordinal);
-
     /// <summary>Apart from the order, which most writes leave as it is.</summary>
-    private readonly Dictionary<string, uint> _digests = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (uint Digest, bool HasOneVersion)> _digests = new(StringComparer.Ordinal);
 
-    private readonly Dictionary<string, int> _elements = new(StringComparer.Ordinal);
+    /// <summary>Cells that are known only by a digest, which does not tell a removed one from one that expires.</summary>
+    private readonly SortedSet<string> _unread = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Task> _reading = new(StringComparer.Ordinal);
+
+    /// <summary>The cells that are there. A value's expiring ones are complete after <see cref="CompleteAsync"/>.</summary>
+    public PresentCells Present { get; } = new();
 
     /// <summary>The number of keys.</summary>
     public int Count => _digests.Count;
@@ -33,9 +38,10 @@ internal sealed class OrderedNames(bool areCells = false)
     /// <summary>Takes note of what the store holds of a key.</summary>
     /// <param name="name">The key.</param>
     /// <param name="digest">The digest of its version set; null when it holds nothing.</param>
-    public void Note(string name, uint? digest)
+    /// <param name="set">The version set, if it is at hand.</param>
+    public void Note(string name, uint? digest, VersionSet? set = null)
     {
-        var wasThere = Holds(name);
+        var before = EndOf(name);
         if (digest is not { } now)
         {
             if (_digests.Remove(name)) _names.Remove(name);
@@ -43,36 +49,64 @@ internal sealed class OrderedNames(bool areCells = false)
         else
         {
             ref var held = ref CollectionsMarshal.GetValueRefOrAddDefault(_digests, name, out var isKnown);
-            held = now;
+            held = (now, set?.Siblings.Length == 1);
             if (!isKnown) _names.Add(name);
         }
 
-        var isThere = Holds(name);
-        if (!areCells || wasThere == isThere) return;
-        if (isThere) _there.Add(name);
-        else _there.Remove(name);
-        CountElement(name, isThere ? 1 : -1);
+        if (!areCells) return;
+        var mayEnd = digest is { } known && RecordDigest.MayEnd(known);
+        if (mayEnd && set is null) _unread.Add(name);
+        else _unread.Remove(name);
+        Present.Change(name, before, mayEnd ? CellExpiry.EndOf(set ?? VersionSet.Empty) : digest is null ? 0 : CellExpiry.Never);
     }
 
     /// <summary>The digest of what the store holds of a key; null when it holds nothing.</summary>
-    public uint? DigestOf(string name) => _digests.TryGetValue(name, out var digest) ? digest : null;
+    public uint? DigestOf(string name) => _digests.TryGetValue(name, out var held) ? held.Digest : null;
 
-    /// <summary>True for a key that has a value which does not end.</summary>
-    public bool Holds(string name) => _digests.TryGetValue(name, out var digest) && !RecordDigest.MayEnd(digest);
+    /// <summary>True for a key that is known to have no siblings.</summary>
+    public bool HasOneVersion(string name) => _digests.GetValueOrDefault(name).HasOneVersion;
 
-    /// <summary>How many elements a value of a data type has.</summary>
-    public int CountOf(ReadOnlySpan<char> value) =>
-        _elements.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(value, out var count) ? count : 0;
+    /// <summary>True for a key with a value that does not end, and for a cell that has not expired by a time.</summary>
+    public bool Holds(string name, long at = 0) => EndOf(name) > at;
 
-    private void CountElement(string cell, int change)
+    /// <summary>Reads those cells of a value that may expire, once after a start. Concurrent callers share the work.</summary>
+    /// <param name="cell">The name of one of its cells, or their prefix.</param>
+    /// <param name="read">Reads a cell; null if it is damaged.</param>
+    public async ValueTask CompleteAsync(string cell, Func<string, ValueTask<VersionSet?>> read)
     {
-        if (CellNames.IsShare(cell)) return;
-        var counts = _elements.GetAlternateLookup<ReadOnlySpan<char>>();
-        var value = CellNames.ValueOf(cell);
-        counts.TryGetValue(value, out var count);
-        if (count + change == 0) counts.Remove(value);
-        else counts[value] = count + change;
+        if (_unread.Count == 0) return;
+        var prefix = CellNames.PrefixOf(CellNames.ValueOf(cell).ToString());
+        if (!_reading.TryGetValue(prefix, out var reading)) _reading[prefix] = reading = ReadAllAsync();
+        try
+        {
+            await reading;
+        }
+        finally
+        {
+            _reading.Remove(prefix);
+        }
+
+        async Task ReadAllAsync()
+        {
+            while (From(_unread, prefix).TakeWhile(IsOfValue).Take(ReadsAtOnce).ToList() is { Count: > 0 } names)
+            {
+                await Task.WhenAll(names.Select(ReadAsync));
+                await Task.Yield();
+            }
+        }
+
+        bool IsOfValue(string name) => name.StartsWith(prefix, StringComparison.Ordinal);
+
+        async Task ReadAsync(string name)
+        {
+            var set = await read(name);
+            // A write in the meantime has noted it. A damaged one counts as present, so that readers ask other replicas.
+            if (_unread.Remove(name)) Present.Change(name, 0, set is null ? CellExpiry.EndOfTime : CellExpiry.EndOf(set));
+        }
     }
+
+    private long EndOf(string name) =>
+        DigestOf(name) is not { } digest ? 0 : RecordDigest.MayEnd(digest) ? Present.ExpiryOf(name) : CellExpiry.Never;
 
     /// <summary>Some keys in their order.</summary>
     /// <param name="prefix">What they begin with.</param>
@@ -82,24 +116,27 @@ internal sealed class OrderedNames(bool areCells = false)
     /// <param name="isLast">True when there are no more.</param>
     /// <param name="isGrouped">Whether one cell of each value is enough: one that is there, if any is.</param>
     /// <param name="onlyThere">Of cells, whether only those are wanted that are there.</param>
+    /// <param name="at">The time at which they must be there, in Unix milliseconds.</param>
     public List<HeldName> Page(
-        string prefix, string? after, int maxKeys, int maxBytes, out bool isLast, bool isGrouped = false, bool onlyThere = false)
+        string prefix, string? after, int maxKeys, int maxBytes, out bool isLast, bool isGrouped = false, bool onlyThere = false,
+        long at = 0)
     {
         var page = new List<HeldName>();
         isLast = true;
         var from = string.CompareOrdinal(after, prefix) > 0 ? after! : prefix;
         var bytes = 0L;
-        foreach (var name in isGrouped ? OneOfEachValue(from) : From(onlyThere && areCells ? _there : _names, from))
+        foreach (var name in isGrouped ? OneOfEachValue(from) : From(onlyThere && areCells ? Present.Names : _names, from))
         {
             if (name == after) continue;
             if (!name.StartsWith(prefix, StringComparison.Ordinal)) break;
+            if (onlyThere && areCells && !Holds(name, at)) continue;
             if (page.Count == maxKeys || bytes >= maxBytes)
             {
                 isLast = false;
                 break;
             }
 
-            page.Add(new HeldName(name, _digests[name]));
+            page.Add(new HeldName(name, _digests[name].Digest));
             bytes += page[^1].MaxBytes;
         }
 
@@ -115,7 +152,7 @@ internal sealed class OrderedNames(bool areCells = false)
         while (First(_names, from) is { } any)
         {
             var value = CellNames.ValueOf(any).ToString();
-            yield return First(_there, any) is { } there && CellNames.ValueOf(there).SequenceEqual(value) ? there : any;
+            yield return First(Present.Names, any) is { } there && CellNames.ValueOf(there).SequenceEqual(value) ? there : any;
             from = CellNames.EndOf(value);
         }
     }

@@ -16,7 +16,7 @@ internal readonly record struct Surroundings(VersionSet? OtherCell, OrderedNames
 /// from the turns of the replica's activation only.
 /// </summary>
 internal sealed class ReplicaMerging(
-    Func<string, ValueTask<OrderedNames>> orderOf, ValueMerges merges, DataTypeOptions options, ILogger logger)
+    Func<ObjectKey, ValueTask<OrderedNames>> orderOf, ValueMerges merges, DataTypeOptions options, TimeProvider time, ILogger logger)
 {
     /// <summary>Reads what an operation on a cell takes beside the cell itself.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
@@ -24,7 +24,7 @@ internal sealed class ReplicaMerging(
     {
         var key = command.Key;
         if (!CellNames.IsBucket(key.Bucket)) return default;
-        var order = await orderOf(key.Bucket);
+        var order = await orderOf(key);
         if (CellNames.TypeOf(key.Key) != DataType.Counter) return new Surroundings(null, order);
         var other = CellNames.IsShare(key.Key) ? CellNames.FirstOf(key) : CellNames.ShareOf(key, CellOperation.IdOf(command.Content));
         return new Surroundings(await readNewest(other), order);
@@ -54,10 +54,13 @@ internal sealed class ReplicaMerging(
         {
             var cell = command.Key.Key;
             var operation = CellOperation.Read(command.Content);
-            var isNew = !order.Holds(cell) && !CellNames.IsShare(cell);
-            var isOneMore = isNew && operation.Kind is CellOperationKind.Increment or CellOperationKind.Put;
-            if (isOneMore && order.CountOf(CellNames.ValueOf(cell)) >= options.MaxElements) return WriteStatus.TooManyElements;
-            var (status, applied) = Cells.Apply(command.Key, current, around.OtherCell, operation, dot, now, options.Remember);
+            var value = CellNames.ValueOf(cell);
+            if (operation is { Adds: true, ExpiresAt: null } && order.Present.Expires(value)) return WriteStatus.NeedsExpiry;
+            var clock = time.GetUtcNow().ToUnixTimeMilliseconds();
+            if (order.Present.CountOf(value) >= options.MaxElements) order.Present.Expire(clock);
+            var isOneMore = operation.Adds && !order.Holds(cell) && !CellNames.IsShare(cell);
+            if (isOneMore && order.Present.CountOf(value) >= options.MaxElements) return WriteStatus.TooManyElements;
+            var (status, applied) = Cells.Apply(command.Key, current, around.OtherCell, operation, dot, now, options.Remember, clock);
             if (applied is null) return status;
             content = applied;
         }

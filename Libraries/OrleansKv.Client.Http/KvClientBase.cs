@@ -43,6 +43,7 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
     {
         options ??= new KvGetOptions();
         var name = RequestCheck.Key(bucket, key);
+        if (options.IsPartial) RequestCheck.Part([.. options.Field ?? [], options.Element ?? ""]);
         var sent = options with { Timeout = RequestCheck.Timeout(options.Timeout) };
         var result = await _runner.RunAsync(
             new Call("get", name, sent.Timeout, IsWrite: false, MayRepeat: true),
@@ -120,6 +121,7 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
         var sent = options with
         {
             Id = RequestCheck.Id(options.Id),
+            Ttl = RequestCheck.Ttl(options.Ttl),
             Timeout = RequestCheck.Timeout(options.Timeout),
         };
 

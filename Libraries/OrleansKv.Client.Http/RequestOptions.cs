@@ -25,6 +25,17 @@ public sealed record KvGetOptions
     /// Whether what <see cref="Resolver"/> answers is written with the context of the read, so that it replaces the siblings; true by default. The read fails when that write does.
     /// </summary>
     public bool WriteBack { get; init; } = true;
+
+    /// <summary>Reads only this field of a map: <c>["visits"]</c>, or <c>["address", "city"]</c> in nested maps. Null: all.</summary>
+    public IReadOnlyList<string>? Field { get; init; }
+
+    /// <summary>Asks only whether the set has this element.</summary>
+    internal string? Element { get; init; }
+
+    /// <summary>Asks only for the size of the set.</summary>
+    internal bool IsCount { get; init; }
+
+    internal bool IsPartial => Field is { Count: > 0 } || Element is not null || IsCount;
 }
 
 /// <summary>How to write.</summary>
@@ -134,6 +145,12 @@ public sealed record KvUpdateOptions
 
     /// <summary>Whether the result has the value as it is after the operation.</summary>
     public bool ReturnValue { get; init; }
+
+    /// <summary>
+    /// How long the value lives, from 1 s. The first operation starts this time, and later ones do not prolong it. What a CRDT already
+    /// holds without expiry stays. Zero: the change never expires. Null: as the bucket says.
+    /// </summary>
+    public TimeSpan? Ttl { get; init; }
 
     /// <summary>Replicas to wait for; null: as many as the bucket says.</summary>
     public QuorumSize? W { get; init; }

@@ -111,6 +111,9 @@ public sealed class KvUpdateResult(ReadOnlyMemory<byte>? json = null)
     /// <summary>The value as it is after the operation, as JSON; null when it was not asked for, or there is none.</summary>
     public ReadOnlyMemory<byte>? Json { get; } = json;
 
+    /// <summary>When the value expires. Null if it does not, if it was not asked for, and in a linearizable bucket.</summary>
+    public DateTimeOffset? ExpiresAt { get; init; }
+
     /// <summary>In a linearizable bucket, a number that rises with each write of the key. Null elsewhere, or for a missing key.</summary>
     public long? Revision { get; init; }
 

@@ -93,6 +93,7 @@ public sealed class UpgradeTests
                 Assert.Empty(load.Errors);
                 Assert.Empty(lost);
                 if (after is null && process > 0) await TryNewFeaturesAsync(cluster, process);
+                if (after is null && process > 0) await TryExpiryAsync(cluster, process);
             }
 
             foreach (var load in loads) Assert.Empty(await load.StopAndFindLostAsync(cluster.FrontDoor));
@@ -119,6 +120,15 @@ public sealed class UpgradeTests
         Assert.Contains(node == 1 ? "\"cutoff\"" : "earlier release", await emptied.Content.ReadAsStringAsync());
         using var read = await http.GetAsync($"names-{node}/keys/ada");
         Assert.Equal(node == 1 ? HttpStatusCode.NotFound : HttpStatusCode.OK, read.StatusCode);
+    }
+
+    /// <inheritdoc cref="TryNewFeaturesAsync"/>
+    private static async Task TryExpiryAsync(ProcessCluster cluster, int node)
+    {
+        using var http = new HttpClient { BaseAddress = new Uri(cluster.UrlOf(node), "/v1/buckets/") };
+        using var made = await http.PutAsJsonAsync("limits", new { conflict = "merge", type = "counter", ttl = "1h" });
+        Assert.Contains(node == 1 ? "\"1h\"" : "earlier release", await made.Content.ReadAsStringAsync());
+        Assert.Equal(node == 1 ? HttpStatusCode.OK : HttpStatusCode.ServiceUnavailable, made.StatusCode);
     }
 
     /// <summary>Builds the programs of a release from the repository's history. Returns where they are.</summary>

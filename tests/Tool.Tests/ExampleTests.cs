@@ -62,6 +62,13 @@ public sealed class ExampleTests(BuiltPackages packages, ExampleTests.Cluster cl
             @"^2026/1\s+Done\s*$", await packages.RunAsync(await MakeAsync("console", "docs/develop/deletions.md"), "dotnet", "run"));
 
     [Fact]
+    public Task A_rate_limit_and_daily_counts_go_on_while_a_node_is_dead() => RunAsync(
+        "ContainsAsync",
+        static async http => $"{await PostAsync(http, "/pages/home/ada")} {await http.GetStringAsync("/pages/home/ada")}",
+        static (before, after) => Assert.Equal(
+            ("""99 {"views":1,"visitors":1,"seen":true}""", """98 {"views":2,"visitors":1,"seen":true}"""), (before, after)));
+
+    [Fact]
     public async Task Hosts_read_what_others_have_protected_as_the_readme_says()
     {
         var (readme, folder) = (new Readme("Libraries/OrleansKv.AspNetCore/README.md"), await MakeAsync("web", "Libraries/OrleansKv.AspNetCore/README.md"));

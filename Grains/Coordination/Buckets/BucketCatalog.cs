@@ -28,6 +28,11 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
     /// <summary>The access keys, which go the same ways as bucket properties.</summary>
     public AccessCatalog Access { get; } = new();
 
+    /// <summary>True once all nodes have been seen to support expiry of CRDTs: see <see cref="ExpirySupport"/>.</summary>
+    public bool AllKnowExpiry { get; set; }
+
+    public bool HasTypes => _entries.Any(static entry => entry.Value.Properties.Type is not null);
+
     public int LinearizableCount => _entries.Count(static entry => entry.Value.IsLinearizable);
 
     public BucketState StateOf(string bucket)
@@ -143,10 +148,12 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
         if (!_hasJoined) Reserve(kept.Reservations ?? []);
         _hasJoined = true;
         IsAll |= kept.IsAll;
+        if (kept.AllKnowExpiry) AllKnowExpiry = true;
         Access.Join(kept.AccessKeys ?? [], time.GetUtcNow());
         var reserved = Reservations();
         return BucketCatalogState.Of(ListWritten(), IsAll, Access.All) with
         {
+            AllKnowExpiry = AllKnowExpiry,
             Reservations = reserved.IsEmpty ? null : [.. reserved],
         };
     }

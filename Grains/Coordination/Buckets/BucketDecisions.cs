@@ -12,7 +12,7 @@ namespace OrleansKv.Coordination;
 /// reservation can finish an attempt whose coordinator has died.
 /// </summary>
 internal sealed class BucketDecisions(
-    Peers peers, Registers registers, BucketLookup lookup, BucketCatalog catalog, ILogger<BucketLookup> logger)
+    Peers peers, Registers registers, BucketLookup lookup, BucketCatalog catalog, ExpirySupport expiry, ILogger<BucketLookup> logger)
 {
     /// <summary>
     /// The register's value is the bucket's document, and its media type is one of these. An attempt that fails deletes it.
@@ -22,6 +22,8 @@ internal sealed class BucketDecisions(
     /// <summary>Writes a bucket's properties, after the decision if they make it linearizable.</summary>
     public async Task<BucketResult> WriteAsync(string bucket, BucketProperties properties, DateTimeOffset deadline)
     {
+        if (properties is { Type: not null, Ttl: not null } && await expiry.CheckAsync(deadline) is { } unsupported)
+            return new BucketResult(unsupported, null);
         if (properties.Consistency != Consistency.Linearizable) return await lookup.WriteAsync(bucket, properties, deadline);
         properties = properties with { Conflict = ConflictPolicy.LastWriteWins, KeepsConflictUnderKeys = false };
         if (await CreateAsync(bucket, properties, deadline) is { } error) return new BucketResult(error, null);

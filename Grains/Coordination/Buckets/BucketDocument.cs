@@ -48,6 +48,10 @@ internal sealed record BucketCatalogState
     /// <summary>True when these are all that the cluster has ever told the node.</summary>
     public bool IsAll { get; init; }
 
+    /// <inheritdoc cref="BucketCatalog.AllKnowExpiry"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool AllKnowExpiry { get; init; }
+
     /// <summary>The access keys; null for none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public AccessKey[]? AccessKeys { get; init; }

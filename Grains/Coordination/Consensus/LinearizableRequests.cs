@@ -46,8 +46,12 @@ internal sealed class LinearizableRequests(Registers registers, CurrentRing ring
 
     public async Task<DataResult> IncrementAsync(DataTarget target, DataUpdate request)
     {
-        var ttl = MillisecondsOf(target.Bucket.Ttl);
-        var operation = new RegisterOperation(RegisterAction.Increment) { Amount = request.Operation.Amount, Ttl = ttl };
+        var operation = new RegisterOperation(RegisterAction.Increment)
+        {
+            Amount = request.Operation.Amount,
+            Ttl = MillisecondsOf(request.Ttl ?? target.Bucket.Ttl),
+            KeepsExpiry = request.Ttl is null,
+        };
         var result = request.Operation.Type == DataType.Counter
             ? await RunAsync(target, operation, request.IsIdGenerated ? null : request.Id, request.IsRepeat)
             : Invalid("The only operation in a linearizable bucket is 'increment'.");

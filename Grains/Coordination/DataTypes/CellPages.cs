@@ -9,7 +9,8 @@ namespace OrleansKv.DataTypes;
 /// <summary>A cell that replicas have told of.</summary>
 /// <param name="Cell">What one of them told; its path is the whole one.</param>
 /// <param name="IsSame">Whether all who may know of the cell hold the same.</param>
-internal readonly record struct FoundCell(ShownCell Cell, bool IsSame);
+/// <param name="IsAtHome">Whether a home replica has told of it.</param>
+internal readonly record struct FoundCell(ShownCell Cell, bool IsSame, bool IsAtHome);
 
 /// <summary>
 /// Finds the cells of a value, some at a time in the order of their paths. A home replica tells of those that are there only: of what
@@ -27,6 +28,9 @@ internal sealed class CellPages(Peers peers, DataTarget target, string prefix, b
     private readonly string _cells = CellNames.PrefixOf(target.Key.Key) + prefix;
     private string? _after;
 
+    /// <summary>The time by which cells expire, in Unix milliseconds. It is the same for all pages and replicas.</summary>
+    public long At { get; init; } = peers.Time.GetUtcNow().ToUnixTimeMilliseconds();
+
     /// <summary>True when there are no more.</summary>
     public bool IsLast { get; private set; }
 
@@ -43,7 +47,29 @@ internal sealed class CellPages(Peers peers, DataTarget target, string prefix, b
     }
 
     /// <summary>The next ones.</summary>
-    public async Task<(RequestError? Error, IEnumerable<FoundCell> Cells)> NextAsync()
+    public async Task<(RequestError? Error, IEnumerable<FoundCell> Cells)> NextAsync() =>
+        await AskAsync(isCount: false) is { } error ? (error, []) : (null, Join(Replicas!.Answers));
+
+    /// <summary>Has the replicas count the next page of a set. If they differ, the count is null and that page is still the next.</summary>
+    public async Task<(RequestError? Error, long? Count)> TryCountNextAsync()
+    {
+        if (await AskAsync(isCount: true) is { } error) return (error, null);
+        // The indexes still have the elements that a running deletion covers.
+        if (peers.Deletions.FindUnfinished(target.Key) is not null) return (null, null);
+        var answers = Replicas!.Answers.Where(static answer => answer.IsHome || !answer.Names.Keys.IsEmpty).ToList();
+        var first = answers[0].Names;
+        var page = ShownCell.Unpack(first.Keys);
+        if (page is [{ Digest: 0 }]
+            || answers.Any(other => other.Names.IsLast != first.IsLast || !other.Names.Keys.SequenceEqual(first.Keys)))
+            return (null, null);
+        IsLast = first.IsLast;
+        if (page is not [var counted]) return (null, 0);
+        _after = _cells + counted.Path;
+        var number = counted.Shown.Span;
+        return (null, (long)CellBytes.Number(ref number));
+    }
+
+    private async Task<RequestError?> AskAsync(bool isCount)
     {
         for (var pause = FirstPause; ; pause = pause < QuorumRead.MostRetryWait ? pause * 2 : pause)
         {
@@ -51,10 +77,9 @@ internal sealed class CellPages(Peers peers, DataTarget target, string prefix, b
             var replicas = Replicas = new RangeReplicas(peers, range, target.Bucket.N, target.R, target.IsSloppy, target.Deadline);
             var request = new HeldNamesRequest(
                 CellNames.BucketOf(target.Key.Bucket), _cells, _after, size, replicas.RingVersion, OnlyThere: true);
-            await replicas.ListAsync(request, withCells: withContent);
+            await replicas.ListAsync(request with { At = At, IsCount = isCount }, withCells: withContent);
             var missed = replicas.Missed("Too few of the key's home replicas answered the read.");
-            if (missed is not { } error) return (null, Join(replicas.Answers));
-            if (!await replicas.TryPauseForRetryAsync(pause)) return (error, []);
+            if (missed is null || !await replicas.TryPauseForRetryAsync(pause)) return missed;
         }
     }
 
@@ -81,10 +106,9 @@ internal sealed class CellPages(Peers peers, DataTarget target, string prefix, b
         var homes = lists.Count(static list => list.IsHome);
         // Digests do not tell which cells are deleted, so these are read.
         var isSwept = peers.Deletions.FindUnfinished(target.Key) is null;
-        // What fallbacks alone know to have ended is nowhere.
-        return found.Values.Where(static known => known.Homes > 0 || !RecordDigest.MayEnd(known.Cell.Digest))
-            .Select(known => new FoundCell(
-                known.Cell with { Path = prefix + known.Cell.Path }, isSwept && known.IsSame && known.Homes == homes));
+        // What fallbacks alone know to have ended is nowhere. Without its content, it may be a cell that has yet to expire.
+        return found.Values.Where(known => known.Homes > 0 || !withContent || !HasEnded(known.Cell)).Select(known => new FoundCell(
+            known.Cell with { Path = prefix + known.Cell.Path }, isSwept && known.IsSame && known.Homes == homes, known.Homes > 0));
     }
 
     private List<ShownCell> Read(HeldNames names) => withContent
@@ -93,7 +117,9 @@ internal sealed class CellPages(Peers peers, DataTarget target, string prefix, b
 
     /// <summary>That a replica cannot read a cell is to be known, and before one that has ended comes one that has not.</summary>
     private static bool IsBetter(ShownCell cell, ShownCell known) =>
-        known.Digest != 0 && (cell.Digest == 0 || (RecordDigest.MayEnd(known.Digest) && !RecordDigest.MayEnd(cell.Digest)));
+        known.Digest != 0 && (cell.Digest == 0 || (HasEnded(known) && !HasEnded(cell)));
+
+    private static bool HasEnded(ShownCell cell) => RecordDigest.MayEnd(cell.Digest) && cell.Shown.IsEmpty;
 
     private readonly record struct Known(ShownCell Cell, int Homes, bool IsSame);
 }

@@ -14,7 +14,8 @@ namespace OrleansKv.DataTypes;
 /// <param name="reader">Reads from quorums.</param>
 /// <param name="target">The value.</param>
 /// <param name="maxBytes">The most bytes that it may have.</param>
-internal sealed class CellRead(QuorumReader reader, DataTarget target, int maxBytes)
+/// <param name="pages">The cells to read, with their content.</param>
+internal sealed class CellRead(QuorumReader reader, DataTarget target, int maxBytes, CellPages pages)
 {
     /// <summary>
     /// So many cells are read like any other key, which also repairs what is out of date. More are read together: those are repaired by
@@ -38,23 +39,28 @@ internal sealed class CellRead(QuorumReader reader, DataTarget target, int maxBy
     /// </summary>
     public List<string> Leftovers { get; } = [];
 
+    /// <summary>How long the cells live that were read.</summary>
+    public Lifetime Lifetime { get; private set; } = Lifetime.OfNothing;
+
     /// <summary>The cells that are there, by their paths, with what readers see of it.</summary>
     /// <param name="written">What the request itself has just written, which is a part of the answer whomever it was written to.</param>
+    /// <param name="isOnePage">Whether to read only the next page.</param>
     public async Task<(RequestError? Error, SortedDictionary<string, ReadOnlyMemory<byte>> Cells)> RunAsync(
-        IReadOnlyDictionary<string, VersionSet>? written = null)
+        IReadOnlyDictionary<string, VersionSet>? written = null, bool isOnePage = false)
     {
-        var (pages, bytes) = (new CellPages(reader.Peers, target, "", withContent: true), 0L);
+        var bytes = 0L;
         while (!pages.IsLast)
         {
             var (error, page) = await pages.NextAsync();
             if (error is not null) return (error, _cells);
-            foreach (var (cell, isSame) in page)
+            foreach (var (cell, isSame, _) in page)
             {
                 _found[cell.Path] = cell;
                 if (!isSame) _open.Add(cell.Path);
                 bytes += cell.Bytes;
             }
 
+            if (isOnePage) break;
             if (bytes > maxBytes) return (TooLarge, _cells);
         }
 
@@ -64,7 +70,7 @@ internal sealed class CellRead(QuorumReader reader, DataTarget target, int maxBy
         foreach (var (path, cell) in _found)
         {
             if (_open.Contains(path)) continue;
-            if (!cell.Shown.IsEmpty) _cells[path] = cell.Shown;
+            if (!cell.Shown.IsEmpty) Show(path, cell.Shown, cell.Lifetime);
             else if (!RecordDigest.MayEnd(cell.Digest)) Leftovers.Add(path);
         }
 
@@ -88,7 +94,7 @@ internal sealed class CellRead(QuorumReader reader, DataTarget target, int maxBy
         foreach (var (path, set) in written)
         {
             var digest = RecordCodec.DigestOf(range, target.CellAt(path), set);
-            if (_found.TryGetValue(path, out var cell) ? cell.Digest != digest : !RecordDigest.MayEnd(digest)) _open.Add(path);
+            if (_found.TryGetValue(path, out var cell) ? cell.Digest != digest : CellExpiry.EndOf(set) > pages.At) _open.Add(path);
         }
     }
 
@@ -149,7 +155,7 @@ internal sealed class CellRead(QuorumReader reader, DataTarget target, int maxBy
                     firsts.Add(FirstOf(path), first);
                 }
 
-                if (Cells.Shown(name, set, first) is { IsEmpty: false } shown) _cells[path] = shown;
+                if (Cells.Shown(name, set, first, pages.At) is ({ IsEmpty: false } shown, var lifetime)) Show(path, shown, lifetime);
             }
             catch (InvalidDataException)
             {
@@ -160,7 +166,10 @@ internal sealed class CellRead(QuorumReader reader, DataTarget target, int maxBy
         return null;
     }
 
-    private static RequestError Damaged(string path)
+    private void Show(string path, ReadOnlyMemory<byte> shown, Lifetime lifetime) =>
+        (_cells[path], Lifetime) = (shown, Lifetime.With(lifetime));
+
+    public static RequestError Damaged(string path)
     {
         var parts = path.Split(CellNames.End);
         var names = CellNames.TypeOf(NameOf(path)) == DataType.Set ? parts : parts[..^1];

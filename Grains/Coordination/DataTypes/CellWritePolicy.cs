@@ -9,6 +9,9 @@ internal sealed class CellWritePolicy : WritePolicy
 {
     public static readonly CellWritePolicy Instance = new();
 
+    /// <summary>Never reaches a client: the coordinator looks the expiry up, and sends the operation again.</summary>
+    public static readonly RequestError NeedsExpiry = new(KvErrorCode.Overloaded, "The operation lacks the expiry of its value.");
+
     public override bool IsOperation => true;
 
     /// <summary>Only a register needs its writes in order.</summary>
@@ -18,6 +21,7 @@ internal sealed class CellWritePolicy : WritePolicy
 
     public override RequestError? RefusalOf(WriteStatus status, VersioningOptions limits) => status switch
     {
+        WriteStatus.NeedsExpiry => NeedsExpiry,
         WriteStatus.OtherCell => new(KvErrorCode.Overloaded, "The increment is for another cell of the counter."),
         WriteStatus.NumberTooLarge => new(
             KvErrorCode.InvalidArgument,

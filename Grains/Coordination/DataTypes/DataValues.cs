@@ -1,4 +1,6 @@
+using System.Buffers.Text;
 using System.Collections.Concurrent;
+using System.Security.Cryptography;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
@@ -19,28 +21,58 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
     /// <summary>First cells that are remembered to be full; more are found out about again.</summary>
     private const int MaxFull = 10_000;
 
+    private const int TagBytes = 12;
+
     private readonly ConcurrentDictionary<ObjectKey, bool> _full = new();
 
-    /// <summary>Reads a value; null where there is none.</summary>
-    public async Task<(RequestError? Error, DataValue? Value)> ReadAsync(
-        DataTarget target, IReadOnlyDictionary<string, VersionSet>? written = null)
+    private long Now => peers.Time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>A value as plain reads and lists show it.</summary>
+    public static ValueContent ContentOf(DataValue value) =>
+        ValueChecksum.Create([.. DataText.ValueOf(value)], DataText.MediaType, value.ExpiresAt);
+
+    /// <summary>The answer to a plain read.</summary>
+    public GetResult ResultOf((RequestError? Error, DataValue? Value) read)
     {
-        var read = new CellRead(reader, target, options.MaxBytes);
+        var result = new GetResult(read.Error, [], null, null) { RingVersion = peers.Replicas.Ring.Version };
+        if (read.Error is null) CoordinationMetrics.ReadFound(read.Value is null ? 0 : 1);
+        if (read.Value is not { } value) return result;
+        // A value has many parts, each written at a time of its own: who asks by the time gets it anew.
+        var (content, now) = (ContentOf(value), new HybridTimestamp(Now << HybridTimestamp.LogicalBits));
+        return result with
+        {
+            Siblings = [new VersionedValue(default, now, content)],
+            ETag = Base64Url.EncodeToString(SHA256.HashData(content.Value.AsSpan()).AsSpan(0, TagBytes)),
+            ReadAt = value.ExpiresAt is null ? null : now.Time,
+        };
+    }
+
+    /// <summary>Reads a value; null where there is none.</summary>
+    /// <param name="target">The value.</param>
+    /// <param name="written">What the request has just written.</param>
+    /// <param name="window">When that expires. If it just has, the value is read as it was before.</param>
+    /// <param name="field">The path of the field to read; empty for the whole value.</param>
+    public async Task<(RequestError? Error, DataValue? Value)> ReadAsync(
+        DataTarget target, IReadOnlyDictionary<string, VersionSet>? written = null, long window = CellExpiry.Never, string field = "")
+    {
+        var pages = new CellPages(peers, target, field, withContent: true) { At = Math.Min(Now, window - 1) };
+        var read = new CellRead(reader, target, options.MaxBytes, pages);
         var (error, cells) = await read.RunAsync(written);
         foreach (var path in read.Leftovers.Take(MaxTidied)) _ = TidyAsync(target, path);
-        return (error, error is null ? ValueBuilder.Of(cells) : null);
+        return (error,
+            error is null && ValueBuilder.Of(cells, field) is { } value ? value with { ExpiresAt = read.Lifetime.ExpiresAt } : null);
     }
 
     /// <summary>Carries out an operation; returns the value after it where that is wanted.</summary>
     public async Task<(RequestError? Error, DataValue? Value)> UpdateAsync(
-        DataTarget target, DataOperation operation, string? id, bool withValue)
+        DataTarget target, DataOperation operation, string? id, bool withValue, TimeSpan? ttl)
     {
         var own = IdOf(id);
         var plan = new OperationPlan(options, peers.Options.MaxValueBytes, own);
         if (!plan.TryAdd(operation)) return (plan.Refusal, null);
         if (await FieldTypes.CheckAsync(reader, target, plan) is { } otherType) return (otherType, null);
         var written = withValue ? new Dictionary<string, VersionSet>(StringComparer.Ordinal) : null;
-        var (error, done) = await WriteAsync(target, plan.Writes, written);
+        var (error, done, window) = await WriteInWindowAsync(target, plan.Writes, ttl, written);
         foreach (var prefix in plan.Removals)
         {
             if (error is not null) break;
@@ -50,7 +82,7 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
 
         if (error is not null) return (After(error, done), null);
         if (!withValue) return default;
-        (error, var value) = await ReadAsync(target.WithReadsOfWrite(), written);
+        (error, var value) = await ReadAsync(target.WithReadsOfWrite(), written, window);
         if (error is null) return (null, value);
         var detail = $"The change was made, but the value could not be read after it. {error.Detail}";
         return (error with { Code = KvErrorCode.PartlyDone, Detail = detail }, null);
@@ -107,6 +139,24 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
         return (null, done);
     }
 
+    /// <summary>Writes cells with their value's expiry. Without a ttl, it is looked up only if a replica says that there is one.</summary>
+    private async Task<(RequestError? Error, int Done, long Window)> WriteInWindowAsync(
+        DataTarget target, List<CellWrite> writes, TimeSpan? ttl, Dictionary<string, VersionSet>? written)
+    {
+        var done = 0;
+        if (ttl is null || !writes.Exists(static write => write.Operation.Adds))
+        {
+            (var refusal, done) = await WriteAsync(target, writes, written);
+            if (refusal != CellWritePolicy.NeedsExpiry) return (refusal, done, CellExpiry.Never);
+        }
+
+        var (error, window) = await ExpiryWindows.FindAsync(reader, target, ttl);
+        if (error is not null) return (error, done, window);
+        (error, var more) = await WriteAsync(
+            target, writes.Select(write => write with { Operation = write.Operation with { ExpiresAt = window } }), written);
+        return (error, done + more, window);
+    }
+
     /// <summary>Writes cells; says how many were changed, also when it fails.</summary>
     private async Task<(RequestError? Error, int Done)> WriteAsync(
         DataTarget target, IEnumerable<CellWrite> writes, Dictionary<string, VersionSet>? written)
@@ -151,7 +201,7 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
         var (error, known) = await ReadAsync(target.WithReadsOfWrite(), cell);
         if (error is not null) return new WriteOutcome(error);
         // Nothing to remove, as far as its sender can have seen.
-        return known!.MayEnd() || known!.Siblings.IsEmpty ? default : await WriteAsync(target, cell, removal, known);
+        return CellExpiry.EndOf(known!) <= Now ? default : await WriteAsync(target, cell, removal, known);
     }
 
     /// <summary>

@@ -1,6 +1,5 @@
 using OrleansKv.Coordination;
 using OrleansKv.Storage;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.DataTypes;
 
@@ -54,7 +53,7 @@ internal static class FieldTypes
             if (found.ContainsKey(stem) || !pages.TrySkipPast(stem[..^1] + (char)(stem[^1] - 1))) continue;
             var (error, cells) = await pages.NextAsync();
             if (error is not null) return [];
-            foreach (var cell in cells.Where(static each => !RecordDigest.MayEnd(each.Cell.Digest)))
+            foreach (var cell in cells.Where(static each => each.IsAtHome || !RecordDigest.MayEnd(each.Cell.Digest)))
                 foreach (var its in StemsOf(cell.Cell.Path))
                     if (cell.IsSame || !found.ContainsKey(its)) found[its] = cell;
         }
@@ -65,7 +64,7 @@ internal static class FieldTypes
     /// <summary>A cell that only some replicas list is either new or just removed.</summary>
     private static async Task<bool> IsThereAsync(QuorumReader reader, DataTarget target, string path) =>
         await reader.ReadAsync(target with { Key = target.CellAt(path) }) is (null, { Siblings.IsEmpty: false } set)
-        && !set.MayEnd();
+        && CellExpiry.EndOf(set) > reader.Peers.Time.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <summary>A stem is the path of a field and the letter of a type. A cell has one for each field around it.</summary>
     private static IEnumerable<string> StemsOf(string path)

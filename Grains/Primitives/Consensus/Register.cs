@@ -96,7 +96,7 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
         return operation.Action switch
         {
             RegisterAction.Put => Set(Until(operation.Content!, expiry), revision, now),
-            RegisterAction.Increment => Increment(operation.Amount, exists ? _content.ExpiresAt : expiry, revision, now),
+            RegisterAction.Increment => Increment(operation.Amount, expiry is null ? null : _content.ExpiresAt ?? expiry, revision, now),
             RegisterAction.Restore => Restore(operation.Restored!),
             _ when !exists => Missing,
             RegisterAction.Delete => Set(RegisterRecords.Nothing, revision, now),

@@ -73,8 +73,12 @@ internal static class CellBytes
 /// <param name="Digest">The digest of its version set: where those of two replicas are equal, so is what they show. 0 for one that the
 /// replica cannot read.</param>
 /// <param name="Shown">What readers see of it; nothing when it is not there.</param>
-internal readonly record struct ShownCell(string Path, uint Digest, ReadOnlyMemory<byte> Shown)
+/// <param name="Lifetime">How long they see it.</param>
+internal readonly record struct ShownCell(string Path, uint Digest, ReadOnlyMemory<byte> Shown, Lifetime Lifetime = default)
 {
+    /// <summary>Flags above the digest. Cells without expiry have none, as in earlier releases.</summary>
+    private const ulong HasWindow = 1UL << 32, Temporary = 1UL << 33;
+
     /// <summary>What it takes in a message, roughly.</summary>
     public int Bytes => 8 + Path.Length + Shown.Length;
 
@@ -87,7 +91,9 @@ internal readonly record struct ShownCell(string Path, uint Digest, ReadOnlyMemo
         foreach (var cell in cells)
         {
             packed.Bytes(Encoding.UTF8.GetBytes(cell.Path));
-            packed.Number(cell.Digest);
+            var (window, isTemporary) = cell.Lifetime;
+            packed.Number(cell.Digest | (window > 0 ? HasWindow : 0) | (isTemporary ? Temporary : 0));
+            if (window > 0) packed.Number((ulong)window);
             packed.Bytes(cell.Shown.Span);
         }
 
@@ -102,9 +108,11 @@ internal readonly record struct ShownCell(string Path, uint Digest, ReadOnlyMemo
         for (var rest = packed.AsSpan(); !rest.IsEmpty;)
         {
             var path = Encoding.UTF8.GetString(CellBytes.Bytes(ref rest));
-            var digest = (uint)CellBytes.Number(ref rest);
+            var digest = CellBytes.Number(ref rest);
+            var lifetime = new Lifetime((digest & HasWindow) == 0 ? 0 : CellExpiry.ReadTime(ref rest), (digest & Temporary) != 0);
             var shown = CellBytes.Bytes(ref rest);
-            cells.Add(new ShownCell(path, digest, packed.AsMemory().Slice(packed.Length - rest.Length - shown.Length, shown.Length)));
+            var bytes = packed.AsMemory().Slice(packed.Length - rest.Length - shown.Length, shown.Length);
+            cells.Add(new ShownCell(path, (uint)digest, bytes, lifetime));
         }
 
         return cells;

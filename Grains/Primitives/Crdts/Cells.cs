@@ -19,22 +19,34 @@ internal static class Cells
     /// </summary>
     /// <remarks><paramref name="first"/>: what the first cell of the counter knows, for a share.</remarks>
     /// <exception cref="InvalidDataException">The content is not readable.</exception>
-    public static ReadOnlyMemory<byte> Shown(ReadOnlySpan<char> name, VersionSet set, CounterIds? first)
+    public static (ReadOnlyMemory<byte> Bytes, Lifetime Lifetime) Shown(
+        ReadOnlySpan<char> name, VersionSet set, CounterIds? first, long now)
     {
         if (CellNames.TypeOf(name) != DataType.Counter)
         {
-            var held = ReadHeld(set);
-            return !held.IsThere ? default : CellNames.TypeOf(name) == DataType.Set ? Element : held.Value.AsMemory();
+            var held = ReadHeld(set).At(now);
+            return !held.IsThere ? default : (CellNames.TypeOf(name) == DataType.Set ? Element : held.Value.AsMemory(), held.Lifetime);
         }
 
-        var known = set.Siblings is [{ Content.IsTombstone: false } only]
-            ? CounterCell.ReadTotal(only.Content.Value.AsSpan(), first?.Digest ?? 0)
-            : null;
-        var total = known ?? ReadCounter(set).Total(first);
+        var (total, lifetime) = TotalOf(set, first, now);
         if (!total.IsThere) return default;
         var number = new ArrayBufferWriter<byte>(Varint.MaxLength);
         number.Signed(total.Number);
-        return number.WrittenMemory;
+        return (number.WrittenMemory, lifetime);
+    }
+
+    private static (CounterTotal Total, Lifetime Lifetime) TotalOf(VersionSet set, CounterIds? first, long now)
+    {
+        if (set.Siblings is [{ Content: { IsTombstone: false } only }])
+        {
+            var bytes = only.Value.AsSpan();
+            var expiry = CellExpiry.Read(ref bytes);
+            if (now < expiry.First && CounterCell.ReadTotal(bytes, first?.Digest ?? 0) is { } known)
+                return (known, new Lifetime(expiry.Window, only.ExpiresAt is not null));
+        }
+
+        var counter = ReadCounter(set).At(now);
+        return (counter.Total(first), counter.LifetimeOf(first));
     }
 
     /// <summary>The join of a counter's siblings.</summary>
@@ -42,12 +54,12 @@ internal static class Cells
     /// <param name="isRemoval">Whether what cannot be read is taken for nothing: else nobody could ever remove it.</param>
     /// <exception cref="InvalidDataException">The content is not readable.</exception>
     public static CounterCell ReadCounter(VersionSet set, bool isRemoval = false) =>
-        Join(set, isRemoval, CounterCell.Empty, static content => CounterCell.Read(content.AsSpan()), CounterCell.Join);
+        Join(set, isRemoval, CounterCell.Empty, CounterCell.Read, CounterCell.Join);
 
     /// <summary>The join of the siblings of a register or an element.</summary>
     /// <inheritdoc cref="ReadCounter"/>
     public static HeldCell ReadHeld(VersionSet set, bool isRemoval = false) =>
-        Join(set, isRemoval, HeldCell.Empty, static content => HeldCell.Read(content.AsSpan()), HeldCell.Join);
+        Join(set, isRemoval, HeldCell.Empty, HeldCell.Read, HeldCell.Join);
 
     /// <summary>Why a cell cannot be taken from a backup; null when it can.</summary>
     public static RequestError? Check(ObjectKey key, VersionSet set)
@@ -75,31 +87,41 @@ internal static class Cells
     /// <param name="dot">The dot of the new version.</param>
     /// <param name="now">The replica's time.</param>
     /// <param name="remember">How long the ids of operations are kept.</param>
+    /// <param name="clock">The time by which changes expire, in Unix milliseconds. Unlike a hybrid clock, it follows no other node.</param>
     /// <returns>What the cell is to hold; null with the reason when the operation cannot be carried out.</returns>
     /// <exception cref="InvalidDataException">A content is not readable.</exception>
     public static (WriteStatus Status, ValueContent? Content) Apply(
-        ObjectKey key, VersionSet current, VersionSet? other, CellOperation operation, Dot dot, HybridTimestamp now, TimeSpan remember)
+        ObjectKey key, VersionSet current, VersionSet? other, CellOperation operation, Dot dot, HybridTimestamp now, TimeSpan remember,
+        long clock = 0)
     {
         var isRemoval = operation.Kind == CellOperationKind.Remove;
         var bytes = new ArrayBufferWriter<byte>(256);
+        // An operation that arrives just after its window still belongs to it, and is answered with that window's value.
+        clock = Math.Min(clock, (operation.ExpiresAt ?? CellExpiry.Never) - 1);
         bool isThere;
+        Lifetime lifetime;
         if (CellNames.TypeOf(key.Key) == DataType.Counter)
         {
-            var (counter, otherCell) = (ReadCounter(current, isRemoval), ReadCounter(other ?? VersionSet.Empty, isRemoval));
+            var (counter, otherCell) = (ReadCounter(current, isRemoval).At(clock), ReadCounter(other ?? VersionSet.Empty, isRemoval));
             var first = CellNames.IsShare(key.Key) ? new CounterIds(otherCell) : null;
+            if (operation.ExpiresAt is { } proposed) operation = operation with { ExpiresAt = counter.WindowFor(proposed, clock, first) };
             var status = Change(ref counter, otherCell, first, operation, dot, now.UnixMilliseconds / 1_000, remember);
             if (status != WriteStatus.Stored) return (status, null);
+            lifetime = counter.LifetimeOf(first);
             isThere = counter.Write(bytes, first).IsThere;
         }
         else
         {
-            var held = ReadHeld(current, isRemoval).After(operation, now, remember);
+            var held = ReadHeld(current, isRemoval).At(clock).After(operation, now, remember);
+            lifetime = held.Lifetime;
             held.Write(bytes);
             isThere = held.IsThere;
         }
 
-        // What is not there is forgotten like a deleted key, but not before the ids in it.
-        var expiry = isThere ? (long?)null : now.UnixMilliseconds + (long)remember.TotalMilliseconds;
+        // What is removed or expires is forgotten like a deleted key, but not before the ids in it.
+        var expiry = isThere && !lifetime.IsTemporary
+            ? (long?)null
+            : Math.Max(lifetime.Window, now.UnixMilliseconds + (long)remember.TotalMilliseconds);
         var written = ImmutableCollectionsMarshal.AsImmutableArray(bytes.WrittenSpan.ToArray());
         return (WriteStatus.Stored, ValueChecksum.Create(written, contentType: null, expiry));
     }
@@ -121,14 +143,14 @@ internal static class Cells
         return WriteStatus.Stored;
     }
 
-    private static T Join<T>(VersionSet set, bool isRemoval, T empty, Func<ImmutableArray<byte>, T> read, Func<T, T, T> join)
+    private static T Join<T>(VersionSet set, bool isRemoval, T empty, Func<ReadOnlySpan<byte>, T> read, Func<T, T, T> join)
     {
         var joined = empty;
         foreach (var content in ContentsOf(set))
         {
             try
             {
-                joined = join(joined, read(content.Value));
+                joined = join(joined, read(content.Value.AsSpan()));
             }
             catch (InvalidDataException) when (isRemoval)
             {
@@ -167,6 +189,12 @@ internal enum CellOperationKind : byte
 internal sealed record CellOperation(CellOperationKind Kind, ulong Id, long Amount, ImmutableArray<byte> Value)
 {
     private const byte Again = 0x80;
+    private const byte HasExpiry = 0x40;
+
+    /// <summary>When its change expires, or <see cref="CellExpiry.Never"/>. Null: the coordinator assumes a value without expiry.</summary>
+    public long? ExpiresAt { get; init; }
+
+    public bool Adds => Kind is CellOperationKind.Increment or CellOperationKind.Put;
 
     /// <summary>Whether another replica may have made it before, which has not answered.</summary>
     public bool IsAgain { get; init; }
@@ -175,9 +203,10 @@ internal sealed record CellOperation(CellOperationKind Kind, ulong Id, long Amou
     public ValueContent ToContent()
     {
         var bytes = new ArrayBufferWriter<byte>(32 + Value.Length);
-        bytes.Write([(byte)((byte)Kind | (IsAgain ? Again : 0))]);
+        bytes.Write([(byte)((byte)Kind | (IsAgain ? Again : 0) | (ExpiresAt is null ? 0 : HasExpiry))]);
         bytes.Fixed(Id);
         bytes.Signed(Amount);
+        if (ExpiresAt is { } expiry) bytes.Number((ulong)expiry);
         bytes.Write(Value.AsSpan());
         return ValueChecksum.Create([.. bytes.WrittenSpan], contentType: null);
     }
@@ -194,9 +223,10 @@ internal sealed record CellOperation(CellOperationKind Kind, ulong Id, long Amou
     {
         var bytes = content.Value.AsSpan();
         var first = CellBytes.Byte(ref bytes);
-        var kind = (CellOperationKind)(first & ~Again);
+        var kind = (CellOperationKind)(first & ~(Again | HasExpiry));
         if (kind is < CellOperationKind.Increment or > CellOperationKind.Join) throw CellBytes.Damaged();
-        var isAgain = (first & Again) != 0;
-        return new CellOperation(kind, CellBytes.Fixed(ref bytes), CellBytes.Signed(ref bytes), [.. bytes]) { IsAgain = isAgain };
+        var (id, amount) = (CellBytes.Fixed(ref bytes), CellBytes.Signed(ref bytes));
+        long? expiry = (first & HasExpiry) == 0 ? null : CellExpiry.ReadTime(ref bytes);
+        return new CellOperation(kind, id, amount, [.. bytes]) { IsAgain = (first & Again) != 0, ExpiresAt = expiry };
     }
 }

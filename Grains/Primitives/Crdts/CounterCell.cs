@@ -47,10 +47,14 @@ internal sealed record CounterCell(ImmutableArray<CounterPart> Parts, ImmutableA
     /// </summary>
     private const long RememberAgain = 30 * 24 * 60 * 60;
 
+    /// <summary>Two expiries count as one if they differ by at most this fraction of the time left. That bounds the parts.</summary>
+    private const int SameWindow = 16;
+
     private const byte Format = 3;
     private const byte There = 1;
     private const byte Full = 2;
     private const byte HasDigest = 4;
+    private const byte HasExpiries = 8;
     private const int LeastBytesOfPart = 1 + sizeof(ulong) + 5;
     private const int LeastBytesOfEntry = sizeof(ulong) + 3;
 
@@ -63,9 +67,35 @@ internal sealed record CounterCell(ImmutableArray<CounterPart> Parts, ImmutableA
 
     /// <summary>What two cells come to together: commutative, associative, idempotent.</summary>
     public static CounterCell Join(CounterCell left, CounterCell right) => new(
-        SortedUnion.Of(left.Parts, right.Parts, static (one, other) => one.Actor.CompareTo(other.Actor), CounterPart.Join),
+        SortedUnion.Of(left.Parts, right.Parts, CounterPart.Compare, CounterPart.Join),
         PastIds.Union(left.Past, right.Past),
         left.IsFull || right.IsFull);
+
+    /// <summary>The earliest expiry of a part.</summary>
+    public long FirstExpiry => Parts.Aggregate(CellExpiry.Never, static (first, part) => Math.Min(first, part.ExpiresAt));
+
+    /// <summary>The cell without the parts that have expired. Their ids stay, so that a retry does not count in the next window.</summary>
+    public CounterCell At(long now)
+    {
+        if (now < FirstExpiry) return this;
+        var ids = Parts.Where(part => part.ExpiresAt <= now).SelectMany(static part => part.Entries)
+            .GroupBy(static entry => entry.Id, static (id, copies) => new PastId(id, copies.Max(static copy => copy.At)));
+        return new(Parts.RemoveAll(part => part.ExpiresAt <= now), PastIds.Union(Past, [.. ids.OrderBy(static id => id.Id)]), IsFull);
+    }
+
+    /// <summary>How long the increments live that count.</summary>
+    public Lifetime LifetimeOf(CounterIds? first) =>
+        FirstExpiry == CellExpiry.Never ? default
+            : new(Windows(first).DefaultIfEmpty().Max(), !At(CellExpiry.EndOfTime).Total(first).IsThere);
+
+    /// <summary>The expiry for an increment. Requests that start a window at once each propose their own.</summary>
+    public long WindowFor(long proposed, long now, CounterIds? first) => proposed == CellExpiry.Never ? proposed
+        : Windows(first).Where(window => Math.Abs(window - proposed) <= (proposed - now) / SameWindow).DefaultIfEmpty(proposed).Max();
+
+    private IEnumerable<long> Windows(CounterIds? first) => Parts
+        .Where(part => part.ExpiresAt != CellExpiry.Never
+            && (part.UpTo > part.RemovedUpTo || part.Entries.Any(entry => !IsOver(entry.Id, first))))
+        .Select(static part => part.ExpiresAt);
 
     /// <summary>Whether an operation has had its effect, as far as the cell remembers.</summary>
     public bool Knows(ulong id)
@@ -111,9 +141,13 @@ internal sealed record CounterCell(ImmutableArray<CounterPart> Parts, ImmutableA
     {
         if (Int128.Abs((Int128)Total(first).Number + operation.Amount) > MaxNumber) return null;
         var entry = new CounterEntry(operation.Id, CounterPart.PlaceOf(dot), operation.Amount, seconds, operation.IsAgain);
-        var own = Parts.FirstOrDefault(part => part.Actor == dot.Actor) ?? CounterPart.Begin(dot);
+        var expiry = operation.ExpiresAt ?? CellExpiry.Never;
+        var own = Parts.FirstOrDefault(part => part.Actor == dot.Actor && part.ExpiresAt == expiry)
+            ?? CounterPart.Begin(dot) with { ExpiresAt = expiry };
         var next = Join(this, new CounterCell([own with { Entries = own.Entries.Add(entry) }], []));
-        var isFull = first is null && next.Parts.Sum(part => part.Entries.Count(young => young.At >= before)) >= MaxEntries;
+        // The ids of earlier windows take room too.
+        var expired = expiry == CellExpiry.Never ? 0 : Past.Count(id => id.At >= before);
+        var isFull = first is null && expired + next.Parts.Sum(part => part.Entries.Count(young => young.At >= before)) >= MaxEntries;
         return isFull ? next with { IsFull = true } : next;
     }
 
@@ -158,11 +192,19 @@ internal sealed record CounterCell(ImmutableArray<CounterPart> Parts, ImmutableA
     public CounterTotal Write(ArrayBufferWriter<byte> to, CounterIds? first)
     {
         var total = Total(first);
-        to.Write([Format, (byte)((total.IsThere ? There : 0) | (IsFull ? Full : 0) | (first is null ? 0 : HasDigest))]);
+        var flags = (total.IsThere ? There : 0) | (IsFull ? Full : 0) | (first is null ? 0 : HasDigest);
+        var expires = FirstExpiry != CellExpiry.Never;
+        if (expires) new CellExpiry(FirstExpiry, Windows(first).DefaultIfEmpty().Max()).Write(to);
+        to.Write([Format, (byte)(flags | (expires ? HasExpiries : 0))]);
         to.Signed(total.Number);
         if (first is not null) to.Fixed(first.Digest);
         to.Number((ulong)Parts.Length);
-        foreach (var part in Parts) Write(to, part);
+        foreach (var part in Parts)
+        {
+            Write(to, part);
+            if (expires) to.Number((ulong)part.ExpiresAt);
+        }
+
         PastIds.Write(to, Past);
         return total;
     }
@@ -182,27 +224,29 @@ internal sealed record CounterCell(ImmutableArray<CounterPart> Parts, ImmutableA
     /// <exception cref="InvalidDataException">The bytes are no such cell.</exception>
     public static CounterCell Read(ReadOnlySpan<byte> from)
     {
-        var (total, isFull, digest) = ReadHead(ref from);
+        CellExpiry.Read(ref from);
+        var (total, flags, digest) = ReadHead(ref from);
         var parts = ImmutableArray.CreateBuilder<CounterPart>(CellBytes.Count(ref from, LeastBytesOfPart));
         while (parts.Count < parts.Capacity)
         {
             var part = ReadPart(ref from);
-            if (parts.Count > 0 && parts[^1].Actor.CompareTo(part.Actor) >= 0) throw CellBytes.Damaged();
+            if ((flags & HasExpiries) != 0) part = part with { ExpiresAt = CellExpiry.ReadTime(ref from) };
+            if (parts.Count > 0 && CounterPart.Compare(parts[^1], part) >= 0) throw CellBytes.Damaged();
             parts.Add(part);
         }
 
-        var cell = new CounterCell(parts.MoveToImmutable(), PastIds.Read(ref from), isFull);
+        var cell = new CounterCell(parts.MoveToImmutable(), PastIds.Read(ref from), (flags & Full) != 0);
         if (!from.IsEmpty || (digest is null && cell.Total() != total)) throw CellBytes.Damaged();
         return cell;
     }
 
-    private static (CounterTotal Total, bool IsFull, ulong? FirstDigest) ReadHead(ref ReadOnlySpan<byte> from)
+    private static (CounterTotal Total, byte Flags, ulong? FirstDigest) ReadHead(ref ReadOnlySpan<byte> from)
     {
         CellBytes.Expect(ref from, Format);
         var flags = CellBytes.Byte(ref from);
-        if ((flags & ~(There | Full | HasDigest)) != 0) throw CellBytes.Damaged();
+        if ((flags & ~(There | Full | HasDigest | HasExpiries)) != 0) throw CellBytes.Damaged();
         var total = new CounterTotal(CellBytes.Signed(ref from), (flags & There) != 0);
-        return (total, (flags & Full) != 0, (flags & HasDigest) == 0 ? null : CellBytes.Fixed(ref from));
+        return (total, flags, (flags & HasDigest) == 0 ? null : CellBytes.Fixed(ref from));
     }
 
     private bool IsOver(ulong id, CounterIds? first) => PastIds.Has(Past, id) || first?.Has(id) == true;

@@ -23,6 +23,13 @@ internal readonly record struct CounterEntry(ulong Id, ulong Counter, long Amoun
 internal sealed record CounterPart(
     Actor Actor, ulong UpTo, long Sum, ulong RemovedUpTo, long RemovedSum, ImmutableArray<CounterEntry> Entries)
 {
+    /// <summary>When all its increments expire, in Unix milliseconds. An actor has one part for each expiry.</summary>
+    public long ExpiresAt { get; init; } = CellExpiry.Never;
+
+    /// <summary>The order of parts in a cell.</summary>
+    public static int Compare(CounterPart left, CounterPart right) =>
+        left.Actor.CompareTo(right.Actor) is not 0 and var order ? order : left.ExpiresAt.CompareTo(right.ExpiresAt);
+
     /// <summary>
     /// The part of an actor that has added nothing yet, as far as is known. It may have added something before the counter was deleted and
     /// forgotten. A replica that was away then still has the old sum: this one goes further, and so replaces it.
@@ -47,7 +54,10 @@ internal sealed record CounterPart(
         var (upTo, sum) = Later((left.UpTo, left.Sum), (right.UpTo, right.Sum));
         var (removedUpTo, removedSum) = Later((left.RemovedUpTo, left.RemovedSum), (right.RemovedUpTo, right.RemovedSum));
         var entries = SortedUnion.Of(left.Entries, right.Entries, static (one, other) => one.Counter.CompareTo(other.Counter), Smaller);
-        return new CounterPart(left.Actor, upTo, sum, removedUpTo, removedSum, entries.RemoveAll(entry => entry.Counter <= upTo));
+        return new CounterPart(left.Actor, upTo, sum, removedUpTo, removedSum, entries.RemoveAll(entry => entry.Counter <= upTo))
+        {
+            ExpiresAt = left.ExpiresAt,
+        };
     }
 
     private static (ulong, long) Later((ulong, long) left, (ulong, long) right) => left.CompareTo(right) >= 0 ? left : right;

@@ -9,11 +9,15 @@ namespace OrleansKv.DataTypes;
 /// <param name="Value">A register's value; empty for an element of a set.</param>
 internal readonly record struct HeldWrite(ulong Id, long Written, ImmutableArray<byte> Value)
 {
-    /// <summary>A write that was made twice is as old as the first of the two.</summary>
+    /// <summary>When it expires, in Unix milliseconds.</summary>
+    public long ExpiresAt { get; init; } = CellExpiry.Never;
+
+    /// <summary>A write that was made twice is as old as the first of the two, and has the earlier expiry.</summary>
     public static HeldWrite First(HeldWrite left, HeldWrite right)
     {
         var order = left.Written.CompareTo(right.Written);
-        return (order != 0 ? order : left.Value.AsSpan().SequenceCompareTo(right.Value.AsSpan())) <= 0 ? left : right;
+        var first = (order != 0 ? order : left.Value.AsSpan().SequenceCompareTo(right.Value.AsSpan())) <= 0 ? left : right;
+        return first with { ExpiresAt = Math.Min(left.ExpiresAt, right.ExpiresAt) };
     }
 }
 
@@ -34,6 +38,7 @@ internal sealed record HeldCell(ImmutableArray<HeldWrite> Present, ImmutableArra
     internal const int MinPast = 16;
 
     private const byte Format = 1;
+    private const byte FormatWithExpiries = 4;
     private const int LeastBytes = (2 * sizeof(ulong)) + 1;
 
     public static HeldCell Empty { get; } = new([], []);
@@ -43,6 +48,16 @@ internal sealed record HeldCell(ImmutableArray<HeldWrite> Present, ImmutableArra
 
     /// <summary>The value that was written last; empty for an element, and where there is none.</summary>
     public ImmutableArray<byte> Value => IsThere ? Present.MaxBy(static write => (write.Written, write.Id)).Value : [];
+
+    /// <summary>The earliest expiry of a write.</summary>
+    public long FirstExpiry => Present.Aggregate(CellExpiry.Never, static (first, write) => Math.Min(first, write.ExpiresAt));
+
+    public Lifetime Lifetime => Present.Aggregate(
+        Lifetime.OfNothing, static (all, write) => all.With(write.ExpiresAt == CellExpiry.Never ? default : new(write.ExpiresAt, true)));
+
+    /// <summary>The cell without the writes that have expired. Their ids stay, so that a retry does not bring them back.</summary>
+    public HeldCell At(long now) => now < FirstExpiry ? this : Join(this, new HeldCell(
+        [], [.. Present.Where(write => write.ExpiresAt <= now).Select(static write => new PastId(write.Id, write.ExpiresAt / 1_000))]));
 
     /// <summary>What two cells come to together: commutative, associative, idempotent.</summary>
     public static HeldCell Join(HeldCell left, HeldCell right)
@@ -64,19 +79,24 @@ internal sealed record HeldCell(ImmutableArray<HeldWrite> Present, ImmutableArra
         if (operation.Kind == CellOperationKind.Remove)
             return new HeldCell([], PastIds.Union(kept.Past, PastIds.Of(replaced.Append(operation.Id), seconds)));
         var written = Present.Aggregate(now.Value, static (latest, write) => Math.Max(latest, write.Written + 1));
-        var put = new HeldWrite(operation.Id, written, operation.Value);
+        // A delayed write of the last window must not end what was written in this one.
+        var expiry = Math.Max(operation.ExpiresAt ?? CellExpiry.Never, Lifetime.Window);
+        var put = new HeldWrite(operation.Id, written, operation.Value) { ExpiresAt = expiry };
         return new HeldCell([put], PastIds.Union(kept.Past, PastIds.Of(replaced, seconds)));
     }
 
     public void Write(ArrayBufferWriter<byte> to)
     {
-        to.Write([Format]);
+        var expires = FirstExpiry != CellExpiry.Never;
+        if (expires) new CellExpiry(FirstExpiry, Lifetime.Window).Write(to);
+        to.Write([expires ? FormatWithExpiries : Format]);
         to.Number((ulong)Present.Length);
         foreach (var write in Present)
         {
             to.Fixed(write.Id);
             to.Fixed((ulong)write.Written);
             to.Bytes(write.Value.AsSpan());
+            if (expires) to.Number((ulong)write.ExpiresAt);
         }
 
         PastIds.Write(to, Past);
@@ -85,13 +105,15 @@ internal sealed record HeldCell(ImmutableArray<HeldWrite> Present, ImmutableArra
     /// <exception cref="InvalidDataException">The bytes are no such cell.</exception>
     public static HeldCell Read(ReadOnlySpan<byte> from)
     {
-        CellBytes.Expect(ref from, Format);
+        CellExpiry.Read(ref from);
+        var expires = from is [FormatWithExpiries, ..];
+        CellBytes.Expect(ref from, expires ? FormatWithExpiries : Format);
         var present = ImmutableArray.CreateBuilder<HeldWrite>(CellBytes.Count(ref from, LeastBytes));
         while (present.Count < present.Capacity)
         {
             var write = new HeldWrite(CellBytes.Fixed(ref from), (long)CellBytes.Fixed(ref from), [.. CellBytes.Bytes(ref from)]);
             if (write.Written < 0 || (present.Count > 0 && write.Id <= present[^1].Id)) throw CellBytes.Damaged();
-            present.Add(write);
+            present.Add(expires ? write with { ExpiresAt = CellExpiry.ReadTime(ref from) } : write);
         }
 
         var past = PastIds.Read(ref from);

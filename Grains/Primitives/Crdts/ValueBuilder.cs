@@ -10,7 +10,8 @@ internal static class ValueBuilder
 {
     /// <summary>The value; null when there are no cells.</summary>
     /// <param name="cells">The cells that are there.</param>
-    public static DataValue? Of(SortedDictionary<string, ReadOnlyMemory<byte>> cells) => Of([.. cells], 0);
+    /// <param name="field">The path of the field that they belong to; empty for a whole value.</param>
+    public static DataValue? Of(SortedDictionary<string, ReadOnlyMemory<byte>> cells, string field = "") => Of([.. cells], field.Length);
 
     private static DataValue? Of(ReadOnlySpan<KeyValuePair<string, ReadOnlyMemory<byte>>> cells, int from)
     {

@@ -46,10 +46,7 @@ public static class BucketRules
     private static string? CheckType(DataType type, BucketProperties properties)
     {
         if (!Enum.IsDefined(type)) return "type must be 'counter', 'register', 'set' or 'map'.";
-        if (properties.Conflict != ConflictPolicy.Merge) return "a bucket with a type must have conflict 'merge'.";
-        return properties.Ttl is null
-            ? null
-            : "a bucket with a type cannot have a ttl: its values have many parts, which would not expire together.";
+        return properties.Conflict == ConflictPolicy.Merge ? null : "a bucket with a type must have conflict 'merge'.";
     }
 
     /// <summary>Why a value cannot live so long; null when it can.</summary>

@@ -31,6 +31,7 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
     private readonly BucketDecisions _decisions = services.GetRequiredService<BucketDecisions>();
     private readonly Registers _registers = services.GetRequiredService<Registers>();
     private readonly RequestRunner _runner = services.GetRequiredService<RequestRunner>();
+    private readonly ExpirySupport _expiry = services.GetRequiredService<ExpirySupport>();
 
     /// <inheritdoc/>
     public async ValueTask<RequestError?> RestoreAsync(BackupRecords records)
@@ -40,6 +41,7 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
         sets.RemoveAll(static held => RegisterRecords.IsInternal(held.Key.Bucket));
         foreach (var (key, set) in sets)
             if (Check(key, set) is { } refusal) return refusal;
+        if (sets.Exists(UsesExpiry) && await _expiry.CheckAsync(Deadline) is { } unsupported) return unsupported;
         if (_runner.Enter(records.Value.Length) is { } overload) return overload;
         try
         {
@@ -52,6 +54,10 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
     }
 
     private DateTimeOffset Deadline => _peers.Time.GetUtcNow() + CallTimeout;
+
+    private static bool UsesExpiry(KeyVersions held) => held.Set.Siblings.Any(version => held.Key.Bucket == BucketLookup.ReservedBucket
+        ? BucketDocument.Read(version.Content.Value.AsSpan()) is { Type: not null, Ttl: not null }
+        : CellNames.IsBucket(held.Key.Bucket) && CellExpiry.IsIn(version.Content));
 
     private RequestError? Check(ObjectKey key, VersionSet set)
     {

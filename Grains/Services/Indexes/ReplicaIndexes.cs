@@ -3,6 +3,7 @@ using OrleansKv.DataTypes;
 using OrleansKv.Listing;
 using OrleansKv.Reaping;
 using OrleansKv.Storage;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
 
@@ -24,6 +25,9 @@ internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICo
     /// <summary>An order of more keys is let go of sooner: a listing soon goes on in another range.</summary>
     private const int MaxOrderKept = 1_024;
     private static readonly TimeSpan LongOrderKept = TimeSpan.FromSeconds(5);
+
+    /// <summary>Expired cells stay in the order this long: a read goes by its coordinator's clock, and may be on its way.</summary>
+    private static readonly TimeSpan ExpiredKept = TimeSpan.FromSeconds(10);
 
     private MerkleTree? _tree;
     private readonly Dictionary<string, OrderedNames> _ordered = new(StringComparer.Ordinal);
@@ -50,7 +54,7 @@ internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICo
         if (_meanwhile is not null) _meanwhile[key] = held;
         if (_tree is not null) Change(_tree, key, held);
         if (_names is not null && held is not null) _names[KeyHash.Of(key)] = key;
-        if (_ordered.Count > 0 && _ordered.TryGetValue(key.Bucket, out var order)) order.Note(key.Key, held);
+        if (_ordered.Count > 0 && _ordered.TryGetValue(key.Bucket, out var order)) order.Note(key.Key, held, set);
         _ending?.Note(key, held, set);
     }
 
@@ -113,6 +117,16 @@ internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICo
     /// <exception cref="IOException">The store cannot be read.</exception>
     public async ValueTask<OrderedNames?> FindOrderAsync(string bucket) =>
         (await GetTreeAsync()).Holds(bucket) ? await GetOrderAsync(bucket) : null;
+
+    /// <summary>The order of a bucket of cells, in which it is known when those of one value expire.</summary>
+    /// <exception cref="IOException">The store cannot be read.</exception>
+    public async ValueTask<OrderedNames> GetCellsAsync(ObjectKey cell, Func<ObjectKey, ValueTask<VersionSet?>> read)
+    {
+        var order = await GetOrderAsync(cell.Bucket);
+        await order.CompleteAsync(cell.Key, name => read(cell with { Key = name }));
+        order.Present.Expire((time.GetUtcNow() - ExpiredKept).ToUnixTimeMilliseconds());
+        return order;
+    }
 
     /// <summary>Frees the order of a bucket, which takes more memory than the keys themselves. That of cells is always needed.</summary>
     public void DropOrder(string bucket)

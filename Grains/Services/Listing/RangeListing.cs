@@ -180,7 +180,7 @@ internal sealed class RangeListing(
         // What cannot be read is there.
         if (error is not null) return !withValues && error.IsOfValue() ? (null, new ListedKey(name, [])) : (error, null);
         if (value is null) return (null, null);
-        return (null, new ListedKey(name, withValues ? [ValueChecksum.Create([.. DataText.ValueOf(value)], DataText.MediaType)] : []));
+        return (null, new ListedKey(name, withValues ? [DataValues.ContentOf(value)] : []));
     }
 
     /// <summary>Reads keys: all of them, or as many as a page may have values of; null when a replica does not answer.</summary>

@@ -37,14 +37,22 @@ internal sealed class ReplicaListing(
             // As for reads: before and after, since what is lacking may be filled, or damage be found, in between.
             var before = completeness.CompleteUpTo(id.Range, request.RingVersion, kinds);
             var (keys, isLast) = (ImmutableArray<byte>.Empty, !withCells);
-            if (withCells)
+            if (request.IsCount)
+            {
+                var order = await OrderAsync(request);
+                var page = order.Page(
+                    request.Prefix, request.After, request.MaxKeys, MaxBytes, out isLast, onlyThere: request.OnlyThere, at: request.At);
+                if (page.Count > 0) keys = ShownCell.Pack([await ElementCount.OfAsync(page, request, order, reads.ReadSoundAsync)]);
+            }
+            else if (withCells)
             {
                 var (cells, after) = (new ShownCells(request, reads.ReadSoundAsync), request.After);
                 while (!isLast && cells.Bytes < MaxBytes && cells.All.Count < request.MaxKeys)
                 {
-                    var order = await indexes.GetOrderAsync(request.Bucket);
+                    var order = await OrderAsync(request);
                     var some = Math.Min(CellsPerTurn, request.MaxKeys - cells.All.Count);
-                    foreach (var held in order.Page(request.Prefix, after, some, MaxBytes, out isLast, onlyThere: request.OnlyThere))
+                    var page = order.Page(request.Prefix, after, some, MaxBytes, out isLast, onlyThere: request.OnlyThere, at: request.At);
+                    foreach (var held in page)
                     {
                         if (cells.Bytes >= MaxBytes)
                         {
@@ -63,8 +71,9 @@ internal sealed class ReplicaListing(
             }
             else if ((await indexes.GetTreeAsync()).Holds(request.Bucket))
             {
-                keys = HeldName.Pack((await indexes.GetOrderAsync(request.Bucket))
-                    .Page(request.Prefix, request.After, request.MaxKeys, MaxBytes, out isLast, request.IsGrouped, request.OnlyThere));
+                keys = HeldName.Pack((await OrderAsync(request)).Page(
+                    request.Prefix, request.After, request.MaxKeys, MaxBytes, out isLast, request.IsGrouped, request.OnlyThere,
+                    request.At));
                 if (isLast && memory.IsShort) indexes.DropOrder(request.Bucket);
             }
 
@@ -82,6 +91,10 @@ internal sealed class ReplicaListing(
             return Without(ExchangeStatus.StoreFailed);
         }
     }
+
+    private ValueTask<OrderedNames> OrderAsync(HeldNamesRequest request) => CellNames.IsBucket(request.Bucket) && !request.IsGrouped
+        ? indexes.GetCellsAsync((request.Bucket, request.Prefix), reads.ReadSoundAsync)
+        : indexes.GetOrderAsync(request.Bucket);
 
     private static HeldNames Without(ExchangeStatus status) => new(status, [], false, 0);
 }

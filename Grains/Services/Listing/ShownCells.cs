@@ -26,21 +26,21 @@ internal sealed class ShownCells(HeldNamesRequest request, Func<ObjectKey, Value
     public async ValueTask AddAsync(HeldName held, OrderedNames order)
     {
         var cell = new ObjectKey(request.Bucket, held.Name);
-        if (RecordDigest.MayEnd(held.Digest))
+        if (RecordDigest.MayEnd(held.Digest) && !order.Holds(held.Name, request.At))
         {
             Add(cell, held.Digest, default);
             return;
         }
 
         var isShare = CellNames.IsShare(held.Name);
-        if (isShare && CellNames.FirstOf(cell) is var first && first != _first) await FollowAsync(first, order.DigestOf(first.Key));
+        if (isShare && CellNames.FirstOf(cell) is var first && first != _first) await FollowAsync(first, order);
         var set = await read(cell);
         _last = (cell, set);
         try
         {
             if (set is not null && (!isShare || _ids is not null))
             {
-                Add(cell, held.Digest, Cells.Shown(held.Name, set, isShare ? _ids : null));
+                Add(cell, held.Digest, Cells.Shown(held.Name, set, isShare ? _ids : null, request.At));
                 return;
             }
         }
@@ -54,8 +54,9 @@ internal sealed class ShownCells(HeldNamesRequest request, Func<ObjectKey, Value
     }
 
     /// <summary>Learns what the first cell of a counter knows, by which the others count.</summary>
-    private async ValueTask FollowAsync(ObjectKey first, uint? digest)
+    private async ValueTask FollowAsync(ObjectKey first, OrderedNames order)
     {
+        var (digest, hasEnded) = (order.DigestOf(first.Key), !order.Holds(first.Key, request.At));
         var set = first == _last.Cell ? _last.Set : await read(first);
         _first = first;
         try
@@ -69,12 +70,12 @@ internal sealed class ShownCells(HeldNamesRequest request, Func<ObjectKey, Value
         }
 
         // Readers compare what replicas know there, also when it has ended.
-        if (request.OnlyThere && digest is { } ended && RecordDigest.MayEnd(ended)) Add(first, ended, default);
+        if (request.OnlyThere && digest is { } ended && hasEnded) Add(first, ended, default);
     }
 
-    private void Add(ObjectKey cell, uint digest, ReadOnlyMemory<byte> shown)
+    private void Add(ObjectKey cell, uint digest, (ReadOnlyMemory<byte> Bytes, Lifetime Lifetime) shown)
     {
-        var added = new ShownCell(cell.Key[request.Prefix.Length..], digest, shown);
+        var added = new ShownCell(cell.Key[request.Prefix.Length..], digest, shown.Bytes, shown.Lifetime);
         All.Add(added);
         Bytes += added.Bytes;
     }

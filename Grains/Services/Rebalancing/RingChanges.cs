@@ -113,6 +113,8 @@ internal sealed class RingChanges(
             if (!introduction.KnowsConsensus && buckets.LinearizableCount > 0)
                 return (introduction,
                     $"Node '{name}' runs a release without linearizable buckets, and this cluster has some. Upgrade it first.");
+            if (!introduction.KnowsExpiry && buckets.AllKnowExpiry)
+                return (introduction, $"Node '{name}' runs a release without expiry of data types, which may be in use. Upgrade it first.");
             return (introduction, NodeAdmission.Refusal(
                 name, introduction, cluster.Value.ClusterId, ring.Snapshot.Ring.Parameters, (asked, Now), versioning.MaxClockDrift,
                 agreement.State.FindFormer(name)?.Identity));

@@ -63,7 +63,8 @@ internal sealed partial class HttpTransport : IKvTransport
 
     public async Task<KvGetResult> GetAsync(string address, ObjectKey key, KvGetOptions options, CancellationToken cancellationToken)
     {
-        using var message = new HttpRequestMessage(HttpMethod.Get, TargetWriter.Object(address, key, 'r', options.R, options.Timeout, options.Sloppy));
+        var target = TargetWriter.Object(address, key, 'r', options.R, options.Timeout, options.Sloppy, part: options);
+        using var message = new HttpRequestMessage(HttpMethod.Get, target);
         using var response = await SendAsync(message, cancellationToken);
         var ring = RingVersionOf(response);
         var context = HeaderOf(response.Headers, ContextHeader);
@@ -115,7 +116,8 @@ internal sealed partial class HttpTransport : IKvTransport
     public async Task<KvUpdateResult> UpdateAsync(
         string address, ObjectKey key, KvOperation operation, KvUpdateOptions options, CancellationToken cancellationToken)
     {
-        var target = TargetWriter.Object(address, key, 'w', options.W, options.Timeout, options.Sloppy, withValue: options.ReturnValue);
+        var target = TargetWriter.Object(
+            address, key, 'w', options.W, options.Timeout, options.Sloppy, options.Ttl, withValue: options.ReturnValue);
         using var message = new HttpRequestMessage(HttpMethod.Post, target);
         message.Content = new ReadOnlyMemoryContent(OperationText.Write(operation)) { Headers = { ContentType = Json } };
         Add(message.Headers, IdHeader, options.Id!);
@@ -127,6 +129,7 @@ internal sealed partial class HttpTransport : IKvTransport
             {
                 RingVersion = ring,
                 Revision = RevisionOf(response),
+                ExpiresAt = TimeOf(response, ExpiresHeader),
             },
             HttpStatusCode.NoContent => new KvUpdateResult { RingVersion = ring },
             _ => throw await HttpErrors.ReadAsync(response, ring, cancellationToken),

@@ -14,7 +14,7 @@ internal static class TargetWriter
 
     public static Uri Object(
         string address, ObjectKey key, char quorumName, QuorumSize? quorum, TimeSpan? timeout, bool? sloppy, TimeSpan? ttl = null,
-        string action = "", bool withValue = false)
+        string action = "", bool withValue = false, KvGetOptions? part = null)
     {
         var target = new StringBuilder(address).Append("/v1/buckets/").Append(Uri.EscapeDataString(key.Bucket)).Append("/keys/").Append(KeyOf(key.Key)).Append(action);
         var separator = '?';
@@ -34,6 +34,12 @@ internal static class TargetWriter
             Add("ttl", life == TimeSpan.Zero ? "none" : life == KeptTtl.Value ? KeptTtl.Text : TtlOf(life));
         if (withValue)
             Add("value", "true");
+        foreach (var field in part?.Field ?? [])
+            Add("field", Uri.EscapeDataString(field));
+        if (part?.Element is { } element)
+            Add("contains", Uri.EscapeDataString(element));
+        if (part is { IsCount: true })
+            Add("count", "true");
         return new Uri(target.ToString(), AsWritten);
     }
 

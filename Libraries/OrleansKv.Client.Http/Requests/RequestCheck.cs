@@ -88,6 +88,13 @@ internal static class RequestCheck
             if (inner is not null) Operation(inner);
     }
 
+    /// <summary>Checks the field names and the element of a partial read.</summary>
+    public static void Part(string[] names)
+    {
+        if (names.Any(static name => name is null || BytesOf(name) is null) || names.Sum(BytesOf) > MaxKeyBytes)
+            throw KvErrors.Invalid($"An element with its field names must be valid Unicode text of at most {MaxKeyBytes} bytes as UTF-8.");
+    }
+
     public static void Value(ReadOnlyMemory<byte> value, int maxBytes)
     {
         if (value.Length > maxBytes)

@@ -37,7 +37,11 @@ internal sealed partial class OrleansTransport(
     public async Task<KvGetResult> GetAsync(string address, ObjectKey key, KvGetOptions options, CancellationToken cancellationToken)
     {
         var request = new GetRequest(key, options.R, options.Timeout, options.Sloppy);
-        var result = await CallAsync<ICoordinatorGrain, GetResult>(address, grain => grain.GetAsync(request, cancellationToken), cancellationToken);
+        var part = options.IsPartial ? new DataPart([.. options.Field ?? []], options.Element, options.IsCount) : null;
+        var result = await (part is null
+            ? CallAsync<ICoordinatorGrain, GetResult>(address, grain => grain.GetAsync(request, cancellationToken), cancellationToken)
+            : CallAsync<IExtendedDataGrain, GetResult>(
+                address, grain => grain.GetPartAsync(request, part, cancellationToken), cancellationToken));
         if (result.Error is { } error)
             throw CoordinatorErrors.Of(error, result.RingVersion);
         ImmutableArray<KvValue> siblings = result.Siblings.IsDefault ? [] : [.. result.Siblings.Select(ValueOf)];
@@ -85,11 +89,16 @@ internal sealed partial class OrleansTransport(
         var request = new DataUpdate(
             key, OperationOf(operation), options.Id, options.W, options.Timeout, options.Sloppy, options.ReturnValue);
         var result = await CallAsync<IDataGrain, DataResult>(
-            address, grain => grain.UpdateAsync(request, cancellationToken), cancellationToken);
+            address, grain => grain.SendAsync(request with { Ttl = options.Ttl }, cancellationToken), cancellationToken);
         if (result.Error is { } error)
             throw CoordinatorErrors.Of(error, result.RingVersion);
         return result.Value is { } value
-            ? new KvUpdateResult(DataText.ValueOf(value)) { RingVersion = result.RingVersion, Revision = result.Revision }
+            ? new KvUpdateResult(DataText.ValueOf(value))
+            {
+                RingVersion = result.RingVersion,
+                Revision = result.Revision,
+                ExpiresAt = value.ExpiresAt is { } expiry ? DateTimeOffset.FromUnixTimeMilliseconds(expiry) : null,
+            }
             : new KvUpdateResult { RingVersion = result.RingVersion };
     }
 

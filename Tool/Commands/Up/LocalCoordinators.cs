@@ -33,7 +33,7 @@ internal sealed class LocalCoordinators(UpCluster cluster) : ICoordinators
     public ValueTask<DataResult> UpdateAsync(DataUpdate request, CancellationToken cancellationToken) =>
         RunAsync(
             cluster.PlaceOf(request.Key), mayRepeat: true, request,
-            static (node, request, cancellation) => node.Data.UpdateAsync(request, cancellation), cancellationToken);
+            static (node, request, cancellation) => node.Data.SendAsync(request, cancellation), cancellationToken);
 
     public ValueTask<BucketResult> GetBucketAsync(string bucket, CancellationToken cancellationToken) =>
         RunAsync(NextPlace(), mayRepeat: true, bucket, static (node, bucket, cancellation) => node.Coordinator.GetBucketAsync(bucket, cancellation), cancellationToken);

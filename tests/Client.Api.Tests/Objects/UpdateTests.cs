@@ -161,7 +161,7 @@ public sealed class UpdateTests : ApiTest
     }
 
     [Theory]
-    [InlineData("?ttl=30m", "known are: w, timeout, sloppy, value")]
+    [InlineData("?count=true", "known are: w, timeout, sloppy, value, ttl")]
     [InlineData("?value=yes", "value is 'yes'")]
     public async Task A_parameter_that_is_wrong_or_not_supported_is_refused(string query, string problem) =>
         Assert.Contains(

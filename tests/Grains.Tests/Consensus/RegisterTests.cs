@@ -33,10 +33,15 @@ public sealed class RegisterTests
     public void A_value_that_was_seen_expired_stays_so_by_a_slower_clock()
     {
         Run(Put("1") with { Ttl = 1_000 });
-        Assert.Equal(2, Run(Increment, now: 999).Number);
+        Assert.Equal(2, Run(Increment with { KeepsExpiry = true }, now: 999).Number);
         Assert.Equal(AnswerKind.Missing, Run(RegisterOperation.Read, now: 1_000).Kind);
         Assert.Equal(AnswerKind.Missing, Run(RegisterOperation.Read, now: 0).Kind);
     }
+
+    [Fact]
+    public void Increments_with_a_ttl_count_in_fixed_windows() => Assert.Equal(
+        [1, 2, 1, 2, 1],
+        ((int[])[0, 999, 1_000, 1_999, 2_000]).Select(now => Run(Increment with { Ttl = 1_000 }, now: now).Number).ToList());
 
     [Fact]
     public void A_repeat_gets_the_first_refusal_although_its_condition_now_holds()

@@ -60,7 +60,7 @@ public sealed class CellsTests
             () => Apply(key, unreadable, null, new CellOperation(CellOperationKind.Join, 1, 0, []), 0));
         var (_, content) = Apply(key, unreadable, null, new CellOperation(CellOperationKind.Remove, 1, 0, []), 0);
         Assert.NotNull(content!.ExpiresAt);
-        Assert.True(Cells.Shown(cell, SetOf(default, content), null).IsEmpty);
+        Assert.True(Cells.Shown(cell, SetOf(default, content), null, 0).Bytes.IsEmpty);
     }
 
     private VersionSet After(ObjectKey key, VersionSet current, VersionSet other, CellOperation operation, int minutes)

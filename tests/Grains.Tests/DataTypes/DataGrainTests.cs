@@ -193,7 +193,8 @@ public sealed class DataGrainTests(DataGrainTests.ThreeNodes nodes) : IClassFixt
         foreach (var other in (BucketProperties[])[set, Merging, Merging with { N = 1, Type = DataType.Counter }])
             Assert.Equal(KvErrorCode.BucketInUse, await PutBucketAsync(key.Bucket, other));
         foreach (var bad in (BucketProperties[])
-            [set with { Ttl = TimeSpan.FromDays(1) }, set with { Conflict = ConflictPolicy.Siblings }, Merging with { Type = (DataType)9 }])
+            [set with { Ttl = TimeSpan.FromTicks(1) }, set with { Conflict = ConflictPolicy.Siblings },
+                Merging with { Type = (DataType)9 }])
             Assert.Equal(KvErrorCode.InvalidArgument, await PutBucketAsync("bad", bad));
 
         async Task<KvErrorCode?> PutBucketAsync(string bucket, BucketProperties properties) =>

@@ -28,6 +28,8 @@ public sealed class DifficultValueTests(DifficultValueTests.SmallLimits nodes) :
     {
         var key = await KeyAsync("queue", DataType.Set);
         await UpdateAsync(key, DataOperation.ChangeSet(["stays"], []));
+        // Builds each replica's index. Cells that were removed before that are read once, since they look like expiring ones.
+        Assert.Null((await Data.ReadAsync(new DataRead(key, R: 3), CancellationToken.None)).Error);
         for (var i = 0; i < 10; i++)
         {
             var some = Enumerable.Range(0, 10).Select(j => $"element {i} {j} of a queue").ToArray();

@@ -53,7 +53,7 @@ public sealed class OrderedNamesTests
         Assert.False(isLast);
         Assert.Equal(["a\0s2", "a\0s3"], names.Page("a\0", null, 9, int.MaxValue, out _, onlyThere: true).Select(static held => held.Name));
         Assert.Equal(["a\0s3"], names.Page("a\0", "a\0s2", 9, int.MaxValue, out _, onlyThere: true).Select(static held => held.Name));
-        Assert.Equal((2, 0), (names.CountOf("a"), names.CountOf("ab")));
+        Assert.Equal((2, 0), (names.Present.CountOf("a"), names.Present.CountOf("ab")));
 
         IEnumerable<string> Grouped(string? after, int max, out bool isLast) =>
             names.Page("", after, max, int.MaxValue, out isLast, isGrouped: true).Select(static held => held.Name);

@@ -125,6 +125,58 @@ public sealed class DataTypeTests(ClientCluster cluster) : IClassFixture<ClientC
         await RefusedAsync("type", () => client.IncrementAsync("plain", "k"));
     }
 
+    [Theory]
+    [MemberData(nameof(Ways))]
+    public async Task The_first_increment_with_a_ttl_sets_the_expiry(Way way)
+    {
+        await using var client = await ClientOfAsync(way, KvDataType.Counter);
+        var (atomic, hour) = (_bucket + "-l", new KvUpdateOptions { Ttl = TimeSpan.FromHours(1), ReturnValue = true });
+        await client.PutBucketAsync(atomic, await client.GetBucketAsync(atomic) with { Consistency = KvConsistency.Linearizable });
+        foreach (var bucket in new[] { _bucket, atomic })
+        {
+            var first = await client.IncrementAsync(bucket, "k", 1, hour);
+            Assert.Equal(2, await client.IncrementAndGetAsync(bucket, "k", 1, hour with { Ttl = TimeSpan.FromDays(1) }));
+            var read = await client.GetAsync(bucket, "k");
+            Assert.InRange((read.Value!.ExpiresAt - read.ReadAt)!.Value.TotalMinutes, 55, 60);
+            Assert.Equal(bucket == atomic ? null : read.Value.ExpiresAt, first.ExpiresAt);
+            await client.IncrementAsync(bucket, "k", 1, hour with { Ttl = TimeSpan.FromDays(3_650) });
+            await RefusedAsync("ttl must be", () => client.IncrementAsync(bucket, "k", 1, hour with { Ttl = TimeSpan.FromDays(3_651) }));
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Ways))]
+    public async Task A_set_is_counted_and_asked_for_an_element(Way way)
+    {
+        await using var client = await ClientOfAsync(way, KvDataType.Set);
+        Assert.Equal((0, false), (await client.CountAsync(_bucket, "k"), await client.ContainsAsync(_bucket, "k", "")));
+        string[] elements = ["", "a+b &=%/é", "ab"];
+        await client.AddAsync(_bucket, "k", [.. elements, "a"]);
+        await client.RemoveAsync(_bucket, "k", ["a"]);
+        foreach (var element in elements) Assert.True(await client.ContainsAsync(_bucket, "k", element));
+        Assert.Equal((3, false), (await client.CountAsync(_bucket, "k"), await client.ContainsAsync(_bucket, "k", "a")));
+        Assert.False(await client.ContainsAsync(_bucket, new string('k', 1_024), new string('x', 1_024)));
+        await RefusedAsync("1024 bytes", () => client.ContainsAsync(_bucket, "k", new string('x', 1_025)));
+        await RefusedAsync("only a map", () => client.GetFieldAsync(_bucket, "k", "f"));
+        await RefusedAsync("no type", () => client.CountAsync("plain", "k"));
+    }
+
+    [Theory]
+    [MemberData(nameof(Ways))]
+    public async Task One_field_of_a_map_is_read(Way way)
+    {
+        await using var client = await ClientOfAsync(way, KvDataType.Map);
+        var inner = KvOperation.UpdateMap(static map => map.Add("tags", "x", "y"));
+        await client.UpdateMapAsync(_bucket, "k", map => map.Increment("a", 5).Update("ab", inner));
+        Assert.Equal(5, (await client.GetFieldAsync(_bucket, "k", "a"))?.GetInt32());
+        Assert.Equal("""{"tags":["x","y"]}""", (await client.GetFieldAsync(_bucket, "k", "ab"))?.GetRawText());
+        Assert.Null(await client.GetFieldAsync(_bucket, "k", "tags"));
+        var tags = new KvGetOptions { Field = ["ab", "tags"] };
+        Assert.Equal((2, true), (await client.CountAsync(_bucket, "k", tags), await client.ContainsAsync(_bucket, "k", "y", tags)));
+        await RefusedAsync("for a set", () => client.CountAsync(_bucket, "k"));
+        await RefusedAsync("NUL", () => client.GetFieldAsync(_bucket, "k", "ab\0mtags"));
+    }
+
     private static async Task RefusedAsync(string reason, Func<Task> call)
     {
         var refusal = await Assert.ThrowsAsync<KvException>(call);

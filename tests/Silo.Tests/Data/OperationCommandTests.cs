@@ -36,6 +36,32 @@ public sealed class OperationCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_map_is_read_in_parts_and_an_import_keeps_its_expiry()
+    {
+        const string operation = """{"update":{"n":{"increment":2},"tags":{"add":["a","b","c"]}}}""";
+        await RunAsync("bucket", "from", "conflict=merge", "type=map", "ttl=1h");
+        await RunAsync("bucket", "to", "conflict=merge", "type=map", "ttl=9h");
+        await RunAsync("update", "from", "hour", operation);
+        await RunAsync("update", "from", "ever", operation, "--ttl", "none");
+        Assert.Contains("\"expires\":", (await RunAsync("update", "from", "day", operation, "--ttl", "1d", "--json")).Text);
+        await RunAsync("update", "to", "day", operation, "--ttl", "none");
+        await RunAsync("update", "to", "ever", operation);
+        var file = System.Text.Encoding.UTF8.GetBytes((await RunAsync("export", "from")).Text);
+        Assert.Equal(0, (await RunAsync(file, "import", "-", "--bucket", "to")).Code);
+        foreach (var (key, hours) in new (string, double?)[] { ("hour", 1), ("day", 24), ("ever", null) })
+        {
+            var read = System.Text.Json.Nodes.JsonNode.Parse((await RunAsync("get", "to", key, "--json")).Text)!["values"]![0]!;
+            Assert.Equal(hours, (DateTimeOffset?)read["expires"] - DateTimeOffset.UtcNow is { } left ? Math.Round(left.TotalHours) : null);
+            Assert.Equal("2", (await RunAsync("get", "to", key, "--field", "n")).Text);
+        }
+
+        Assert.Equal("3", (await RunAsync("get", "to", "day", "--field", "tags", "--count")).Text);
+        Assert.Equal("true", (await RunAsync("get", "to", "day", "--field", "tags", "--contains", "b")).Text);
+        Assert.Equal(3, (await RunAsync("get", "to", "day", "--field", "n", "--field", "tags")).Code);
+        Assert.Equal(2, (await RunAsync("get", "to", "day", "--count", "--contains", "b")).Code);
+    }
+
+    [Fact]
     public async Task A_set_takes_elements_and_gives_them_up()
     {
         await RunAsync("bucket", "tags", "conflict=merge", "type=set");

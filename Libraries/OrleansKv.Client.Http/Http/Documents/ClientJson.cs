@@ -12,6 +12,7 @@ namespace OrleansKv.Client.Http.Documents;
 [JsonSerializable(typeof(KeysDocument))]
 [JsonSerializable(typeof(EntriesDocument))]
 [JsonSerializable(typeof(PutResultsDocument))]
+[JsonSerializable(typeof(bool))]
 [JsonSerializable(typeof(long))]
 internal sealed partial class ClientJson : JsonSerializerContext;
 

@@ -2,6 +2,7 @@ using OrleansKv.Client;
 using OrleansKv.Client.Api.DataTypes;
 using OrleansKv.Client.Http;
 using OrleansKv.DataTypes;
+using OrleansKv.Silo.Data.Files;
 using OrleansKv.Silo.Data.Objects;
 using CoordinationOptions = OrleansKv.Coordination.CoordinationOptions;
 
@@ -9,7 +10,8 @@ namespace OrleansKv.Silo.Data.Import;
 
 /// <summary>
 /// Brings values that merge by themselves into a cluster. It writes the file's value over the stored one, and only then
-/// removes what the file does not have. So no failure leaves a key without a value.
+/// removes what the file does not have. So no failure leaves a key without a value. Only a value with another expiry is deleted
+/// and written again, because an expiry cannot be changed.
 /// </summary>
 /// <param name="client">The cluster.</param>
 /// <param name="keepsExisting">Whether a key that has another value stays as it is.</param>
@@ -20,20 +22,28 @@ internal sealed class DataImporter(IKvClient client, bool keepsExisting)
 
     /// <summary>Imports a value.</summary>
     /// <exception cref="KvException">The operation is none, or the cluster refused it, or did not take it for minutes.</exception>
-    public async Task<ImportOutcome> ImportAsync(string bucket, string key, ReadOnlyMemory<byte> json, CancellationToken cancellationToken)
+    public async Task<ImportOutcome> ImportAsync(string bucket, string key, EntryValue value, CancellationToken cancellationToken)
     {
-        if (!OperationReader.TryRead(json, out var operation, out var problem)) throw new KvException(KvCodes.InvalidArgument, problem);
+        if (!OperationReader.TryRead(value.Bytes, out var operation, out var problem))
+            throw new KvException(KvCodes.InvalidArgument, problem);
         var wanted = ValueOf(operation)
             ?? throw new KvException(KvCodes.InvalidArgument, "The operation makes no value, and an import does not delete keys.");
-        var read = await ReadAsync();
+        if (value.Expires <= DateTimeOffset.UtcNow) return ImportOutcome.Expired;
+        var (read, expires) = (await ReadAsync(), value.Expires);
+        // Where neither the file nor the bucket gives an expiry, a value is to live for ever.
+        if (expires is null && read.Siblings is [{ ExpiresAt: not null }] && (await BucketAsync()).Ttl is null) expires = EntryValue.Never;
+        var hasOtherExpiry = read.Siblings is [var held] && expires is { } end && !KeyImporter.HasExpiry(held, end);
         if (read.IsFound)
         {
-            if (read.Siblings is [var only] && only.Bytes.Span.SequenceEqual(DataText.ValueOf(wanted))) return ImportOutcome.Unchanged;
+            if (!hasOtherExpiry && read.Siblings is [var only] && only.Bytes.Span.SequenceEqual(DataText.ValueOf(wanted)))
+                return ImportOutcome.Unchanged;
             if (keepsExisting) return ImportOutcome.Kept;
-            var type = (await Patience.TryAsync(() => client.GetBucketAsync(bucket, cancellationToken), cancellationToken)).Type;
-            if (type != operation.Type)
+            var properties = await BucketAsync();
+            // The difference to a value without expiry must not expire by the bucket's ttl.
+            if (properties.Ttl is not null && read.Siblings is [{ ExpiresAt: null }]) expires ??= EntryValue.Never;
+            if (properties.Type != operation.Type)
                 throw new KvException(
-                    KvCodes.InvalidArgument, $"The bucket has {NameOf(type)}, and the file has {NameOf(operation.Type)}.");
+                    KvCodes.InvalidArgument, $"The bucket has {NameOf(properties.Type)}, and the file has {NameOf(operation.Type)}.");
         }
 
         // A node finds this out only while it writes the other fields.
@@ -51,6 +61,14 @@ internal sealed class DataImporter(IKvClient client, bool keepsExisting)
         }
 
         if (!read.IsFound) return ImportOutcome.Written;
+        if (hasOtherExpiry)
+        {
+            // Only now: the cluster has shown that it takes this value and its ttl.
+            await Patience.TryAsync(() => client.DeleteAsync(bucket, key, null, cancellationToken), cancellationToken);
+            await SendAsync(DataChanges.Writes(wanted, default));
+            return ImportOutcome.Written;
+        }
+
         try
         {
             await SendAsync(DataChanges.Removals(wanted, stored));
@@ -66,6 +84,9 @@ internal sealed class DataImporter(IKvClient client, bool keepsExisting)
 
         Task<KvGetResult> ReadAsync() => Patience.TryAsync(() => client.GetAsync(bucket, key, null, cancellationToken), cancellationToken);
 
+        Task<Coordination.BucketProperties> BucketAsync() =>
+            Patience.TryAsync(() => client.GetBucketAsync(bucket, cancellationToken), cancellationToken);
+
         async Task SendAsync(DataOperation? change)
         {
             if (change is null) return;
@@ -73,7 +94,7 @@ internal sealed class DataImporter(IKvClient client, bool keepsExisting)
             foreach (var piece in OperationPieces.Of(change).OrderBy(IsWithinDefaultLimits).Select(OperationCommands.Of))
             {
                 // All tries have one id, so that the piece counts once.
-                var options = new KvUpdateOptions { Id = Guid.NewGuid().ToString("N") };
+                var options = new KvUpdateOptions { Id = Guid.NewGuid().ToString("N"), Ttl = KeyImporter.TtlOf(expires) };
                 await Patience.TryAsync(() => client.UpdateAsync(bucket, key, piece, options, cancellationToken), cancellationToken);
                 isBegun = true;
             }

@@ -44,7 +44,7 @@ internal sealed class KeyImporter(IKvClient client, bool keepsExisting)
         if (entry.Key.Contains('\0'))
             throw new KvException(KvCodes.InvalidArgument, "The key has the character NUL, which HTTP cannot carry. A backup keeps it.");
         if (entry is { IsLiteral: false, Values: [{ ContentType: DataText.OperationMediaType } operation] })
-            return await _data.ImportAsync(entry.Bucket, entry.Key, operation.Bytes, cancellationToken);
+            return await _data.ImportAsync(entry.Bucket, entry.Key, operation, cancellationToken);
         var now = DateTimeOffset.UtcNow;
         if (entry.Values.Any(value => value.Expires <= now))
         {
@@ -161,7 +161,7 @@ internal sealed class KeyImporter(IKvClient client, bool keepsExisting)
             cancellationToken);
     }
 
-    private static TimeSpan? TtlOf(DateTimeOffset? expires)
+    internal static TimeSpan? TtlOf(DateTimeOffset? expires)
     {
         if (expires is not { } end) return null;
         if (end == EntryValue.Never) return TimeSpan.Zero;
@@ -187,9 +187,10 @@ internal sealed class KeyImporter(IKvClient client, bool keepsExisting)
     private static bool IsSame(KvValue stored, EntryValue wanted) =>
         stored.Bytes.Span.SequenceEqual(wanted.Bytes.Span)
         && stored.ContentType == (wanted.ContentType ?? EntryValue.NoContentType)
-        && (wanted.Expires is not { } expires
-            || (stored.ExpiresAt is { } end ? expires != EntryValue.Never && (end - expires).Duration() <= SameExpiry
-                : expires == EntryValue.Never));
+        && (wanted.Expires is not { } expires || HasExpiry(stored, expires));
+
+    internal static bool HasExpiry(KvValue stored, DateTimeOffset expires) =>
+        stored.ExpiresAt is { } end ? expires != EntryValue.Never && (end - expires).Duration() <= SameExpiry : expires == EntryValue.Never;
 }
 
 /// <summary>Gives a bucket the properties that a file has.</summary>

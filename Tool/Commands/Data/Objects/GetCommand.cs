@@ -14,11 +14,25 @@ internal static class GetCommand
         var file = Symbols.Value<FileInfo?>("--file", "FILE", "Writes the value to this file.");
         var sibling = Symbols.Value<string?>("--sibling", "ID", "Reads this one of several values.");
         var raw = new Option<bool>("--raw") { Description = "Writes the bytes as they are, also on a terminal." };
+        var field = new Option<string[]>("--field")
+        {
+            Description = "Reads only this field of a map. Repeat it for nested maps.",
+            HelpName = "NAME",
+        };
+        var contains = Symbols.Value<string?>("--contains", "ELEMENT", "Writes true or false: whether the set has this element.");
+        var count = new Option<bool>("--count") { Description = "Writes how many elements the set has." };
         var command = DataCommand.Create(
-            "get", "Reads a value.", [bucket, key, file, sibling, raw, json], console, async (parsed, cluster, cancellationToken) =>
+            "get", "Reads a value.", [bucket, key, file, sibling, field, contains, count, raw, json], console,
+            async (parsed, cluster, cancellationToken) =>
         {
             var (name, id) = (parsed.GetValue(key)!, parsed.GetValue(sibling));
-            var read = await cluster.Client.GetAsync(parsed.GetValue(bucket)!, name, null, cancellationToken);
+            var part = new KvGetOptions
+            {
+                Field = parsed.GetValue(field),
+                Element = parsed.GetValue(contains),
+                IsCount = parsed.GetValue(count),
+            };
+            var read = await cluster.Client.GetAsync(parsed.GetValue(bucket)!, name, part, cancellationToken);
             if (id is not null) read = read with { Siblings = [Siblings.Find(read.Siblings, id)] };
             if (parsed.GetValue(json))
             {
@@ -26,8 +40,9 @@ internal static class GetCommand
                 return read.HasSiblings ? ExitCode.Siblings : read.IsFound ? ExitCode.Done : ExitCode.NotFound;
             }
 
+            var missing = part.IsPartial ? "such field" : "value";
             if (!read.IsFound)
-                throw new CommandException($"{parsed.GetValue(bucket)}/{TerminalText.OneLine(name)} has no value.", ExitCode.NotFound);
+                throw new CommandException($"{parsed.GetValue(bucket)}/{TerminalText.OneLine(name)} has no {missing}.", ExitCode.NotFound);
             if (read.HasSiblings)
             {
                 await Siblings.ShowAsync(parsed.GetValue(bucket)!, name, read, console);
@@ -49,6 +64,8 @@ internal static class GetCommand
         {
             if (result.GetResult(json) is not null && result.GetResult(file) is not null)
                 result.AddError("--json and --file exclude each other: the file gets the value alone.");
+            if (result.GetResult(contains) is not null && result.GetResult(count) is not null)
+                result.AddError("--contains and --count exclude each other.");
         });
         return command;
     }

@@ -35,6 +35,7 @@ internal static class ObjectJson
         json.WritePropertyName("value");
         if (changed.Json is { } value) json.WriteRawValue(value.Span);
         else json.WriteNullValue();
+        if (changed.ExpiresAt is { } expires) json.WriteString("expires", expires);
     });
 
     /// <summary>Writes a value: as text where it is text, and else in base64.</summary>

@@ -71,10 +71,12 @@ internal static class OperationCommands
     {
         var (bucket, key, json) = (DataCommand.Bucket(), DataCommand.Key(), DataCommand.Json());
         var id = Symbols.Value<string?>("--id", "ID", "An id for the operation: run again under the same one, it counts once.");
-        return DataCommand.Create(name, description, [bucket, key, what, id, json], console, async (parsed, cluster, cancellationToken) =>
+        var ttl = PutCommand.TtlOption("How long the value lives, such as 60s or 1d. Later operations do not prolong it.");
+        Symbol[] symbols = name == "remove" ? [bucket, key, what, id, json] : [bucket, key, what, id, ttl, json];
+        return DataCommand.Create(name, description, symbols, console, async (parsed, cluster, cancellationToken) =>
         {
             var (into, named, isJson) = (parsed.GetValue(bucket)!, parsed.GetValue(key)!, parsed.GetValue(json));
-            var options = new KvUpdateOptions { ReturnValue = isShown || isJson };
+            var options = new KvUpdateOptions { ReturnValue = isShown || isJson, Ttl = parsed.GetValue(ttl) };
             var operation = await read(parsed, cancellationToken);
             var result = await WriteOptions.TellOutcomeAsync(
                 cluster, parsed.GetValue(id), static () => true,

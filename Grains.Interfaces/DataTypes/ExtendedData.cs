@@ -1,0 +1,38 @@
+using OrleansKv.Access;
+using OrleansKv.Coordination;
+
+namespace OrleansKv.DataTypes;
+
+/// <summary>
+/// Takes the requests with fields that a node of an earlier release would ignore. Such a node lacks this interface, so it fails the call.
+/// </summary>
+[Alias("kv.IExtendedDataGrain")]
+internal interface IExtendedDataGrain : IGrainWithIntegerKey
+{
+    /// <summary>Carries out an operation that has a <see cref="DataUpdate.Ttl"/>.</summary>
+    [Alias("UpdateWithTtl"), AllowClients(AccessNeed.Write)]
+    ValueTask<DataResult> UpdateWithTtlAsync(DataUpdate request, CancellationToken cancellationToken);
+
+    /// <summary>Reads a part of a set or a map, as JSON.</summary>
+    [Alias("GetPart"), AllowClients(AccessNeed.Read)]
+    ValueTask<GetResult> GetPartAsync(GetRequest request, DataPart part, CancellationToken cancellationToken);
+}
+
+/// <summary>What to read of a set or a map.</summary>
+/// <param name="Fields">The names that lead to a field of a map, outermost first; none for the value itself.</param>
+/// <param name="Element">Asks whether the set there has this element.</param>
+/// <param name="IsCount">Asks how many elements the set there has.</param>
+[GenerateSerializer, Immutable, Alias("kv.DataPart")]
+internal sealed record DataPart(
+    [property: Id(0)] ImmutableArray<string> Fields,
+    [property: Id(1)] string? Element = null,
+    [property: Id(2)] bool IsCount = false);
+
+/// <summary>Sends operations by the interface that they need.</summary>
+internal static class DataCalls
+{
+    public static ValueTask<DataResult> SendAsync(this IDataGrain grain, DataUpdate request, CancellationToken cancellationToken) =>
+        request.Ttl is null
+            ? grain.UpdateAsync(request, cancellationToken)
+            : grain.AsReference<IExtendedDataGrain>().UpdateWithTtlAsync(request, cancellationToken);
+}
