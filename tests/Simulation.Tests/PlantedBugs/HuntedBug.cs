@@ -55,8 +55,10 @@ internal sealed record HuntedBug(string Name, int MaxSeeds, ImmutableArray<strin
         new(PlantedBug.SiblingContextCoversAll, 7, ["no-false-merge", "no-acknowledged-write-lost"]),
         new(PlantedBug.FallbacksSayMissing, 24, ["no-false-missing"], Faults: ["bridge", "clog", "cut-one-way", "cut-two-way", "delay", "pause", "slow-disk"]),
         new(PlantedBug.NChangesUnderKeys, 6, ["buckets-keep-their-n"]),
-        new(PlantedBug.RetriedIncrementCounts, 8, ["increments-count-once"]),
-        new(PlantedBug.JoinTakesOne, 8, ["increments-count-once", "elements-as-last-changed", "registers-have-the-last"]),
+        new(PlantedBug.RetriedIncrementCounts, 8, ["data-expires", "increments-count-once"]),
+        new(PlantedBug.WindowSlides, 16, ["data-expires"]),
+        new(PlantedBug.ExpiredCountReturns, 16, ["data-expires"]),
+        new(PlantedBug.JoinTakesOne, 8, ["data-expires", "increments-count-once", "elements-as-last-changed", "registers-have-the-last"]),
         new(PlantedBug.PastIdsForgotten, 15, ["elements-as-last-changed"], Faults: ["delay", "reorder"]),
         new(PlantedBug.LateCopyCounts, 80, ["increments-count-once"], Faults: ["cut-one-way", "slow-disk"]),
     ];

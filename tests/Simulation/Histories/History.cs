@@ -51,6 +51,9 @@ internal sealed class History(SimulationPlan plan)
     /// <summary>What clients did to values that merge by themselves.</summary>
     public List<DataRecord> Data { get; } = [];
 
+    /// <summary>The same for values with a time to live.</summary>
+    public List<ExpiringValue> Expiring { get; } = [];
+
     /// <summary>What is left of these values when the world has come to rest.</summary>
     public ImmutableArray<FinalValue> FinalData { get; set; } = [];
 

@@ -13,6 +13,12 @@ internal static class PlantedBug
     /// <summary>A store acknowledges what it has written before it has synced it.</summary>
     public const string AckBeforeSync = "ack-before-sync";
 
+    /// <summary>Each operation with a ttl starts a window of its own.</summary>
+    public const string WindowSlides = "window-slides";
+
+    /// <summary>An increment carries the expired ones over into its window.</summary>
+    public const string ExpiredCountReturns = "expired-count-returns";
+
     /// <summary>A store that is opened again counts its dots from the beginning, under the epoch that it had.</summary>
     public const string CounterRestarts = "counter-restarts";
 

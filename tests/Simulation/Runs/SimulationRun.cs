@@ -99,6 +99,7 @@ internal sealed class SimulationRun
         RunLivenessPhase();
         RecordBeliefs();
         if (!_world.Plan.IsOnlyLinearizable) _world.History.TimersAtRest = _world.Loop.LiveTimers;
+        if (_world.Plan.DataClients > 0) Await(new ExpiryClients(_world).ReadAllAsync, LivenessLimit, "expired values are read");
         Await(_registers.ReadAllAsync, LivenessLimit, "every linearizable key can be read after the reaping");
         Await(_deletions.FinishAsync, LivenessLimit, "every living node finishes the deletions");
         Await(_registers.WriteAllAsync, LivenessLimit, "every linearizable key can be written");
@@ -107,7 +108,7 @@ internal sealed class SimulationRun
     private async Task BootAsync()
     {
         await Task.WhenAll(_world.Nodes.Select(static node => node.StartAsync()));
-        foreach (var (name, bucket) in _world.Plan.Buckets.Concat(_world.Plan.DataBuckets))
+        foreach (var (name, bucket) in _world.Plan.Buckets.Concat(_world.Plan.DataBuckets).Concat(ExpiryClients.BucketsOf(_world.Plan)))
         {
             var node = _world.Nodes[0];
             var result = await node.Process!.Run(() => node.Coordinator.PutBucketAsync(name, bucket, CancellationToken.None).AsTask());
@@ -126,6 +127,7 @@ internal sealed class SimulationRun
         _clients = [.. Enumerable.Range(1, plainClients).Select(i => new SimulatedClient(_world, SimulatedClient.NameOf(i)))];
         foreach (var client in _clients) _tasks.Add(_world.Outside.Run(() => WorkAsync(client)));
         if (_world.Plan.DataClients > 0) _tasks.Add(_world.Outside.Run(() => new DataClients(_world).RunAsync()));
+        if (_world.Plan.DataClients > 0) _tasks.Add(_world.Outside.Run(new ExpiryClients(_world).RunAsync));
         if (_world.Plan.RegisterClients > 0) _tasks.Add(_world.Outside.Run(_registers.RunAsync));
         if (plainClients > 0 && Lister.TakesPart(_world.Plan)) _tasks.Add(_world.Outside.Run(() => new Lister(_world).RunAsync()));
         _tasks.Add(_world.Outside.Run(_deletions.RunAsync));

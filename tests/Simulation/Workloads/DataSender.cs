@@ -90,7 +90,7 @@ internal sealed class DataSender(SimulatedWorld world, Random random)
         }
     }
 
-    private static bool IsExpected(RequestError error) => error.Code switch
+    public static bool IsExpected(RequestError error) => error.Code switch
     {
         KvErrorCode.QuorumNotMet or KvErrorCode.DeadlineExceeded or KvErrorCode.Overloaded or KvErrorCode.StoreFull => true,
         // The change was made, and replicas did not answer the read after it.
