@@ -38,7 +38,7 @@ internal sealed class ObjectEndpoints(
     }
 
     private ValueTask<GetResult> GetPartAsync(GetRequest request, DataPart part, CancellationToken aborted) =>
-        coordinators.AskAsync((IExtendedDataGrain data, CancellationToken token) => data.GetPartAsync(request, part, token), aborted);
+        coordinators.AskAsync((IDataGrain data, CancellationToken token) => data.ReadPartAsync(request, part, token), aborted);
 
     /// <summary>A client that is slow to read its answer has the values held until then.</summary>
     private async Task AnswerInBoundsAsync(HttpContext context, GetResult result, string? sibling)

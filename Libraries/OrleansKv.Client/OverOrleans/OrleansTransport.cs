@@ -40,8 +40,8 @@ internal sealed partial class OrleansTransport(
         var part = options.IsPartial ? new DataPart([.. options.Field ?? []], options.Element, options.IsCount) : null;
         var result = await (part is null
             ? CallAsync<ICoordinatorGrain, GetResult>(address, grain => grain.GetAsync(request, cancellationToken), cancellationToken)
-            : CallAsync<IExtendedDataGrain, GetResult>(
-                address, grain => grain.GetPartAsync(request, part, cancellationToken), cancellationToken));
+            : CallAsync<IDataGrain, GetResult>(
+                address, grain => grain.ReadPartAsync(request, part, cancellationToken), cancellationToken));
         if (result.Error is { } error)
             throw CoordinatorErrors.Of(error, result.RingVersion);
         ImmutableArray<KvValue> siblings = result.Siblings.IsDefault ? [] : [.. result.Siblings.Select(ValueOf)];

@@ -89,6 +89,8 @@ public sealed class DataExpiryTests(DataExpiryTests.Nodes nodes) : IClassFixture
         await using var kv = _kv = await KvTestCluster.StartAsync(
             3, configureSilo: (node, silo) => silo.AddIncomingGrainCallFilter(async context =>
             {
+                if (isOld && node == "Silo_2" && context.InterfaceMethod.DeclaringType == typeof(IExtendedDataGrain))
+                    throw new TypeLoadException("Unable to parse or load type \"kv.IExtendedDataGrain\".");
                 await context.Invoke();
                 if (isOld && node == "Silo_2" && context.Result is NodeIntroduction said)
                     context.Result = said with { KnowsExpiry = false, AllKnowExpiry = false };
@@ -99,6 +101,11 @@ public sealed class DataExpiryTests(DataExpiryTests.Nodes nodes) : IClassFixture
         Assert.All(
             [(await SendAsync(add)).Error, (await PartAsync(key, new([], "a"))).Error, await PutBucketAsync("b", DataType.Set, Hour)],
             static error => Assert.Contains("Silo_2 is down, or runs an earlier release", error?.Detail, StringComparison.Ordinal));
+        kv.EntersByNode = "Silo_2";
+        Assert.All(
+            [(await SendAsync(add)).Error, (await PartAsync(key, new([], "a"))).Error],
+            static error => Assert.Contains("coordinator runs an earlier release", error?.Detail, StringComparison.Ordinal));
+        kv.EntersByNode = "Silo_0";
         Assert.Empty(await kv.ValuesAsync(key));
 
         await kv.KillAsync("Silo_2");
@@ -133,7 +140,7 @@ public sealed class DataExpiryTests(DataExpiryTests.Nodes nodes) : IClassFixture
     }
 
     private ValueTask<GetResult> PartAsync(ObjectKey key, DataPart part) =>
-        _kv.Grains.GetGrain<IExtendedDataGrain>(0).GetPartAsync(new GetRequest(key, null, null), part, CancellationToken.None);
+        _kv.Grains.GetGrain<IDataGrain>(0).ReadPartAsync(new GetRequest(key, null, null), part, CancellationToken.None);
 
     private async Task<string[]> ListAsync(ObjectKey key)
     {
