@@ -39,6 +39,8 @@ internal sealed class RecentBuckets(IKvClient client, TimeProvider time)
         }
     }
 
+    public void Forget(string bucket) => _known.TryRemove(bucket, out _);
+
     public BucketProperties Note(string bucket, BucketProperties properties)
     {
         if (_known.Count >= Capacity) _known.Clear();

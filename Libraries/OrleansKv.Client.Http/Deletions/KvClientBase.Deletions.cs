@@ -50,6 +50,8 @@ public abstract partial class KvClientBase
         var seen = Time.GetTimestamp();
         for (var pause = FirstPoll; ; pause = pause < LongestPoll ? pause * 2 : pause)
         {
+            // A drop resets the properties.
+            Recent.Forget(bucket);
             report(deletion);
             if (deletion.State != KvDeletionState.Running) return deletion;
             await Task.Delay(pause, Time, cancellationToken);

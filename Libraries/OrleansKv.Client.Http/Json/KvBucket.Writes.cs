@@ -60,7 +60,8 @@ public sealed partial class KvBucket<T>
         switch (await _recent.FindAsync(Name, cancellationToken))
         {
             case { Type: KvDataType.Register }:
-                if (ttl > TimeSpan.Zero) throw KvErrors.Invalid($"The bucket '{Name}' has the type 'register', which does not expire.");
+                // An operation cannot change the expiry of a value that exists.
+                if (ttl is not null) throw KvErrors.Invalid($"The bucket '{Name}' has the type 'register'. Use AssignAsync for a TTL.");
                 await _client.AssignAsync(Name, key, value, _type, null, cancellationToken);
                 break;
             case { Conflict: KvConflict.LastWriteWins }:
