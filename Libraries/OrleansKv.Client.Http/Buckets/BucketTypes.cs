@@ -20,7 +20,8 @@ internal static class BucketTypes
         CancellationToken cancellationToken)
     {
         var read = await client.GetJsonAsync(bucket, key, type, null, options, cancellationToken);
-        if (!read.IsFound) await CheckAsync(client, bucket, type, $"a {EnumText.Of(wanted)}", cancellationToken);
+        if (!read.IsFound && options is not { IsPartial: true })
+            await CheckAsync(client, bucket, type, $"a {EnumText.Of(wanted)}", cancellationToken);
         return read.Value;
     }
 

@@ -171,6 +171,7 @@ public sealed class DataTypeTests(ClientCluster cluster) : IClassFixture<ClientC
         Assert.Equal(5, (await client.GetFieldAsync(_bucket, "k", "a"))?.GetInt32());
         Assert.Equal("""{"tags":["x","y"]}""", (await client.GetFieldAsync(_bucket, "k", "ab"))?.GetRawText());
         Assert.Null(await client.GetFieldAsync(_bucket, "k", "tags"));
+        Assert.Equal(0, await client.GetCounterAsync(_bucket, "k", new KvGetOptions { Field = ["missing"] }));
         var tags = new KvGetOptions { Field = ["ab", "tags"] };
         Assert.Equal((2, true), (await client.CountAsync(_bucket, "k", tags), await client.ContainsAsync(_bucket, "k", "y", tags)));
         await RefusedAsync("for a set", () => client.CountAsync(_bucket, "k"));
