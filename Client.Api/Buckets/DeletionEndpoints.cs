@@ -6,6 +6,7 @@ using OrleansKv.Client.Api.Objects;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Deletions;
+using OrleansKv.Membership;
 
 namespace OrleansKv.Client.Api.Buckets;
 
@@ -23,7 +24,7 @@ internal sealed class DeletionEndpoints(ClusterGrains grains, ICoordinators coor
             throw new BadInputException("Idempotency-Key is not supported for a deletion.");
         var (scope, prefix) = Read(JsonInput.ReadObject(await json.ReadAsync(context)));
         // No other node is tried: the first call could arrive late, and delete what was written after the answer.
-        var (error, started) = await grains.Deletions.StartAsync(bucket, scope, prefix).AsTask().WaitAsync(context.RequestAborted);
+        var (error, started) = await grains.Cluster.StartDeletionAsync(bucket, scope, prefix).AsTask().WaitAsync(context.RequestAborted);
         if (error is not null)
         {
             await problems.WriteAsync(context, error);
@@ -37,7 +38,7 @@ internal sealed class DeletionEndpoints(ClusterGrains grains, ICoordinators coor
     {
         var bucket = RawPath.Of(context).GetBucket();
         var (error, all) = await coordinators.AskAsync(
-            (IDeletionGrain deletions, CancellationToken _) => deletions.ListAsync(bucket), context.RequestAborted);
+            (IClusterGrain cluster, CancellationToken _) => cluster.ListDeletionsAsync(bucket), context.RequestAborted);
         if (error is not null) await problems.WriteAsync(context, error);
         else await JsonText.WriteAsync(context, new DeletionsDocument(all), ApiJson.Default.DeletionsDocument);
     }

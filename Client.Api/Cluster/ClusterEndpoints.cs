@@ -5,7 +5,6 @@ using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Coordination;
-using OrleansKv.Deletions;
 using OrleansKv.Membership;
 using OrleansKv.Ring;
 
@@ -64,9 +63,9 @@ internal sealed class ClusterGrains(IGrainFactory grains, Lanes lanes)
     /// <exception cref="ClusterUnavailableException">No silo of the cluster hosts it yet.</exception>
     public IRestoreGrain Restore => At<IRestoreGrain>(lanes.Next());
 
-    /// <summary>Deletes many keys.</summary>
+    /// <summary>Starts deletions of many keys.</summary>
     /// <exception cref="ClusterUnavailableException">No silo of the cluster hosts it yet.</exception>
-    public IDeletionGrain Deletions => At<IDeletionGrain>(lanes.Next());
+    public IClusterGrain Cluster => At<IClusterGrain>(lanes.Next());
 
     /// <summary>Plans changes of the ring.</summary>
     /// <exception cref="ClusterUnavailableException">No silo of the cluster hosts it yet.</exception>

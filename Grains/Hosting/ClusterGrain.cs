@@ -9,6 +9,7 @@ using OrleansKv.AntiEntropy;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Deletions;
 using OrleansKv.Listing;
 using OrleansKv.Pinning;
 using OrleansKv.Replicas;
@@ -17,14 +18,19 @@ using OrleansKv.Versioning;
 
 namespace OrleansKv.Membership;
 
-/// <summary>Answers questions about the cluster on the silo that took them.</summary>
+/// <summary>Answers questions about the cluster, and starts deletions, on the silo that took the call.</summary>
 [StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
 internal sealed class ClusterGrain(
-    CurrentRing currentRing, IOptions<ClusterOptions> cluster, IMemberStates states, Peers peers, BucketLookup buckets)
-    : Grain, IClusterGrain, IOpenToClients
+    CurrentRing currentRing, IOptions<ClusterOptions> cluster, IMemberStates states, Peers peers, BucketLookup buckets,
+    DeletionRequests deletions) : Grain, IClusterGrain, IDeletionGrain, IOpenToClients
 {
     private static readonly string Release =
         typeof(ClusterGrain).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "unknown";
+
+    ValueTask<DeletionsResult> IDeletionGrain.StartAsync(string bucket, DeletionScope scope, string? prefix) =>
+        deletions.StartAsync(bucket, scope, prefix);
+
+    ValueTask<DeletionsResult> IDeletionGrain.ListAsync(string bucket) => deletions.ListAsync(bucket);
 
     public ValueTask<ClusterView> GetClusterAsync()
     {

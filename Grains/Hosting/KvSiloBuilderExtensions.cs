@@ -109,7 +109,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton(WithRingLog<RingChanges>);
         services.AddSingleton<PlanViews>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<RingJournal>());
-        services.AddSingleton<DeletionTable>().AddSingleton<DeletionJournal>().AddSingleton<StoreSweep>();
+        services.AddSingleton<DeletionTable>().AddSingleton<DeletionJournal>().AddSingleton<StoreSweep>().AddSingleton<DeletionRequests>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<DeletionJournal>());
         services.AddSingleton<NodeReminders>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<NodeReminders>());

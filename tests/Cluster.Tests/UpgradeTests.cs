@@ -70,6 +70,41 @@ public sealed class UpgradeTests
         }
     }
 
+    [Fact]
+    [Trait("Part", "slow")]
+    public async Task A_front_door_that_is_upgraded_first_refuses_deletions_until_the_nodes_follow()
+    {
+        var cluster = new DatabaseCluster { Released = await BuildAsync(LastWithoutSeeds) };
+        await cluster.InitializeAsync();
+        try
+        {
+            cluster.Released = null;
+            await cluster.DoAsync("restart", "front-door");
+            using var http = new HttpClient { BaseAddress = new Uri(cluster.FrontDoor, "/v1/buckets/b/") };
+            await AssertRefusedAsync(http.GetAsync("deletions"));
+            await AssertRefusedAsync(http.PostAsJsonAsync("deletions", new { scope = "keys" }));
+
+            for (var node = 1; node <= ProcessCluster.Nodes; node++) await cluster.DoAsync("restart", $"node-{node}");
+            await ProcessCluster.EventuallyAsync("a deletion is accepted", async () =>
+            {
+                using var answer = await http.PostAsJsonAsync("deletions", new { scope = "keys" });
+                return answer.StatusCode == HttpStatusCode.Accepted;
+            });
+            Assert.Contains("\"cutoff\"", await http.GetStringAsync("deletions"));
+        }
+        finally
+        {
+            await cluster.DisposeAsync();
+        }
+
+        static async Task AssertRefusedAsync(Task<HttpResponseMessage> request)
+        {
+            using var answer = await request;
+            Assert.Contains("earlier release", await answer.Content.ReadAsStringAsync());
+            Assert.Equal(HttpStatusCode.ServiceUnavailable, answer.StatusCode);
+        }
+    }
+
     /// <summary>Replaces the programs of one release by those of another, each node and then the front door. Null is this release.</summary>
     private static async Task ReplaceAllAsync(string? before, string? after)
     {

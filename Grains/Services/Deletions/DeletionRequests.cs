@@ -1,9 +1,5 @@
 using System.Globalization;
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
-using OrleansKv.Access.Clients;
 using OrleansKv.Coordination;
-using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Telemetry;
@@ -12,10 +8,8 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Deletions;
 
 /// <summary>Starts a deletion: reads the clocks of the nodes, and gives them a range tombstone with the latest one as its cutoff.</summary>
-[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
-internal sealed class DeletionGrain(
-    Peers peers, DeletionTable table, BucketLookup buckets, VersioningOptions versioning, Random random, ILogger<DeletionGrain> logger)
-    : Grain, IDeletionGrain, IOpenToClients
+internal sealed class DeletionRequests(
+    Peers peers, DeletionTable table, BucketLookup buckets, VersioningOptions versioning, Random random, ILogger<DeletionRequests> logger)
 {
     private static readonly RequestError TooFew = new(KvErrorCode.QuorumNotMet, "Too few nodes answered. Nothing was deleted.");
 
