@@ -21,14 +21,15 @@ internal sealed class SentTypes : IConverter<ObjectKey, SentObjectKey>, IConvert
 
     public ReplicaOutcome ConvertFromSurrogate(in SentReplicaOutcome sent) => new(sent.Node, sent.Status, sent.Detail);
 
-    public SentBucketProperties ConvertToSurrogate(in BucketProperties value) =>
-        new(value.N, value.R, value.W, value.Conflict, value.Consistency, value.Ttl, value.Type, value.KeepsConflictUnderKeys);
+    public SentBucketProperties ConvertToSurrogate(in BucketProperties value) => new(
+        value.N, value.R, value.W, value.Conflict, value.Consistency, value.Ttl, value.Type, value.KeepsConflictUnderKeys, value.IsDropped);
 
     public BucketProperties ConvertFromSurrogate(in SentBucketProperties sent) =>
         new(sent.N, sent.R, sent.W, sent.Conflict, sent.Consistency, sent.Ttl)
         {
             Type = sent.Type,
             KeepsConflictUnderKeys = sent.KeepsConflictUnderKeys,
+            IsDropped = sent.IsDropped,
         };
 }
 
@@ -52,4 +53,5 @@ internal readonly record struct SentBucketProperties(
     [property: Id(4)] Consistency Consistency,
     [property: Id(5)] TimeSpan? Ttl,
     [property: Id(6)] DataType? Type,
-    [property: Id(7)] bool KeepsConflictUnderKeys);
+    [property: Id(7)] bool KeepsConflictUnderKeys,
+    [property: Id(8)] bool IsDropped);

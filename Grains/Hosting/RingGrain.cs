@@ -238,7 +238,8 @@ internal sealed class RingGrain(
             if (newest?.Facts.RingVersion > agreement.State.Version) await FollowAsync(newest.Node);
             await agreement.KeepAsync();
             await _history.KeepAsync();
-            var keepsDropped = _bucketKeeper.Stored?.Buckets.Any(each => buckets.IsDropped(each.Bucket, new(each.Written))) == true;
+            var keepsDropped = _bucketKeeper.Stored?.Buckets
+                .Any(each => buckets.IsDropped(each.Bucket, new(each.Written)) && !each.Read().IsDropped) == true;
             if (_bucketKeeper.HasFailed || keepsDropped) await KeepBucketsAsync();
             if (_deciding.IsCompleted) _deciding = decisions.FinishOldAsync();
             if (_askingForExpiry.IsCompleted && buckets.HasTypes) _askingForExpiry = AskForExpiryAsync();

@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Deletions;
 using OrleansKv.Versioning;
 
@@ -6,6 +7,20 @@ namespace OrleansKv.Replicas;
 /// <summary>A replica's side of deletions of many keys.</summary>
 internal sealed partial class Replica
 {
+    /// <summary>By bucket, until its next write. A search reads every tombstone, so it is not repeated for each listing.</summary>
+    private readonly Dictionary<string, Task<bool>> _searches = [];
+
+    /// <summary>Whether a linearizable bucket has a value here that is not deleted. It may be called on any thread.</summary>
+    /// <exception cref="IOException">The store cannot be read.</exception>
+    public async Task<bool> HasValuesAsync(string bucket)
+    {
+        await _turns;
+        // A value that was found may have been deleted since, without a write.
+        if (!_searches.TryGetValue(bucket, out var search) || search.IsFaulted || (search.IsCompleted && await search))
+            _searches[bucket] = search = SearchAsync(bucket);
+        return await search;
+    }
+
     /// <summary>The keys that are stored or being written. It may be called on any thread.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
     public async Task<List<ObjectKey>> ListAsync()
@@ -39,6 +54,18 @@ internal sealed partial class Replica
         {
             Leave(key, flight);
         }
+    }
+
+    private async Task<bool> SearchAsync(string bucket)
+    {
+        foreach (var key in (await ListAsync()).Where(key => key.Bucket == bucket))
+        {
+            if (RegisterRecords.ProposalOf(await Reads.ReadSoundAsync(key)) is { Content.IsTombstone: false } record
+                && record.Written.UnixMilliseconds > node.Deletions.CutoffOf(key))
+                return true;
+            await Task.Yield();
+        }
+        return false;
     }
 
     /// <summary>A timestamp that the cutoff spares, however slow this node's clock is.</summary>

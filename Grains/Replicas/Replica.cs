@@ -247,6 +247,7 @@ internal sealed partial class Replica(
             digest = await store.WriteAsync(key, set);
         }
 
+        if (_searches.Count > 0) _searches.Remove(key.Bucket);
         var commit = new Commit(id.Range, key, set, digest, standIn);
         foreach (var observer in observers) observer.OnCommitted(commit);
     }

@@ -75,7 +75,7 @@ async function openBucket(main, bucket, signal) {
           el('button', null, 'Show'),
         ),
       ),
-      deletions(prefix, properties),
+      deletions(prefix),
       names(pages, 'key', prefix ? 'No key begins like that.' : 'This bucket has no keys.', key => ['data', bucket, key]),
     );
 

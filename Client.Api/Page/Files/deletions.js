@@ -68,7 +68,7 @@ export function deletionsOf(bucket, signal, draw, reload) {
   ];
 
   poll();
-  return (prefix, properties) =>
+  return prefix =>
     el(
       'section',
       { id: 'deletions', 'aria-label': 'Deletions' },
@@ -79,7 +79,7 @@ export function deletionsOf(bucket, signal, draw, reload) {
             null,
             prefix ? button('Delete these keys', { scope: 'prefix', prefix }) : button('Empty the bucket', { scope: 'keys' }),
             ' ',
-            !prefix && properties?.consistency !== 'linearizable' && button('Drop the bucket', { scope: 'bucket' }),
+            !prefix && button('Drop the bucket', { scope: 'bucket' }),
           ),
       problemText(problem),
       shown.map(each => el('p', { role: 'status' }, 'Deleted ', subject(each), '. ', stateOf(each))),

@@ -135,9 +135,15 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
         written != default && deletions?.CutoffOf((BucketLookup.ReservedBucket, bucket)) is > 0 and var cutoff
         && written.UnixMilliseconds <= cutoff;
 
-    public bool ForgetIfDropped(string bucket) =>
-        _entries.TryGetValue(bucket, out var entry) && !entry.IsLinearizable && IsDropped(bucket, entry.Written)
-        && _entries.TryRemove(bucket, out _);
+    /// <summary>True if the entry is gone. A linearizable bucket keeps one, so that it never takes a plain write.</summary>
+    public bool ForgetIfDropped(string bucket)
+    {
+        if (!_entries.TryGetValue(bucket, out var entry) || !IsDropped(bucket, entry.Written)) return false;
+        var isChanged = entry.IsLinearizable
+            ? _entries.TryUpdate(bucket, entry with { Properties = entry.Properties.AfterDrop() }, entry)
+            : _entries.TryRemove(KeyValuePair.Create(bucket, entry));
+        return isChanged ? !entry.IsLinearizable : ForgetIfDropped(bucket);
+    }
 
     /// <summary>Learns what the node has kept, and returns what it is to keep.</summary>
     public BucketCatalogState Join(BucketCatalogState kept)

@@ -22,6 +22,8 @@ internal sealed class BucketDecisions(
     /// <summary>Writes a bucket's properties, after the decision if they make it linearizable.</summary>
     public async Task<BucketResult> WriteAsync(string bucket, BucketProperties properties, DateTimeOffset deadline)
     {
+        // An Orleans client may send back what it has read.
+        properties = properties with { IsDropped = false };
         if (properties is { Type: not null, Ttl: not null } && await expiry.CheckAsync(deadline) is { } unsupported)
             return new BucketResult(unsupported, null);
         if (properties.Consistency != Consistency.Linearizable) return await lookup.WriteAsync(bucket, properties, deadline);

@@ -13,14 +13,15 @@ namespace OrleansKv.Coordination;
 /// </summary>
 internal sealed partial record BucketDocument(
     int N, string R, string W, ConflictPolicy Conflict, Consistency Consistency, long? TtlMilliseconds = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DataType? Type = null)
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DataType? Type = null,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool IsDropped = false)
 {
     public static ImmutableArray<byte> Write(BucketProperties properties)
     {
         var ttl = (long?)properties.Ttl?.TotalMilliseconds;
         var document = new BucketDocument(
             properties.N, properties.R.ToString(), properties.W.ToString(), properties.Conflict, properties.Consistency, ttl,
-            properties.Type);
+            properties.Type, properties.IsDropped);
         return ImmutableCollectionsMarshal.AsImmutableArray(JsonSerializer.SerializeToUtf8Bytes(document, Json.Default.BucketDocument));
     }
 
@@ -30,7 +31,11 @@ internal sealed partial record BucketDocument(
         var document = JsonSerializer.Deserialize(bytes, Json.Default.BucketDocument);
         TimeSpan? ttl = document?.TtlMilliseconds is { } life ? TimeSpan.FromMilliseconds(life) : null;
         return document is not null && QuorumSize.TryParse(document.R, out var r) && QuorumSize.TryParse(document.W, out var w)
-            ? new BucketProperties(document.N, r, w, document.Conflict, document.Consistency, ttl) { Type = document.Type }
+            ? new BucketProperties(document.N, r, w, document.Conflict, document.Consistency, ttl)
+            {
+                Type = document.Type,
+                IsDropped = document.IsDropped,
+            }
             : throw new JsonException("The stored bucket properties are not readable.");
     }
 

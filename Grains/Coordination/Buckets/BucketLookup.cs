@@ -107,7 +107,7 @@ internal sealed class BucketLookup(
             return new BucketResult(null, properties);
         // A write of other properties has raced with the decision.
         var decided = catalog.FindWritten(bucket)!.Properties;
-        error = await StoreAsync(bucket, decided, deadline, after: live);
+        error = await StoreAsync(bucket, decided, deadline, live is null ? null : CausalContext.Empty.With(live.Dot, live.Written));
         return new BucketResult(error, error is null ? decided : null);
     }
 
@@ -188,11 +188,11 @@ internal sealed class BucketLookup(
         if (catalog.FindWritten(bucket)?.Properties is not { Consistency: Consistency.Linearizable } own) return null;
         return (own.N, own.Consistency) == (wanted.N, wanted.Consistency)
             ? null
-            : new(KvErrorCode.BucketInUse, $"The bucket is linearizable with n={own.N}. Its consistency and n never change.");
+            : new(KvErrorCode.BucketInUse, $"The bucket is linearizable with n={own.N}. Its consistency and n stay, even after a drop.");
     }
 
     private async Task<RequestError?> StoreAsync(
-        string bucket, BucketProperties properties, DateTimeOffset deadline, VersionedValue? after = null)
+        string bucket, BucketProperties properties, DateTimeOffset deadline, CausalContext? after = null)
     {
         var outcome = await WriteObjectAsync(bucket, BucketDocument.Write(properties), deadline, after);
         if (outcome.Error is not null) return outcome.Error;
@@ -200,6 +200,10 @@ internal sealed class BucketLookup(
         await AnnounceAsync(bucket, deadline);
         return null;
     }
+
+    /// <summary>Writes what a drop leaves of a linearizable bucket's properties, with a timestamp later than the given one.</summary>
+    public Task<RequestError?> ResetAsync(string bucket, BucketProperties properties, HybridTimestamp after, DateTimeOffset deadline) =>
+        StoreAsync(bucket, properties.AfterDrop(), deadline, CausalContext.Empty with { LatestWrite = after });
 
     /// <summary>Reads properties that a backup has brought, and tells every node that is up.</summary>
     public async Task<RequestError?> TakeRestoredAsync(string bucket, DateTimeOffset deadline)
@@ -291,11 +295,8 @@ internal sealed class BucketLookup(
 
     /// <summary>Writes an object of the reserved bucket to a quorum.</summary>
     internal Task<WriteOutcome> WriteObjectAsync(
-        string name, ImmutableArray<byte> document, DateTimeOffset deadline, VersionedValue? after = null)
-    {
-        var context = after is null ? CausalContext.Empty : CausalContext.Empty.With(after.Dot, after.Written);
-        return writer.WriteAsync(ObjectAt(name, deadline), new(ValueChecksum.Create(document, "application/json"), context));
-    }
+        string name, ImmutableArray<byte> document, DateTimeOffset deadline, CausalContext? after = null) =>
+        writer.WriteAsync(ObjectAt(name, deadline), new(ValueChecksum.Create(document, "application/json"), after ?? CausalContext.Empty));
 
     private DataTarget ObjectAt(string name, DateTimeOffset deadline) =>
         new(new ObjectKey(ReservedBucket, name), Reserved, IsSloppy: false, deadline);

@@ -142,7 +142,11 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
         var wanted = documents.Siblings.Select(static version => BucketDocument.Read(version.Content.Value.AsSpan()))
             .FirstOrDefault(static properties => properties.Consistency == Consistency.Linearizable);
         if (wanted is null) return null;
-        return await _decisions.CreateAsync(bucket, wanted, Deadline) ?? _buckets.RefuseIfLinearizable(bucket, wanted);
+        if ((await _decisions.CreateAsync(bucket, wanted, Deadline) ?? _buckets.RefuseIfLinearizable(bucket, wanted)) is { } refusal)
+            return refusal;
+        // What a drop has left is newer than the backup, and would win the merge.
+        var (error, present) = await _buckets.ReadAsync(bucket, Deadline);
+        return present is { IsDropped: true } ? (await _buckets.WriteAsync(bucket, wanted, Deadline)).Error : error;
     }
 
     private async Task<RequestError?> StoreAsync(KeyRangeId replica, ImmutableArray<MergeCommand> merges)

@@ -1,6 +1,5 @@
 using System.Globalization;
 using OrleansKv.Coordination;
-using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
@@ -19,22 +18,21 @@ internal sealed class DeletionRequests(
             Outcome = FailureOutcome.Unknown,
         };
 
-    private static readonly RequestError StaysLinearizable =
-        new(KvErrorCode.BucketInUse, "A linearizable bucket cannot be dropped, because its consistency never changes. Empty it instead.");
+    private static readonly RequestError NotReset =
+        InDoubt with { Detail = "Too few nodes answered. No key was deleted, but the bucket's ttl may be gone. Drop it again." };
 
     private static readonly RequestError TooMany = new(
         KvErrorCode.Overloaded,
         $"The cluster remembers {DeletionTable.Capacity} deletions, which is the limit. It forgets finished ones while all nodes are up.");
 
-    /// <summary>A start has four steps.</summary>
-    private TimeSpan StepTime => peers.Options.RequestTimeout / 4;
+    /// <summary>A start has up to five steps.</summary>
+    private TimeSpan StepTime => peers.Options.RequestTimeout / 5;
 
     public async ValueTask<DeletionsResult> StartAsync(string bucket, DeletionScope scope, string? prefix)
     {
         if ((RequestRules.CheckBucket(bucket) ?? CheckScope(scope, prefix)) is { } invalid) return Refused(invalid);
-        var (unknown, properties) = await buckets.FindAsync(bucket, peers.Time.GetUtcNow() + StepTime);
+        var (unknown, properties) = await buckets.FindDecidedAsync(bucket, peers.Time.GetUtcNow() + StepTime);
         if (properties is null) return Refused(unknown!);
-        if (scope == DeletionScope.Bucket && buckets.StateOf(bucket) != BucketState.Plain) return Refused(StaysLinearizable);
 
         var known = await AskAsync(peers.MembersAndSpares, (IRingGrain node) => node.FindBucketAsync(bucket));
         if (known.FirstOrDefault(static each => each.Value.Deletions is null).Key is { } old) return Refused(NotUpgraded(old));
@@ -42,6 +40,10 @@ internal sealed class DeletionRequests(
         if ((AreEnough(clocks, properties) ? Check(clocks) : TooFew) is { } refusal) return Refused(refusal);
 
         var cutoff = clocks.Values.Max(static report => report.Clock);
+        // First, so that stores and backups never lack the record that makes the bucket linearizable.
+        if (scope == DeletionScope.Bucket && properties.Consistency == Consistency.Linearizable
+            && await buckets.ResetAsync(bucket, properties, DeletionTable.After(cutoff), peers.Time.GetUtcNow() + StepTime) is not null)
+            return new(NotReset, []);
         var deletion = new Deletion(random.NextInt64().ToString("x16", CultureInfo.InvariantCulture), bucket, scope, prefix, cutoff);
         logger.DeletionStarted(deletion.Id, bucket, scope);
         DeletionMetrics.Started.Add(1, EnumText.Of(scope));

@@ -111,22 +111,38 @@ internal static partial class ListLog
 public sealed class NodeListGrain(INodeStore store, CurrentRing ring, IServiceProvider services) : Grain, INodeListGrain
 {
     private readonly BucketCatalog _catalog = services.GetRequiredService<BucketCatalog>();
+    private readonly Peers _peers = services.GetRequiredService<Peers>();
 
     /// <inheritdoc/>
     public async ValueTask<ImmutableArray<string>> ListBucketsAsync(string after, int max)
     {
-        var names = new SortedSet<string>(_catalog.ListWritten().Select(static known => known.Bucket).Where(IsAfter),
-            StringComparer.Ordinal);
+        var byDropped = _catalog.ListWritten().ToLookup(static known => known.Properties.IsDropped, static known => known.Bucket);
+        var names = new SortedSet<string>(byDropped[false].Where(IsAfter), StringComparer.Ordinal);
+        var dropped = byDropped[true].ToHashSet();
+        var searchUntil = _peers.Time.GetUtcNow() + (_peers.Options.RequestTimeout / 2);
         foreach (var range in await store.ListRangesAsync())
         {
             if (range >= ring.Snapshot.KeyRanges) continue;
             var replica = GrainFactory.Replica<IReplicaListGrain>(range, this.GetPrimaryKeyString());
-            names.UnionWith((await replica.ListBucketsAsync()).Select(CellNames.OwnerOf).Where(IsAfter));
+            foreach (var bucket in (await replica.ListBucketsAsync()).Select(CellNames.OwnerOf).Where(IsAfter))
+            {
+                if (!names.Contains(bucket) && (!dropped.Contains(bucket) || await MayHaveValuesAsync(range, bucket, searchUntil)))
+                    names.Add(bucket);
+            }
             while (names.Count > max) names.Remove(names.Max!);
         }
 
         return [.. names.Take(max)];
 
         bool IsAfter(string bucket) => !bucket.StartsWith('$') && string.CompareOrdinal(bucket, after) > 0;
+    }
+
+    /// <summary>A dropped linearizable bucket has tombstones. In doubt it is listed, because an export must not miss new keys.</summary>
+    private async Task<bool> MayHaveValuesAsync(int range, string bucket, DateTimeOffset deadline)
+    {
+        var left = deadline - _peers.Time.GetUtcNow();
+        if (left <= TimeSpan.Zero) return true;
+        var search = (await _peers.OpenOwnAsync(range)).HasValuesAsync(bucket);
+        return !await Waits.EndsWithinAsync(search, Waits.Whole(left), _peers.Time) || await search;
     }
 }

@@ -28,6 +28,13 @@ public sealed record BucketProperties(
     /// <summary>A condition of a write of properties, never stored: refuse to change <see cref="Conflict"/> if there are keys.</summary>
     [Id(7)]
     internal bool KeepsConflictUnderKeys { get; init; }
+
+    /// <summary>These are what a drop has left of a linearizable bucket. It is listed only while it has values.</summary>
+    [Id(8)]
+    internal bool IsDropped { get; init; }
+
+    internal BucketProperties AfterDrop() =>
+        new(N, QuorumSize.Quorum, QuorumSize.Quorum, Conflict, Consistency) { IsDropped = true };
 }
 
 /// <summary>What a bucket promises its readers.</summary>

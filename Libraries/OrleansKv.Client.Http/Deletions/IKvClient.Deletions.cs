@@ -18,7 +18,7 @@ public partial interface IKvClient
         string bucket, string prefix, IProgress<KvDeletion>? progress = null, CancellationToken cancellationToken = default) =>
         throw new NotSupportedException("This client cannot delete prefixes.");
 
-    /// <summary>Like <see cref="EmptyBucketAsync"/>, and deletes the properties too. A linearizable bucket can only be emptied.</summary>
+    /// <summary>Like <see cref="EmptyBucketAsync"/>, and deletes the properties too. A linearizable bucket stays linearizable.</summary>
     /// <inheritdoc cref="EmptyBucketAsync"/>
     Task<KvDeletion> DropBucketAsync(
         string bucket, IProgress<KvDeletion>? progress = null, CancellationToken cancellationToken = default) =>

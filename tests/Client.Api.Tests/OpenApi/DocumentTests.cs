@@ -252,7 +252,7 @@ public sealed class DocumentTests : ApiTest
         await Answers(400, "POST", DeletionsPath, deletions, """{"scope":"prefix","scope":"keys"}""");
         await Answers(413, "POST", DeletionsPath, deletions, all.PadRight(20_000));
         await Answers(415, "POST", DeletionsPath, deletions, all, "text/plain");
-        await FaultsAsync(status => Answers(status, "POST", DeletionsPath, deletions, all), [.. codes, KvErrorCode.BucketInUse]);
+        await FaultsAsync(status => Answers(status, "POST", DeletionsPath, deletions, all), codes);
         await Answers(200, "GET", LocatePath, "/v1/cluster/locate/b/k");
         await Answers(400, "GET", LocatePath, "/v1/cluster/locate/b/");
         await FaultsAsync(status => Answers(status, "GET", LocatePath, "/v1/cluster/locate/b/k"), codes);

@@ -51,9 +51,8 @@ public sealed class DeletionTests(ClientCluster cluster) : IClassFixture<ClientC
 
         await client.PutBucketAsync(_bucket, defaults with { Consistency = Consistency.Linearizable });
         var first = await client.PutAsync(_bucket, "k", Value);
-        Assert.Equal(KvCodes.BucketInUse, (await Assert.ThrowsAsync<KvException>(() => client.DropBucketAsync(_bucket))).Code);
-        Assert.NotNull((await client.GetAsync(_bucket, "k")).Value);
-        await client.EmptyBucketAsync(_bucket);
+        await client.DropBucketAsync(_bucket);
+        Assert.DoesNotContain(_bucket, await client.ListBucketsAsync().ToListAsync());
         Assert.Null((await client.GetAsync(_bucket, "k")).Value);
         Assert.True((await client.PutAsync(_bucket, "k", Value)).Revision > first.Revision);
     }

@@ -15,6 +15,7 @@ namespace OrleansKv.Simulation.Tests.Scenarios;
 /// <summary>Emptying and dropping the bucket "b" under faults.</summary>
 public sealed class DeletionTests
 {
+    private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
     private static readonly ObjectKey Key = new("b", "k0");
     private static readonly BucketProperties Counters = Scenario.Plain with { Conflict = ConflictPolicy.Merge, Type = DataType.Counter };
 
@@ -110,16 +111,17 @@ public sealed class DeletionTests
         foreach (var node in kv.Nodes) kv.Run(node.StartAsync);
         kv.Pass(3);
         Assert.All(kv.Nodes, static node => Assert.Empty(node.Service<DeletionTable>().All));
-        Assert.Empty(kv.At(0, node => node.Lists.ListBucketsAsync(null, null, default)).Names);
+        Assert.Empty(Buckets(kv));
         Assert.Null(Start(kv));
     });
 
     [Theory]
     [InlineData(Consistency.Strong, true)]
     [InlineData(Consistency.Linearizable, false)]
+    [InlineData(Consistency.Linearizable, true)]
     public Task A_backup_brings_back_what_was_deleted(Consistency consistency, bool drops) => Scenario.RunAsync(3, kv =>
     {
-        kv.MakeBucket("b", Scenario.Plain with { Consistency = consistency });
+        kv.MakeBucket("b", Scenario.Plain with { Consistency = consistency, Ttl = Hour });
         kv.Write(0, Scenario.Put("b", 0));
         kv.Pass(1);
         BackupRecords[] backup = [Copy(kv, ("$buckets", "b")), Copy(kv, Key)];
@@ -129,7 +131,36 @@ public sealed class DeletionTests
             Assert.Null(kv.At(1, node => node.Service<IGrainFactory>().GetGrain<IRestoreGrain>(0).RestoreAsync(records)));
         kv.Pass(3);
         Assert.Equal(["k0"], Keys(kv, 2));
-        Assert.Equal(consistency, kv.At(2, node => node.Coordinator.GetBucketAsync("b", default)).Properties!.Consistency);
+        Assert.Equal((consistency, Hour), (Properties(kv, 2).Consistency, Properties(kv, 2).Ttl));
+    });
+
+    [Fact]
+    public Task A_dropped_linearizable_bucket_keeps_only_its_consistency_and_is_listed_once_it_is_used() => Scenario.RunAsync(3, kv =>
+    {
+        kv.MakeBucket("b", Scenario.Plain with { Consistency = Consistency.Linearizable, Ttl = Hour });
+        var first = kv.Write(2, Scenario.Put("b", 0));
+        kv.Pass(1);
+        kv.Nodes[2].Kill();
+        kv.Nodes[1].Clock.Offset = TimeSpan.FromSeconds(30);
+        Assert.Null(Start(kv, DeletionScope.Bucket));
+        Assert.Empty(Buckets(kv));
+        kv.Run(kv.Nodes[2].StartAsync);
+        kv.Pass(5);
+        Assert.Equal(DeletionState.Done, Status(kv).State);
+        Assert.Empty(Buckets(kv));
+        foreach (var node in kv.Nodes) node.Kill();
+        kv.Nodes[0].Wipe();
+        foreach (var node in kv.Nodes) kv.Run(node.StartAsync);
+        kv.Pass(10);
+        Assert.Empty(Buckets(kv));
+        Assert.True(Properties(kv, 0) is { Consistency: Consistency.Linearizable, Ttl: null });
+
+        Assert.True(kv.Write(2, Scenario.Put("b", 0) with { Ttl = Hour, Precondition = BulkPut.Absent }).Revision > first.Revision);
+        Assert.Equal(["b"], Buckets(kv));
+        Assert.Null(Start(kv, DeletionScope.Bucket));
+        Assert.Empty(Buckets(kv));
+        kv.MakeBucket("b", Properties(kv, 0));
+        Assert.Equal(["b"], Buckets(kv));
     });
 
     [Fact]
@@ -156,6 +187,16 @@ public sealed class DeletionTests
 
     private static void Increment(Scenario kv, int at, long amount) => Assert.Null(
         kv.At(at, node => node.Data.UpdateAsync(new DataUpdate(Key, DataOperation.Increment(amount), W: 1), default)).Error);
+
+    private static BucketProperties Properties(Scenario kv, int at) =>
+        kv.At(at, node => node.Coordinator.GetBucketAsync("b", default)).Properties!;
+
+    private static string[] Buckets(Scenario kv)
+    {
+        var page = kv.At(0, node => node.Lists.ListBucketsAsync(null, null, default));
+        Assert.Null(page.Error);
+        return [.. page.Names];
+    }
 
     private static string[] Keys(Scenario kv, int at)
     {
