@@ -6,6 +6,7 @@ using OrleansKv.AntiEntropy;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Deletions;
 using OrleansKv.Handoff;
 using OrleansKv.Listing;
 using OrleansKv.Pacing;
@@ -49,7 +50,8 @@ public sealed class KeyRangeGrain(
             Deletions = Get<Peers>().Deletions,
         };
         var merging = new ReplicaMerging(
-            cell => Indexes.GetCellsAsync(cell, _replica.Reads.ReadSoundAsync), Get<ValueMerges>(), Get<DataTypeOptions>(), time, logger);
+            cell => Indexes.GetCellsAsync(cell, _replica.Reads.ReadSoundAsync), Get<DeletionJournal>().AwaitsSweep, Get<ValueMerges>(),
+            Get<DataTypeOptions>(), time, logger);
         var (acceptor, links) = (new Acceptor(node, Indexes.FindOrderAsync), Get<ConsensusCalls>());
         acceptor.Replica = _replica = new Replica(id, range, node, merging, buckets.HasType, observers: [Indexes, hints, acceptor], logger);
         _batches = new BatchReceiver(replicas, Get<Peers>());

@@ -15,8 +15,10 @@ internal readonly record struct Surroundings(VersionSet? OtherCell, OrderedNames
 /// operations on cells, and values for which the application has given the node a merge. What is joined, the new version replaces. Used
 /// from the turns of the replica's activation only.
 /// </summary>
+/// <remarks><paramref name="awaitsSweep"/>: whether the index may still count deleted cells. Then it cannot enforce the limit.</remarks>
 internal sealed class ReplicaMerging(
-    Func<ObjectKey, ValueTask<OrderedNames>> orderOf, ValueMerges merges, DataTypeOptions options, TimeProvider time, ILogger logger)
+    Func<ObjectKey, ValueTask<OrderedNames>> orderOf, Func<ObjectKey, bool> awaitsSweep, ValueMerges merges, DataTypeOptions options,
+    TimeProvider time, ILogger logger)
 {
     /// <summary>Reads what an operation on a cell takes beside the cell itself.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
@@ -59,7 +61,8 @@ internal sealed class ReplicaMerging(
             var clock = time.GetUtcNow().ToUnixTimeMilliseconds();
             if (order.Present.CountOf(value) >= options.MaxElements) order.Present.Expire(clock);
             var isOneMore = operation.Adds && !order.Holds(cell) && !CellNames.IsShare(cell);
-            if (isOneMore && order.Present.CountOf(value) >= options.MaxElements) return WriteStatus.TooManyElements;
+            if (isOneMore && order.Present.CountOf(value) >= options.MaxElements && !awaitsSweep(command.Key))
+                return WriteStatus.TooManyElements;
             var (status, applied) = Cells.Apply(command.Key, current, around.OtherCell, operation, dot, now, options.Remember, clock);
             if (applied is null) return status;
             content = applied;

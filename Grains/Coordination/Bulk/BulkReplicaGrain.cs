@@ -34,10 +34,10 @@ internal sealed class BulkReplicaGrain(Peers peers) : Grain, IBulkReplicaGrain
 
         async Task ReadAsync(int i) => Note(i, await GrainOf(keys[i]).ReadAsync(new(bucket, keys[i].Key), keys[i].RingVersion));
 
-        void Note(int i, ReadReply reply) => answers[i] = reply switch
+        void Note(int i, ReadReply reply) => answers[i] = peers.Deletions.Apply(new(bucket, keys[i].Key), reply) switch
         {
             _ when reply.CompleteUpTo < completeUpTo => new(Holding.Unusual),
-            { Status: ReadStatus.Missing } => new(Holding.Nothing),
+            { Status: ReadStatus.Missing } or { Status: ReadStatus.Found, Set.IsNothing: true } => new(Holding.Nothing),
             { Status: ReadStatus.Found, Set: { } set } when VersionSetCodec.MaxLengthOf(set) <= MaxHeldBytes => new(
                 set.Live(peers.Time.GetUtcNow()).IsEmpty ? Holding.Ended : Holding.Value,
                 RecordCodec.DigestOf(keys[i].Range, new(bucket, keys[i].Key), set)),

@@ -33,9 +33,12 @@ internal static class DeletedCounts
         var parts = cell.Parts.Select(
             part => part with { UpTo = 0, Sum = 0, RemovedUpTo = 0, RemovedSum = 0, Entries = part.Entries.RemoveAll(IsDeleted) });
         var bytes = new ArrayBufferWriter<byte>();
-        var total = (cell with { Parts = [.. parts.Where(static part => !part.Entries.IsEmpty)] })
-            .Write(bytes, CellNames.IsShare(key.Key) ? CounterIds.None : null);
-        var expiry = total.IsThere ? content.ExpiresAt : version.Written.UnixMilliseconds;
+        var left = cell with { Parts = [.. parts.Where(static part => !part.Entries.IsEmpty)] };
+        var first = CellNames.IsShare(key.Key) ? CounterIds.None : null;
+        // The deleted increments may have been the only ones without an expiry.
+        var expiry = left.Write(bytes, first).IsThere
+            ? content.ExpiresAt ?? left.LifetimeOf(first).ExpiresAt
+            : version.Written.UnixMilliseconds;
         return ValueChecksum.Create([.. bytes.WrittenSpan], content.ContentType, expiry);
 
         bool IsDeleted(CounterEntry entry) => entry.At <= cutoff / 1_000;

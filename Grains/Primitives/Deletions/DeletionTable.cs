@@ -72,9 +72,13 @@ internal sealed class DeletionTable
     {
         var cutoff = CutoffOf(key);
         if (cutoff == 0) return set;
-        var siblings = set.Siblings.Select(version => version.Written.UnixMilliseconds > cutoff
-            ? version
-            : version with { Written = After(cutoff), Content = DeletedCounts.Mark(key, version.Content, cutoff) });
+        // A later version from another cluster lacks the mark too, and would be trimmed.
+        var siblings = set.Siblings.Select(version =>
+            version.Written.UnixMilliseconds > cutoff && DeletedCounts.Trim(key, version, cutoff) is null ? version : version with
+            {
+                Written = CausalContexts.Later(version.Written, After(cutoff)),
+                Content = DeletedCounts.Mark(key, version.Content, cutoff),
+            });
         return new(set.Context with { LatestWrite = CausalContexts.Later(set.Context.LatestWrite, After(cutoff)) }, [.. siblings]);
     }
 

@@ -1,3 +1,4 @@
+using OrleansKv.Replicas;
 using OrleansKv.Storage.States;
 
 namespace OrleansKv.Deletions;
@@ -19,6 +20,9 @@ internal sealed class DeletionJournal(NodeStates states, DeletionTable table, IL
     public ImmutableSortedSet<string> OldNodes { get; set; } = [];
 
     public DeletionRecord Durable => _keeper.Stored!;
+
+    /// <summary>Whether this node has yet to sweep for the key's last deletion. It may be called on any thread.</summary>
+    public bool AwaitsSweep(ObjectKey key) => table.FindUnfinished(key) is { } deletion && !Swept.Contains(deletion.Id);
 
     /// <summary>Not in the ring journal's stage: two reads may share a lock, and a wait for it leaves the simulator's thread.</summary>
     public void Participate(ISiloLifecycle lifecycle) =>

@@ -11,6 +11,7 @@ using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Telemetry;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Listing;
 
@@ -46,7 +47,7 @@ internal sealed class ReplicaListing(
             }
             else if (withCells)
             {
-                var (cells, after) = (new ShownCells(request, reads.ReadSoundAsync), request.After);
+                var (cells, after) = (new ShownCells(request, ReadCellAsync), request.After);
                 while (!isLast && cells.Bytes < MaxBytes && cells.All.Count < request.MaxKeys)
                 {
                     var order = await OrderAsync(request);
@@ -91,6 +92,11 @@ internal sealed class ReplicaListing(
             return Without(ExchangeStatus.StoreFailed);
         }
     }
+
+    private async ValueTask<VersionSet?> ReadCellAsync(ObjectKey cell) =>
+        await reads.ReadSoundAsync(cell) is var set && set is not null && deletions.FindUnfinished(cell) is not null
+            ? deletions.Apply(cell, set)
+            : set;
 
     private ValueTask<OrderedNames> OrderAsync(HeldNamesRequest request) => CellNames.IsBucket(request.Bucket) && !request.IsGrouped
         ? indexes.GetCellsAsync((request.Bucket, request.Prefix), reads.ReadSoundAsync)

@@ -36,6 +36,8 @@ internal sealed class ShownCells(HeldNamesRequest request, Func<ObjectKey, Value
         if (isShare && CellNames.FirstOf(cell) is var first && first != _first) await FollowAsync(first, order);
         var set = await read(cell);
         _last = (cell, set);
+        // A deletion has taken it, and the sweep has not come yet.
+        if (set is { IsNothing: true }) return;
         try
         {
             if (set is not null && (!isShare || _ids is not null))

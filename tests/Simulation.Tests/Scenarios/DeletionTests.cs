@@ -1,3 +1,4 @@
+using System.Text;
 using OrleansKv.Backup;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
@@ -164,6 +165,77 @@ public sealed class DeletionTests
     });
 
     [Fact]
+    public Task A_bulk_put_if_absent_writes_keys_that_are_not_swept_yet() => Scenario.RunAsync(3, kv =>
+    {
+        kv.Write(0, Scenario.Put("b", 0) with { W = 3 });
+        StartWithoutSweep(kv);
+        Assert.Null(PutIfAbsent());
+        Assert.Equal(KvErrorCode.PreconditionFailed, PutIfAbsent()?.Code);
+
+        RequestError? PutIfAbsent() => kv.At(0, node => node.Coordinator.AsReference<IBulkGrain>()
+            .PutManyAsync(new("b", [new("k0", [2], IfAbsent: true), new("k1", [2])]), default)).Results[0].Error;
+    });
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(500)]
+    public Task Elements_that_are_not_swept_yet_count_for_no_limit_and_no_expiry(int length) => Scenario.RunAsync(3, kv =>
+    {
+        kv.MakeBucket("b", Counters with { Type = DataType.Set });
+        Assert.Null(Add(Hour, new('a', length), new('b', length), new('c', length)).Error);
+        StartWithoutSweep(kv);
+        Assert.True(kv.At(1, node => node.Data.ReadAsync(new(Key), default)) is { Error: null, Value: null });
+        Assert.Null(Add(null, "x").Error);
+        Assert.Equal(("1", "false", "true"), (Part(new([], IsCount: true)), Part(new([], new('a', length))), Part(new([], "x"))));
+        Assert.True(kv.At(1, node => node.Data.ReadAsync(new(Key), default)).Value is { Elements: ["x"], ExpiresAt: null });
+        Assert.All(kv.Nodes, static node => Assert.Empty(node.Service<DeletionJournal>().Swept));
+
+        kv.Nodes[2].Kill();
+        kv.Pass(3);
+        Assert.Equal(DeletionState.Waiting, Status(kv).State);
+        Assert.Null(Add(null, "y", "z").Error);
+        Assert.NotNull(Add(null, "one too many").Error);
+
+        DataResult Add(TimeSpan? ttl, params string[] elements) =>
+            kv.At(0, node => node.Data.SendAsync(new DataUpdate(Key, DataOperation.ChangeSet([.. elements], [])) { Ttl = ttl }, default));
+
+        string Part(DataPart part) => Encoding.ASCII.GetString(
+            kv.At(2, node => node.Data.ReadPartAsync(new(Key, null, null), part, default)).Siblings[0].Content.Value.AsSpan());
+    }, limits: new() { MaxElements = 3, MaxBytes = 1024 });
+
+    [Fact]
+    public Task A_counter_ends_when_a_deletion_leaves_only_expiring_increments() => Scenario.RunAsync(3, kv =>
+    {
+        kv.MakeBucket("b", Counters);
+        Increment(kv, 2, 100);
+        kv.Pass(1);
+        var links = Isolate(kv, 2);
+        Assert.Null(Start(kv));
+        Increment(kv, 2, 1, TimeSpan.FromSeconds(40));
+        links.ForEach(static link => link.Mend());
+        kv.Pass(10);
+        Assert.Equal(1, kv.At(2, node => node.Data.ReadAsync(new DataRead(Key, 3), default)).Value!.Number);
+        kv.Pass(35);
+        Assert.Empty(Keys(kv, 0));
+    });
+
+    [Fact]
+    public Task A_later_backup_of_another_cluster_keeps_its_whole_counts() => Scenario.RunAsync(3, kv =>
+    {
+        kv.MakeBucket("b", Counters);
+        Increment(kv, 0, 100);
+        var cutoff = kv.Nodes[0].Clock.UtcNow.ToUnixTimeMilliseconds();
+        kv.Pass(2);
+        Increment(kv, 0, 1);
+        kv.Pass(1);
+        var cell = new ObjectKey(CellNames.BucketOf("b"), CellNames.PrefixOf(Key.Key) + CellNames.LastPart(DataType.Counter, ""));
+        var emptied = new DeletionTable();
+        emptied.Learn([new Deletion("id", "b", DeletionScope.Keys, null, cutoff)]);
+        Assert.Equal(1, Cells.ReadCounter(emptied.Apply(cell, Held(kv, cell).Set)).Total().Number);
+        Assert.Equal(101, Cells.ReadCounter(emptied.Apply(cell, emptied.Revive(cell, Held(kv, cell).Set))).Total().Number);
+    });
+
+    [Fact]
     public Task The_log_shrinks_without_further_writes() => Scenario.RunAsync(3, kv =>
     {
         for (var i = 0; i < 16; i++) kv.Write(0, Scenario.Put("b", i) with { Value = [.. new byte[256 << 10]] });
@@ -185,8 +257,16 @@ public sealed class DeletionTests
 
     private static DeletionStatus Status(Scenario kv) => kv.At(1, node => DeletionWorkload.GrainOf(node).ListAsync("b")).Deletions.Single();
 
-    private static void Increment(Scenario kv, int at, long amount) => Assert.Null(
-        kv.At(at, node => node.Data.UpdateAsync(new DataUpdate(Key, DataOperation.Increment(amount), W: 1), default)).Error);
+    /// <summary>The sweeps begin only with the nodes' next tick.</summary>
+    private static void StartWithoutSweep(Scenario kv)
+    {
+        kv.Pass(1);
+        var deletion = new Deletion("id", "b", DeletionScope.Keys, null, kv.Nodes[0].Clock.UtcNow.ToUnixTimeMilliseconds());
+        foreach (var node in kv.Nodes) node.Service<DeletionTable>().Learn([deletion]);
+    }
+
+    private static void Increment(Scenario kv, int at, long amount, TimeSpan? ttl = null) => Assert.Null(
+        kv.At(at, node => node.Data.SendAsync(new DataUpdate(Key, DataOperation.Increment(amount), W: 1) { Ttl = ttl }, default)).Error);
 
     private static BucketProperties Properties(Scenario kv, int at) =>
         kv.At(at, node => node.Coordinator.GetBucketAsync("b", default)).Properties!;
@@ -205,11 +285,16 @@ public sealed class DeletionTests
         return [.. page.Names.Order(StringComparer.Ordinal)];
     }
 
-    private static BackupRecords Copy(Scenario kv, ObjectKey key)
+    private static (int Range, VersionSet Set) Held(Scenario kv, ObjectKey key)
     {
         var ring = kv.Nodes[0].Service<CurrentRing>().Snapshot;
         var range = KeySpace.RangeOf(key.Bucket, key.Key, ring.KeyRanges);
-        var set = kv.At(0, node => node.Replica(range).ReadAsync(key, ring.VersionOf(range))).Set!;
+        return (range, kv.At(0, node => node.Replica(range).ReadAsync(key, ring.VersionOf(range))).Set!);
+    }
+
+    private static BackupRecords Copy(Scenario kv, ObjectKey key)
+    {
+        var (range, set) = Held(kv, key);
         var (buffer, length) = RecordCodec.Set(range, key, set, maxBytes: 1 << 20);
         RecordFormat.Place(buffer, storeId: 0, position: 0, allBeforeIsDurable: false);
         return new BackupRecords([.. buffer[..length]]);

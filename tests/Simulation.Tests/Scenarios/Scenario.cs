@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
 using OrleansKv.Hosting;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
@@ -19,7 +20,8 @@ internal sealed class Scenario(SimulatedWorld world)
     public ImmutableArray<SimulatedNode> Nodes => world.Nodes;
 
     /// <summary>Starts the nodes n0, n1 and so on, dealt out to the zones in turn and followed by the spares, and runs a test.</summary>
-    public static Task RunAsync(int nodes, Action<Scenario> test, int zones = 1, int spares = 0, TimeSpan? removeAfter = null) =>
+    public static Task RunAsync(
+        int nodes, Action<Scenario> test, int zones = 1, int spares = 0, TimeSpan? removeAfter = null, DataTypeOptions? limits = null) =>
         WorldThread.Start(() =>
         {
             RingMember[] all = [.. Enumerable.Range(0, nodes + spares).Select(i => new RingMember($"n{i}", 1, $"zone-{i % zones}"))];
@@ -28,6 +30,7 @@ internal sealed class Scenario(SimulatedWorld world)
                 Members = [.. all[..nodes]],
                 Ring = new RingParameters { KeyRanges = 32 },
                 Handoff = new() { RemoveAfter = removeAfter },
+                DataTypes = limits ?? new(),
             };
             var plan = SimulationPlan.Create(new SimulationOptions { Seed = 1, Faults = ImmutableSortedSet<string>.Empty }) with
             {
