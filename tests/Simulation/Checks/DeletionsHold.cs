@@ -21,20 +21,27 @@ internal sealed class DeletionsHold : ICheck
             foreach (var write in seen.Writes.Where(write => write.Key == read.Key && write.Acknowledged < read.Started))
             {
                 var isThere = (read.Bits & write.Bit) != 0;
-                var taker = calls.Find(
-                    call => call.Answer is not null && write.Acknowledged + skew < call.Started && call.Ended < read.Started);
+                var taker = TakerOf(write, read.Started);
                 if (isThere && taker is not null) yield return (read.Started, $"{write} is read after {taker}");
                 if (!isThere && read.IsFinal && !calls.Exists(call => MayTake(call, write)))
                     yield return (read.Started, $"{write} is lost; the last deletion was {calls.LastOrDefault()}");
             }
+        }
+        foreach (var (key, count, started) in seen.Counts.Where(_ => history.LostNodes == 0))
+        {
+            var left = seen.Writes.Count(write => write.Key == key && write.Started < started && TakerOf(write, started) is null);
+            if (count > left) yield return (started, $"{key} shows {count} writes, but only {left} are not deleted");
         }
         foreach (var (node, key, written) in seen.Held)
         {
             if (seen.Calls.Find(call => call.Covers(key) && written <= call.Answer?.Cutoff) is { } taker)
                 yield return (history.Healed, $"{node} still stores {key} after {taker}");
         }
-        if (seen.KeepsProperties && seen.Calls.Find(call => call.Answer?.Scope == DeletionScope.Bucket && call.Started > skew) is { } drop)
-            yield return (history.Healed, $"the bucket has its properties after {drop}");
+        foreach (var drop in seen.Calls.Where(call => call.Answer?.Scope == DeletionScope.Bucket && call.Started > skew))
+            if (seen.WithTtl.Contains(drop.Bucket)) yield return (history.Healed, $"the bucket has its properties after {drop}");
+
+        DeletionCall? TakerOf(BitWrite write, TimeSpan before) => seen.Calls.Find(
+            call => call.Covers(write.Key) && call.Answer is not null && write.Acknowledged + skew < call.Started && call.Ended < before);
 
         // A node that has missed a deletion has its increments judged in whole seconds, and loses those that it has summed up.
         bool MayTake(DeletionCall call, BitWrite write) => call.Bucket == DeletionWorkload.Counters

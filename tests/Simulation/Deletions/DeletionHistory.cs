@@ -16,8 +16,11 @@ internal sealed class DeletionHistory
     /// <summary>The values in the stores at the end.</summary>
     public List<(string Node, ObjectKey Key, DateTimeOffset Written)> Held { get; } = [];
 
-    /// <summary>Whether the bucket that may be dropped has its properties at the end.</summary>
-    public bool KeepsProperties { get; set; }
+    /// <summary>Answers that tell only how many writes are left at least: counts of sets, and refused puts if absent.</summary>
+    public List<(ObjectKey Key, long Count, TimeSpan Started)> Counts { get; } = [];
+
+    /// <summary>The buckets that have their ttl at the end.</summary>
+    public HashSet<string> WithTtl { get; } = [];
 }
 
 internal sealed record BitWrite(ObjectKey Key, long Bit, TimeSpan Started, TimeSpan? Acknowledged);

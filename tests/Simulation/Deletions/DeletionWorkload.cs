@@ -18,9 +18,11 @@ internal sealed class DeletionWorkload(SimulatedWorld world)
 {
     public const string Counters = "deleted-counters", Strong = "deleted-strong";
 
-    private const string Dropped = "deleted-lww";
+    private const string Lww = "deleted-lww", Registers = "deleted-registers", StrongSets = "deleted-strong-sets";
     private const int MaxBits = 48;
 
+    /// <summary>Outlasts every run, so that only deletions take writes.</summary>
+    private static readonly TimeSpan Ttl = TimeSpan.FromDays(30);
     private static readonly TimeSpan Retry = TimeSpan.FromMilliseconds(500);
     private static readonly BucketProperties Plain =
         new(3, QuorumSize.Quorum, QuorumSize.Quorum, ConflictPolicy.Siblings, Consistency.Eventual);
@@ -29,10 +31,11 @@ internal sealed class DeletionWorkload(SimulatedWorld world)
     [
         ("deleted-siblings", Plain),
         (Strong, Plain with { Consistency = Consistency.Strong }),
-        (Dropped, Plain with { Conflict = ConflictPolicy.LastWriteWins }),
+        (Lww, Plain with { Conflict = ConflictPolicy.LastWriteWins, Ttl = Ttl }),
         (Counters, Plain with { Conflict = ConflictPolicy.Merge, Type = DataType.Counter }),
         ("deleted-sets", Plain with { Conflict = ConflictPolicy.Merge, Type = DataType.Set }),
-        ("deleted-registers", Plain with { Conflict = ConflictPolicy.LastWriteWins, Consistency = Consistency.Linearizable }),
+        (StrongSets, Plain with { Conflict = ConflictPolicy.Merge, Type = DataType.Set, Consistency = Consistency.Strong }),
+        (Registers, Plain with { Conflict = ConflictPolicy.LastWriteWins, Consistency = Consistency.Linearizable, Ttl = Ttl }),
     ];
 
     private readonly Random _random = Randomness.Stream(world.Plan.Seed, "deletions");
@@ -70,11 +73,9 @@ internal sealed class DeletionWorkload(SimulatedWorld world)
                 while (!await ReadAsync(key, isFinal: true)) await world.DelayAsync(Retry);
                 await InspectStoresAsync(key);
             }
+            var read = await InsistAsync(node => node.Coordinator.GetBucketAsync(bucket, default), static result => result.Error is null);
+            if (read.Properties!.Ttl is not null) History.WithTtl.Add(bucket);
         }
-        var read = _buckets.Any(static each => each.Name == Dropped)
-            ? await InsistAsync(static node => node.Coordinator.GetBucketAsync(Dropped, default), static result => result.Error is null)
-            : null;
-        History.KeepsProperties = read?.Properties!.Conflict == ConflictPolicy.LastWriteWins;
     }
 
     private async Task RepeatAsync(double seconds, Func<Task> step)
@@ -93,19 +94,40 @@ internal sealed class DeletionWorkload(SimulatedWorld world)
         var earlier = History.Writes.Count(write => write.Key == key);
         if (earlier >= MaxBits) return;
         if (bucket == Strong) await ReadAsync(key, isFinal: false);
+        if (bucket == StrongSets) await ReadPartAsync(key, 1L << _random.Next(earlier + 1));
         var (started, bit) = (world.Now, 1L << earlier);
         var operation = properties.Type == DataType.Set ? DataOperation.ChangeSet([$"{bit}"], []) : DataOperation.Increment(bit);
         var put = new PutRequest(key, [.. Encoding.ASCII.GetBytes($"{bit}")], null, null, null, null, null);
-        var isAcknowledged = properties.Type is null
-            ? await CallAsync(node => node.Coordinator.PutAsync(put, default)) is { Error: null }
-            : await CallAsync(node => node.Data.UpdateAsync(new DataUpdate(key, operation), default)) is { Error: null };
+        var update = new DataUpdate(key, operation) { Ttl = _random.Chance(0.5) ? Ttl : null };
+        var isAcknowledged = properties.Type is not null ? await CallAsync(node => node.Data.SendAsync(update, default)) is { Error: null }
+            : _random.Chance(0.5) ? await PutIfAbsentAsync(put)
+            : await CallAsync(node => node.Coordinator.PutAsync(put, default)) is { Error: null };
         History.Writes.Add(new BitWrite(key, bit, started, isAcknowledged ? world.Now : null));
+    }
+
+    /// <summary>In bulk, as an import does.</summary>
+    private async Task<bool> PutIfAbsentAsync(PutRequest put)
+    {
+        var (started, request) = (world.Now, new BulkRequest(put.Key.Bucket, [new BulkPut(put.Key.Key, put.Value, IfAbsent: true)]));
+        var answer = await CallAsync(node => node.Coordinator.AsReference<IBulkGrain>().PutManyAsync(request, default));
+        if (answer is not { Error: null, Results: [var result] }) return false;
+        if (put.Key.Bucket == Strong && result.Error?.Code == KvErrorCode.PreconditionFailed) History.Counts.Add((put.Key, 1, started));
+        return result.Error is null;
+    }
+
+    private async Task ReadPartAsync(ObjectKey key, long bit)
+    {
+        var (started, part) = (world.Now, _random.Chance(0.5) ? new DataPart([], $"{bit}") : new DataPart([], IsCount: true));
+        if (await CallAsync(node => node.Data.ReadPartAsync(new(key, null, null), part, default)) is not { Error: null } read) return;
+        var text = Encoding.ASCII.GetString(read.Siblings[0].Content.Value.AsSpan());
+        if (part.IsCount) History.Counts.Add((key, long.Parse(text, CultureInfo.InvariantCulture), started));
+        else History.Reads.Add(new BitRead(key, bool.Parse(text) ? bit : 0, started, IsFinal: false));
     }
 
     private async Task DeleteAsync(string bucket)
     {
         var (started, prefix) = (world.Now, _random.Pick<string?>(["a/", "b/1", null]));
-        var scope = prefix is not null ? DeletionScope.Prefix : bucket == Dropped ? DeletionScope.Bucket : DeletionScope.Keys;
+        var scope = prefix is not null ? DeletionScope.Prefix : bucket is Lww or Registers ? DeletionScope.Bucket : DeletionScope.Keys;
         var result = await CallAsync(node => GrainOf(node).StartAsync(bucket, scope, prefix));
         if (result?.Error?.Outcome == FailureOutcome.NotDone) return;
         History.Calls.Add(new DeletionCall(bucket, prefix ?? "", started, world.Now, result?.Deletions.FirstOrDefault()));
