@@ -1,14 +1,38 @@
 using System.Text;
 using OrleansKv.Silo.Up;
+using OrleansKv.Storage.Postgres;
 
 namespace OrleansKv.Silo.Data;
 
 public sealed class DeletionCommandTests
 {
     [Fact]
-    public async Task Keys_go_only_after_a_yes_and_can_be_imported_again()
+    public Task Keys_go_only_after_a_yes_and_can_be_imported_again() => DeleteAndImportAsync(new UpSettings(1, 0, StoreSettings.Memory));
+
+    [Fact]
+    [Trait("Part", "slow")]
+    public async Task Postgres_stores_delete_too_and_remember_it_after_a_restart()
     {
-        await using var up = await UpApplication.StartAsync(new UpSettings(1, 0, StoreSettings.Memory), CancellationToken.None);
+        var server = new PostgresServer();
+        await server.InitializeAsync();
+        try
+        {
+            var settings = new UpSettings(3, 0, new StoreSettings(StoreKind.Postgres) { ConnectionString = server.ConnectionString });
+            await DeleteAndImportAsync(settings);
+            await using var up = await UpApplication.StartAsync(settings, CancellationToken.None);
+            Assert.Equal(3, (await CommandRun.RunAsync(up.Url, [], false, "deletions", "shop")).Text.Count('\n'));
+            var listed = await CommandRun.RunAsync(up.Url, [], false, "ls", "shop");
+            Assert.Equal((0, ""), (listed.Code, listed.Text));
+        }
+        finally
+        {
+            await server.DisposeAsync();
+        }
+    }
+
+    private static async Task DeleteAndImportAsync(UpSettings settings)
+    {
+        await using var up = await UpApplication.StartAsync(settings, CancellationToken.None);
         foreach (var key in new[] { "a/1", "b/1" }) await RunAsync("put", "shop", key, "v");
         var export = await RunAsync("export", "shop");
 
