@@ -23,7 +23,8 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
         options = options with { };
         (_options, _transport) = (options, transport);
         logger ??= NullLogger.Instance;
-        if (options is { HasAddress: false, Bound: { } bound }) logger.DefaultEndpoint(bound.Section.Path, transport.Endpoints[0]);
+        if (!options.HasAddress && (options.IsConfigured || options.Bound is not null))
+            logger.DefaultEndpoint(options.Bound?.Section.Path ?? nameof(options.Endpoints), transport.Endpoints[0]);
         Time = time ??= TimeProvider.System;
         var unreachable = new UnreachableAddresses(options.UnreachableFor, time);
         var ring = new RingCache(transport, options, unreachable, time, logger);

@@ -12,8 +12,7 @@ public sealed record KvClientOptions : KvClientOptionsBase
 {
     /// <summary>
     /// Base URLs of front doors, without query or credentials, or service names such as <c>https+http://kv</c>. In configuration, a list or
-    /// one value with commas. HTTP only. At most 1,024; default those of <see cref="NodeUrls"/>, else <c>http://127.0.0.1:8080</c> if
-    /// configuration is not used.
+    /// one value with commas. HTTP only. At most 1,024; default those of <see cref="NodeUrls"/>, else <c>http://127.0.0.1:8080</c>.
     /// </summary>
     [ConfigurationKeyName("EndpointList")] // Leaves the key "Endpoints" to EndpointsSection.
     public new IReadOnlyList<Uri> Endpoints { get; set; } = [];
@@ -116,6 +115,9 @@ public sealed record KvClientOptions : KvClientOptionsBase
 
     /// <summary>Whether the user meant to give an address, so that the default one would be wrong.</summary>
     internal bool NeedsAddress { get; set; }
+
+    /// <summary>Whether the application reads configuration for its clients, so that the default address deserves a warning.</summary>
+    internal bool IsConfigured { get; set; }
 
     internal bool HasAddress => Endpoints.Count + NodeUrls.Count > 0 || Orleans is not null;
 

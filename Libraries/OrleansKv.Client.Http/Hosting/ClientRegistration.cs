@@ -31,7 +31,7 @@ internal static class ClientRegistration
         {
             // Null is what Get<KvClientOptions>() returns for a missing section.
             RecordOptions<KvClientOptions>.Add(
-                services, optionsName, options => configure(options) ?? options with { NeedsAddress = true }, OptionsCheck.CheckEach);
+                services, optionsName, options => configure(options) ?? options with { IsConfigured = true }, OptionsCheck.CheckEach);
         }
         var entry = EntryOf(services, optionsName);
 
@@ -68,13 +68,26 @@ internal static class ClientRegistration
     /// <summary>Adds what the application's services know, and checks the result.</summary>
     private static KvClientOptions Complete(IServiceProvider provider, KvClientOptions options)
     {
-        // A missing section, or one bound under another client's name, leaves no trace in the options themselves.
-        options = options with { NeedsAddress = options.NeedsAddress || RecordOptions<KvClientOptions>.IsConfigured(provider) };
+        options = options with { };
+        if (RecordOptions<KvClientOptions>.IsConfigured(provider))
+        {
+            // Configuration that sets nothing is a missing section, or one bound under another client's name.
+            options.NeedsAddress |= HasNoSetting(options);
+            options.IsConfigured = true;
+        }
         options.Validate();
         if (options.Endpoints.Any(ServiceNames.MayBeName)) options.Resolver = provider.GetService<ServiceEndpointResolver>();
         ServiceNames.Check(options);
         return options;
     }
+
+    private static bool HasNoSetting(KvClientOptions options) => !options.HasAddress && options == new KvClientOptions
+    {
+        Endpoints = options.Endpoints,
+        NodeUrls = options.NodeUrls,
+        CreateHttpHandler = options.CreateHttpHandler,
+        Bound = options.Bound,
+    };
 
     /// <summary>A client that has been added.</summary>
     private sealed class Entry(string name)

@@ -105,14 +105,32 @@ public sealed class BindingTests
         Assert.Equal(warnings, log.Entries.Count(static entry => entry.Level == LogLevel.Warning));
     }
 
-    [Fact]
-    public async Task A_missing_section_or_connection_string_is_an_error()
+    [Theory]
+    [InlineData("Kv:Timeout=00:00:30")]
+    [InlineData("Kv:AccessKey=" + Key)]
+    public async Task Settings_without_an_address_start_with_the_default_one_and_a_warning(string settings)
     {
-        using var app = new Application("");
-        app.Services.AddOrleansKvHttp(_ => app.Section.Get<KvClientOptions>()!);
-        Assert.Contains("Endpoints is empty", await app.StartErrorAsync(), StringComparison.Ordinal);
-        Assert.Throws<ArgumentException>(new KvClientOptions { ConnectionString = null }.Validate);
+        Action<Application>[] ways =
+        [
+            .. Ways,
+            static app => app.Services.AddOrleansKvHttp().Configure<KvClientOptions>(static options => options.MaxRetries = 1),
+            static app => app.Services.AddOrleansKvHttp(_ => app.Section.GetSection("Missing").Get<KvClientOptions>()!),
+        ];
+        foreach (var bind in ways)
+        {
+            using var app = new Application(settings);
+            using var log = new RecordingLogger();
+            app.Builder.Logging.AddProvider(log);
+            bind(app);
+            await app.Host.StartAsync();
+            Assert.Equal("http://127.0.0.1:8080", await app.ReachedAsync());
+            Assert.Single(log.Entries, static entry => entry.Level == LogLevel.Warning);
+        }
     }
+
+    [Fact]
+    public void A_missing_connection_string_is_an_error() =>
+        Assert.Throws<ArgumentException>(new KvClientOptions { ConnectionString = null }.Validate);
 
     [Fact]
     public void A_connection_string_sets_every_simple_option()
