@@ -26,6 +26,10 @@ internal sealed class CacheEntries(IKvClient client, KvCacheOptions options, ILo
     /// <summary>So short that a read still goes to another front door in time when the first one hangs.</summary>
     private readonly KvGetOptions _quick = new() { Timeout = options.Timeout / 3 };
 
+    /// <summary>The value of a key that was found. It has siblings only if the bucket lacks <c>lww</c>, as after a drop.</summary>
+    public static KvValue Latest(KvGetResult read) =>
+        read.HasSiblings ? read.Siblings.OrderBy(static value => value.WrittenAt ?? value.LastModified).Last() : read.Siblings[0];
+
     /// <summary>Reads an entry; null when the cluster did not answer.</summary>
     public Task<KvGetResult?> ReadAsync(string key, CancellationToken token)
     {

@@ -61,8 +61,7 @@ internal sealed class KvDistributedCache(CacheEntries entries, TimeProvider time
     {
         if (await entries.ReadAsync(key, token) is not { IsFound: true } read)
             return null;
-        // There is one, unless hosts wrote before the bucket was prepared.
-        var value = read.HasSiblings ? read.Siblings.MaxBy(static sibling => sibling.LastModified)! : read.Siblings[0];
+        var value = CacheEntries.Latest(read);
         if (EntryLife.Of(value).Renewal(value, read.ReadAt) is not { } renewal)
             return value;
         if (renewal == TimeSpan.Zero)

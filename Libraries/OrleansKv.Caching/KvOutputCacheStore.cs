@@ -84,7 +84,7 @@ internal sealed class KvOutputCacheStore(CacheEntries entries) : IOutputCacheBuf
         ArgumentNullException.ThrowIfNull(key);
         if (await entries.ReadAsync(NameOf(key), cancellationToken) is not { IsFound: true } read)
             return null;
-        var value = read.Siblings[^1];
+        var value = CacheEntries.Latest(read);
         if (value.ContentType != TaggedType)
             return value.Bytes;
 
@@ -113,7 +113,7 @@ internal sealed class KvOutputCacheStore(CacheEntries entries) : IOutputCacheBuf
     {
         if (await entries.ReadAsync(TagNameOf(tag), cancellationToken) is not { } read)
             return null;
-        return read.IsFound ? Convert.ToHexString(read.Siblings[^1].Bytes.Span) : "";
+        return read.IsFound ? Convert.ToHexString(CacheEntries.Latest(read).Bytes.Span) : "";
     }
 
     private static byte[] WithTags(ReadOnlySequence<byte> value, string[] tags, string[] generations)

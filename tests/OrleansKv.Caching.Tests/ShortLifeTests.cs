@@ -123,6 +123,21 @@ public sealed class ShortLifeTests(CacheCluster cluster)
         Assert.Null(await store.GetAsync(_key, default));
     }
 
+    [Fact]
+    public async Task The_latest_entry_of_a_second_is_found_after_the_bucket_was_dropped()
+    {
+        var cache = cluster.Host(configure: options => options with { Bucket = _key });
+        await cache.SetAsync(_key, [0]);
+        await cluster.Client.DropBucketAsync(_key).WaitAsync(TimeSpan.FromSeconds(30));
+        cluster.Pass(Ms(2_000 - cluster.Now.Millisecond));
+        for (byte value = 1; value <= 3; value++)
+        {
+            cluster.Pass(Ms(1));
+            await cache.SetAsync(_key, [value]);
+            Assert.Equal([value], (await cache.GetAsync(_key))!);
+        }
+    }
+
     private static TimeSpan Ms(int milliseconds) => TimeSpan.FromMilliseconds(milliseconds);
 
     private IOutputCacheBufferStore Responses() => (IOutputCacheBufferStore)new ServiceCollection()
