@@ -5,7 +5,7 @@ namespace OrleansKv.Samples.AspNet;
 /// <summary>Shopping carts: what was put in on either side of a conflict stays in.</summary>
 internal sealed class Carts(IKvClient client)
 {
-    private const string Bucket = "carts";
+    private const string Bucket = "aspnet-sample";
 
     public async Task<string[]> ReadAsync(string user, CancellationToken cancellationToken) => (await FindAsync(user, cancellationToken)).Value ?? [];
 
