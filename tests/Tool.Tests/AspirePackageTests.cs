@@ -12,8 +12,8 @@ public sealed class AspirePackageTests(BuiltPackages packages)
     private const string Sample = "samples/AspireSample";
 
     private readonly string _folder = packages.EmptyFolder();
-    private readonly Dictionary<string,
-    int> _ports = Enumerable.Range(5090, 4).ToDictionary(port => $"{port}", _ => BuiltPackages.FreePort());
+    private readonly Dictionary<string, int> _ports =
+        Enumerable.Range(5090, 4).ToDictionary(port => $"{port}", _ => BuiltPackages.FreePort());
 
     [Fact]
     public async Task The_sample_runs_without_Docker_keeps_its_data_and_publishes_a_connection_string()

@@ -13,12 +13,43 @@ public sealed class ClientPackageTests(BuiltPackages packages, HttpCluster clust
         builder.Services.AddServiceDiscovery().AddOrleansKvHttp(options => options with { MaxRetries = 7 })
             .Configure<KvClientOptions>(builder.Configuration.GetSection("Store"));
         using var host = builder.Build();
-        await host.Services.GetRequiredService<IKvClient>().GetAsync("b", "k");
+        await OtherCalls.RunAsync(host.Services.GetRequiredService<IKvClient>());
         var retries = host.Services.GetRequiredService<Microsoft.Extensions.Options.IOptions<KvClientOptions>>().Value.MaxRetries;
         var other = builder.Configuration.GetSection("Other").Get<KvClientOptions>()!;
         Console.WriteLine($"bound: {retries} {other.Timeout} {other.BatchConcurrency} {other.NodeUrls["n"]} {other.Orleans?.Tls?.Name}");
         Console.WriteLine($"net{Environment.Version.ToString(2)} {!System.Runtime.CompilerServices.RuntimeFeature.IsDynamicCodeCompiled}");
 
+        """;
+
+    /// <summary>The calls that the console sample does not make. Each has JSON of its own, which trimming could break.</summary>
+    private const string OtherCalls = """
+        using System.Text.Json.Serialization;
+        using OrleansKv.Client;
+
+        static class OtherCalls
+        {
+            public static async Task RunAsync(IKvClient kv)
+            {
+                var carts = kv.Bucket($"{Guid.NewGuid()}", CartJson.Default.Cart);
+                await carts.SetAsync("a", new("jam"));
+                await carts.SetAsync("b", new("tea"));
+                await carts.UpdateAsync("b", cart => new($"green {cart!.Item}"));
+                await kv.DeletePrefixAsync(carts.Name, "a");
+                var (key, found) = (await carts.ListPageAsync()).Items.Single();
+                Console.WriteLine($"typed: {key} {found.Item} {(await kv.DropBucketAsync(carts.Name)).State}");
+
+                var maps = carts.Name;
+                await kv.PutBucketAsync(maps, await kv.GetBucketAsync(maps) with { Conflict = KvConflict.Merge, Type = KvDataType.Map });
+                await kv.UpdateMapAsync(maps, "k", map => map.Increment("n").Add("tags", "x"), new() { Ttl = TimeSpan.FromHours(1) });
+                var hasTag = await kv.ContainsAsync(maps, "k", "x", new() { Field = ["tags"] });
+                Console.WriteLine($"parts: {await kv.GetFieldAsync(maps, "k", "n")} {hasTag}");
+            }
+        }
+
+        record Cart(string Item);
+
+        [JsonSerializable(typeof(Cart))]
+        partial class CartJson : JsonSerializerContext;
         """;
 
     [Fact]
@@ -64,6 +95,7 @@ public sealed class ClientPackageTests(BuiltPackages packages, HttpCluster clust
         var sample = RepositoryFiles.Read("samples/ConsoleSample/Program.cs");
         await File.WriteAllTextAsync(
             Path.Combine(folder, "Program.cs"), sample.Insert(sample.IndexOf("await using", StringComparison.Ordinal), Binding));
+        await File.WriteAllTextAsync(Path.Combine(folder, "OtherCalls.cs"), OtherCalls);
         var log = await packages.RunAsync(
             folder, "dotnet", "publish", "--use-current-runtime", "--self-contained", $"-p:PublishAot={isNative}", "-o", "out");
         Assert.DoesNotContain("warning IL", log, StringComparison.Ordinal);
@@ -74,8 +106,16 @@ public sealed class ClientPackageTests(BuiltPackages packages, HttpCluster clust
         Assert.Subset(output.Split('\n').ToHashSet(), new HashSet<string>
         {
             "bound: 7 00:00:15 3 http://n/ tls", $"{framework} {isNative}", "resolved: bread, milk", "counted: 10",
-            "batch: 100 written, 0 failed", "after: False",
+            "batch: 100 written, 0 failed", "after: False", "typed: b green tea Done", "parts: 1 True",
         });
+    }
+
+    [Fact]
+    public async Task An_application_for_NET_8_keeps_its_logging_of_version_8()
+    {
+        var folder = packages.Project("net8.0", "OrleansKv.Client.Http");
+        await packages.RunAsync(folder, "dotnet", "add", "package", "Microsoft.Extensions.Logging.Abstractions", "-v", "8.0.3", "-n");
+        await packages.RunAsync(folder, "dotnet", "restore");
     }
 
     [Fact]

@@ -5,8 +5,7 @@ namespace OrleansKv.Tool;
 
 /// <summary>
 /// The examples of docs/develop/use-cases.md, and some of READMEs, built from the packages and run against a real cluster word for word,
-/// but for
-/// ports.
+/// but for ports.
 /// </summary>
 [Collection(BuiltPackages.Name)]
 [Trait("Part", "slow")]

@@ -80,6 +80,9 @@ public sealed class PackageTests(BuiltPackages packages)
         var (tool, port) = (await packages.InstallToolAsync(source), BuiltPackages.FreePort());
         Assert.Contains((await packages.RunAsync(RepositoryFiles.Root, "git", "rev-parse", "HEAD")).Trim(), await packages.RunAsync(packages.Directory, tool, "--version"), StringComparison.Ordinal);
 
+        Assert.NotEqual("0.2.0", packages.Version);
+        Assert.Contains(packages.Version, await packages.RunAsync(packages.Directory, tool, "--version"), StringComparison.Ordinal);
+
         Assert.EndsWith("\nkv up\n", blocks[0], StringComparison.Ordinal);
         await using var up = await packages.ServeAsync(packages.EmptyFolder(), "Ctrl-C stops it.", tool, "up", "--port", $"{port}");
         Assert.Equal("hello", await ShellAsync(packages.EmptyFolder(), blocks[1], port));
