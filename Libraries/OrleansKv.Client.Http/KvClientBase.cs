@@ -31,6 +31,7 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
         _runner = new RequestRunner(options, transport, ring, unreachable, new Backoff(options, random ?? Random.Shared.NextDouble), time, logger);
         Bulk = new BulkPuts(this, transport as Http.HttpTransport, _runner, options, time);
         Recent = new RecentBuckets(this, time);
+        Queues = new KeyQueues(time);
     }
 
     internal TimeProvider Time { get; }
@@ -38,6 +39,8 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
     internal BucketKinds Buckets => _runner.Buckets;
 
     internal RecentBuckets Recent { get; }
+
+    internal KeyQueues Queues { get; }
 
     /// <inheritdoc/>
     public async Task<KvGetResult> GetAsync(string bucket, string key, KvGetOptions? options = null, CancellationToken cancellationToken = default)

@@ -93,7 +93,11 @@ public sealed partial class KvBucket<T>
         }
     }
 
-    private async Task<T?> ReplaceAsync(
+    private Task<T?> ReplaceAsync(
+        string key, Func<KvGetResult, ValueTask<(T? Value, TimeSpan? Ttl)>> next, CancellationToken cancellationToken) =>
+        _queues.RunAsync(Name, key, () => CompareAndSetAsync(key, next, cancellationToken), cancellationToken);
+
+    private async Task<T?> CompareAndSetAsync(
         string key, Func<KvGetResult, ValueTask<(T? Value, TimeSpan? Ttl)>> next, CancellationToken cancellationToken)
     {
         for (var conflicts = 0; ; conflicts++)

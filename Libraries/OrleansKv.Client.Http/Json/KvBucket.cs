@@ -15,6 +15,7 @@ public sealed partial class KvBucket<T>
     private readonly JsonTypeInfo<T> _type;
     private readonly Func<IReadOnlyList<T>, T>? _merge;
     private readonly RecentBuckets _recent;
+    private readonly KeyQueues _queues;
 
     internal KvBucket(IKvClient client, string name, JsonTypeInfo<T> type, Func<IReadOnlyList<T>, T>? merge)
     {
@@ -23,6 +24,7 @@ public sealed partial class KvBucket<T>
         RequestCheck.Bucket(name);
         (_client, Name, _type, _merge) = (client, name, type, merge);
         _recent = (client as KvClientBase)?.Recent ?? new RecentBuckets(client, client.Clock());
+        _queues = (client as KvClientBase)?.Queues ?? new KeyQueues(client.Clock());
     }
 
     /// <summary>The bucket's name.</summary>

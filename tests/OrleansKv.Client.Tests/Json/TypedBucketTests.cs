@@ -42,10 +42,11 @@ public sealed class TypedBucketTests(ClientCluster cluster) : IClassFixture<Clie
     public async Task Concurrent_updates_all_count_and_concurrent_sets_leave_one_value(Way way, string kind)
     {
         await using var client = await OpenAsync(way, kind);
-        var (numbers, all) = (client.Bucket<int>(_bucket), Enumerable.Range(1, 8).ToArray());
-        Assert.Equal(all, (await Task.WhenAll(all.Select(_ => numbers.UpdateAsync("k", static n => n + 1)))).Order());
+        await using var other = cluster.Client(way);
+        var (numbers, all) = (new[] { client.Bucket<int>(_bucket), other.Bucket<int>(_bucket) }, Enumerable.Range(1, 8).ToArray());
+        Assert.Equal(all, (await Task.WhenAll(all.Select(i => numbers[i % 2].UpdateAsync("k", static n => n + 1)))).Order());
         Assert.Equal("8", await StoredAsync(client));
-        await Task.WhenAll(all.Select(n => numbers.SetAsync("k", n)));
+        await Task.WhenAll(all.Select(n => numbers[n % 2].SetAsync("k", n)));
         Assert.Single((await client.GetAsync(_bucket, "k")).Siblings);
     }
 
@@ -212,6 +213,25 @@ public sealed class TypedBucketTests(ClientCluster cluster) : IClassFixture<Clie
         transport.Answer = static (_, _) => throw new KvException(KvCodes.QuorumNotMet);
         var failure = await Assert.ThrowsAsync<KvException>(() => client.Bucket<int>("b").SetAsync("k", 1));
         Assert.Equal(FailureOutcome.NotDone, failure.Outcome);
+    }
+
+    [Fact]
+    public async Task Writes_of_one_key_wait_for_each_other_but_at_most_five_seconds()
+    {
+        var (transport, time, answer) = (new FakeTransport("a"), new ManualTime(), new TaskCompletionSource<long>());
+        await using var client = new FakeTransportClient(new(), transport, null, time, static () => 0);
+        transport.Answer = (_, _) => transport.Tried.Count == 1 ? answer.Task : Task.FromResult(0L);
+        var (first, second) = (UpdateAsync("k"), UpdateAsync("k"));
+        time.Advance(TimeSpan.FromMilliseconds(4_999));
+        await UpdateAsync("other");
+        Assert.False(second.IsCompleted);
+        var third = UpdateAsync("k");
+        time.Advance(TimeSpan.FromMilliseconds(1));
+        await Task.WhenAll(second, third);
+        answer.SetResult(0);
+        await first;
+
+        Task UpdateAsync(string key) => client.Bucket<int>("b").UpdateAsync(key, static _ => 1).WaitAsync(TimeSpan.FromSeconds(30));
     }
 
     private static async Task SaysAsync<TException>(string text, Func<Task> call) where TException : Exception =>
