@@ -59,8 +59,9 @@ public sealed class VersionTests : IAsyncLifetime
     [InlineData(true)]
     public async Task A_commit_changes_only_the_assemblies_that_report_their_version(bool reports)
     {
-        var build = $"dotnet build -o out -p:ReportsVersion={reports} >&2; cksum out/App.dll";
-        Assert.Equal(reports, await RunAsync(build) != await RunAsync($"{Commit} next; {build}"));
+        var build = $"dotnet build -o out -p:ReportsVersion={reports} >&2; cksum out/App.dll out/App.deps.json";
+        var (before, after) = (await RunAsync(build), await RunAsync($"{Commit} next; {build}"));
+        Assert.Equal(reports ? 2 : 0, after.Split('\n').Except(before.Split('\n')).Count());
     }
 
     private async Task<string> AfterAsync(string commands) =>
