@@ -83,6 +83,11 @@ public sealed class PackageTests(BuiltPackages packages)
         Assert.NotEqual("0.2.0", packages.Version);
         Assert.Contains(packages.Version, await packages.RunAsync(packages.Directory, tool, "--version"), StringComparison.Ordinal);
 
+        // `kv cluster` starts the tool's other programs, and Orleans reads their deps.json.
+        Assert.All(
+            Directory.GetFiles(Path.GetDirectoryName(tool)!, "*.runtimeconfig.json", SearchOption.AllDirectories),
+            static file => Assert.True(File.Exists(file.Replace(".runtimeconfig.", ".deps.", StringComparison.Ordinal))));
+
         Assert.EndsWith("\nkv up\n", blocks[0], StringComparison.Ordinal);
         await using var up = await packages.ServeAsync(packages.EmptyFolder(), "Ctrl-C stops it.", tool, "up", "--port", $"{port}");
         Assert.Equal("hello", await ShellAsync(packages.EmptyFolder(), blocks[1], port));
