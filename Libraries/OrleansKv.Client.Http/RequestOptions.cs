@@ -194,6 +194,10 @@ public sealed class KvCondition
     /// <summary>The key is as a read with this entity tag found it.</summary>
     internal static KvCondition Unchanged(string? etag) => etag is null ? Absent : Matches(etag);
 
+    /// <inheritdoc cref="Matches(ReadOnlySpan{string})"/>
+    /// <remarks>For C# 12, where only an array can be <c>params</c>.</remarks>
+    public static KvCondition Matches(params string[] etags) => Matches(new ReadOnlySpan<string>(etags));
+
     /// <summary>The key's entity tag is one of these: <c>If-Match</c>.</summary>
     /// <param name="etags">Entity tags without quotes, as results have them.</param>
     /// <exception cref="ArgumentException">There is none, or one is empty or no entity tag.</exception>

@@ -34,6 +34,9 @@ public sealed class ClientPackageTests(BuiltPackages packages, HttpCluster clust
                 await carts.SetAsync("a", new("jam"));
                 await carts.SetAsync("b", new("tea"));
                 await carts.UpdateAsync("b", cart => new($"green {cart!.Item}"));
+                // .NET 8 has C# 12, where only an array can be params.
+                _ = (KvCondition.Matches("a"), KvCondition.Matches(["a"]), KvOperation.Add("a"), KvOperation.Add(["a"]));
+                _ = (KvOperation.Remove("a"), KvOperation.UpdateMap(map => map.Remove("tags", "a")));
                 await kv.DeletePrefixAsync(carts.Name, "a");
                 var (key, found) = (await carts.ListPageAsync()).Items.Single();
                 Console.WriteLine($"typed: {key} {found.Item} {(await kv.DropBucketAsync(carts.Name)).State}");

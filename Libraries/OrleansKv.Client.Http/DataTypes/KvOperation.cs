@@ -58,9 +58,17 @@ public sealed class KvOperation
     /// <param name="elements">The texts.</param>
     public static KvOperation Add(params IEnumerable<string> elements) => ChangeSet(elements, []);
 
+    /// <inheritdoc cref="Add(IEnumerable{string})"/>
+    /// <remarks>For C# 12, where only an array can be <c>params</c>.</remarks>
+    public static KvOperation Add(params string[] elements) => ChangeSet(elements, []);
+
     /// <summary>Takes texts out of a set. What others add at the same moment stays.</summary>
     /// <param name="elements">The texts.</param>
     public static KvOperation Remove(params IEnumerable<string> elements) => ChangeSet([], elements);
+
+    /// <inheritdoc cref="Remove(IEnumerable{string})"/>
+    /// <remarks>For C# 12, where only an array can be <c>params</c>.</remarks>
+    public static KvOperation Remove(params string[] elements) => ChangeSet([], elements);
 
     /// <summary>Takes texts out of a set, and then puts others into it.</summary>
     /// <param name="add">What to put in.</param>
@@ -121,10 +129,18 @@ public sealed class KvMapUpdate
     /// <param name="elements">The texts.</param>
     public KvMapUpdate Add(string field, params IEnumerable<string> elements) => Update(field, KvOperation.Add(elements));
 
+    /// <inheritdoc cref="Add(string, IEnumerable{string})"/>
+    /// <remarks>For C# 12, where only an array can be <c>params</c>.</remarks>
+    public KvMapUpdate Add(string field, params string[] elements) => Update(field, KvOperation.Add(elements));
+
     /// <summary>Takes texts out of a set.</summary>
     /// <param name="field">The field.</param>
     /// <param name="elements">The texts.</param>
     public KvMapUpdate Remove(string field, params IEnumerable<string> elements) => Update(field, KvOperation.Remove(elements));
+
+    /// <inheritdoc cref="Remove(string, IEnumerable{string})"/>
+    /// <remarks>For C# 12, where only an array can be <c>params</c>.</remarks>
+    public KvMapUpdate Remove(string field, params string[] elements) => Update(field, KvOperation.Remove(elements));
 
     /// <summary>Changes fields of a map within the map.</summary>
     /// <param name="field">The field.</param>
