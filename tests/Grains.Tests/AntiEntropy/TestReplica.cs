@@ -5,11 +5,13 @@ using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Deletions;
 using OrleansKv.Handoff;
 using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
+using OrleansKv.Storage.States;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.AntiEntropy;
@@ -35,6 +37,7 @@ internal sealed class TestReplica : IReplicaExchangeGrain
         var coordination = fakes.Services;
         foreach (var (name, n) in buckets.DefaultIfEmpty(("b", 3))) fakes.Catalog.Learn(name, FakeReplicas.Bucket(n), default);
         var (silo, time) = (new LocalNode(node), coordination.Time);
+        var states = new NodeStates(store, new HybridLogicalClock(time, TimeSpan.FromMinutes(1)), time, NullLogger<NodeStates>.Instance);
         var services = new ServiceCollection()
             .AddSingleton(fakes.Buckets())
             .AddSingleton(coordination)
@@ -47,6 +50,7 @@ internal sealed class TestReplica : IReplicaExchangeGrain
             .AddSingleton(_memory = _heap.NewMemory())
             .AddSingleton(Clients)
             .AddSingleton<Registers>()
+            .AddSingleton(new DeletionJournal(states, coordination.Deletions, silo))
             .BuildServiceProvider();
         _replica = new KeyRangeGrain(
             store, new CurrentRing(coordination.Replicas.Ring), new HybridLogicalClock(time, TimeSpan.FromMinutes(1)), time, new VersioningOptions(),
