@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using OrleansKv.Infra;
 
@@ -47,10 +46,11 @@ public partial class ProcessCluster : IAsyncLifetime
     {
         // PostgreSQL, run by another user where this is root, must get to its own directory.
         if (!OperatingSystem.IsWindows()) File.SetUnixFileMode(_data.FullName, (UnixFileMode)Convert.ToInt32("755", 8));
-        (_port, _gatewayPort) = (FreePorts(Nodes + 1), FreePorts(Nodes));
+        // With room for nodes that are added.
+        (_port, _gatewayPort) = (TestPorts.Free(3 * Nodes), TestPorts.Free(3 * Nodes));
         _up =
         [
-            "up", "--detach", "--nodes", Text(Nodes), "--port", Text(_port), "--silo-port", Text(FreePorts(Nodes)),
+            "up", "--detach", "--nodes", Text(Nodes), "--port", Text(_port), "--silo-port", Text(TestPorts.Free(3 * Nodes)),
             "--gateway-port", Text(_gatewayPort),
         ];
         var watch = Stopwatch.StartNew();
@@ -155,27 +155,6 @@ public partial class ProcessCluster : IAsyncLifetime
         if (released is not null) return Path.Combine(released, project, "release", $"{name}.dll");
         var own = new DirectoryInfo(AppContext.BaseDirectory);
         return Path.Combine(own.Parent!.Parent!.FullName, project, own.Name, $"{name}.dll");
-    }
-
-    /// <summary>The first of some ports in a row that nobody listens at.</summary>
-    protected static int FreePorts(int count)
-    {
-        for (var first = Random.Shared.Next(20_000, 30_000); ; first += count)
-            if (Enumerable.Range(first, count).All(IsFree)) return first;
-    }
-
-    private static bool IsFree(int port)
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, port);
-        try
-        {
-            listener.Start();
-            return true;
-        }
-        catch (SocketException)
-        {
-            return false;
-        }
     }
 
     private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);

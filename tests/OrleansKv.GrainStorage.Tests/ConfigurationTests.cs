@@ -86,7 +86,7 @@ public sealed class ConfigurationTests(StorageCluster cluster) : IClassFixture<S
     private static async Task<Exception> FailureAsync(Action<ISiloBuilder> configure)
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.UseOrleans(silo => configure(silo.UseLocalhostClustering(Ports.Free(), Ports.Free())));
+        builder.UseOrleans(silo => configure(silo.UseLocalhostClustering(TestPorts.Free(), TestPorts.Free())));
         return await Assert.ThrowsAsync<OrleansConfigurationException>(async () =>
         {
             using var host = builder.Build();

@@ -21,7 +21,7 @@ public sealed class OtherClusterTests : IAsyncLifetime
         IPEndPoint? first = null;
         foreach (var node in Nodes)
         {
-            var (silo, gateway) = (Ports.Free(), Ports.Free());
+            var (silo, gateway) = (TestPorts.Free(), TestPorts.Free());
             first ??= new IPEndPoint(IPAddress.Loopback, silo);
             _nodes[node] = await StartAsync(node, silo, gateway, first, "orleanskv", static silo => silo.AddOrleansKv(new KvNodeOptions
             {
@@ -34,8 +34,8 @@ public sealed class OtherClusterTests : IAsyncLifetime
     [Fact]
     public async Task Its_grains_keep_their_states_in_the_store_also_when_a_node_dies()
     {
-        var port = Ports.Free();
-        using var application = await StartAsync("app", port, Ports.Free(), new IPEndPoint(IPAddress.Loopback, port), "shop", silo =>
+        var port = TestPorts.Free();
+        using var application = await StartAsync("app", port, TestPorts.Free(), new IPEndPoint(IPAddress.Loopback, port), "shop", silo =>
         {
             silo.Services.AddOrleansKv(options => options with { Orleans = new KvOrleansOptions { Gateways = _gateways } });
             silo.AddOrleansKvGrainStorageAsDefault();
@@ -66,7 +66,7 @@ public sealed class OtherClusterTests : IAsyncLifetime
     [Fact]
     public async Task Gateways_that_nobody_serves_are_told_as_a_cluster_that_cannot_be_reached()
     {
-        var gateways = new Dictionary<string, string> { ["node-1"] = $"127.0.0.1:{Ports.Free()}" };
+        var gateways = new Dictionary<string, string> { ["node-1"] = $"127.0.0.1:{TestPorts.Free()}" };
         var options = new KvClientOptions { Orleans = new KvOrleansOptions { Gateways = gateways }, MaxRetries = 0 };
         await using var client = new KvClient(options);
         var failure = await Assert.ThrowsAsync<KvException>(() => client.PutAsync("b", "k", "v"u8.ToArray()));

@@ -13,7 +13,7 @@ public sealed class AspirePackageTests(BuiltPackages packages)
 
     private readonly string _folder = packages.EmptyFolder();
     private readonly Dictionary<string, int> _ports =
-        Enumerable.Range(5090, 4).ToDictionary(port => $"{port}", _ => BuiltPackages.FreePort());
+        Enumerable.Range(5090, 4).ToDictionary(port => $"{port}", _ => TestPorts.Free());
 
     [Fact]
     public async Task The_sample_runs_without_Docker_keeps_its_data_and_publishes_a_connection_string()

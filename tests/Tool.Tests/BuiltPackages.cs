@@ -1,6 +1,4 @@
 using System.Diagnostics;
-using System.Net;
-using System.Net.Sockets;
 using OrleansKv.Infra;
 
 namespace OrleansKv.Tool;
@@ -22,9 +20,9 @@ public sealed class BuiltPackages : IAsyncLifetime, ICollectionFixture<BuiltPack
     /// <summary>The folder with the packages of this checkout.</summary>
     public string Own { get; } = Path.Combine(RepositoryFiles.Root, "artifacts", "packages");
 
-    /// <summary>The version of all packages.</summary>
+    /// <summary>The version of all packages. It is taken from the tool, which sorts first, because some runs pack nothing else.</summary>
     public string Version =>
-        Path.GetFileNameWithoutExtension(System.IO.Directory.GetFiles(Own, "OrleansKv.Testing.*").Single())["OrleansKv.Testing.".Length..];
+        Path.GetFileNameWithoutExtension(System.IO.Directory.GetFiles(Own, "*.nupkg").Min(StringComparer.Ordinal)!)["OrleansKv.".Length..];
 
     /// <summary>The folder with those of a clone, which are built when a test first asks for them.</summary>
     public Task<string> Cloned => _cloned.Value;
@@ -109,14 +107,6 @@ public sealed class BuiltPackages : IAsyncLifetime, ICollectionFixture<BuiltPack
         Assert.Equal("dotnet tool install --global OrleansKv", command);
         await RunAsync(folder, "dotnet", "tool", "install", "--tool-path", folder, "--source", source, "OrleansKv");
         return Path.Combine(folder, "kv");
-    }
-
-    /// <summary>A port at which nobody listens.</summary>
-    public static int FreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
     }
 
     private ChildProgram Isolated(string directory, string[] command) => new(command)

@@ -1,6 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
-
 namespace OrleansKv.Tool;
 
 /// <summary>
@@ -21,7 +18,7 @@ public sealed class CachePackageTests(BuiltPackages packages)
         await packages.RunAsync(packages.Directory, "dotnet", "tool", "install", "--tool-path", tools, "--source", packages.Own, "OrleansKv");
         await packages.RunAsync(app, "bash", "-ec", readme.Blocks("sh")[0]);
         // The front door and each node, then between nodes, for Orleans clients, and for the database.
-        var (port, appPort) = (FreePorts((3 * Nodes) + 2), BuiltPackages.FreePort());
+        var (port, appPort) = (TestPorts.Free((3 * Nodes) + 2), TestPorts.Free());
         await File.WriteAllTextAsync(Path.Combine(app, "Program.cs"), readme.Blocks("csharp")[0].Replace(":8080", $":{port}", StringComparison.Ordinal));
         var run = readme.Blocks("sh")[1].Trim().Replace(":5000", $":{appPort}", StringComparison.Ordinal).Split(' ');
 
@@ -54,30 +51,6 @@ public sealed class CachePackageTests(BuiltPackages packages)
         {
             await packages.RunAsync(data.FullName, "bash", "-c", $"{kv} cluster stop --data {data.FullName} >stop.log 2>&1");
             data.Delete(recursive: true);
-        }
-    }
-
-    /// <summary>The first of some ports in a row at which nobody listens.</summary>
-    private static int FreePorts(int count)
-    {
-        while (true)
-        {
-            var first = BuiltPackages.FreePort();
-            if (first + count <= IPEndPoint.MaxPort && Enumerable.Range(first, count).All(IsFree)) return first;
-        }
-    }
-
-    private static bool IsFree(int port)
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, port);
-        try
-        {
-            listener.Start();
-            return true;
-        }
-        catch (SocketException)
-        {
-            return false;
         }
     }
 }

@@ -127,7 +127,7 @@ public sealed class ClientPackageTests(BuiltPackages packages, HttpCluster clust
         var (readme, folder) = (new Readme("Libraries/OrleansKv.Aspire/README.md"), packages.Project("net10.0"));
         await packages.RunAsync(folder, "bash", "-ec", readme.Blocks("sh")[0]);
         await File.WriteAllTextAsync(Path.Combine(folder, "Program.cs"), readme.Blocks("csharp")[0]);
-        var url = $"http://127.0.0.1:{BuiltPackages.FreePort()}";
+        var url = $"http://127.0.0.1:{TestPorts.Free()}";
         await using var app = await packages.ServeAsync(
             folder, "Application started.", [.. cluster.Aim(readme.Blocks("sh")[1]).Trim().Split(' '), "--urls", url]);
         using var http = new HttpClient();

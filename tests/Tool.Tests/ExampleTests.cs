@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.NetworkInformation;
 
 namespace OrleansKv.Tool;
 
@@ -79,7 +78,7 @@ public sealed class ExampleTests(BuiltPackages packages, ExampleTests.Cluster cl
 
         Task<IAsyncDisposable> ServeAsync(string usual)
         {
-            var port = $":{BuiltPackages.FreePort()}";
+            var port = $":{TestPorts.Free()}";
             commands = commands.Replace(usual, port, StringComparison.Ordinal);
             return packages.ServeAsync(folder, "Application started.", "dotnet", "run", "--no-build", "--urls", $"http://127.0.0.1{port}");
         }
@@ -113,8 +112,8 @@ public sealed class ExampleTests(BuiltPackages packages, ExampleTests.Cluster cl
         var folder = packages.EmptyFolder();
         var program = Assert.Single(Examples, example => example.Contains(word, StringComparison.Ordinal))
             .Replace(":8080", $":{cluster.Port}", StringComparison.Ordinal)
-            .Replace("siloPort: 12111", $"siloPort: {BuiltPackages.FreePort()}", StringComparison.Ordinal)
-            .Replace("gatewayPort: 31000", $"gatewayPort: {BuiltPackages.FreePort()}", StringComparison.Ordinal);
+            .Replace("siloPort: 12111", $"siloPort: {TestPorts.Free()}", StringComparison.Ordinal)
+            .Replace("gatewayPort: 31000", $"gatewayPort: {TestPorts.Free()}", StringComparison.Ordinal);
         await File.WriteAllTextAsync(Path.Combine(folder, "example.cs"), program);
         // As a browser keeps them for both processes.
         var cookies = new CookieContainer();
@@ -132,7 +131,7 @@ public sealed class ExampleTests(BuiltPackages packages, ExampleTests.Cluster cl
 
     private async Task<string> AskAsync(string folder, CookieContainer cookies, Func<HttpClient, Task<string>> ask)
     {
-        var url = $"http://127.0.0.1:{BuiltPackages.FreePort()}";
+        var url = $"http://127.0.0.1:{TestPorts.Free()}";
         await using var serving = await packages.ServeAsync(folder, "Application started.", "dotnet", "run", "example.cs", "--urls", url);
         using var http = new HttpClient(new SocketsHttpHandler { CookieContainer = cookies }) { BaseAddress = new Uri(url) };
         return await ask(http);
@@ -151,7 +150,7 @@ public sealed class ExampleTests(BuiltPackages packages, ExampleTests.Cluster cl
         private string _folder = "";
 
         /// <summary>The front door's. The nodes' own come after it.</summary>
-        public int Port { get; } = FreePorts(4);
+        public int Port { get; } = TestPorts.Free(4);
 
         public async Task InitializeAsync()
         {
@@ -161,7 +160,7 @@ public sealed class ExampleTests(BuiltPackages packages, ExampleTests.Cluster cl
             await packages.RunAsync(
                 _folder, "bash", "-c", "\"$0\" \"$@\" >up.log 2>&1 || { cat up.log; exit 1; }", _tool, "cluster", "up", "--detach",
                 "--nodes", "3", "--port", $"{Port}",
-                "--silo-port", $"{FreePorts(3)}", "--gateway-port", $"{FreePorts(3)}");
+                "--silo-port", $"{TestPorts.Free(3)}", "--gateway-port", $"{TestPorts.Free(3)}");
         }
 
         /// <summary>Waits for a key that an application writes after it has answered.</summary>
@@ -178,14 +177,5 @@ public sealed class ExampleTests(BuiltPackages packages, ExampleTests.Cluster cl
         public Task DoAsync(string action, string node) => packages.RunAsync(_folder, _tool, "cluster", action, node);
 
         public Task DisposeAsync() => packages.RunAsync(_folder, _tool, "cluster", "stop");
-
-        /// <summary>The first of some ports in a row at which nobody listens.</summary>
-        private static int FreePorts(int count)
-        {
-            var listeners = IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners();
-            var taken = listeners.Select(static listener => listener.Port).ToHashSet();
-            for (var first = Random.Shared.Next(20_000, 30_000); ; first += count)
-                if (!Enumerable.Range(first, count).Any(taken.Contains)) return first;
-        }
     }
 }

@@ -16,7 +16,7 @@ public sealed class GrainStoragePackageTests(BuiltPackages packages)
         var folder = Path.Combine(packages.Directory, "Visits");
         var program = readme.Blocks("csharp")[0]
             .Replace("http://127.0.0.1:8080", cluster.Urls["node-1"].ToString(), StringComparison.Ordinal)
-            .Replace("Clustering()", $"Clustering({BuiltPackages.FreePort()}, {BuiltPackages.FreePort()})", StringComparison.Ordinal);
+            .Replace("Clustering()", $"Clustering({TestPorts.Free()}, {TestPorts.Free()})", StringComparison.Ordinal);
         await File.WriteAllTextAsync(Path.Combine(folder, "Program.cs"), program);
         await packages.RunAsync(folder, "dotnet", "build");
 

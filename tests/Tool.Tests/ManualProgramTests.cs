@@ -10,7 +10,7 @@ public sealed class ManualProgramTests(BuiltPackages packages)
     [InlineData("OrleansKv.Caching", "Libraries/OrleansKv.Caching/README.md")]
     public async Task A_program_prints_what_its_page_says(string package, params string[] pages)
     {
-        var (tool, folder, port) = (await packages.InstallToolAsync(packages.Own), packages.EmptyFolder(), BuiltPackages.FreePort());
+        var (tool, folder, port) = (await packages.InstallToolAsync(packages.Own), packages.EmptyFolder(), TestPorts.Free());
         await packages.RunAsync(folder, "dotnet", "new", "console");
         await packages.RunAsync(folder, "dotnet", "add", "package", package, "--prerelease");
         await using var up = await packages.ServeAsync(

@@ -77,7 +77,7 @@ public sealed class PackageTests(BuiltPackages packages)
     private async Task InstallAndServeAsync(string source)
     {
         var blocks = new Readme("Tool/README.md").Blocks("sh");
-        var (tool, port) = (await packages.InstallToolAsync(source), BuiltPackages.FreePort());
+        var (tool, port) = (await packages.InstallToolAsync(source), TestPorts.Free());
         Assert.Contains((await packages.RunAsync(RepositoryFiles.Root, "git", "rev-parse", "HEAD")).Trim(), await packages.RunAsync(packages.Directory, tool, "--version"), StringComparison.Ordinal);
 
         Assert.NotEqual("0.2.0", packages.Version);
@@ -97,7 +97,7 @@ public sealed class PackageTests(BuiltPackages packages)
     public async Task A_program_uses_the_client_as_its_readme_says()
     {
         var readme = new Readme("Libraries/OrleansKv.Client/README.md");
-        var (tool, folder, port) = (await packages.InstallToolAsync(packages.Own), packages.EmptyFolder(), BuiltPackages.FreePort());
+        var (tool, folder, port) = (await packages.InstallToolAsync(packages.Own), packages.EmptyFolder(), TestPorts.Free());
         await packages.RunAsync(folder, "dotnet", "new", "console");
         await ShellAsync(folder, readme.Blocks("sh")[0], port);
         await File.WriteAllTextAsync(Path.Combine(folder, "Program.cs"), WithPort(readme.Blocks("csharp")[0], port));
@@ -110,11 +110,12 @@ public sealed class PackageTests(BuiltPackages packages)
     public async Task A_silo_becomes_a_node_as_the_readme_says()
     {
         var readme = new Readme("Grains/README.md");
-        var (folder, port) = (packages.EmptyFolder(), BuiltPackages.FreePort());
+        var (folder, port) = (packages.EmptyFolder(), TestPorts.Free());
         var shell = readme.Blocks("sh");
         await ShellAsync(folder, shell[0], port);
         folder = Path.Combine(folder, "MySilo");
-        var program = readme.Blocks("csharp")[0].Replace("UseLocalhostClustering()", $"UseLocalhostClustering({BuiltPackages.FreePort()}, {BuiltPackages.FreePort()})", StringComparison.Ordinal);
+        var program = readme.Blocks("csharp")[0]
+            .Replace("Clustering()", $"Clustering({TestPorts.Free()}, {TestPorts.Free()})", StringComparison.Ordinal);
         await File.WriteAllTextAsync(Path.Combine(folder, "Program.cs"), program);
 
         await using var silo = await packages.ServeAsync(folder, "Application started.", WithPort(shell[1], port).Trim().Split(' '));

@@ -47,13 +47,13 @@ public sealed class ReleasedPackageTests(BuiltPackages packages, HttpCluster clu
     [InlineData("Grains/README.md", 0, "k=$0/v1/buckets/b/keys/k; curl -X PUT $k -d hi; curl $k", "^hi$", "Grains", "Client.Api")]
     public async Task A_web_application_answers_as_before(string page, int block, string requests, string expected, params string[] uses)
     {
-        var (folder, url) = (packages.EmptyFolder(), $"http://127.0.0.1:{BuiltPackages.FreePort()}");
+        var (folder, url) = (packages.EmptyFolder(), $"http://127.0.0.1:{TestPorts.Free()}");
         var header = uses.Length == 0 ? ""
             : "#:sdk Microsoft.NET.Sdk.Web\n#:property PublishAot=false\n"
                 + string.Concat(uses.Select(id => $"#:package OrleansKv.{id}@*\n"));
         var program = System.Text.RegularExpressions.Regex.Replace(
             cluster.Aim(new Readme(Path.Combine(_release, page)).Blocks("csharp")[block]),
-            @"UseLocalhostClustering\(.*?\)", $"UseLocalhostClustering({BuiltPackages.FreePort()}, {BuiltPackages.FreePort()})");
+            @"UseLocalhostClustering\(.*?\)", $"UseLocalhostClustering({TestPorts.Free()}, {TestPorts.Free()})");
         await File.WriteAllTextAsync(Path.Combine(folder, "app.cs"), header + program);
         await using var app = await packages.ServeAsync(folder, "Application started.", "dotnet", "run", "app.cs", "--urls", url);
         Assert.Matches(expected, await packages.RunAsync(folder, "bash", "-ec", requests, url));

@@ -3,5 +3,5 @@ namespace OrleansKv.Cluster.Database;
 /// <summary>A cluster with AdoNet clustering, and a PostgreSQL of its own.</summary>
 public sealed class DatabaseCluster : ProcessCluster
 {
-    public DatabaseCluster() => Clustering = ["--postgres-port", $"{FreePorts(1)}"];
+    public DatabaseCluster() => Clustering = ["--postgres-port", $"{TestPorts.Free()}"];
 }

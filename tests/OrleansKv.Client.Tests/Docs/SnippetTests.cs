@@ -135,7 +135,7 @@ public sealed partial class SnippetTests(ClientCluster cluster) : IClassFixture<
     [Fact]
     public async Task An_application_with_an_Orleans_client_starts_and_reaches_the_nodes()
     {
-        var ports = FreePorts();
+        int[] ports = [TestPorts.Free(), TestPorts.Free()];
         var node = Host.CreateEmptyApplicationBuilder(null);
         node.UseOrleans(silo => silo
             .UseLocalhostClustering(ports[0], ports[1], serviceId: "orleanskv", clusterId: "orleanskv")
@@ -172,14 +172,6 @@ public sealed partial class SnippetTests(ClientCluster cluster) : IClassFixture<
 
     private static bool Has(string[] source, string[] code) =>
         source[1].Contains(code[1], StringComparison.Ordinal) && (code[0].Length == 0 || code[0] == source[0]);
-
-    private static int[] FreePorts()
-    {
-        using System.Net.Sockets.TcpListener first = new(IPAddress.Loopback, 0), second = new(IPAddress.Loopback, 0);
-        first.Start();
-        second.Start();
-        return [((IPEndPoint)first.LocalEndpoint).Port, ((IPEndPoint)second.LocalEndpoint).Port];
-    }
 
     private static string Here([CallerFilePath] string source = "") => Path.GetDirectoryName(source)!;
 

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Sockets;
 using OrleansKv.Client;
 
 namespace OrleansKv.Silo.Export;
@@ -40,7 +39,8 @@ public sealed class OtlpExportTests
     public async Task A_request_is_one_trace_from_a_front_door_over_Orleans_to_a_node()
     {
         await using var collector = await Collector.StartAsync();
-        var (silo, gateway, node, door) = (FreePort(), FreePort(), $"http://127.0.0.1:{FreePort()}", $"http://127.0.0.1:{FreePort()}");
+        var (silo, gateway) = (TestPorts.Free(), TestPorts.Free());
+        var (node, door) = ($"http://127.0.0.1:{TestPorts.Free()}", $"http://127.0.0.1:{TestPorts.Free()}");
         await using var serving = KvProcess.Serve(
             To(collector.Url), "--Kv:Members=node-1", "--Kv:Node:Name=node-1", "--Kv:Store:Kind=Memory", $"--urls={node}",
             $"--Kv:Node:SiloPort={silo}", $"--Kv:Node:GatewayPort={gateway}", $"--Kv:Clustering:PrimaryPort={silo}");
@@ -67,7 +67,7 @@ public sealed class OtlpExportTests
     [Fact]
     public async Task A_collector_that_is_away_is_told_once_and_holds_nothing_up()
     {
-        await using var up = KvProcess.Up(To($"http://127.0.0.1:{FreePort()}"));
+        await using var up = KvProcess.Up(To($"http://127.0.0.1:{TestPorts.Free()}"));
         await using (var client = new KvClient(new KvClientOptions { Endpoints = [await up.UrlAsync()] }))
         {
             await Eventually.TrueAsync(
@@ -149,12 +149,5 @@ public sealed class OtlpExportTests
         {
             return false;
         }
-    }
-
-    private static int FreePort()
-    {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        return ((IPEndPoint)listener.LocalEndpoint).Port;
     }
 }
