@@ -33,6 +33,10 @@ public sealed record BucketProperties(
     [Id(8)]
     internal bool IsDropped { get; init; }
 
+    /// <summary>Whether the bucket has a change feed.</summary>
+    [Id(9)]
+    public bool Changes { get; init; }
+
     internal BucketProperties AfterDrop() =>
         new(N, QuorumSize.Quorum, QuorumSize.Quorum, Conflict, Consistency) { IsDropped = true };
 }
