@@ -20,6 +20,8 @@ internal sealed record ProblemKind(string Code, int Status, string Title)
     public static readonly ProblemKind BucketInUse = new("bucket-in-use", 409, "The bucket has keys");
     public static readonly ProblemKind PlanRefused = new("plan-refused", 409, "The ring cannot be changed so");
     public static readonly ProblemKind AccessKeyRefused = new("access-key-refused", 409, "The access keys cannot be changed so");
+    public static readonly ProblemKind ChangesOff = new("changes-off", 409, "The bucket has no change feed");
+    public static readonly ProblemKind CursorExpired = new("cursor-expired", 410, "The cursor is too old");
     public static readonly ProblemKind PreconditionFailed = new("precondition-failed", 412, "The condition of the request does not hold");
     public static readonly ProblemKind ValueTooLarge = new("value-too-large", 413, "The body is too large");
     public static readonly ProblemKind UnsupportedMediaType = new("unsupported-media-type", 415, "The media type is not supported");
@@ -37,7 +39,8 @@ internal sealed record ProblemKind(string Code, int Status, string Title)
     public static readonly IReadOnlyList<ProblemKind> All =
     [
         InvalidArgument, Unauthorized, Forbidden, KeyNotFound, PlanNotFound, AccessKeyNotFound, NotFound, MethodNotAllowed, RequestTimeout,
-        TooManySiblings, BucketInUse, PlanRefused, AccessKeyRefused, PreconditionFailed, ValueTooLarge, UnsupportedMediaType,
+        TooManySiblings, BucketInUse, PlanRefused, AccessKeyRefused, ChangesOff, CursorExpired,
+        PreconditionFailed, ValueTooLarge, UnsupportedMediaType,
         TooManyRequests, Internal, PartlyDone, ValueDamaged, QuorumNotMet, Overloaded, ClusterUnavailable, DeadlineExceeded, StoreFull,
     ];
 

@@ -68,4 +68,10 @@ public enum KvErrorCode
 
     /// <summary>A part of a value of a data type is damaged on all replicas; <c>value-damaged</c>. The detail names it.</summary>
     ValueDamaged,
+
+    /// <summary>The change feed cannot go on from the cursor without a gap: begin again without one; <c>cursor-expired</c>.</summary>
+    CursorExpired,
+
+    /// <summary>The bucket has no change feed; <c>changes-off</c>. The detail says how to switch it on.</summary>
+    ChangesOff,
 }

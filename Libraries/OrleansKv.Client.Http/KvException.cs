@@ -100,6 +100,12 @@ public static class KvCodes
     /// <summary>409: the bucket has keys, so that its n cannot be changed.</summary>
     public const string BucketInUse = "bucket-in-use";
 
+    /// <summary>409: the bucket has no change feed; see <see cref="BucketProperties.Changes"/>.</summary>
+    public const string ChangesOff = "changes-off";
+
+    /// <summary>410: the change feed cannot go on from the cursor without a gap. Begin again without one.</summary>
+    public const string CursorExpired = "cursor-expired";
+
     /// <summary>412: the condition does not hold.</summary>
     public const string PreconditionFailed = "precondition-failed";
 

@@ -31,6 +31,8 @@ public sealed class ErrorTests : IAsyncLifetime
         { KvErrorCode.BucketInUse, 409, KvCodes.BucketInUse },
         { KvErrorCode.PartlyDone, 500, KvCodes.PartlyDone },
         { KvErrorCode.ValueDamaged, 500, KvCodes.ValueDamaged },
+        { KvErrorCode.CursorExpired, 410, KvCodes.CursorExpired },
+        { KvErrorCode.ChangesOff, 409, KvCodes.ChangesOff },
     };
 
     public async Task InitializeAsync()
