@@ -1,6 +1,7 @@
 // Buckets, their keys, and values.
 
 import { Problem, bucketPath, json } from './api.js';
+import { LiveKeys } from './changes.js';
 import { deletionsOf } from './deletions.js';
 import { el, show, their } from './dom.js';
 import { Pages } from './pages.js';
@@ -35,6 +36,8 @@ async function openBucket(main, bucket, signal) {
   let properties = null;
   let pages = null;
   let prefix = '';
+  let live = null;
+  let following = null;
   const deletions = deletionsOf(bucket, signal, () => draw(), load);
 
   const draw = () =>
@@ -57,6 +60,7 @@ async function openBucket(main, bucket, signal) {
               'Values are': properties.type && `${properties.type}s`,
               Consistency: properties.consistency,
               'Values live': properties.ttl ?? 'for ever',
+              'Change feed': properties.changes ? 'on' : 'off',
             }),
       el(
         'div',
@@ -69,6 +73,7 @@ async function openBucket(main, bucket, signal) {
             onsubmit: event => {
               event.preventDefault();
               read(event.target.elements[0].value);
+              follow();
             },
           },
           el('label', null, 'Only keys that begin with', el('input', { type: 'search' })),
@@ -77,6 +82,7 @@ async function openBucket(main, bucket, signal) {
       ),
       deletions(prefix),
       names(pages, 'key', prefix ? 'No key begins like that.' : 'This bucket has no keys.', key => ['data', bucket, key]),
+      live?.view(),
     );
 
   function read(wanted) {
@@ -85,12 +91,24 @@ async function openBucket(main, bucket, signal) {
     pages.more();
   }
 
+  function follow() {
+    following?.abort();
+    following = new AbortController();
+    live = properties?.changes ? new LiveKeys(bucket, prefix) : null;
+    live?.follow(
+      AbortSignal.any([signal, following.signal]),
+      () => read(prefix),
+      changes => pages.apply(changes),
+    );
+  }
+
   async function load() {
     read(prefix);
     properties = await json(bucketPath(bucket), { signal }).catch(problem => {
       if (problem instanceof Problem) return problem;
       throw problem;
     });
+    follow();
     draw();
   }
 

@@ -5,12 +5,17 @@ import { Problem, json } from './api.js';
 /** How many names are shown at first, and how many more each time. */
 const STEP = 100;
 
+/** How many names changes may add to those that were asked for. */
+const MOST_ADDED = 400;
+
 export class Pages {
   names = [];
   isLoading = false;
   problem = null;
   #next = null;
   #wanted = 0;
+  #isCut = false;
+  #held = new Map();
 
   /**
    * @param path where the list is, without its query
@@ -25,19 +30,21 @@ export class Pages {
 
   /** Whether all names are there. */
   get isWhole() {
-    return this.#wanted > 0 && this.#next === null && !this.isLoading && !this.problem;
+    return this.#wanted > 0 && this.#next === null && !this.#isCut && !this.isLoading && !this.problem;
   }
 
   /** Reads on until there are so many more names. A page can be empty and not be the last one. */
   async more() {
     if (this.isLoading) return;
     Object.assign(this, { isLoading: true, problem: null });
+    // The names that were left out may be anywhere, so the list is read from its start again.
+    if (this.#next === null) this.#isCut = false;
     this.#wanted = this.names.length + STEP;
     this.changed();
     try {
       do {
         const page = await json(`${this.path}?${this.#parameters()}`, { signal: this.signal });
-        this.names.push(...page[this.field]);
+        this.names = [...new Set([...this.names, ...page[this.field]])];
         this.#next = page.next;
       } while (this.#next !== null && this.names.length < this.#wanted);
     } catch (problem) {
@@ -45,6 +52,22 @@ export class Pages {
       this.problem = problem;
     } finally {
       this.isLoading = false;
+    }
+    this.apply([]);
+  }
+
+  /** Takes in changes of keys. They are held back while a page is read, which may be older than they are. */
+  apply(changes) {
+    for (const { key, deleted } of changes) this.#held.set(key, deleted);
+    if (!this.isLoading) {
+      const names = new Set(this.names);
+      for (const [key, deleted] of this.#held) {
+        if (deleted) names.delete(key);
+        else if (names.has(key) || names.size < this.#wanted + MOST_ADDED) names.add(key);
+        else this.#isCut = true;
+      }
+      this.#held.clear();
+      this.names = [...names];
     }
     this.changed();
   }

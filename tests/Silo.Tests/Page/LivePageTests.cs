@@ -46,6 +46,21 @@ public sealed class LivePageTests(PageBrowser browser) : IClassFixture<PageBrows
     }
 
     [Fact]
+    public async Task Keys_come_and_go_by_themselves_in_a_bucket_with_a_change_feed()
+    {
+        await browser.PutAsync("/v1/buckets/live", """{"changes":true}"""u8.ToArray(), "application/json");
+        await browser.PutAsync("/v1/buckets/live/keys/first", [1], "text/plain");
+        await using var tab = await browser.OpenAsync("data/live");
+        await tab.SeeAsync("Changes live");
+        await browser.PutAsync("/v1/buckets/live/keys/%3Cb%3Esecond", [1], "text/plain");
+        await tab.SeeAsync("2 keys in all");
+        await tab.SeeAsync("<b>second");
+        (await browser.Http.DeleteAsync("/v1/buckets/live/keys/first")).EnsureSuccessStatusCode();
+        await tab.SeeAsync("1 key in all");
+        await tab.SeeAsync("deleted");
+    }
+
+    [Fact]
     public async Task A_prefix_is_deleted_and_a_bucket_dropped_once_its_name_is_typed()
     {
         foreach (var key in new[] { "old-1", "new-1" }) await browser.PutAsync($"/v1/buckets/doomed/keys/{key}", [1], "text/plain");
