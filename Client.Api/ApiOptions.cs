@@ -19,6 +19,9 @@ public sealed record ApiOptions
     /// <summary>API requests at once; more get 503. Health checks and metrics always answer. 1 to 1,000,000; default 4,096.</summary>
     public int MaxConcurrentRequests { get; init; } = 4_096;
 
+    /// <summary>Open requests and streams of change feeds, counted separately; more get 503. 1 to 1,000,000; default 10,000.</summary>
+    public int MaxWatchers { get; init; } = 10_000;
+
     /// <summary>
     /// Bytes of values held for running requests, in and out; a request that needs more gets 503. A body of unknown length counts as the
     /// largest value. <see cref="MaxValueBytes"/> to 64 GiB; default 256 MiB, at most 1/64 of memory.
@@ -77,6 +80,7 @@ public sealed record ApiOptions
         Check(MaxValueBytes is >= 1 and <= 67_108_864, nameof(MaxValueBytes), MaxValueBytes, "1 to 67108864 bytes");
         Check(MaxDocumentBytes is >= 1_024 and <= 1_048_576, nameof(MaxDocumentBytes), MaxDocumentBytes, "1024 to 1048576 bytes");
         Check(MaxConcurrentRequests is >= 1 and <= 1_000_000, nameof(MaxConcurrentRequests), MaxConcurrentRequests, "1 to 1000000 requests");
+        Check(MaxWatchers is >= 1 and <= 1_000_000, nameof(MaxWatchers), MaxWatchers, "1 to 1000000 watchers");
         Check(MaxValueBytesInFlight >= MaxValueBytes && MaxValueBytesInFlight <= 68_719_476_736,
             nameof(MaxValueBytesInFlight), MaxValueBytesInFlight, $"{MaxValueBytes} (ApiOptions.MaxValueBytes) to 68719476736 bytes");
         Check(ClientRequestsPerSecond is >= 0 and <= 1_000_000, nameof(ClientRequestsPerSecond), ClientRequestsPerSecond, "1 to 1000000 requests, or 0 for no limit");

@@ -63,8 +63,8 @@ internal static class ApiMeter
     internal static readonly Meter Meter = new("OrleansKv");
 
     internal static readonly KnownCounter Refusals = new(
-        Meter, "kv.http.refused", "{request}", "Requests that the front door refused because it had too much to do, by the limit that was reached: requests or bytes.",
-        "kv.limit", "requests", "bytes");
+        Meter, "kv.http.refused", "{request}", "Requests that the front door refused because it had too much to do, by the limit that was reached: requests, bytes or watchers.",
+        "kv.limit", "requests", "bytes", "watchers");
 
     internal static readonly KnownCounter Denials = new(
         Meter, "kv.http.denied", "{request}",
@@ -74,6 +74,13 @@ internal static class ApiMeter
     internal static readonly KnownCounter Repeats = new(
         Meter, "kv.http.repeated", "{request}",
         "Requests that the front door sent to another coordinator as well, because the one before did not answer in time or its gateway failed.");
+
+    internal static readonly ObservableGauge<long> Watchers = Meter.CreateObservableGauge(
+        "kv.http.watchers", static () => Volatile.Read(ref _watchers), "{request}", "Open requests and streams of change feeds.");
+
+    private static long _watchers;
+
+    internal static void CountWatchers(int change) => Interlocked.Add(ref _watchers, change);
 
     /// <summary>Has the counters there before anything happens that they tell of.</summary>
     internal static void Start() => RuntimeHelpers.RunClassConstructor(typeof(ApiMeter).TypeHandle);

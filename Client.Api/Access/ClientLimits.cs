@@ -40,12 +40,19 @@ internal sealed class ClientLimits(ApiOptions options, TimeProvider time)
     {
         var now = time.GetTimestamp();
         var second = time.TimestampFrequency;
-        if (options.ClientBytesPerSecond > 0 && Interlocked.Read(ref budget.BytesUntil) - now is var ahead && ahead > second)
-            return time.GetElapsedTime(0, ahead - second);
+        if (WaitForBytesOf(budget) is { } wait)
+            return wait;
         return options.ClientRequestsPerSecond > 0
             ? Take(ref budget.RequestsUntil, second / options.ClientRequestsPerSecond, now, now + second)
             : null;
     }
+
+    /// <summary>How long a client has to wait because of the bytes that it has spent; null: not at all.</summary>
+    public TimeSpan? WaitForBytesOf(ClientBudget budget) =>
+        options.ClientBytesPerSecond > 0
+        && Interlocked.Read(ref budget.BytesUntil) - time.GetTimestamp() - time.TimestampFrequency is > 0 and var excess
+            ? time.GetElapsedTime(0, excess)
+            : null;
 
     /// <summary>Takes bytes off the budget of a request's client, if it has one. They have gone their way already.</summary>
     public void Spend(ClientBudget? budget, long bytes)
@@ -112,6 +119,9 @@ internal sealed class FrontDoorAdmission(ApiOptions options)
 {
     private readonly WorkUnderWay _requests = new(options.MaxConcurrentRequests, options.MaxValueBytesInFlight);
 
+    /// <summary>Readers of change feeds have bounds of their own, so that idle and slow ones keep no writer out.</summary>
+    private readonly WorkUnderWay _watchers = new(options.MaxWatchers, options.MaxValueBytesInFlight);
+
     /// <summary>Lets a request in, which must <see cref="Leave"/>; false when as many as may be are under way.</summary>
     public bool TryEnter() => _requests.TryBegin() || Refuse("requests");
 
@@ -120,6 +130,25 @@ internal sealed class FrontDoorAdmission(ApiOptions options)
 
     /// <summary>Takes room for a value; null when there is none.</summary>
     public Room? Reserve(long bytes) => _requests.TryHold(bytes) || Refuse("bytes") ? new Room(_requests, bytes) : null;
+
+    /// <summary>Counts an admitted request as a watcher instead, until <see cref="EndWatch"/>. False if there are too many.</summary>
+    public bool TryBeginWatch()
+    {
+        if (!_watchers.TryBegin()) return Refuse("watchers");
+        _requests.End();
+        ApiMeter.CountWatchers(1);
+        return true;
+    }
+
+    public void EndWatch()
+    {
+        ApiMeter.CountWatchers(-1);
+        _requests.Begin(0);
+        _watchers.End();
+    }
+
+    /// <summary>Takes room for a page of changes; null when there is none.</summary>
+    public Room? ReserveForWatcher(long bytes) => _watchers.TryHold(bytes) ? new Room(_watchers, bytes) : null;
 
     private static bool Refuse(string limit)
     {

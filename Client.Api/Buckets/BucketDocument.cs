@@ -23,7 +23,14 @@ internal sealed record BucketDocument(
     Consistency Consistency,
     TimeSpan? Ttl)
 {
+    /// <summary>Whether it has a change feed. Left out if false, like the type.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool Changes { get; init; }
+
     /// <summary>Makes the document of a bucket.</summary>
     public static BucketDocument Of(BucketProperties properties) =>
-        new(properties.N, properties.R, properties.W, properties.Conflict, properties.Type, properties.Consistency, properties.Ttl);
+        new(properties.N, properties.R, properties.W, properties.Conflict, properties.Type, properties.Consistency, properties.Ttl)
+        {
+            Changes = properties.Changes,
+        };
 }

@@ -49,8 +49,11 @@ internal static class BucketReader
             "ttl" when field.Value.ValueKind == JsonValueKind.Null => read with { Ttl = null },
             "ttl" when TtlText.TryParse(text?.Replace(" ", "", StringComparison.Ordinal), out var ttl) => read with { Ttl = ttl },
             "ttl" => throw new BadInputException($"ttl must be null, or {TtlText.Rule}."),
+            "changes" when field.Value.ValueKind == JsonValueKind.True || text == "true" => read with { Changes = true },
+            "changes" when field.Value.ValueKind == JsonValueKind.False || text == "false" => read with { Changes = false },
+            "changes" => throw new BadInputException("changes must be true or false."),
             _ => throw new BadInputException(
-                $"The field '{field.Name}' is not known; known are: n, r, w, conflict, type, consistency, ttl."),
+                $"The field '{field.Name}' is not known; known are: n, r, w, conflict, type, consistency, ttl, changes."),
         };
     }
 

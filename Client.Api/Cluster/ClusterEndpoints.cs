@@ -1,6 +1,7 @@
 using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
+using OrleansKv.Changes;
 using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
@@ -74,6 +75,13 @@ internal sealed class ClusterGrains(IGrainFactory grains, Lanes lanes)
     /// <summary>Knows the access keys.</summary>
     /// <exception cref="ClusterUnavailableException">No silo of the cluster hosts it yet.</exception>
     public IAccessGrain Access => At<IAccessGrain>(lanes.First());
+
+    /// <exception cref="ClusterUnavailableException">No silo of the cluster is known yet.</exception>
+    public ValueTask<ChangePage> ReadChangesAsync(int lane, string bucket, ChangesRequest request, CancellationToken cancellationToken)
+    {
+        _ = Coordinator(lane);
+        return grains.ReadChangesAsync(lane, bucket, request, cancellationToken);
+    }
 
     /// <summary>One that a call by this lane reaches.</summary>
     /// <exception cref="ClusterUnavailableException">No silo of the cluster hosts it yet.</exception>

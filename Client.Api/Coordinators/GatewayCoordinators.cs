@@ -1,4 +1,5 @@
 using System.Runtime.ExceptionServices;
+using OrleansKv.Changes;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
@@ -71,6 +72,16 @@ internal sealed class GatewayCoordinators(ClusterGrains grains, Lanes lanes, Fai
         static (grains, lane, request, _, cancellation) => grains.Coordinator(lane).PutBucketAsync(request.bucket, request.properties, cancellation),
         static result => result.Error, cancellationToken);
 
+    /// <summary>A dead gateway looks like a quiet bucket. So the wait is short, and a second coordinator does not wait at all.</summary>
+    public ValueTask<ChangePage> ReadChangesAsync(string bucket, ChangesRequest request, CancellationToken cancellationToken)
+    {
+        var wait = request.Wait < 2 * options.AttemptTimeout ? request.Wait : 2 * options.AttemptTimeout;
+        return RunAsync(
+            request with { Wait = wait }, null, isWrite: false, mayRepeat: true,
+            (grains, lane, request, _, cancellation) => grains.ReadChangesAsync(lane, bucket, request, cancellation),
+            static page => page.Error, cancellationToken, wait);
+    }
+
     public ValueTask<TResult> AskAsync<TGrain, TResult>(Func<TGrain, CancellationToken, ValueTask<TResult>> question, CancellationToken cancellationToken) where TGrain : IGrainWithIntegerKey =>
         RunAsync(
             question, null, isWrite: false, mayRepeat: true,
@@ -84,6 +95,7 @@ internal sealed class GatewayCoordinators(ClusterGrains grains, Lanes lanes, Fai
     /// <param name="send">Sends it to one of them.</param>
     /// <param name="errorOf">What an answer refuses it for.</param>
     /// <param name="cancellationToken">The client's.</param>
+    /// <param name="idle">How long the first coordinator may wait on purpose.</param>
     private async ValueTask<TResult> RunAsync<TRequest, TResult>(
         TRequest request,
         TimeSpan? timeout,
@@ -91,10 +103,11 @@ internal sealed class GatewayCoordinators(ClusterGrains grains, Lanes lanes, Fai
         bool mayRepeat,
         Func<ClusterGrains, int, TRequest, AttemptBounds, CancellationToken, ValueTask<TResult>> send,
         Func<TResult, RequestError?> errorOf,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken,
+        TimeSpan idle = default)
     {
         var started = time.GetTimestamp();
-        var limit = timeout > MostTime ? MostTime : timeout ?? options.CallTimeout;
+        var limit = timeout > MostTime ? MostTime : timeout ?? (options.CallTimeout + idle);
         using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var attempts = new Attempts<TResult>(lanes, isWrite, time, logger, errorOf);
         try
@@ -104,9 +117,9 @@ internal sealed class GatewayCoordinators(ClusterGrains grains, Lanes lanes, Fai
                 var left = limit - time.GetElapsedTime(started);
                 if (attempts.Count > 0 && left < LeastTime) throw Unanswered(attempts.Failure);
                 var isLast = !mayRepeat || attempts.Count + 1 == MaxAttempts || left < options.AttemptTimeout + LeastTime;
-                var wait = isLast ? left + Way : options.AttemptTimeout;
+                var wait = isLast ? left + Way : options.AttemptTimeout + (attempts.Count == 0 ? idle : default);
                 var bounds = new AttemptBounds(attempts.Count == 0 || timeout is null ? timeout : left, time.GetUtcNow() + wait);
-                attempts.Begin(async lane => await send(grains, lane, request, bounds, abandoned.Token), !isLast);
+                attempts.Begin(async lane => await send(grains, lane, request, bounds, abandoned.Token), !isLast, idle > TimeSpan.Zero);
                 var answer = await attempts.FirstAnswerAsync(wait, cancellationToken);
                 if (answer is not null && (!isWrite || attempts.Count == 1 || IsDone(answer, errorOf)))
                     return attempts.Count == 1 ? await answer : Repeats.AnswerOf(await answer);

@@ -1,3 +1,4 @@
+using OrleansKv.Changes;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 
@@ -24,6 +25,9 @@ internal interface ICoordinators
     ValueTask<BucketResult> GetBucketAsync(string bucket, CancellationToken cancellationToken);
 
     ValueTask<BucketResult> PutBucketAsync(string bucket, BucketProperties properties, CancellationToken cancellationToken);
+
+    /// <summary>Reads a page of the change feed. It may wait for less time than the request allows.</summary>
+    ValueTask<ChangePage> ReadChangesAsync(string bucket, ChangesRequest request, CancellationToken cancellationToken);
 
     /// <summary>Asks a stateless grain of any node something that changes nothing, and another node's when that one does not answer.</summary>
     ValueTask<TResult> AskAsync<TGrain, TResult>(Func<TGrain, CancellationToken, ValueTask<TResult>> question, CancellationToken cancellationToken) where TGrain : IGrainWithIntegerKey;

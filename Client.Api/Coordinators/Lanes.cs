@@ -84,10 +84,11 @@ internal sealed class Attempts<TResult>(Lanes lanes, bool isWrite, TimeProvider 
     /// <summary>Asks one more: the first at the next lane, every other where there was an answer last.</summary>
     /// <param name="send">Sends the request into a lane.</param>
     /// <param name="isLimited">Whether it has less time than the request, so that its time being up is no answer.</param>
-    public void Begin(Func<int, Task<TResult>> send, bool isLimited)
+    /// <param name="waits">Whether it waits on purpose. Silence is then noticed late, so it goes where there was an answer last.</param>
+    public void Begin(Func<int, Task<TResult>> send, bool isLimited, bool waits = false)
     {
         if (isWrite) Abandon();
-        var lane = Count == 0 ? lanes.Next() : lanes.LastAnswered();
+        var lane = Count == 0 && !waits ? lanes.Next() : lanes.LastAnswered();
         Count++;
         _underWay.Add(new Attempt(lane, send(lane), isLimited));
     }

@@ -1,3 +1,4 @@
+using OrleansKv.Changes;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
@@ -29,6 +30,9 @@ internal sealed class OwnCoordinator(ClusterGrains grains, ICoordinatorGrain? ow
 
     public ValueTask<BucketResult> PutBucketAsync(string bucket, BucketProperties properties, CancellationToken cancellationToken) =>
         Coordinator.PutBucketAsync(bucket, properties, cancellationToken);
+
+    public ValueTask<ChangePage> ReadChangesAsync(string bucket, ChangesRequest request, CancellationToken cancellationToken) =>
+        grains.ReadChangesAsync(0, bucket, request, cancellationToken);
 
     public ValueTask<TResult> AskAsync<TGrain, TResult>(Func<TGrain, CancellationToken, ValueTask<TResult>> question, CancellationToken cancellationToken) where TGrain : IGrainWithIntegerKey =>
         question(grains.At<TGrain>(0), cancellationToken);

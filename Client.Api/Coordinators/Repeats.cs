@@ -1,3 +1,4 @@
+using OrleansKv.Changes;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 
@@ -14,6 +15,7 @@ internal static class Repeats
         TouchRequest touch => (TRequest)(object)(touch with { IsRepeat = true }),
         DataUpdate update => (TRequest)(object)(update with { IsRepeat = true }),
         BulkRequest bulk => (TRequest)(object)(bulk with { IsRepeat = true }),
+        ChangesRequest changes => (TRequest)(object)(changes with { Wait = TimeSpan.Zero }),
         _ => request,
     };
 

@@ -3,6 +3,7 @@ using OrleansKv.Client.Api.Access.Hot;
 using OrleansKv.Client.Api.Access.Keys;
 using OrleansKv.Client.Api.Backup;
 using OrleansKv.Client.Api.Buckets;
+using OrleansKv.Client.Api.Changes;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Health;
 using OrleansKv.Client.Api.Listing;
@@ -127,8 +128,12 @@ public static class KvApiEndpointRouteBuilderExtensions
         Map(AccessNeed.AdministerBucket, "/v1/buckets/{bucket}/deletions", Get, WithoutQuery(deletions.ListAsync), RawRoute.Deletions);
         Map(AccessNeed.AdministerAndDelete, "/v1/buckets/{bucket}/deletions", Post, WithoutQuery(deletions.StartAsync), RawRoute.Deletions);
         Map(AccessNeed.Read, "/v1/cluster/locate/{bucket}/{key}", Get, WithoutQuery(cluster.LocateAsync), RawRoute.Locate);
+        // Waiting is neither latency nor a reason for an application's request time-out.
+        var changes = services.GetRequiredService<ChangesEndpoint>();
+        Map(AccessNeed.ReadAndList, "/v1/buckets/{bucket}/changes", Get, changes.GetAsync, RawRoute.Changes)
+            .DisableHttpMetrics().DisableRequestTimeout();
 
-        void Map(AccessNeed need, string pattern, string[] methods, RequestDelegate handler, RawRoute route) =>
+        IEndpointConventionBuilder Map(AccessNeed need, string pattern, string[] methods, RequestDelegate handler, RawRoute route) =>
             group.MapFor(need, pattern, methods, handler).WithMetadata(new RawRouteMetadata(route), new SuppressMatchingMetadata());
     }
 }

@@ -7,6 +7,7 @@ using OrleansKv.Client.Api.Access.Hot;
 using OrleansKv.Client.Api.Access.Keys;
 using OrleansKv.Client.Api.Backup;
 using OrleansKv.Client.Api.Buckets;
+using OrleansKv.Client.Api.Changes;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Clustering;
 using OrleansKv.Client.Api.Coordinators;
@@ -83,6 +84,8 @@ public static class KvApiServiceCollectionExtensions
         services.AddSingleton<DeletionEndpoints>();
         services.AddSingleton<BucketEndpoints>();
         services.AddSingleton<KeyStream>();
+        services.AddSingleton<ChangeReader>();
+        services.AddSingleton<ChangesEndpoint>();
         services.AddSingleton<ListEndpoints>();
         services.AddSingleton<ClusterEndpoints>();
         services.AddSingleton<RepairEndpoints>();

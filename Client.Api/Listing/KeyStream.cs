@@ -221,10 +221,7 @@ internal sealed class KeyStream(ICoordinators coordinators, FrontDoorAdmission a
     {
         json.WriteStartObject();
         json.WriteString("key", unread.Key);
-        json.WriteStartObject("problem");
-        json.WriteString("code", ProblemKind.Of(unread.Reason.Code).Code);
-        json.WriteString("detail", unread.Reason.Detail);
-        json.WriteEndObject();
+        WriteProblem(json, unread.Reason);
         json.WriteEndObject();
     }
 
@@ -232,21 +229,31 @@ internal sealed class KeyStream(ICoordinators coordinators, FrontDoorAdmission a
     {
         json.WriteStartObject();
         json.WriteString("key", listed.Key);
-        if (withValues)
-        {
-            json.WriteStartArray("versions");
-            foreach (var version in listed.Versions)
-            {
-                json.WriteStartObject();
-                json.WriteBase64String("value", version.Value.AsSpan());
-                if (version.ContentType is { } type)
-                    json.WriteString("contentType", type);
-                if (version.ExpiresAt is { } expiry)
-                    json.WriteString("expires", ObjectEndpoints.ExpiryText(expiry));
-                json.WriteEndObject();
-            }
-            json.WriteEndArray();
-        }
+        if (withValues) WriteVersions(json, listed.Versions);
         json.WriteEndObject();
+    }
+
+    internal static void WriteProblem(Utf8JsonWriter json, RequestError reason)
+    {
+        json.WriteStartObject("problem");
+        json.WriteString("code", ProblemKind.Of(reason.Code).Code);
+        json.WriteString("detail", reason.Detail);
+        json.WriteEndObject();
+    }
+
+    internal static void WriteVersions(Utf8JsonWriter json, ImmutableArray<ValueContent> versions)
+    {
+        json.WriteStartArray("versions");
+        foreach (var version in versions)
+        {
+            json.WriteStartObject();
+            json.WriteBase64String("value", version.Value.AsSpan());
+            if (version.ContentType is { } type)
+                json.WriteString("contentType", type);
+            if (version.ExpiresAt is { } expiry)
+                json.WriteString("expires", ObjectEndpoints.ExpiryText(expiry));
+            json.WriteEndObject();
+        }
+        json.WriteEndArray();
     }
 }

@@ -22,6 +22,7 @@ internal static class DocumentSchemas
         ("BucketChange", Bucket(required: false)),
         ("Buckets", Object(("buckets", Array(Text("A bucket."))), ("next", Nullable(Text("What after takes for the next page; null after the last one."))))),
         ("Keys", Keys()),
+        ("Changes", ChangePaths.Page()),
         ("Cluster", Object(
             ("name", Text("The cluster's name.")),
             ("answeredBy", Text("The node that answers.")),
@@ -117,8 +118,9 @@ internal static class DocumentSchemas
             ("consistency", Choice(
                 "What readers are promised. strong demands R+W>N. linearizable is chosen before the first write, and never changes.",
                 "eventual", "strong", "linearizable")),
+            ("changes", Truth("Whether the bucket has a change feed. Left out of answers if false.")),
             ("ttl", Nullable(Ttl("How long a value lives whose put does not say; null: for ever.", pattern: "^[0-9]{1,9}(ms|s|m|h|d)$"))));
-        schema.Required!.Remove("type");
+        schema.Required!.ExceptWith(["type", "changes"]);
         if (!required)
             schema.Required = null;
         schema.AdditionalPropertiesAllowed = false;
@@ -149,16 +151,22 @@ internal static class DocumentSchemas
         AdditionalPropertiesAllowed = false,
     };
 
-    private static OpenApiSchema Keys()
+    /// <summary>A key with its values.</summary>
+    public static OpenApiSchema Entry()
     {
         var version = Object(("value", Text("In base64.")), ("contentType", Text("The media type.")), ("expires", Text("The expiry.")));
         version.Required!.IntersectWith(["value"]);
         var problem = Object(("code", Text("The error code.")), ("detail", Text("Why the value cannot be read.")));
         var entry = Object(("key", Text("The key.")), ("versions", Array(version)), ("problem", problem));
         entry.Required!.IntersectWith(["key"]);
+        return entry;
+    }
+
+    private static OpenApiSchema Keys()
+    {
         var page = Object(
             ("keys", Array(Text("A key."))),
-            ("entries", Array(entry)),
+            ("entries", Array(Entry())),
             ("next", Nullable(Text("What after takes for the next page; null after the last one."))));
         page.Required!.Remove("entries");
         return page;

@@ -10,6 +10,7 @@ internal static class ResourcePaths
 {
     public static IEnumerable<(string Path, OpenApiPathItem Item)> All(OperationBuilder operations, ApiOptions options) =>
     [
+        ("/v1/buckets/{bucket}/changes", ChangePaths.Item(operations)),
         ("/v1/buckets/{bucket}/deletions", DeletionPaths.Item(operations, options)),
         ("/v1/buckets/{bucket}", OperationBuilder.Path((HttpMethod.Get, GetBucket(operations)), (HttpMethod.Put, PutBucket(operations, options)))),
         ("/v1/cluster", Get(operations, "getCluster", "The cluster as the answering node sees it.", "Cluster")),
@@ -103,7 +104,7 @@ internal static class ListPaths
 
     private static OpenApiParameter After() => OperationBuilder.InQuery("after", DocumentSchemas.Text("The next of the page before."));
 
-    private static OpenApiParameter Limit() => OperationBuilder.InQuery("limit", new OpenApiSchema
+    public static OpenApiParameter Limit() => OperationBuilder.InQuery("limit", new OpenApiSchema
     {
         Type = JsonSchemaType.Integer,
         Minimum = "1",

@@ -46,7 +46,7 @@ internal sealed class ProblemWriter(ApiOptions options)
         return JsonText.SendAsync(context, body.WrittenMemory, MediaType);
     }
 
-    private static void WriteJson(Utf8JsonWriter json, HttpContext context, ProblemKind kind, string detail, RequestError? error)
+    internal static void WriteJson(Utf8JsonWriter json, HttpContext context, ProblemKind kind, string detail, RequestError? error)
     {
         json.WriteStartObject();
         json.WriteString("type", kind.Type);

@@ -59,13 +59,9 @@ internal sealed class FrontDoor(
     /// <summary>Runs a route's handler through the <see cref="AccessGate"/>, and answers denials and bad input.</summary>
     public async Task AdmitAsync(HttpContext context, AccessNeed need, RequestDelegate handler)
     {
-        const string scheme = "Bearer ";
-        var key = context.Request.Headers.Authorization is [{ } header] && header.StartsWith(scheme, StringComparison.OrdinalIgnoreCase)
-            ? header[scheme.Length..].Trim()
-            : null;
         // With a malformed name only a key for all buckets passes. The handler then says what is wrong.
         var bucket = RawPath.Of(context).TryGetBucket(out var name, out _) ? name : "";
-        var request = new ClientRequest(key, context.Connection.RemoteIpAddress, need, bucket);
+        var request = new ClientRequest(KeyOf(context), context.Connection.RemoteIpAddress, need, bucket);
         try
         {
             if (await gate.RunAsync(request, HandleAsync, context.RequestAborted) is { } denial) await DenyAsync(context, denial);
@@ -82,6 +78,15 @@ internal sealed class FrontDoor(
             if (hot.IsCounting) hot.Note(context);
             return handler(context);
         }
+    }
+
+    /// <summary>The access key that a request brings, or null.</summary>
+    public static string? KeyOf(HttpContext context)
+    {
+        const string scheme = "Bearer ";
+        return context.Request.Headers.Authorization is [{ } header] && header.StartsWith(scheme, StringComparison.OrdinalIgnoreCase)
+            ? header[scheme.Length..].Trim()
+            : null;
     }
 
     private Task DenyAsync(HttpContext context, Denial denial)

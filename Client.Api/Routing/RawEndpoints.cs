@@ -54,6 +54,9 @@ internal enum RawRoute
 
     /// <summary><c>/v1/buckets/{bucket}/deletions</c>.</summary>
     Deletions,
+
+    /// <summary><c>/v1/buckets/{bucket}/changes</c>.</summary>
+    Changes,
 }
 
 /// <summary>Marks an endpoint that is chosen by the raw request target, see <see cref="RawEndpoints"/>.</summary>

@@ -61,6 +61,7 @@ internal readonly struct RawPath(RawRoute route, string rawTarget, Range bucketA
                 ? new RawPath(RawRoute.Touch, target, start..slash, key..(end - Touch.Length))
                 : new RawPath(RawRoute.Object, target, start..slash, key..end);
         }
+        if (rest is "/changes") return new RawPath(RawRoute.Changes, target, start..slash, end..end);
         if (rest is "/deletions") return new RawPath(RawRoute.Deletions, target, start..slash, end..end);
         return rest.SequenceEqual(Keys.AsSpan()[..^1]) ? new RawPath(RawRoute.Keys, target, start..slash, end..end) : default;
     }

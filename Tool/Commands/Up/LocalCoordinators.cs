@@ -1,4 +1,5 @@
 using System.Reflection;
+using OrleansKv.Changes;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Coordination;
@@ -41,6 +42,10 @@ internal sealed class LocalCoordinators(UpCluster cluster) : ICoordinators
     public ValueTask<BucketResult> PutBucketAsync(string bucket, BucketProperties properties, CancellationToken cancellationToken) => RunAsync(
         NextPlace(), mayRepeat: false, (bucket, properties), static (node, request, cancellation) => node.Coordinator.PutBucketAsync(request.bucket, request.properties, cancellation), cancellationToken);
 
+    public ValueTask<ChangePage> ReadChangesAsync(string bucket, ChangesRequest request, CancellationToken cancellationToken) => RunAsync(
+        0, mayRepeat: true, request, (node, request, cancellation) => node.Grains.ReadChangesAsync(0, bucket, request, cancellation),
+        cancellationToken);
+
     public ValueTask<TResult> AskAsync<TGrain, TResult>(Func<TGrain, CancellationToken, ValueTask<TResult>> question, CancellationToken cancellationToken) where TGrain : IGrainWithIntegerKey =>
         // Always the same one while it runs: what it was told last, others may not have heard of yet.
         RunAsync(0, mayRepeat: true, question, static (node, question, cancellation) => question(node.Grains.GetGrain<TGrain>(0), cancellation), cancellationToken);
@@ -50,11 +55,13 @@ internal sealed class LocalCoordinators(UpCluster cluster) : ICoordinators
     private async ValueTask<TResult> RunAsync<TRequest, TResult>(
         uint place, bool mayRepeat, TRequest request, Func<LocalNode, TRequest, CancellationToken, ValueTask<TResult>> send, CancellationToken cancellationToken)
     {
+        // Background work must not give way to a request that only waits.
+        var load = request is ChangesRequest { Wait.Ticks: > 0 } ? null : cluster.Load;
         for (var isRepeat = false; ; place++, isRepeat = true)
         {
             var node = cluster.EntryFrom(place) ?? throw new ClusterUnavailableException("No node is running.", null);
             Task<TResult>? answer = null;
-            cluster.Load.Begin();
+            load?.Begin();
             try
             {
                 answer = send(node, isRepeat ? Repeats.Of(request) : request, cancellationToken).AsTask();
@@ -70,7 +77,7 @@ internal sealed class LocalCoordinators(UpCluster cluster) : ICoordinators
             }
             finally
             {
-                cluster.Load.End();
+                load?.End();
             }
 
             if (!mayRepeat) throw new ClusterUnavailableException("The node that ran the request was killed.", null);

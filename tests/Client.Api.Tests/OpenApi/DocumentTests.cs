@@ -244,6 +244,11 @@ public sealed class DocumentTests : ApiTest
         await Answers(413, "PUT", BucketPath, "/v1/buckets/b", "{}".PadRight(20_000));
         await Answers(415, "PUT", BucketPath, "/v1/buckets/b", "{}", "text/plain");
         await FaultsAsync(status => Answers(status, "PUT", BucketPath, "/v1/buckets/b", "{}"), [.. codes, KvErrorCode.BucketInUse, KvErrorCode.StoreFull]);
+        const string changes = "/v1/buckets/b/changes", changesPath = BucketPath + "/changes";
+        await Answers(200, "GET", changesPath, changes);
+        await Answers(400, "GET", changesPath, changes + "?x=1");
+        await FaultsAsync(
+            status => Answers(status, "GET", changesPath, changes), [.. codes, KvErrorCode.ChangesOff, KvErrorCode.CursorExpired]);
         const string deletions = "/v1/buckets/b/deletions", all = """{"scope":"keys"}""";
         await Answers(200, "GET", DeletionsPath, deletions);
         await Answers(400, "GET", DeletionsPath, deletions + "?x=1");
