@@ -177,6 +177,7 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
     public ValueTask DisposeAsync()
     {
         GC.SuppressFinalize(this);
+        _runner.Close();
         return _transport.DisposeAsync();
     }
 
@@ -184,6 +185,7 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
     public void Dispose()
     {
         GC.SuppressFinalize(this);
+        _runner.Close();
         // On a thread of its own: the caller's may be the one that the work would go on with.
         Task.Run(async () => await _transport.DisposeAsync()).GetAwaiter().GetResult();
     }

@@ -59,6 +59,9 @@ public sealed class KvException : Exception
     /// <summary>True for a failure that may pass: another try can succeed.</summary>
     internal bool MayPass { get; init; }
 
+    /// <summary>False for a refusal. Work without a deadline outlasts everything else.</summary>
+    internal bool IsTransient => Status is 408 or 429 or >= 500;
+
     /// <summary>True when the node or endpoint did not answer at all: others are to be asked.</summary>
     internal bool IsUnreachable { get; init; }
 

@@ -11,9 +11,12 @@ internal sealed class BucketKinds
 
     private readonly ConcurrentDictionary<string, bool> _known = new(StringComparer.Ordinal);
 
-    /// <summary>Keeps n and the time to live.</summary>
+    /// <summary>Keeps n, the time to live and the change feed.</summary>
     public static BucketProperties AsLinearizable(BucketProperties found) =>
-        new(found.N, QuorumSize.Quorum, QuorumSize.Quorum, KvConflict.LastWriteWins, Consistency.Linearizable, found.Ttl);
+        new(found.N, QuorumSize.Quorum, QuorumSize.Quorum, KvConflict.LastWriteWins, Consistency.Linearizable, found.Ttl)
+        {
+            Changes = found.Changes,
+        };
 
     /// <summary>Throws unless the bucket is linearizable.</summary>
     public static async Task RequireLinearizableAsync(IKvClient client, string bucket, string user, CancellationToken cancellationToken)

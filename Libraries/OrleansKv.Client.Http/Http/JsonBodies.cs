@@ -20,7 +20,8 @@ internal static class BucketText
             properties.N, Quorum(properties.R), Quorum(properties.W),
             EnumText.Of(properties.Conflict), EnumText.Of(properties.Consistency),
             properties.Ttl is { } ttl ? TargetWriter.TtlOf(ttl) : null,
-            properties.Type is { } type ? EnumText.Of(type) : null),
+            properties.Type is { } type ? EnumText.Of(type) : null,
+            properties.Changes),
         ClientJson.Default.BucketDocument);
 
     /// <exception cref="JsonException">The document is not one of a bucket.</exception>
@@ -33,6 +34,7 @@ internal static class BucketText
         document.Ttl is { } ttl ? Ttl(ttl) : null)
     {
         Type = document.Type is { } type ? EnumText.Find<DataType>(type) ?? throw Unknown("type", type) : null,
+        Changes = document.Changes,
     };
 
     private static JsonElement Quorum(QuorumSize size) => size.Kind == QuorumKind.Count

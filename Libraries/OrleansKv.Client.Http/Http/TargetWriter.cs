@@ -64,6 +64,11 @@ internal static class TargetWriter
 
     public static Uri Deletions(string address, string bucket) => List($"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}/deletions");
 
+    public static Uri Changes(string address, string bucket, KvWatchOptions options, TimeSpan wait) => List(
+        $"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}/changes",
+        ("since", options.Since), ("prefix", options.Prefix), ("limit", options.PageSize.ToString(CultureInfo.InvariantCulture)),
+        ("wait", TtlOf(wait)), ("values", options.WithValues ? "true" : null));
+
     public static Uri Ring(string address) => new($"{address}/v1/cluster/ring", AsWritten);
 
     /// <summary>A time to live of whole milliseconds, or of whole seconds when it is long, as the API reads it.</summary>

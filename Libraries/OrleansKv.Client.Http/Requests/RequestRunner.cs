@@ -12,7 +12,7 @@ namespace OrleansKv.Client.Requests;
 /// Runs a call: chooses where to send it, tries again where that is safe, and ends in time. It is tried again after a failure that may pass, and then only if that certainly left nothing done, or
 /// the call may be repeated.
 /// </summary>
-internal sealed class RequestRunner(
+internal sealed partial class RequestRunner(
     KvClientOptions options, IKvTransport transport, RingCache ring, UnreachableAddresses unreachable, Backoff backoff, TimeProvider time, ILogger logger)
 {
     /// <summary>What an answer may take on its way, in addition to the time that the cluster may take for it.</summary>
@@ -56,6 +56,7 @@ internal sealed class RequestRunner(
         cancellationToken.ThrowIfCancellationRequested();
         var patience = call.Timeout is { } own && own < TimeSpan.FromDays(1) ? own + Way : options.AttemptTimeout;
         var limit = patience > options.Timeout && call.Timeout is not null ? patience : options.Timeout;
+        (patience, limit) = (patience + call.Wait, limit + call.Wait);
         var addresses = await AddressesAsync(call, cancellationToken);
         KvException? doubtful = null;
         for (var retries = 0; ;)
@@ -194,7 +195,11 @@ internal sealed class RequestRunner(
 /// <param name="Timeout">How long the cluster may take for a try; null: its default.</param>
 /// <param name="IsWrite">True when it changes something, so that a failure may leave it done.</param>
 /// <param name="MayRepeat">True when it may be tried again after a failure that may have left it done: a read, or a write of which a second one changes nothing.</param>
-internal sealed record Call(string Operation, ObjectKey? Key, TimeSpan? Timeout, bool IsWrite, bool MayRepeat);
+internal sealed record Call(string Operation, ObjectKey? Key, TimeSpan? Timeout, bool IsWrite, bool MayRepeat)
+{
+    /// <summary>How long the cluster may wait on purpose, on top of the time-outs.</summary>
+    public TimeSpan Wait { get; init; }
+}
 
 /// <summary>The pauses before retries: they double, and are shortened at random by up to half, so that clients that failed together do not come back together.</summary>
 internal sealed class Backoff(KvClientOptions options, Func<double> random)

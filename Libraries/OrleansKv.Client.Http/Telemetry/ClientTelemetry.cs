@@ -21,6 +21,12 @@ internal static partial class ClientLog
     [LoggerMessage(6004, LogLevel.Warning, "The client of node {Node} could not be connected; it is tried again after {Pause}.")]
     public static partial void NodeNotConnected(this ILogger logger, Exception exception, string node, TimeSpan pause);
 
+    [LoggerMessage(6005, LogLevel.Warning, "A watch is interrupted, and keeps reconnecting.")]
+    public static partial void WatchInterrupted(this ILogger logger, Exception exception);
+
+    [LoggerMessage(6006, LogLevel.Information, "A watch has resumed after {Failures} failed attempts.")]
+    public static partial void WatchResumed(this ILogger logger, int failures);
+
     [LoggerMessage(6010, LogLevel.Warning, "The configuration has no {Setting}, so the client uses {Address}.")]
     public static partial void DefaultEndpoint(this ILogger logger, string setting, string address);
 

@@ -49,6 +49,9 @@ internal interface IKvTransport : IAsyncDisposable
 
     Task<ListPage> ListKeysAsync(string address, string bucket, KvListOptions options, string? after, CancellationToken cancellationToken);
 
+    Task<KvChangePage> ReadChangesAsync(
+        string address, string bucket, KvWatchOptions options, TimeSpan wait, CancellationToken cancellationToken);
+
     Task<RingTable> GetRingAsync(string address, CancellationToken cancellationToken);
 }
 

@@ -121,8 +121,6 @@ internal sealed partial class OrleansTransport(
         // With a token, the error is that of the listed key alone.
         if (error is not null && page.Next is null) throw error;
         return new([.. page.Keys.Select(listed => new KvEntry(listed.Key, [.. listed.Versions.Select(Listed)], error))], page.Next);
-
-        static KvListedValue Listed(ValueContent content) => new(content.Value.AsMemory(), content.ContentType, ExpiryOf(content));
     }
 
     public async Task<ListPage> ListKeysAsync(string address, string bucket, KvListOptions options, string? after, CancellationToken cancellationToken)
@@ -139,7 +137,12 @@ internal sealed partial class OrleansTransport(
 
     public ValueTask DisposeAsync() => owned?.DisposeAsync() ?? default;
 
-    private async Task<TResult> CallAsync<TGrain, TResult>(string address, Func<TGrain, ValueTask<TResult>> call, CancellationToken cancellationToken)
+    private Task<TResult> CallAsync<TGrain, TResult>(
+        string address, Func<TGrain, ValueTask<TResult>> call, CancellationToken cancellationToken) where TGrain : IGrainWithIntegerKey =>
+        CallAsync<TGrain, TResult>(address, (_, grain) => call(grain), cancellationToken);
+
+    private async Task<TResult> CallAsync<TGrain, TResult>(
+        string address, Func<IGrainFactory, TGrain, ValueTask<TResult>> call, CancellationToken cancellationToken)
         where TGrain : IGrainWithIntegerKey
     {
         // A node's client may have gone since the address was chosen, or not be connected yet: any other serves as well.
@@ -152,7 +155,7 @@ internal sealed partial class OrleansTransport(
             RequestContext.Set(PresentedKey.ContextName, accessKey);
         try
         {
-            return await call(grain).AsTask().WaitAsync(cancellationToken);
+            return await call(node ?? grains!, grain).AsTask().WaitAsync(cancellationToken);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
@@ -195,6 +198,8 @@ internal sealed partial class OrleansTransport(
         { Properties: { } properties } => properties,
         _ => throw KvErrors.Internal("The coordinator answered with neither properties nor an error.", null),
     };
+
+    private static KvListedValue Listed(ValueContent content) => new(content.Value.AsMemory(), content.ContentType, ExpiryOf(content));
 
     private static ListPage PageOf(NamePage page) => page.Error is { } error ? throw CoordinatorErrors.Of(error, 0) : new ListPage(page.Names, page.Next);
 

@@ -2,6 +2,7 @@ using System.Security.Authentication;
 using OrleansKv.Client;
 using OrleansKv.Silo.Data.Access;
 using OrleansKv.Silo.Data.Buckets;
+using OrleansKv.Silo.Data.Changes;
 using OrleansKv.Silo.Data.Export;
 using OrleansKv.Silo.Data.Import;
 using OrleansKv.Silo.Data.Locks;
@@ -23,7 +24,7 @@ internal static class DataCommand
         GetCommand.Create(console), PutCommand.Create(console), DeleteCommand.Create(console), TouchCommand.Create(console),
         .. OperationCommands.Create(console),
         BucketCommand.Create(console), .. DeletionCommands.Create(console), StatusCommand.Create(console),
-        ListCommand.Create(console), ExportCommand.Create(console), ImportCommand.Create(console),
+        ListCommand.Create(console), WatchCommand.Create(console), ExportCommand.Create(console), ImportCommand.Create(console),
         KeysCommand.Create(console), HotCommand.Create(console), LockCommand.Create(console), MigrateCommand.Create(console),
     ];
 

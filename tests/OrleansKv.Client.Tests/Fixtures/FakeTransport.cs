@@ -94,6 +94,15 @@ internal sealed class FakeTransport(params string[] endpoints) : IKvTransport
     public Task<ListPage> ListKeysAsync(string address, string bucket, KvListOptions options, string? after, CancellationToken cancellationToken) =>
         ListBucketsAsync(address, after, cancellationToken);
 
+    public ConcurrentQueue<string> Polls { get; } = new();
+
+    public async Task<KvChangePage> ReadChangesAsync(
+        string address, string bucket, KvWatchOptions options, TimeSpan wait, CancellationToken cancellationToken)
+    {
+        Polls.Enqueue($"{address} {options.Since} {wait.TotalSeconds:0}");
+        return new([], $"c{await Answer(address, cancellationToken)}", false);
+    }
+
     public Task<RingTable> GetRingAsync(string address, CancellationToken cancellationToken)
     {
         RingReads.Enqueue(address);

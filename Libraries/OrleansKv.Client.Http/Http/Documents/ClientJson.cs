@@ -11,6 +11,7 @@ namespace OrleansKv.Client.Http.Documents;
 [JsonSerializable(typeof(BucketsDocument))]
 [JsonSerializable(typeof(KeysDocument))]
 [JsonSerializable(typeof(EntriesDocument))]
+[JsonSerializable(typeof(ChangesDocument))]
 [JsonSerializable(typeof(PutResultsDocument))]
 [JsonSerializable(typeof(bool))]
 [JsonSerializable(typeof(long))]
@@ -35,7 +36,8 @@ internal sealed record ReplicaDocument(string Node, string Status, string? Detai
 internal sealed record BucketDocument(
     [property: JsonRequired] int N, [property: JsonRequired] JsonElement R, [property: JsonRequired] JsonElement W,
     [property: JsonRequired] string Conflict, [property: JsonRequired] string Consistency, string? Ttl,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Type);
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Type,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool Changes);
 
 /// <summary>A page of the list of buckets.</summary>
 internal sealed record BucketsDocument([property: JsonRequired] string[] Buckets, string? Next);
@@ -49,6 +51,12 @@ internal sealed record EntriesDocument([property: JsonRequired] EntryDocument[] 
 internal sealed record EntryDocument([property: JsonRequired] string Key, VersionDocument[]? Versions, ProblemDocument? Problem);
 
 internal sealed record VersionDocument([property: JsonRequired] byte[] Value, string? ContentType, DateTimeOffset? Expires);
+
+/// <summary>A page of the change feed.</summary>
+internal sealed record ChangesDocument([property: JsonRequired] ChangeDocument[] Changes, [property: JsonRequired] string Next, bool More);
+
+internal sealed record ChangeDocument(
+    [property: JsonRequired] string Key, [property: JsonRequired] bool Deleted, VersionDocument[]? Versions, ProblemDocument? Problem);
 
 /// <summary>The answer to a bulk write.</summary>
 internal sealed record PutResultsDocument([property: JsonRequired] PutResultDocument[] Results);

@@ -19,12 +19,13 @@ internal static class BucketCommand
         var (bucket, json) = (DataCommand.Bucket(), DataCommand.Json());
         var changes = new Argument<string[]>("PROPERTY=VALUE")
         {
-            Description = "What to change: n, r, w, conflict, type, consistency or ttl. All others stay. "
+            Description = "What to change: n, r, w, conflict, type, consistency, ttl or changes. All others stay. "
                 + "Set consistency=linearizable before the first write.",
             Arity = ArgumentArity.ZeroOrMore,
             HelpName = "PROPERTY=VALUE",
         };
         changes.CompletionSources.Add([.. Enum.GetValues<Consistency>().Select(static each => $"consistency={EnumText.Of(each)}")]);
+        changes.CompletionSources.Add("changes=true", "changes=false");
         return DataCommand.Create(
             "bucket", "Shows a bucket's properties, or changes some.", [bucket, changes, json], console,
             async (parsed, cluster, cancellationToken) =>
@@ -73,6 +74,7 @@ internal static class BucketCommand
             ? "each key behaves like a single copy"
             : "strong: reads see the last write, or fail");
         table.AddRow("ttl", properties.Ttl is { } ttl ? TtlText.Of(ttl) : None, "how long values live whose put does not say");
+        if (properties.Changes) table.AddRow("changes", "true", "it has a change feed");
         return table;
     }
 }

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text.Encodings.Web;
 using Microsoft.Win32.SafeHandles;
 using Spectre.Console;
@@ -37,6 +38,17 @@ internal sealed class DataConsole
 
     /// <summary>Whether errors, hints and progress are on a terminal.</summary>
     public bool IsErrorTerminal { get; init; }
+
+    /// <summary>Whether the output is a pipe whose reader has gone. For commands that may have nothing to write for long.</summary>
+    public bool IsOutputClosed
+    {
+        get
+        {
+            if (OperatingSystem.IsWindows() || Output is not FileStream pipe) return false;
+            // A pollfd that asks for no events is told only of errors and hang-ups.
+            return Poll([(int)pipe.SafeFileHandle.DangerousGetHandle(), 0], 1, 0) > 0;
+        }
+    }
 
     /// <summary>
     /// The process's own. Its streams are opened by the first command that uses them: programs that others start may have none.
@@ -107,6 +119,9 @@ internal sealed class DataConsole
         show(ConsoleOn(text, isTerminal));
         return string.Join('\n', text.ToString().Split('\n').Select(static line => line.TrimEnd(' ')));
     }
+
+    [DllImport("libc", EntryPoint = "poll")]
+    private static extern int Poll(int[] descriptors, nuint count, int timeout);
 
     private static IAnsiConsole ConsoleOn(TextWriter writer, bool isTerminal)
     {
