@@ -5,6 +5,7 @@ using System.Text.Unicode;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Client;
 using OrleansKv.Client.Buckets;
+using OrleansKv.Coordination;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Caching;
@@ -13,18 +14,25 @@ namespace OrleansKv.Caching;
 /// The entries of one cache in the cluster. A call waits only so long, and a cluster that is away is no failure of the application, unless
 /// the options say so.
 /// </summary>
-internal sealed class CacheEntries(IKvClient client, KvCacheOptions options, ILogger<CacheEntries> logger, TimeProvider time)
+internal sealed class CacheEntries(
+    IKvClient client, KvCacheOptions options, ILogger<CacheEntries> logger, TimeProvider time, bool isWatched = false)
 {
     private readonly EntryNames _names = new(options.KeyPrefix);
 
     /// <summary>An entry is always replaced as a whole, so the last write is to win.</summary>
-    private readonly PackageBucket _bucket = new(
-        client, options.Bucket, static found => found with { Conflict = ConflictPolicy.LastWriteWins });
+    private readonly PackageBucket _bucket = new(client, options.Bucket, found => found with
+    {
+        Conflict = ConflictPolicy.LastWriteWins,
+        // In the same write, or servers that start together would switch each other's feed off.
+        Changes = found.Changes || (isWatched && found.Conflict != ConflictPolicy.LastWriteWins),
+    });
 
     private readonly CacheFailures _failures = new(logger, time);
 
     /// <summary>So short that a read still goes to another front door in time when the first one hangs.</summary>
-    private readonly KvGetOptions _quick = new() { Timeout = options.Timeout / 3 };
+    private readonly KvGetOptions _quick = new() { Timeout = options.Timeout / 3, R = isWatched ? KvQuorum.Majority : (QuorumSize?)null };
+
+    public ValueTask PrepareAsync(CancellationToken token) => _bucket.PrepareAsync(token);
 
     /// <summary>The value of a key that was found. It has siblings only if the bucket lacks <c>lww</c>, as after a drop.</summary>
     public static KvValue Latest(KvGetResult read) =>

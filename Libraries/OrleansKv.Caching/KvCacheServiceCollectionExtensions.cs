@@ -1,8 +1,10 @@
 using Microsoft.AspNetCore.OutputCaching;
 using Microsoft.Extensions.Caching.Distributed;
+using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Caching;
+using OrleansKv.Caching.Hybrid;
 using OrleansKv.Client;
 using OrleansKv.Client.Hosting;
 
@@ -26,7 +28,8 @@ public static class KvCacheServiceCollectionExtensions
     {
         Prepare(services, "", new KvCacheOptions(), configure);
         return services.AddSingleton<IDistributedCache>(
-            provider => new KvDistributedCache(EntriesOf(provider, ""), provider.GetRequiredService<TimeProvider>()));
+            provider => new KvDistributedCache(
+                EntriesOf(provider, "", services.Any(IsWatch)), provider.GetRequiredService<TimeProvider>()));
     }
 
     /// <summary>
@@ -44,6 +47,33 @@ public static class KvCacheServiceCollectionExtensions
             provider => new KvOutputCacheStore(EntriesOf(provider, KvCacheOptions.OutputCacheName)));
     }
 
+    /// <summary>
+    /// Makes a set or removal in <c>HybridCache</c> evict the local copies on all servers. It switches on the change feed of the cache's
+    /// bucket. Call it after <c>AddHybridCache</c>; the settings are those of <see cref="AddOrleansKvCache"/>.
+    /// </summary>
+    /// <param name="services">The application's services.</param>
+    /// <exception cref="InvalidOperationException"><c>AddHybridCache</c> has not been called.</exception>
+    public static IServiceCollection AddOrleansKvCacheInvalidation(this IServiceCollection services)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        if (services.Any(IsWatch)) return services;
+        if (services.LastOrDefault(static service => service.ServiceType == typeof(HybridCache) && !service.IsKeyedService)
+            is not { ImplementationInstance: null } hybrid)
+            throw new InvalidOperationException($"Call AddHybridCache() before {nameof(AddOrleansKvCacheInvalidation)}().");
+
+        services.AddLogging().TryAddSingleton(TimeProvider.System);
+        var create = hybrid.ImplementationFactory ?? (provider => ActivatorUtilities.CreateInstance(provider, hybrid.ImplementationType!));
+        services.Remove(hybrid);
+        services.AddSingleton(provider =>
+        {
+            var (client, options) = ClientOf(provider, "");
+            return new WatchedHybridCache(provider, client, options, create);
+        });
+        return services.AddSingleton<HybridCache>(static provider => provider.GetRequiredService<WatchedHybridCache>());
+    }
+
+    private static bool IsWatch(ServiceDescriptor service) => service.ServiceType == typeof(WatchedHybridCache);
+
     private static void Prepare(
         IServiceCollection services, string name, KvCacheOptions defaults, Func<KvCacheOptions, KvCacheOptions>? configure)
     {
@@ -55,13 +85,18 @@ public static class KvCacheServiceCollectionExtensions
         services.AddLogging();
     }
 
-    private static CacheEntries EntriesOf(IServiceProvider provider, string name)
+    private static CacheEntries EntriesOf(IServiceProvider provider, string name, bool isWatched = false)
+    {
+        var (client, options) = ClientOf(provider, name);
+        var logger = provider.GetRequiredService<ILogger<CacheEntries>>();
+        RecordOptions<KvCacheOptions>.WarnOfUnnamed(provider, name, logger);
+        return new(client, options, logger, provider.GetRequiredService<TimeProvider>(), isWatched);
+    }
+
+    private static (IKvClient, KvCacheOptions) ClientOf(IServiceProvider provider, string name)
     {
         var options = RecordOptions<KvCacheOptions>.Get(provider, name) with { };
         options.Validate();
-        var logger = provider.GetRequiredService<ILogger<CacheEntries>>();
-        RecordOptions<KvCacheOptions>.WarnOfUnnamed(provider, name, logger);
-        var client = provider.GetRequiredKeyedService<IKvClient>(options.Client is "" ? null : options.Client);
-        return new(client, options, logger, provider.GetRequiredService<TimeProvider>());
+        return (provider.GetRequiredKeyedService<IKvClient>(options.Client is "" ? null : options.Client), options);
     }
 }

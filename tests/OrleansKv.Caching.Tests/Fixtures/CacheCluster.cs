@@ -23,6 +23,8 @@ public sealed class CacheCluster : IAsyncLifetime
     /// <summary>A client of the cluster, for looking behind the cache.</summary>
     public KvClient Client { get; private set; } = null!;
 
+    public Uri Url => _door.Url;
+
     public void Pass(TimeSpan time) => _time.Pass(time);
 
     public async Task InitializeAsync()

@@ -1,0 +1,59 @@
+using Microsoft.Extensions.Logging;
+using OrleansKv.Client;
+
+namespace OrleansKv.Caching.Hybrid;
+
+/// <summary>Follows the cache's bucket, and evicts local copies. An eviction writes nothing, so there can be no loop.</summary>
+internal sealed partial class CacheWatch(
+    IKvClient client, CacheEntries entries, LocalCopies copies, KvCacheOptions options, ILogger logger, TimeProvider time)
+{
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+
+    private readonly TaskCompletionSource _tried = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Completes when the first attempt has a cursor, or has failed.</summary>
+    public Task Tried => _tried.Task;
+
+    public async Task RunAsync(CancellationToken stop)
+    {
+        var watch = new KvWatchOptions { Since = KvWatchOptions.Now, Prefix = options.KeyPrefix };
+        for (var failures = 0; !stop.IsCancellationRequested;)
+        {
+            var isFollowing = false;
+            try
+            {
+                await SwitchFeedOnAsync(stop);
+                await foreach (var page in client.WatchPagesAsync(options.Bucket, watch, stop))
+                {
+                    // Nobody knows what has changed before the first cursor.
+                    if (!isFollowing) copies.EvictAll();
+                    if (failures > 1) Resumed(logger, failures);
+                    (isFollowing, failures) = (true, 0);
+                    _tried.TrySetResult();
+                    foreach (var change in page.Changes) copies.EvictName(change.Key);
+                }
+            }
+            catch (Exception exception)
+            {
+                _tried.TrySetResult();
+                if (isFollowing) copies.EvictAll();
+                // An expired cursor, or a node that has yet to hear of the feed, fails once.
+                if (++failures == 2 && !stop.IsCancellationRequested) Failed(logger, options.Bucket, exception);
+            }
+            await Task.Delay(failures > 1 ? Pause : Pause / 4, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task SwitchFeedOnAsync(CancellationToken stop)
+    {
+        await entries.PrepareAsync(stop);
+        if (await client.GetBucketAsync(options.Bucket, stop) is { Changes: false } found)
+            await client.PutBucketAsync(options.Bucket, found with { Changes = true }, stop);
+    }
+
+    [LoggerMessage(6101, LogLevel.Warning, "Local copies may be stale: the cache cannot follow the bucket '{Bucket}'. It keeps trying.")]
+    private static partial void Failed(ILogger logger, string bucket, Exception exception);
+
+    [LoggerMessage(6102, LogLevel.Information, "The cache follows its bucket after {Failures} failed attempts.")]
+    private static partial void Resumed(ILogger logger, int failures);
+}
