@@ -1,4 +1,5 @@
 using OrleansKv.Benchmarks;
+using OrleansKv.Benchmarks.Changes;
 using OrleansKv.Benchmarks.Http;
 using OrleansKv.Benchmarks.Peers;
 using OrleansKv.Benchmarks.Ring;
@@ -13,6 +14,7 @@ Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
     ["bulk"] = args => AloneAsync(args, BulkBenchmark.RunAsync),
     ["cache"] = args => AloneAsync(args, CacheBenchmark.RunAsync),
     ["peers"] = PeersBenchmark.RunAsync,
+    ["changes"] = args => AloneAsync(args, ChangesBenchmark.RunAsync),
     ["start"] = args => AloneAsync(args, StartBenchmark.RunAsync),
     ["growth"] = args => AloneAsync(args, GrowthBenchmark.RunAsync),
     ["background"] = args => AloneAsync(args, BackgroundBenchmark.RunAsync),

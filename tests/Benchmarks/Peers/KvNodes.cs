@@ -39,8 +39,8 @@ internal sealed class KvNodes(DirectoryInfo data, string? tool = null) : Peer("O
 
     public override Wire NewWire() => new HttpWire(Bucket);
 
-    /// <summary>Sets properties of <see cref="Bucket"/>, given as JSON members, and waits until every node shows them.</summary>
-    public async Task ConfigureAsync(string members, CancellationToken cancellationToken)
+    /// <summary>Sets properties of a bucket, given as JSON members, and waits until every node shows them.</summary>
+    public async Task ConfigureAsync(string bucket, string members, CancellationToken cancellationToken)
     {
         using var http = NewHttp();
         await Servers[0].AwaitAsync(SetsAsync, cancellationToken);
@@ -49,13 +49,13 @@ internal sealed class KvNodes(DirectoryInfo data, string? tool = null) : Peer("O
         async Task<bool> SetsAsync()
         {
             using var body = new StringContent($"{{{members}}}", Encoding.UTF8, "application/json");
-            using var answer = await http.PutAsync($"{Url(0)}/v1/buckets/{Bucket}", body, cancellationToken);
+            using var answer = await http.PutAsync($"{Url(0)}/v1/buckets/{bucket}", body, cancellationToken);
             return (int)answer.StatusCode < 500 && answer.EnsureSuccessStatusCode().IsSuccessStatusCode;
         }
 
         async Task<bool> ShowsAsync(int node)
         {
-            var shown = await http.GetStringAsync($"{Url(node)}/v1/buckets/{Bucket}", cancellationToken);
+            var shown = await http.GetStringAsync($"{Url(node)}/v1/buckets/{bucket}", cancellationToken);
             return members.Split(',').All(shown.Contains);
         }
     }

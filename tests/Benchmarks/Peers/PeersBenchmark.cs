@@ -62,12 +62,17 @@ internal sealed class PeersBenchmark(int rounds, TimeSpan roundTime)
         }
     }
 
-    private async Task<int> CompareAsync(PeerRow[] rows, DirectoryInfo data, CancellationToken token)
+    internal static async Task<(string Package, string Tool)> UnpackAsync(DirectoryInfo data, CancellationToken token)
     {
         var package = Environment.GetEnvironmentVariable("KV_PACKAGE")
-            ?? throw new InvalidOperationException("KV_PACKAGE must name the tool's package. ./kv bench peers builds it.");
+            ?? throw new InvalidOperationException("KV_PACKAGE must name the tool's package. ./kv bench builds it.");
         await ZipFile.ExtractToDirectoryAsync(package, Path.Combine(data.FullName, "tool"), token);
-        var tool = data.GetFiles("kv.dll", SearchOption.AllDirectories).Single().FullName;
+        return (package, data.GetFiles("kv.dll", SearchOption.AllDirectories).Single().FullName);
+    }
+
+    private async Task<int> CompareAsync(PeerRow[] rows, DirectoryInfo data, CancellationToken token)
+    {
+        var (package, tool) = await UnpackAsync(data, token);
         Console.WriteLine($"peers: three processes each on {Environment.ProcessorCount} cores, synced logs, "
             + $"{Workload.ValueBytes}-byte values, medians of {rounds} interleaved rounds of {roundTime.TotalSeconds:0} s");
         Console.WriteLine($"{Path.GetFileName(package)} on {RuntimeInformation.FrameworkDescription}");
@@ -96,7 +101,7 @@ internal sealed class PeersBenchmark(int rounds, TimeSpan roundTime)
     {
         await using var kv = new KvNodes(data, tool);
         await kv.StartAsync(token);
-        await kv.ConfigureAsync(row.Bucket, token);
+        await kv.ConfigureAsync(KvNodes.Bucket, row.Bucket, token);
         await using var etcd = new EtcdPeer(data);
         await etcd.StartAsync(token);
         await using var redis = new RedisPeer(data);
