@@ -37,6 +37,9 @@ public sealed class ClientPackageTests(BuiltPackages packages, HttpCluster clust
                 // .NET 8 has C# 12, where only an array can be params.
                 _ = (KvCondition.Matches("a"), KvCondition.Matches(["a"]), KvOperation.Add("a"), KvOperation.Add(["a"]));
                 _ = (KvOperation.Remove("a"), KvOperation.UpdateMap(map => map.Remove("tags", "a")));
+                await kv.PutBucketAsync(carts.Name, await kv.GetBucketAsync(carts.Name) with { Changes = true });
+                await foreach (var change in carts.WatchAsync(null, new CancellationTokenSource(30_000).Token))
+                    if (change.Value?.Item == "green tea") break;
                 await kv.DeletePrefixAsync(carts.Name, "a");
                 var (key, found) = (await carts.ListPageAsync()).Items.Single();
                 Console.WriteLine($"typed: {key} {found.Item} {(await kv.DropBucketAsync(carts.Name)).State}");

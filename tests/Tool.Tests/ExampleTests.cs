@@ -60,6 +60,18 @@ public sealed class ExampleTests(BuiltPackages packages, ExampleTests.Cluster cl
             @"^2026/1\s+Done\s*$", await packages.RunAsync(await MakeAsync("console", "docs/develop/deletions.md"), "dotnet", "run"));
 
     [Fact]
+    public async Task The_commands_of_the_change_feed_print_what_the_manual_says()
+    {
+        var commands = string.Concat(new Readme("docs/develop/changes.md").Blocks("sh"))
+            .Replace(":8080", $":{cluster.Port}", StringComparison.Ordinal);
+        var said = await packages.RunAsync(
+            packages.EmptyFolder(), "bash", "-ec", $"kv() {{ \"$0\" \"$@\" --url 127.0.0.1:{cluster.Port}; }}\n{commands}",
+            await packages.InstallToolAsync(packages.Own));
+        foreach (var comment in commands.Split('\n').Where(static line => line.StartsWith("# ", StringComparison.Ordinal)))
+            Assert.All(comment[2..].Split('…'), part => Assert.Contains(part, said.Replace('\t', ' '), StringComparison.Ordinal));
+    }
+
+    [Fact]
     public Task A_rate_limit_and_daily_counts_go_on_while_a_node_is_dead() => RunAsync(
         "ContainsAsync",
         static async http => $"{await PostAsync(http, "/pages/home/ada")} {await http.GetStringAsync("/pages/home/ada")}",
