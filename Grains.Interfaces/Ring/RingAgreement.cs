@@ -142,4 +142,8 @@ public sealed record NodeIntroduction(
     /// <summary>Whether the node has heard that of all nodes.</summary>
     [Id(13)]
     internal bool AllKnowExpiry { get; init; }
+
+    /// <summary>False from releases without change feeds.</summary>
+    [Id(14)]
+    internal bool KnowsChanges { get; init; }
 }

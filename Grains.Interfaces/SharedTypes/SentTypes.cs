@@ -22,7 +22,8 @@ internal sealed class SentTypes : IConverter<ObjectKey, SentObjectKey>, IConvert
     public ReplicaOutcome ConvertFromSurrogate(in SentReplicaOutcome sent) => new(sent.Node, sent.Status, sent.Detail);
 
     public SentBucketProperties ConvertToSurrogate(in BucketProperties value) => new(
-        value.N, value.R, value.W, value.Conflict, value.Consistency, value.Ttl, value.Type, value.KeepsConflictUnderKeys, value.IsDropped);
+        value.N, value.R, value.W, value.Conflict, value.Consistency, value.Ttl, value.Type, value.KeepsConflictUnderKeys, value.IsDropped,
+        value.Changes);
 
     public BucketProperties ConvertFromSurrogate(in SentBucketProperties sent) =>
         new(sent.N, sent.R, sent.W, sent.Conflict, sent.Consistency, sent.Ttl)
@@ -30,6 +31,7 @@ internal sealed class SentTypes : IConverter<ObjectKey, SentObjectKey>, IConvert
             Type = sent.Type,
             KeepsConflictUnderKeys = sent.KeepsConflictUnderKeys,
             IsDropped = sent.IsDropped,
+            Changes = sent.Changes,
         };
 }
 
@@ -54,4 +56,5 @@ internal readonly record struct SentBucketProperties(
     [property: Id(5)] TimeSpan? Ttl,
     [property: Id(6)] DataType? Type,
     [property: Id(7)] bool KeepsConflictUnderKeys,
-    [property: Id(8)] bool IsDropped);
+    [property: Id(8)] bool IsDropped,
+    [property: Id(9)] bool Changes);

@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
+using OrleansKv.Changes;
 using OrleansKv.Coordination;
 using OrleansKv.Handoff;
 using OrleansKv.Pacing;
@@ -41,6 +42,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
     private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
     private readonly ForegroundLatency _foreground = services.GetRequiredService<ForegroundLatency>();
     private readonly NodeMemory _memory = services.GetRequiredService<NodeMemory>();
+    private readonly FirstCopies _firstCopies = services.GetRequiredService<FirstCopies>();
     private readonly ILogger _logger = services.GetRequiredService<ILogger<AntiEntropyGrain>>();
     private readonly Dictionary<string, (TimeSpan Since, TimeSpan Until, bool IsTold)> _failing = new(StringComparer.Ordinal);
     private BackgroundPace _pace = null!;
@@ -258,6 +260,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
             }.RunAsync();
             _exchanges++;
             (pair.LastBegun, pair.LastVersion) = (begun, scope.RingVersion);
+            _firstCopies.Exchanged(pair.Range, scope.RingVersion, pair.Peer);
             _schedule.Ended(pair, result, null, Now);
             _failing.Remove(pair.Peer);
             Follow();

@@ -3,6 +3,7 @@ using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Changes;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
@@ -48,6 +49,7 @@ public sealed class KeyRangeGrain(
         var node = new ReplicaNode(store, failure, completeness, ring, clock, time, options, buckets.StateOf, Get<NodeMemory>())
         {
             Deletions = Get<Peers>().Deletions,
+            Journal = services.GetService<NodeJournals>(),
         };
         var merging = new ReplicaMerging(
             cell => Indexes.GetCellsAsync(cell, _replica.Reads.ReadSoundAsync), Get<DeletionJournal>().AwaitsSweep, Get<ValueMerges>(),

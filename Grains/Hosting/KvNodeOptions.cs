@@ -1,5 +1,6 @@
 using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Changes;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
@@ -46,6 +47,9 @@ public sealed record KvNodeOptions
     /// <summary>When keys that were deleted or have expired are forgotten.</summary>
     public ReapingOptions Reaping { get; init; } = new();
 
+    /// <summary>How far back change feeds reach, and how many may watch them.</summary>
+    public ChangesOptions Changes { get; init; } = new();
+
     /// <summary>Limits and settings of counters, registers, sets and maps.</summary>
     public DataTypeOptions DataTypes { get; init; } = new();
 
@@ -68,6 +72,7 @@ public sealed record KvNodeOptions
         Gossip.Validate();
         Handoff.Validate();
         Reaping.Validate();
+        Changes.Validate();
         DataTypes.Validate();
         var types = Merges.GroupBy(static merge => merge.MediaType, StringComparer.OrdinalIgnoreCase);
         if (types.FirstOrDefault(static group => group.Skip(1).Any()) is { } doubled)

@@ -6,6 +6,7 @@ using Orleans.Runtime.Hosting;
 using OrleansKv.Access;
 using OrleansKv.Access.Clients;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Changes;
 using OrleansKv.Configuration;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
@@ -47,6 +48,7 @@ public static class KvSiloBuilderExtensions
             typeof(AntiEntropyMetrics), typeof(ReapMetrics), typeof(ConsensusMetrics), typeof(DeletionMetrics));
         silo.Services.AddNode(options);
         silo.Services.AddCoordination(options);
+        silo.Services.AddChanges(options.Changes);
         silo.Services.AddSparingLogs();
         silo.Configure<SiloMessagingOptions>(static messaging => messaging.MaxMessageBodySize = MessageSize.Most);
         ClientCalls.AddTo(silo);
@@ -151,6 +153,17 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton(options.Access);
         services.AddSingleton<AccessLookup>();
         services.AddSingleton(provider => new ContextTokens(options.Versioning, provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId));
+    }
+
+    private static void AddChanges(this IServiceCollection services, ChangesOptions options)
+    {
+        KvMetrics.Start(typeof(ChangeMetrics));
+        services.AddSingleton(options).AddSingleton<JournalStore>().AddSingleton<FirstCopies>().LogSparingly<JournalGrain>();
+        services.AddSingleton(static provider =>
+            ChangeMetrics.Nodes.Add(NodeOf(provider), ActivatorUtilities.CreateInstance<NodeJournals>(provider)));
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<NodeJournals>());
+        services.AddSingleton<JournalCalls>().AddSingleton<Watchers>().AddSingleton<LatestStates>().AddSingleton<ShownStates>();
+        services.AddSingleton<FeedListing>().AddSingleton<FeedFollowing>().AddSingleton<FeedReader>().AddSingleton<RecordFeed>();
     }
 
     /// <summary>Those whose troubles come with each request, call or round.</summary>

@@ -6,6 +6,7 @@ using Orleans.GrainDirectory;
 using Orleans.Placement;
 using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Changes;
 using OrleansKv.Configuration;
 using OrleansKv.Coordination;
 using OrleansKv.Handoff;
@@ -27,7 +28,8 @@ internal sealed class RingGrain(
     CurrentRing ring, RingAgreement agreement, RingChanges changes, PlanViews plans, Peers peers, BucketLookup lookup,
     AccessLookup access, HintTable hints, IMemberStates members, INodeStore store, NodeStates states, KvNodeOptions options,
     BucketCatalog buckets, ReadRepair readRepair, WorkUnderWay requests, BucketDecisions decisions, OwnReplicas replicas,
-    ExpirySupport expiry, IOptions<ClusterOptions> cluster, ILogger<RingGrain> logger, IHostApplicationLifetime? lifetime = null)
+    ExpirySupport expiry, NodeJournals journals, IOptions<ClusterOptions> cluster, ILogger<RingGrain> logger,
+    IHostApplicationLifetime? lifetime = null)
     : Grain, IRingGrain, IRingAgreementGrain
 {
     private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(200);
@@ -134,6 +136,7 @@ internal sealed class RingGrain(
         {
             KnowsConsensus = true,
             KnowsExpiry = true,
+            KnowsChanges = true,
             AllKnowExpiry = buckets.AllKnowExpiry,
         };
     }
@@ -232,6 +235,7 @@ internal sealed class RingGrain(
     {
         try
         {
+            if (journals is { IsUsed: true, Turns: null }) await GrainFactory.GetGrain<IJournalGrain>(Node).StartAsync();
             // One that is dead cannot tell what it knew.
             var others = members.Current.Members.Select(static member => member.Record);
             var newest = others.Where(other => other.Node != Node && members.IsReachable(other.Node)).MaxBy(static other => other.Facts.RingVersion);

@@ -19,6 +19,8 @@ internal sealed record ReplicaNode(
     VersioningOptions Options, Func<string, BucketState> StateOf, NodeMemory Memory)
 {
     public DeletionTable Deletions { get; init; } = new();
+
+    public ICommitJournal? Journal { get; init; }
 }
 
 /// <summary>Whether a bucket takes writes that are not decided by consensus.</summary>
@@ -122,7 +124,8 @@ internal sealed partial class Replica(
         await _turns;
         if (Reads.IsStale(command.RingVersion)) return WriteStatus.StaleRing;
         var isRepair = command.RepairTicket == RepairTicket;
-        if (command.Set.IsRegister()) return isRepair ? await AcceptAsync(command.Key, command.Set) : WriteStatus.NeedsConsensus;
+        var cause = isRepair ? CommitCause.Exchange : CommitCause.Write;
+        if (command.Set.IsRegister()) return isRepair ? await AcceptAsync(command.Key, command.Set, cause) : WriteStatus.NeedsConsensus;
         // A plain version from an old disk is dropped, so that it does not fail each exchange.
         if (node.StateOf(command.Key.Bucket) is not BucketState.Plain and var state)
             return isRepair && state == BucketState.Linearizable ? WriteStatus.Stored : WriteStatus.NeedsConsensus;
@@ -157,7 +160,7 @@ internal sealed partial class Replica(
                 NoteKnown(command.Set.Context);
             }
 
-            await CommitAsync(command.Key, flight, next, command.StandIn);
+            await CommitAsync(command.Key, flight, next, command.StandIn, cause);
             return Merged(command, next);
         }
         catch (IOException exception)
@@ -171,7 +174,7 @@ internal sealed partial class Replica(
     }
 
     /// <summary>Stores the record of a linearizable key, unless the replica has a higher ballot.</summary>
-    public async Task<WriteStatus> AcceptAsync(ObjectKey key, VersionSet record)
+    public async Task<WriteStatus> AcceptAsync(ObjectKey key, VersionSet record, CommitCause cause = CommitCause.Write)
     {
         if (record.Siblings.Any(version => IsDamaged(version.Content))) return WriteStatus.ChecksumMismatch;
         var flight = Enter(key);
@@ -180,7 +183,7 @@ internal sealed partial class Replica(
             var held = flight.Newest ?? await LoadAsync(key, flight);
             if (flight.IsNewKey && !node.Memory.Admits(key, mayUseReserve: true)) return WriteStatus.MemoryFull;
             var highest = RegisterRecords.BallotOf(held) >= RegisterRecords.BallotOf(record) ? held : record;
-            await CommitAsync(key, flight, highest, standIn: null);
+            await CommitAsync(key, flight, highest, standIn: null, cause);
             return WriteStatus.Stored;
         }
         catch (IOException exception)
@@ -222,7 +225,7 @@ internal sealed partial class Replica(
         try
         {
             if (ballot is not null && RegisterRecords.BallotOf(flight.Newest ?? await LoadAsync(key, flight)) != ballot) return false;
-            await CommitAsync(key, flight, VersionSet.Empty, standIn: null);
+            await CommitAsync(key, flight, VersionSet.Empty, standIn: null, CommitCause.Removal);
             return true;
         }
         catch (IOException exception)
@@ -234,22 +237,6 @@ internal sealed partial class Replica(
         {
             Leave(key, flight);
         }
-    }
-
-    /// <summary>The one step by which anything reaches the store. Later writes of the key build on the set from this turn on.</summary>
-    private async ValueTask CommitAsync(ObjectKey key, WriteInFlight flight, VersionSet set, StandIn? standIn)
-    {
-        uint? digest = null;
-        // A write in flight may have the same set and still fail. Only what was loaded is known to be durable.
-        if (!ReferenceEquals(set, flight.Loaded))
-        {
-            flight.Newest = set;
-            digest = await store.WriteAsync(key, set);
-        }
-
-        if (_searches.Count > 0) _searches.Remove(key.Bucket);
-        var commit = new Commit(id.Range, key, set, digest, standIn);
-        foreach (var observer in observers) observer.OnCommitted(commit);
     }
 
     /// <summary>

@@ -1,5 +1,7 @@
 using System.Threading.Tasks.Sources;
+using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage;
 
@@ -23,6 +25,7 @@ internal sealed class GroupCommit<TWrite>(
     private bool _isRunning;
     private bool _isClosed;
     private Exception? _failure;
+    private volatile Func<List<TWrite>, ValueTask> _write = write;
 
     /// <summary>Why the store takes no more writes; null while it does.</summary>
     internal Exception? Failure => Volatile.Read(ref _failure);
@@ -52,6 +55,24 @@ internal sealed class GroupCommit<TWrite>(
 
         if (begins) _ = run(CommitAsync).AsTask();
         return append.Done;
+    }
+
+    /// <inheritdoc cref="INodeStore.TryAttach"/>
+    internal bool TryAttach(IBatchPrefix prefix, Func<int, ObjectKey, VersionSet, TWrite> encode)
+    {
+        var plain = _write;
+        // A batch without records may be what frees space on a full disk.
+        _write = batch => batch.Exists(static each => each.Length > 0) && prefix.Take() is { Count: > 0 } records
+            ? WriteAsync([.. records.Select(record => encode(record.Range, record.Key, record.Set))], batch)
+            : plain(batch);
+        return true;
+
+        async ValueTask WriteAsync(List<TWrite> first, List<TWrite> batch)
+        {
+            await plain([.. first, .. batch]);
+            foreach (var record in first) record.ReturnBuffer();
+            prefix.Confirm();
+        }
     }
 
     /// <summary>Ends the store. The first reason counts.</summary>
@@ -90,7 +111,7 @@ internal sealed class GroupCommit<TWrite>(
         Exception? failure = null;
         try
         {
-            await write(batch);
+            await _write(batch);
         }
         catch (Exception exception)
         {

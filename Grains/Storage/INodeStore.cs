@@ -42,6 +42,12 @@ public interface INodeStore
     {
     }
 
+    /// <summary>Has every batch of writes begin with the prefix's records. False if the store makes no batches.</summary>
+    internal bool TryAttach(IBatchPrefix prefix) => false;
+
+    /// <summary>The keys whose records survived the last crash although an earlier record did not.</summary>
+    internal IEnumerable<ObjectKey> KeysAfterTornWrite() => [];
+
     /// <summary>Opens a key range, empty if the store does not hold it yet. The same range is opened by one owner at a time.</summary>
     ValueTask<IRangeStore> OpenRangeAsync(int range, CancellationToken cancellationToken);
 
@@ -102,6 +108,16 @@ public interface IRangeStore
     /// <summary>The keys that the range holds, without those that read as damaged, in no order: all whose writes completed before the call, and neither all nor none of later ones.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
     ValueTask<IReadOnlyList<StoredKey>> ListAsync();
+}
+
+/// <summary>Records that must be durable no later than the writes which follow them. They share those writes' sync.</summary>
+internal interface IBatchPrefix
+{
+    /// <summary>Called when a batch has its writes. If the batch fails, the next call returns the records again.</summary>
+    IReadOnlyList<(int Range, ObjectKey Key, VersionSet Set)> Take();
+
+    /// <summary>The batch with the last records is written. Its writers have not heard of that yet.</summary>
+    void Confirm();
 }
 
 /// <summary>The writes that a store syncs whatever its settings say, because consensus relies on them.</summary>

@@ -28,23 +28,31 @@ public sealed class MemoryNodeStore(Actor actor) : INodeStore
     public ValueTask<IReadOnlyList<int>> ListRangesAsync() => ValueTask.FromResult<IReadOnlyList<int>>([.. _ranges.Keys]);
 }
 
-/// <summary>A key range in memory.</summary>
+/// <summary>A key range in memory. It has a lock because the node's states and its change journals share one range.</summary>
 internal sealed class MemoryRangeStore(int range, Actor actor) : IRangeStore
 {
     private readonly Dictionary<ObjectKey, (VersionSet Set, uint Digest)> _sets = [];
 
     public IDotCounter Counter { get; } = new InMemoryDotCounter(actor);
 
-    public ValueTask<VersionSet?> ReadAsync(ObjectKey key) => ValueTask.FromResult(_sets.TryGetValue(key, out var stored) ? stored.Set : null);
+    public ValueTask<VersionSet?> ReadAsync(ObjectKey key)
+    {
+        lock (_sets) return ValueTask.FromResult(_sets.TryGetValue(key, out var stored) ? stored.Set : null);
+    }
 
     public ValueTask<uint> WriteAsync(ObjectKey key, VersionSet set)
     {
         var digest = RecordCodec.DigestOf(range, key, set);
-        if (set.IsNothing) _sets.Remove(key);
-        else _sets[key] = (set, digest);
+        lock (_sets)
+        {
+            if (set.IsNothing) _sets.Remove(key);
+            else _sets[key] = (set, digest);
+        }
         return ValueTask.FromResult(digest);
     }
 
-    public ValueTask<IReadOnlyList<StoredKey>> ListAsync() =>
-        ValueTask.FromResult<IReadOnlyList<StoredKey>>([.. _sets.Select(static entry => new StoredKey(entry.Key, entry.Value.Digest))]);
+    public ValueTask<IReadOnlyList<StoredKey>> ListAsync()
+    {
+        lock (_sets) return new([.. _sets.Select(static entry => new StoredKey(entry.Key, entry.Value.Digest))]);
+    }
 }

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Hosting;
+using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage;
@@ -23,6 +24,10 @@ internal sealed class OpenedNodeStore(Func<ValueTask<INodeStore>> open) : INodeS
     public long? DataBytes => Store.DataBytes;
 
     void INodeStore.Shrink() => Store.Shrink();
+
+    bool INodeStore.TryAttach(IBatchPrefix prefix) => Store.TryAttach(prefix);
+
+    IEnumerable<ObjectKey> INodeStore.KeysAfterTornWrite() => Store.KeysAfterTornWrite();
 
     private INodeStore Store => Volatile.Read(ref _store) ?? throw new InvalidOperationException("The node's store is not open: the silo has not started, or has stopped.");
 

@@ -19,6 +19,9 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
     private readonly ConcurrentDictionary<string, (long Attempt, long Since)> _reserved = new(StringComparer.Ordinal);
     private bool _hasJoined;
 
+    /// <summary>Raised on any thread with the name of a bucket whose properties are news to the node.</summary>
+    public event Action<string>? Learned;
+
     /// <summary>
     /// True when the catalog has all that the cluster has ever told the node. False for a new store, which may be that of a node that lost
     /// its disk, until another node has told it of all.
@@ -32,6 +35,8 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
     public bool AllKnowExpiry { get; set; }
 
     public bool HasTypes => _entries.Any(static entry => entry.Value.Properties.Type is not null);
+
+    public bool HasFeeds => _entries.Any(static entry => entry.Value.Properties.Changes);
 
     public int LinearizableCount => _entries.Count(static entry => entry.Value.IsLinearizable);
 
@@ -127,6 +132,7 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
             : learnt with { IsCertain = isCertain || (known.IsCertain && known.Written == written) });
         if (learnt.IsLinearizable) _reserved.TryRemove(bucket, out _);
         if (ForgetIfDropped(bucket)) return false;
+        if (learnt.IsWritten && !isKnown) Learned?.Invoke(bucket);
         return learnt.IsWritten && !isKnown;
     }
 

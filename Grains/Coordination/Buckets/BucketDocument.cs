@@ -14,14 +14,15 @@ namespace OrleansKv.Coordination;
 internal sealed partial record BucketDocument(
     int N, string R, string W, ConflictPolicy Conflict, Consistency Consistency, long? TtlMilliseconds = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DataType? Type = null,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool IsDropped = false)
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool IsDropped = false,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool Changes = false)
 {
     public static ImmutableArray<byte> Write(BucketProperties properties)
     {
         var ttl = (long?)properties.Ttl?.TotalMilliseconds;
         var document = new BucketDocument(
             properties.N, properties.R.ToString(), properties.W.ToString(), properties.Conflict, properties.Consistency, ttl,
-            properties.Type, properties.IsDropped);
+            properties.Type, properties.IsDropped, properties.Changes);
         return ImmutableCollectionsMarshal.AsImmutableArray(JsonSerializer.SerializeToUtf8Bytes(document, Json.Default.BucketDocument));
     }
 
@@ -35,6 +36,7 @@ internal sealed partial record BucketDocument(
             {
                 Type = document.Type,
                 IsDropped = document.IsDropped,
+                Changes = document.Changes,
             }
             : throw new JsonException("The stored bucket properties are not readable.");
     }

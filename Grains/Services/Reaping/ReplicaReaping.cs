@@ -36,6 +36,7 @@ internal sealed class ReplicaReaping(Replica replica, ReplicaIndexes indexes, Re
     {
         if ((await check.PrepareAsync(ringVersion)).Status != ExchangeStatus.Ok) return 0;
         keys = await registers.AllowAsync(keys);
+        await replica.NumberExpiredAsync(keys.Select(static key => key.Key));
         var (status, tree) = await check.PrepareAsync(ringVersion);
         if (status != ExchangeStatus.Ok) return 0;
         return await replica.RemoveAsync(

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using OrleansKv.Pacing;
+using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Storage.Files;
 using OrleansKv.Versioning;
@@ -203,6 +204,13 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     }
 
     void INodeStore.Shrink() => Volatile.Write(ref _isShrinkDue, true);
+
+    bool INodeStore.TryAttach(IBatchPrefix prefix) =>
+        _commits.TryAttach(prefix, (range, key, set) => new PendingRecord(_recovered.IndexOf(range), key, set, Array.MaxLength));
+
+    IEnumerable<ObjectKey> INodeStore.KeysAfterTornWrite() => _recovered.FirstTorn is not { } torn ? [] : _recovered.Indexes.Values
+        .SelectMany(index => index.Where(place => place.Position > RecordFormat.Position(torn.Segment, torn.Start)))
+        .OrderBy(static held => held.Place.Position).Select(static held => held.Key);
 
     /// <summary>It runs in turns on the scheduler that the store was opened on, and waits by the store's clock alone.</summary>
     private void StartMaintenance()

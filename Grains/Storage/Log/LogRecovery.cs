@@ -202,6 +202,7 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
         foreach (var suspect in _suspects)
         {
             _tornBytes += suspect.Bytes;
+            log.FirstTorn ??= suspect.Extent;
             if (suspect.Extent.Start < dataEnd) log.Damage.Add(suspect.Extent with { IsTorn = true });
         }
 

@@ -44,6 +44,9 @@ internal sealed class RecoveredLog(ulong? storeId, long cacheBytes)
     /// <summary>True when records were lost although they were synced.</summary>
     public bool HasNewDamage { get; set; }
 
+    /// <summary>The first record that the last crash tore; null if it tore none.</summary>
+    public DamagedExtent? FirstTorn { get; set; }
+
     public RangeIndex IndexOf(int range) => Indexes.GetOrAdd(range, number => new RangeIndex(number, _cache, Usage, _buckets));
 
     public void Observe(ulong epoch, ulong mark)

@@ -123,6 +123,9 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
     /// <inheritdoc/>
     public ValueTask<IReadOnlyList<int>> ListRangesAsync() => AskAsync(Reader.ListRangesAsync);
 
+    bool INodeStore.TryAttach(IBatchPrefix prefix) =>
+        Writes.TryAttach(prefix, static (range, key, set) => new PendingWrite(range, key, set, Array.MaxLength));
+
     /// <summary>Closes the store: waits for what is being written, and lets the schema go.</summary>
     public async ValueTask DisposeAsync()
     {

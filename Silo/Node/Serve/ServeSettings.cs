@@ -1,5 +1,6 @@
 using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Changes;
 using OrleansKv.Client.Api;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
@@ -66,6 +67,9 @@ internal sealed record ServeSettings
     /// <summary>When keys that were deleted or have expired are forgotten.</summary>
     public ReapingOptions Reaping { get; init; } = new();
 
+    /// <summary>How far back change feeds reach, and how many may watch them.</summary>
+    public ChangesOptions Changes { get; init; } = new();
+
     /// <summary>Limits and settings of counters, registers, sets and maps.</summary>
     public DataTypeOptions DataTypes { get; init; } = new();
 
@@ -79,6 +83,7 @@ internal sealed record ServeSettings
         Gossip = Gossip,
         Handoff = Handoff,
         Reaping = Reaping,
+        Changes = Changes,
         DataTypes = DataTypes,
     };
 }

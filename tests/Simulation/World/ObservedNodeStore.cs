@@ -46,6 +46,10 @@ internal sealed class ObservedNodeStore : INodeStore
 
     void INodeStore.Shrink() => _store.Shrink();
 
+    bool INodeStore.TryAttach(IBatchPrefix prefix) => _store.TryAttach(prefix);
+
+    IEnumerable<ObjectKey> INodeStore.KeysAfterTornWrite() => _store.KeysAfterTornWrite();
+
     public static void Sends(WriteCommand command) => Contexts.AddOrUpdate(command, RequestContext.Values);
 
     public static void Receives(WriteCommand command) => RequestContext.Values = Contexts.TryGetValue(command, out var sent) ? sent : null;

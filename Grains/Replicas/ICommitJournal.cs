@@ -1,0 +1,33 @@
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Replicas;
+
+internal enum CommitCause
+{
+    Write,
+
+    /// <summary>A copy that anti-entropy has brought.</summary>
+    Exchange,
+
+    /// <summary>The key is reaped or handed over. Its state in the cluster stays the same.</summary>
+    Removal,
+}
+
+/// <summary>
+/// Numbers the commits of a node. Unlike an <see cref="ICommitObserver"/>, it hears of a commit before the store does, so that the
+/// number becomes durable with it.
+/// </summary>
+internal interface ICommitJournal
+{
+    bool Follows(string bucket);
+
+    /// <summary>Null if the commit gets no number. <paramref name="held"/> is the durable set that it replaces, if that is known.</summary>
+    /// <exception cref="IOException">Too many numbers wait for the store.</exception>
+    INumberedCommit? Begin(int range, ObjectKey key, VersionSet? held, VersionSet set, CommitCause cause);
+}
+
+internal interface INumberedCommit
+{
+    /// <summary>Lets readers see the number.</summary>
+    void End(bool isStored);
+}

@@ -1,0 +1,60 @@
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Replicas;
+
+/// <summary>The commit step, and a replica's side of the change feed.</summary>
+internal sealed partial class Replica
+{
+    /// <summary>Reads a key. It may be called on any thread.</summary>
+    public async ValueTask<ReadReply> ReadAsync(ObjectKey key, long ringVersion)
+    {
+        if (Reads.TryRead(key, ringVersion) is { } reply) return reply;
+        await _turns;
+        return await Reads.ReadAsync(key, ringVersion);
+    }
+
+    /// <summary>Numbers expired values before they are reaped. A journal knows only the expiries of its own entries.</summary>
+    /// <exception cref="IOException">The store cannot be read or written.</exception>
+    public async ValueTask NumberExpiredAsync(IEnumerable<ObjectKey> keys)
+    {
+        if (node.Journal is not { } journal) return;
+        foreach (var key in keys.Where(key => journal.Follows(key.Bucket)))
+        {
+            if (await Reads.ReadSoundAsync(key) is { } set && set.Siblings.Any(static version => !version.Content.IsTombstone))
+                journal.Begin(id.Range, key, held: null, set, CommitCause.Removal)?.End(isStored: true);
+        }
+    }
+
+    /// <summary>The one step by which anything reaches the store. Later writes of the key build on the set from this turn on.</summary>
+    private async ValueTask CommitAsync(
+        ObjectKey key, WriteInFlight flight, VersionSet set, StandIn? standIn, CommitCause cause = CommitCause.Write)
+    {
+        uint? digest = null;
+        // A write in flight may have the same set and still fail. Only what was loaded is known to be durable.
+        if (!ReferenceEquals(set, flight.Loaded))
+        {
+            var isFollowed = node.Journal?.Follows(key.Bucket) == true;
+            // Two exchanges may bring the same set at once.
+            var held = ReferenceEquals(flight.Newest, flight.Loaded) || (cause == CommitCause.Exchange && flight.Newest == set)
+                ? flight.Loaded
+                : null;
+            var numbered = isFollowed ? node.Journal!.Begin(id.Range, key, held, set, cause) : null;
+            flight.Newest = set;
+            try
+            {
+                digest = await store.WriteAsync(key, set);
+            }
+            finally
+            {
+                numbered?.End(isStored: digest is not null);
+            }
+
+            // The feed may have been switched on meanwhile, and a reader's listing have missed this write.
+            if (!isFollowed) node.Journal?.Begin(id.Range, key, held, set, cause)?.End(isStored: true);
+        }
+
+        if (_searches.Count > 0) _searches.Remove(key.Bucket);
+        var commit = new Commit(id.Range, key, set, digest, standIn);
+        foreach (var observer in observers) observer.OnCommitted(commit);
+    }
+}

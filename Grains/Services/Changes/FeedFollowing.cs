@@ -1,0 +1,174 @@
+using OrleansKv.Coordination;
+using OrleansKv.Ring;
+
+namespace OrleansKv.Changes;
+
+/// <summary>Makes a page from the journals of all nodes. Used in the turns of the journal grain.</summary>
+internal sealed class FeedFollowing(Peers peers, BucketLookup buckets, JournalCalls calls, LatestStates states, ShownStates shown)
+{
+    /// <summary>Bounds a page of few CRDTs with many cells.</summary>
+    private const int MaxStoredKeys = 10_000;
+
+    /// <summary>Takes the end of each journal. A silent node will be read from the present time on.</summary>
+    public async Task<FeedPage> StartAsync(FeedQuery query)
+    {
+        var (ring, now) = (peers.Ring.Snapshot, JournalEntry.NumberAt(peers.Time.GetUtcNow()));
+        if (await AskAsync(query, ring.Nodes, cursor: null) is not { } journals) return FeedPage.Failed(FeedErrors.Off);
+        // The silent node's clock may be slow. Another replica of each range makes up for that.
+        if (journals.Count < ring.Nodes.Count() && HasUnreadRange(query, ring, journals)) return FeedPage.Failed(FeedErrors.TooFew);
+        var nodes = ring.Nodes.ToImmutableSortedDictionary(FeedCursor.IdOf, _ => new NodeCursor(new(0, now), now));
+        var cursor = new FeedCursor(ring.Version, nodes) { Began = now };
+        foreach (var (node, reply) in journals) cursor = cursor.With(node, new NodeCursor(reply.From, reply.UpTo, IsStart: true));
+        return new FeedPage(cursor, [], More: false);
+    }
+
+    /// <summary>The next page. Journals that are stuck at a key are added to <paramref name="stuck"/>, and then left out.</summary>
+    public async Task<FeedPage> NextAsync(FeedQuery query, FeedCursor cursor, HashSet<string> stuck)
+    {
+        if (cursor.Rewind is var (range, earlier) && await states.HasQuorumAsync(query, range)) cursor = earlier;
+        var ring = peers.Ring.Snapshot;
+        cursor = Follow(cursor, ring);
+        var nodes = ring.Nodes.Union(ring.State.Former.Where(static former => !former.WasRemoved).Select(static former => former.Node))
+            .Where(node => cursor.Nodes.ContainsKey(FeedCursor.IdOf(node))).ToList();
+        if (await AskAsync(query, nodes.Except(stuck), cursor) is not { } journals) return FeedPage.Failed(FeedErrors.Off);
+        cursor = NoteLosses(cursor, ring, nodes, journals);
+        // Every home replica numbers a change sooner or later. A majority of gaps is enough, because the rest may be silent for long.
+        var (gaps, n) = (cursor.Nodes.Values.Count(static node => node.HasGap), Math.Min(query.Properties.N, ring.MostMembers + cursor.Gone));
+        if (gaps >= QuorumArithmetic.Majority(n) || gaps + cursor.Gone >= n) return FeedPage.Failed(FeedErrors.Expired);
+
+        var keys = Choose(query, ring, journals);
+        var at = states.TimeOf(cursor, journals.Select(static journal => journal.Reply.UpTo).DefaultIfEmpty().Max());
+        await states.ReadAsync(query, [.. keys.Values], cursor, at);
+        await shown.ShowAsync(query, [.. keys.Values], at);
+        var page = Advance(cursor, ring, journals, keys, stuck);
+        var isCutOff = 2 * journals.Count < ring.Nodes.Count();
+        return stuck.Count > 0 || (isCutOff && !page.More) ? page with { Error = FeedErrors.TooFew } : page;
+    }
+
+    private static bool HasUnreadRange(FeedQuery query, RingSnapshot ring, List<Read> journals)
+    {
+        var answered = journals.Select(static journal => journal.Node).ToHashSet();
+        return Enumerable.Range(0, ring.KeyRanges).Any(range => !answered.Overlaps(ring.LayoutOf(range).ReadList.Take(query.Properties.N)));
+    }
+
+    /// <summary>Adds the nodes that have joined, also those that have left again. A quorum of the old ring may be none of the new.</summary>
+    private static FeedCursor Follow(FeedCursor cursor, RingSnapshot ring)
+    {
+        if (ring.Version <= cursor.RingVersion) return cursor;
+        var passers = ring.State.Former.Where(former => former.Version > cursor.RingVersion).Select(static former => former.Node);
+        var next = ring.Nodes.Union(passers).Aggregate(cursor, static (all, node) => all.With(node, all.Of(node)));
+        var hasMoved = ring.State.Ranges.Any(ranges => ranges.Version > cursor.RingVersion);
+        return (hasMoved ? next.Distrust() : next) with { RingVersion = ring.Version };
+    }
+
+    private FeedCursor NoteLosses(FeedCursor cursor, RingSnapshot ring, List<string> nodes, List<Read> journals)
+    {
+        foreach (var (node, reply) in journals)
+        {
+            var (before, isGap) = (cursor.Of(node), reply.Status == JournalStatus.Gap);
+            var after = before with { Position = reply.From, HasGap = before.HasGap || isGap };
+            cursor = cursor.With(node, isGap || before.Position != reply.From ? after.Distrust() : after);
+        }
+
+        if (ring.Version < cursor.RingVersion) return cursor;
+        // A node that has left is read for as long as it runs.
+        var gone = cursor.Nodes.Keys.Except(nodes.Where(node => ring.Contains(node) || calls.IsUp(node)).Select(FeedCursor.IdOf)).ToList();
+        return cursor with
+        {
+            Nodes = cursor.Nodes.RemoveRange(gone),
+            Gone = gone.Count == cursor.Nodes.Count ? BucketRules.MaxN : cursor.Gone + gone.Count,
+        };
+    }
+
+    /// <summary>The keys of the oldest entries. Merged by time, the replicas' entries of one write mostly fall into one page.</summary>
+    private static OrderedDictionary<string, KeyState> Choose(FeedQuery query, RingSnapshot ring, List<Read> journals)
+    {
+        var (keys, names, bucket) = (new OrderedDictionary<string, KeyState>(), new HashSet<string>(), query.Stored);
+        var full = new HashSet<string>();
+        var entries = journals.SelectMany(static journal => journal.Entries.Select(entry => (journal.Node, Entry: entry)));
+        foreach (var (node, entry) in entries.OrderBy(static each => each.Entry.Number).Where(each => !full.Contains(each.Node)))
+        {
+            if (!keys.TryGetValue(entry.Key, out var key))
+            {
+                var name = query.NameOf(entry.Key);
+                if (keys.Count == MaxStoredKeys || (names.Count == query.Limit && !names.Contains(name)))
+                {
+                    full.Add(node);
+                    continue;
+                }
+                names.Add(name);
+                var range = KeySpace.RangeOf(bucket, entry.Key, ring.KeyRanges);
+                keys[entry.Key] = key = new KeyState((bucket, entry.Key), range, ring, query.Properties.N);
+            }
+            if (!key.Sources.Contains(node)) key.Sources.Add(node);
+        }
+        return keys;
+    }
+
+    /// <summary>Passes each journal's entries up to the first one whose key was not read from that node.</summary>
+    private static FeedPage Advance(
+        FeedCursor cursor, RingSnapshot ring, List<Read> journals, OrderedDictionary<string, KeyState> keys, HashSet<string> stuck)
+    {
+        var (next, passed, ended, left) = (cursor, new HashSet<KeyState>(), new List<string>(), new List<long>());
+        foreach (var journal in journals)
+        {
+            var (node, upTo, isEnd) = (journal.Node, journal.Reply.UpTo, journal.Reply.IsEnd);
+            foreach (var entry in journal.Entries)
+            {
+                var key = keys.GetValueOrDefault(entry.Key);
+                if (key is { Outcome: not (KeyOutcome.Later or KeyOutcome.Failed) } && key.HasAnswered(node))
+                {
+                    passed.Add(key);
+                    continue;
+                }
+                if (key is { Outcome: not KeyOutcome.Later }) stuck.Add(node);
+                (upTo, isEnd) = (entry.Number - 1, false);
+                break;
+            }
+
+            var position = cursor.Of(node) with { Position = journal.Reply.From with { Number = upTo } };
+            next = next.With(node, journal.Reply.Status == JournalStatus.Gap ? position.Distrust() : position);
+            if (isEnd) ended.Add(node);
+            else left.Add(upTo);
+        }
+
+        if (passed.FirstOrDefault(static key => key.Outcome is KeyOutcome.Provisional or KeyOutcome.Unknown) is { } unsure)
+            next = next with { Rewind = next.Rewind ?? (unsure.Wanted.Range, cursor.Distrust()) };
+        var isComplete = ended.Count == next.Nodes.Count && next.Rewind is null;
+        if (isComplete) next = next.WithEach(static node => node with { HasGap = false }) with { Gone = 0 };
+        foreach (var node in ended.Where(node => ring.Version == cursor.RingVersion && !ring.Contains(node) && next.Nodes.Count > 1))
+            next = next with { Nodes = next.Nodes.Remove(FeedCursor.IdOf(node)), Gone = next.Gone + (next.Of(node).HasGap ? 1 : 0) };
+        var items = keys.Values.Where(passed.Contains).Select(static key => key.Item).OfType<FeedItem>().DistinctBy(static item => item.Key);
+        return new FeedPage(next, [.. items], More: left.Count > 0)
+        {
+            Ended = ended,
+            IsComplete = isComplete,
+            Oldest = left.Count > 0 ? left.Min() : null,
+        };
+    }
+
+    /// <summary>The journals that answer; null if the feed is off.</summary>
+    private async Task<List<Read>?> AskAsync(FeedQuery query, IEnumerable<string> nodes, FeedCursor? cursor)
+    {
+        var replies = await Task.WhenAll(nodes.Select(async node =>
+        {
+            var request = new JournalRequest(query.Known, cursor?.Of(node).Position, query.Prefix, query.Limit);
+            return (Node: node, Reply: await calls.AskAsync(node, query, journal => journal.ReadAsync(request)));
+        }));
+        if (replies.Any(static each => each.Reply?.Status == JournalStatus.Off)
+            && await buckets.ReadAsync(query.Bucket, query.Deadline) is { Properties.Changes: false })
+            return null;
+        var journals = replies.Where(static each => each.Reply?.Entries is not null).Select(static each => new Read(each.Node, each.Reply!))
+            .ToList();
+        // The bucket was empty when it got or lost its type. Keys from before are read as they would be stored now.
+        foreach (var entries in journals.Select(static journal => journal.Entries))
+            for (var i = 0; i < entries.Count; i++)
+                if (entries[i].IsCell && !query.HasCells) entries[i] = entries[i] with { Key = entries[i].Name };
+        return journals;
+    }
+
+    private sealed record Read(string Node, JournalReply Reply)
+    {
+        public List<JournalEntry> Entries { get; } = JournalEntry.Unpack(Reply.Entries!.Value.AsSpan(), Reply.From.Number);
+    }
+}

@@ -1,0 +1,142 @@
+using OrleansKv.Coordination;
+using OrleansKv.Listing;
+
+namespace OrleansKv.Changes;
+
+/// <summary>
+/// Runs requests for changes: takes steps until there is something to answer, and waits between them. All readers of a node share the
+/// turns of its journal grain, so together they use one processor at most.
+/// </summary>
+internal sealed class FeedReader(
+    Peers peers, BucketLookup buckets, BucketCatalog catalog, NodeJournals journals, FeedListing listing, FeedFollowing following,
+    Watchers watchers, ChangesOptions options)
+{
+    /// <summary>Bounds the memory of the pages that are being made.</summary>
+    private const int MaxSteps = 32;
+
+    private static readonly TimeSpan Retry = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan Recheck = TimeSpan.FromMilliseconds(500);
+
+    private readonly Queue<TaskCompletionSource> _queued = new();
+    private int _steps;
+
+    /// <summary>A page with a cursor, or an error. It may be called on any thread.</summary>
+    public async Task<FeedPage> ReadAsync(FeedQuery query, string? since, TimeSpan wait, CancellationToken cancellationToken)
+    {
+        if (Check(query, wait) is { } invalid) return FeedPage.Failed(invalid);
+        FeedCursor? cursor = null;
+        if (since is not (null or ChangesRequest.Now))
+        {
+            cursor = FeedCursor.Read(since, query.Bucket, peers.Ring.Snapshot.KeyRanges);
+            if (cursor is null) return FeedPage.Failed(FeedErrors.BadCursor);
+            if (cursor.Listing is { } place && place.Scope != query.Scope) return FeedPage.Failed(FeedErrors.OtherPrefix);
+        }
+
+        if (journals.Stopping.IsCompleted) return FeedPage.Failed(FeedErrors.Stopping);
+        if (journals.Turns is null) await peers.Grains.GetGrain<IJournalGrain>(peers.Node).StartAsync();
+        await journals.Turns!;
+        if (journals.Readers >= options.MaxWatchers) return FeedPage.Failed(FeedErrors.TooMany(options.MaxWatchers));
+        journals.Readers++;
+        try
+        {
+            var page = await RunAsync(query, cursor, isFromNow: since is not null, wait, cancellationToken);
+            ChangeMetrics.Delivered.Add(page.Items.Count);
+            if (page.Error?.Code == KvErrorCode.CursorExpired) ChangeMetrics.Expired.Add(1);
+            return page;
+        }
+        finally
+        {
+            journals.Readers--;
+        }
+    }
+
+    private static RequestError? Check(FeedQuery query, TimeSpan wait)
+    {
+        if (query.Limit is < 1 or > ListLimits.MaxPage)
+            return RequestRules.Invalid($"limit must be 1 to {ListLimits.MaxPage}; it is {query.Limit}.");
+        if (wait < TimeSpan.Zero || wait > ChangesRequest.MaxWait)
+            return RequestRules.Invalid($"wait must be 0 to {ChangesRequest.MaxWait.TotalSeconds} seconds.");
+        return RequestRules.CheckBucket(query.Bucket) ?? RequestRules.CheckLength(query.Prefix, "prefix");
+    }
+
+    private async Task<FeedPage> RunAsync(FeedQuery query, FeedCursor? cursor, bool isFromNow, TimeSpan wait, CancellationToken token)
+    {
+        var (began, stuck) = (peers.Time.GetTimestamp(), new HashSet<string>());
+        for (var busySince = began; ;)
+        {
+            var deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
+            var (refusal, known) = await FindAsync(query.Bucket, deadline);
+            if (known is null) return FeedPage.Failed(refusal!);
+            query = query with { Known = known };
+            using var watcher = wait > TimeSpan.Zero && cursor is { Listing: null } ? watchers.Add(known, query.Prefix) : null;
+            var wereStuck = stuck.Count;
+            // A reader that waits only briefly, or must know that it has everything, asks the nodes itself.
+            var mayRelyOnPolls = wait - peers.Time.GetElapsedTime(began) > Recheck && query.Detail != FeedDetail.Records;
+            var page = (mayRelyOnPolls && busySince == began ? watcher?.FindIdle(cursor!, peers.Ring.Snapshot.Version) : null)
+                ?? await StepAsync(query, cursor, isFromNow, stuck, token) with { HasCells = query.HasCells };
+            if (page.Items.Count > 0) return page with { Error = null, More = page.More || stuck.Count > 0 };
+            if (page.Error is { Code: not KvErrorCode.QuorumNotMet }) return page;
+            cursor = page.Next;
+
+            var isLate = peers.Time.GetElapsedTime(busySince) > peers.Options.RequestTimeout / 2 || journals.Stopping.IsCompleted;
+            // The other journals get their turn, however long it took to find one stuck.
+            if (stuck.Count > wereStuck && (wereStuck == 0 || !isLate)) continue;
+            if (page.Error is { } error)
+            {
+                var othersGoOn = page.More && stuck.Count > 0 && stuck.Count == wereStuck;
+                if (isLate) return othersGoOn ? page with { Error = null } : FeedPage.Failed(error);
+                if (othersGoOn) continue;
+                stuck.Clear();
+                await Task.Delay(Retry, peers.Time, token);
+                continue;
+            }
+
+            var left = wait - peers.Time.GetElapsedTime(began);
+            if (page.More ? isLate : left <= TimeSpan.Zero) return page;
+            if (page.More || watcher is null) continue;
+            var isRecheck = (cursor!.Rewind is not null || watcher.HasMissed(page)) && Recheck < left;
+            await Pauses.UntilAsync(watcher.Woken, journals.Stopping, isRecheck ? Recheck : left, peers.Time, token);
+            token.ThrowIfCancellationRequested();
+            (cursor, busySince) = (watcher.Skip(page), peers.Time.GetTimestamp());
+            if (journals.Stopping.IsCompleted || !(isRecheck || watcher.Woken.IsCompleted)) return page with { Next = cursor };
+        }
+    }
+
+    /// <summary>The node may have missed that the feed was switched on, so a refusal goes by a quorum.</summary>
+    private async ValueTask<(RequestError? Error, WrittenBucket? Known)> FindAsync(string bucket, DateTimeOffset deadline)
+    {
+        var (error, properties) = await buckets.FindAsync(bucket, deadline);
+        if (properties is { Changes: false }) error = (await buckets.ReadAsync(bucket, deadline)).Error;
+        return catalog.FindWritten(bucket) is { Properties.Changes: true } known ? (null, known) : (error ?? FeedErrors.Off, null);
+    }
+
+    private async Task<FeedPage> StepAsync(
+        FeedQuery query, FeedCursor? cursor, bool isFromNow, HashSet<string> stuck, CancellationToken cancellationToken)
+    {
+        if (++_steps > MaxSteps)
+        {
+            var turn = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _queued.Enqueue(turn);
+            await turn.Task;
+        }
+
+        try
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            if (journals.Stopping.IsCompleted) return FeedPage.Failed(FeedErrors.Stopping);
+            query = query with { Deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout };
+            if (cursor is not null)
+                return await (cursor.Listing is null ? following.NextAsync(query, cursor, stuck) : listing.NextAsync(query, cursor));
+            var start = await following.StartAsync(query);
+            if (isFromNow || start.Next is null) return start;
+            // A listing of one page has all that was acknowledged before the request.
+            var first = await listing.NextAsync(query, start.Next with { Listing = (0, null, query.Scope) });
+            return first with { More = first.Next!.Listing is not null };
+        }
+        finally
+        {
+            _steps--;
+            if (_queued.TryDequeue(out var next)) next.SetResult();
+        }
+    }
+}

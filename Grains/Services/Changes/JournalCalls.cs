@@ -1,0 +1,51 @@
+using OrleansKv.Coordination;
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.Changes;
+
+/// <summary>Calls other nodes for the readers of this one. Used in the turns of the journal grain.</summary>
+internal sealed class JournalCalls(Peers peers, ILogger<JournalGrain> logger)
+{
+    /// <summary>The nodes whose last call failed, each with the call that probes it.</summary>
+    private readonly Dictionary<string, Task> _failing = new(StringComparer.Ordinal);
+
+    public bool IsUp(string node) => node == peers.Node || peers.IsReachable(node);
+
+    /// <summary>
+    /// The default if the node does not answer. A node that has failed is not waited for while all others are well, so that it does not
+    /// delay each page until gossip suspects it.
+    /// </summary>
+    public async Task<T?> AskAsync<T>(string node, FeedQuery query, Func<IJournalGrain, ValueTask<T>> ask)
+    {
+        if (!IsUp(node)) return default;
+        if (!_failing.TryGetValue(node, out var probe) || !CanSpare(node, query.Properties)) return await CallAsync(node, ask);
+        if (probe.IsCompleted) _failing[node] = CallAsync(node, ask);
+        return default;
+    }
+
+    /// <summary>The default if the call fails or is late.</summary>
+    public async Task<T?> TryAsync<T>(string node, Func<ValueTask<T>> call, TimeSpan wait = default)
+    {
+        try
+        {
+            return await call().AsTask().WaitAsync(wait + peers.Options.ReplicaTimeout, peers.Time);
+        }
+        catch (Exception exception)
+        {
+            logger.JournalNotRead(node, exception.Reason());
+            return default;
+        }
+    }
+
+    private bool CanSpare(string node, BucketProperties bucket) => bucket.N > 2
+        && peers.Ring.Snapshot.Nodes.All(other => other == node || (IsUp(other) && !_failing.ContainsKey(other)));
+
+    private async Task<T?> CallAsync<T>(string node, Func<IJournalGrain, ValueTask<T>> ask)
+    {
+        var answer = await TryAsync(node, () => ask(peers.Grains.GetGrain<IJournalGrain>(node)));
+        if (answer is JournalReply { Status: JournalStatus.Unavailable }) answer = default;
+        if (EqualityComparer<T>.Default.Equals(answer, default)) _failing.TryAdd(node, Task.CompletedTask);
+        else _failing.Remove(node);
+        return answer;
+    }
+}

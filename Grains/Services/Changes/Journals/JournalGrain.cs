@@ -1,0 +1,191 @@
+using System.Buffers;
+using Orleans.Concurrency;
+using Orleans.GrainDirectory;
+using Orleans.Placement;
+using OrleansKv.AntiEntropy;
+using OrleansKv.Consensus;
+using OrleansKv.Coordination;
+using OrleansKv.Pinning;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Telemetry;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Changes;
+
+/// <summary>Serves and trims a node's journals, and numbers the keys that expire; pinned to the node.</summary>
+[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
+internal sealed class JournalGrain(
+    NodeJournals journals, JournalStore store, BucketCatalog catalog, Peers peers, RangeCompleteness completeness, ChangesOptions options,
+    ILogger<JournalGrain> logger) : Grain, IJournalGrain
+{
+    /// <summary>Bound the work for one call, or for one journal in one tick.</summary>
+    private const int MaxPages = 256, MaxReplyBytes = 128 << 10;
+    private const int ReadsAtOnce = 16;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
+
+    private readonly ServedEntries _served = new();
+
+    public override Task OnActivateAsync(CancellationToken cancellationToken)
+    {
+        journals.Turns ??= new Turns();
+        this.RegisterGrainTimer(TickAsync, new GrainTimerCreationOptions(TimeSpan.Zero, Interval) { Interleave = true });
+        return Task.CompletedTask;
+    }
+
+    public ValueTask StartAsync() => ValueTask.CompletedTask;
+
+    public async ValueTask<JournalReply> ReadAsync(JournalRequest request)
+    {
+        var (bucket, properties, written) = request.Bucket;
+        if (journals.Find(bucket) is null)
+        {
+            catalog.Learn(bucket, properties, written, isCertain: false);
+            journals.Follow(bucket);
+        }
+
+        if (journals.Find(bucket) is not { } journal) return new(JournalStatus.Off);
+        var (isPoll, acknowledged) = (request.Wait > TimeSpan.Zero, journal.LastEnded);
+        if (journal.End < 0) _ = store.FlushAsync();
+        await WaitAsync(journal, acknowledged - 1, peers.Options.ReplicaTimeout * 0.8);
+        if (request.After is { } last && last.Run == journal.Run) await WaitAsync(journal, last.Number, request.Wait);
+        var end = journal.End;
+        if (journal.IsClosed) return new(JournalStatus.Off);
+        if (end < 0 || journals.Stopping.IsCompleted) return new(JournalStatus.Unavailable);
+        if (request.After is not { } after)
+        {
+            // A write that was just acknowledged may still be on its way to a replica. It is no news there.
+            foreach (var page in isPoll ? [] : journal.RecentPages())
+                foreach (var entry in await journal.ReadAsync(page))
+                    if (entry.Number <= end) _served.Add(journal, entry);
+            return new(JournalStatus.Ok, new(journal.Run, end), new([]), end, IsEnd: true);
+        }
+
+        var (from, isGap) = journal.Head.Resolve(after, end);
+        // The reader has not met this node, so it cannot know of the journal that was lost.
+        isGap |= after.Run == 0 && completeness.LostDisk == true && after.Number < journal.Head.Runs[0].After;
+        var reply = await ScanAsync(journal, request, from, end, isGap);
+        if (journal.IsClosed) return new(JournalStatus.Off);
+        return end >= acknowledged ? reply : reply.UpTo > from ? reply with { IsEnd = false } : new(JournalStatus.Unavailable);
+    }
+
+    public async ValueTask<ImmutableArray<HeldState>> FetchAsync(StatesRequest request)
+    {
+        var (journal, began, bytes) = (journals.Find(request.Bucket), peers.Time.GetTimestamp(), 0L);
+        var states = ImmutableArray.CreateBuilder<HeldState>();
+        var reads = new Queue<Task<ReadReply>>();
+        foreach (var wanted in request.Keys)
+        {
+            while (reads.Count < Math.Min(ReadsAtOnce, request.Keys.Length - states.Count))
+                reads.Enqueue(ReadAsync(request.Bucket, request.Keys[states.Count + reads.Count]));
+            var reply = await reads.Dequeue();
+            if (reply.Status == ReadStatus.Corrupt) journal?.Doubt();
+            if (!request.WithValues && reply.Set is { } set) reply = reply with { Set = WithoutValues(set) };
+            var (entry, stamp) = journal is null ? default : _served.Find(journal, wanted.Key);
+            states.Add(new HeldState(reply, entry, stamp));
+            bytes += ExchangeSize.Of((request.Bucket, wanted.Key), reply.Set ?? VersionSet.Empty);
+            if (bytes >= request.MaxBytes || peers.Time.GetElapsedTime(began) > peers.Options.ReplicaTimeout / 4) break;
+        }
+        return states.DrainToImmutable();
+    }
+
+    /// <summary>A register keeps its notes, which have its revision.</summary>
+    private static VersionSet WithoutValues(VersionSet set) =>
+        set.IsRegister() ? set with { Siblings = [set.WithoutValues().Siblings[0], set.Siblings[1]] } : set.WithoutValues();
+
+    private async Task<ReadReply> ReadAsync(string bucket, WantedKey key) =>
+        await (await peers.OpenOwnAsync(key.Range)).ReadAsync((bucket, key.Key), key.RingVersion);
+
+    private async ValueTask WaitAsync(Journal journal, long past, TimeSpan wait)
+    {
+        var began = peers.Time.GetTimestamp();
+        while (journal.End <= past && !journal.IsClosed && !journals.Stopping.IsCompleted)
+        {
+            if (wait - peers.Time.GetElapsedTime(began) is not { Ticks: > 0 } left) return;
+            await Pauses.UntilAsync(journal.WhenPast(past), journals.Stopping, left, peers.Time);
+        }
+    }
+
+    private async ValueTask<JournalReply> ScanAsync(Journal journal, JournalRequest request, long from, long end, bool isGap)
+    {
+        var (packed, names, began) = (new ArrayBufferWriter<byte>(), new HashSet<string>(), peers.Time.GetTimestamp());
+        var (upTo, previous) = (from, from);
+        for (var pages = 0; upTo < end && pages < MaxPages && packed.WrittenCount < MaxReplyBytes; pages++)
+        {
+            var page = journal.PageAfter(upTo);
+            var last = Math.Min(page?.Last ?? end, end);
+            var entries = page is null ? [] : await journal.ReadAsync(page);
+            var head = journal.Head;
+            var isWhole = page?.After <= Math.Max(upTo, head.Runs[0].After) && entries is [.., var final] && final.Number >= last;
+            isGap |= !isWhole && (head.WasDamaged || upTo < head.TrimmedUpTo);
+            foreach (var entry in entries)
+            {
+                if (entry.Number <= upTo || entry.Number > last) continue;
+                if (entry.Name is var name && !name.StartsWith(request.Prefix, StringComparison.Ordinal)) continue;
+                if (request.Wait == TimeSpan.Zero)
+                {
+                    if (names.Add(name) && names.Count > request.MaxKeys) return Reply(entry.Number - 1);
+                    _served.Add(journal, entry);
+                }
+                entry.Pack(packed, previous);
+                previous = entry.Number;
+            }
+
+            upTo = last;
+            if (peers.Time.GetElapsedTime(began) > peers.Options.ReplicaTimeout / 4) break;
+        }
+        return Reply(upTo);
+
+        JournalReply Reply(long number) =>
+            new(isGap ? JournalStatus.Gap : JournalStatus.Ok, new(journal.Run, from), new([.. packed.WrittenSpan]), number, number >= end);
+    }
+
+    private async Task TickAsync()
+    {
+        try
+        {
+            foreach (var journal in journals.All)
+            {
+                await NumberExpiredAsync(journal);
+                journal.Trim(JournalEntry.NumberAt(peers.Time.GetUtcNow() - options.Retention), options.MaxBytes);
+            }
+            await store.FlushAsync();
+            await store.CollectGarbageAsync();
+        }
+        catch (Exception exception)
+        {
+            if (!journals.Stopping.IsCompleted) logger.JournalNotKept(exception.Reason());
+        }
+    }
+
+    /// <summary>Nothing is committed when a value expires. So entries carry their expiry, and their pages serve as timers.</summary>
+    private async Task NumberExpiredAsync(Journal journal)
+    {
+        var now = peers.Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var (due, numbered) = (journal.PagesDue(now, MaxPages), new HashSet<ObjectKey>());
+        foreach (var page in due)
+        {
+            var (from, last, end, next) = (page.Due, page.Last, journal.End, long.MaxValue);
+            foreach (var entry in await journal.ReadAsync(page))
+            {
+                if (entry.Expiry < from) continue;
+                if (entry.Expiry > now || entry.Number > end) next = Math.Min(next, entry.Expiry);
+                else await NumberAsync(entry.KeyIn(journal.Head.Bucket), entry.Expiry);
+            }
+            journal.Postpone(page, last, next, now);
+            _ = store.FlushAsync();
+            await Task.Yield();
+        }
+
+        if (numbered.Count > 0 && due.Count < MaxPages) journal.Update(head => head with { ExpiredUpTo = now });
+
+        async ValueTask NumberAsync(ObjectKey key, long expiry)
+        {
+            var range = KeySpace.RangeOf(key.Bucket, key.Key, peers.Ring.Snapshot.KeyRanges);
+            var reply = await ReadAsync(key.Bucket, new WantedKey(key.Key, range, peers.Ring.Snapshot.VersionOf(range)));
+            if (reply.Set is { } set && JournalEntry.NextExpiry(key, set, expiry - 1) == expiry && numbered.Add(key))
+                journals.Begin(range, key, held: null, peers.Deletions.Apply(key, set), CommitCause.Write)?.End(isStored: true);
+        }
+    }
+}
