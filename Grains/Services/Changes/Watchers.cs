@@ -69,7 +69,7 @@ internal sealed class Watchers(Peers peers, JournalCalls calls, NodeJournals jou
     /// <summary>The readers that wait for one prefix.</summary>
     internal sealed class Watcher(Watched watched, string prefix) : IDisposable
     {
-        private readonly TaskCompletionSource _woken = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private readonly TaskCompletionSource _woken = new();
         private ImmutableDictionary<string, JournalPosition>? _quietUpTo;
 
         public int Users { get; set; }

@@ -108,7 +108,7 @@ internal sealed class Journal(JournalStore store, JournalHead head, List<Journal
     public Task WhenPast(long number)
     {
         lock (store.Lock)
-            return IsClosed || End > number ? Task.CompletedTask : (_moved ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            return IsClosed || End > number ? Task.CompletedTask : (_moved ??= new()).Task;
     }
 
     /// <summary>The first page with an entry after a number.</summary>

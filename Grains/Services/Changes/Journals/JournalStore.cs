@@ -85,7 +85,7 @@ internal sealed class JournalStore(INodeStore store, StoreFailure failure, ILogg
     {
         List<ObjectKey> some;
         lock (Lock) some = _refusal is null ? [.. _garbage.Take(RemovalsAtOnce)] : [];
-        await Task.WhenAll(some.Select(page => _range.WriteAsync(page, VersionSet.Empty).AsTask()));
+        await Task.WhenAll(some.Select(page => StoreAsync(page, VersionSet.Empty)));
         lock (Lock) some.ForEach(_ => _garbage.Dequeue());
     }
 
@@ -115,6 +115,9 @@ internal sealed class JournalStore(INodeStore store, StoreFailure failure, ILogg
         }
     }
 
+    /// <summary>Unlike <c>AsTask</c>, this completes in the caller's turns.</summary>
+    private async Task StoreAsync(ObjectKey key, VersionSet set) => await _range.WriteAsync(key, set);
+
     private async Task WriteAsync()
     {
         try
@@ -125,7 +128,7 @@ internal sealed class JournalStore(INodeStore store, StoreFailure failure, ILogg
                 if (_changed.Count == 0) return;
                 direct = _isAttached == true ? null : WriteDirectlyAsync();
             }
-            await (direct ?? _range.WriteAsync(Trigger, VersionSet.Empty).AsTask());
+            await (direct ?? StoreAsync(Trigger, VersionSet.Empty));
         }
         catch (IOException exception)
         {
@@ -139,7 +142,7 @@ internal sealed class JournalStore(INodeStore store, StoreFailure failure, ILogg
     private async Task WriteDirectlyAsync()
     {
         var (records, taken) = (Take(), _taken);
-        await Task.WhenAll(records.Select(record => _range.WriteAsync(record.Key, record.Set).AsTask()));
+        await Task.WhenAll(records.Select(record => StoreAsync(record.Key, record.Set)));
         Confirm(taken);
     }
 }

@@ -21,7 +21,7 @@ internal sealed class NodeJournals(
 {
     /// <summary>Under the name of the bucket, and that of its cells.</summary>
     private readonly ConcurrentDictionary<string, Journal> _journals = new(StringComparer.Ordinal);
-    private readonly TaskCompletionSource _stopping = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _stopping = new();
     private volatile bool _isUsed;
 
     /// <summary>False while the node has had no journal. It then needs no journal grain.</summary>

@@ -9,6 +9,8 @@ internal static class Pauses
     {
         using var timer = CancellationTokenSource.CreateLinkedTokenSource(token);
         await Task.WhenAny(first, second, Task.Delay(Waits.Whole(most), time, timer.Token));
+        // Whoever completed the task may hold a lock, or be going through the waiters.
+        await Task.Yield();
         // In this turn: CancelAsync would use another thread.
 #pragma warning disable CA1849
         timer.Cancel();
