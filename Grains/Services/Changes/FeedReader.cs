@@ -107,7 +107,8 @@ internal sealed class FeedReader(
     {
         var (error, properties) = await buckets.FindAsync(bucket, deadline);
         if (properties is { Changes: false }) error = (await buckets.ReadAsync(bucket, deadline)).Error;
-        return catalog.FindWritten(bucket) is { Properties.Changes: true } known ? (null, known) : (error ?? FeedErrors.Off, null);
+        if (catalog.FindWritten(bucket) is { Properties.Changes: true } known) return (null, known);
+        return (error is null ? FeedErrors.Off : error with { Code = KvErrorCode.QuorumNotMet }, null);
     }
 
     private async Task<FeedPage> StepAsync(

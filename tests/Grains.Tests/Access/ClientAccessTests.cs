@@ -29,7 +29,7 @@ public sealed class ClientAccessTests : IAsyncLifetime
     private static readonly Type[] OfNodes =
     [
         typeof(IGossipGrain), typeof(INodeListGrain), typeof(IReapGrain), typeof(IAntiEntropyGrain), typeof(IRingGrain),
-        typeof(IRingAgreementGrain), typeof(ISweepGrain),
+        typeof(IRingAgreementGrain), typeof(ISweepGrain), typeof(Changes.IJournalGrain),
     ];
 
     private static readonly GrainId Replica = GrainId.Create("keyrange", "0@Silo_0");

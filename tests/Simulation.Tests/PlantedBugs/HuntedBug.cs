@@ -16,6 +16,9 @@ internal sealed record HuntedBug(string Name, int MaxSeeds, ImmutableArray<strin
     /// <summary>More seeds than this take too long for every run of the tests.</summary>
     private const int MostOfCommon = 8;
 
+    /// <summary>Whether those runs have mirrors of change feeds.</summary>
+    public bool Changes { get; init; }
+
     /// <summary>True for a bug that few seeds meet.</summary>
     public bool IsRare => MaxSeeds > MostOfCommon;
 
@@ -60,6 +63,14 @@ internal sealed record HuntedBug(string Name, int MaxSeeds, ImmutableArray<strin
         new(PlantedBug.ExpiredCountReturns, 16, ["data-expires"]),
         new(PlantedBug.JoinTakesOne, 8, ["data-expires", "increments-count-once", "elements-as-last-changed", "registers-have-the-last"]),
         new(PlantedBug.PastIdsForgotten, 15, ["elements-as-last-changed"], Faults: ["delay", "reorder"]),
+        new(PlantedBug.SweepNotNumbered, 30, ["mirrors-are-equal"]) { Changes = true },
+        new(PlantedBug.ExpiryNotNumbered, 30, ["mirrors-are-equal"]) { Changes = true },
+        new(PlantedBug.MoveReplays, 30, ["nothing-replayed"], RingChanges: true, Faults: ["ring-change"]) { Changes = true },
+        new(PlantedBug.RestartLosesJournal, 30, ["cursors-hold"]) { Changes = true },
+        new(PlantedBug.DuplicateByName, 30, ["mirrors-are-equal"]) { Changes = true },
+        new(PlantedBug.NoRewind, 30, ["mirrors-are-equal"]) { Changes = true },
+        new(PlantedBug.UnreadKeyPassed, 30, ["mirrors-are-equal"]) { Changes = true },
+        new(PlantedBug.PositionsAfterListing, 30, ["mirrors-are-equal"]) { Changes = true },
         new(PlantedBug.LateCopyCounts, 80, ["increments-count-once"], Faults: ["cut-one-way", "slow-disk"]),
     ];
 }

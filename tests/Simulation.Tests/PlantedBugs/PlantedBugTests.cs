@@ -9,7 +9,7 @@ namespace OrleansKv.PlantedBugs;
 /// <summary>The simulator finds every mistake that is planted, in few seeds, and nothing in the same seed without it.</summary>
 public sealed class PlantedBugTests(ITestOutputHelper output)
 {
-    private static readonly ConcurrentDictionary<(ulong Seed, bool RingChanges, string? Faults), SimulationResult> Clean = new();
+    private static readonly ConcurrentDictionary<(ulong Seed, bool Moves, bool Changes, string? Faults), SimulationResult> Clean = new();
 
     public static TheoryData<string> CommonBugs => [.. HuntedBug.All.Where(static bug => !bug.IsRare).Select(static bug => bug.Name)];
 
@@ -53,7 +53,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     private static void AssertCleanPasses(ulong seed, HuntedBug bug)
     {
         var faults = bug.Faults is { } kinds ? string.Join(',', kinds) : null;
-        var clean = Clean.GetOrAdd((seed, bug.RingChanges, faults), static (run, bug) => Run(run.Seed, null, bug), bug);
+        var clean = Clean.GetOrAdd((seed, bug.RingChanges, bug.Changes, faults), static (run, bug) => Run(run.Seed, null, bug), bug);
         Assert.True(clean.Violations.IsEmpty, $"Seed {seed} fails without a planted bug: {string.Join("; ", clean.Violations.Take(3).Select(Describe))}");
     }
 
@@ -65,6 +65,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
             FixedRing = bug is not { RingChanges: true },
             Faults = bug?.Faults,
             Linearizable = false,
+            Changes = bug?.Changes,
         })).GetAwaiter().GetResult();
 
     private static string Describe(Violation violation) => $"{violation.Check} at {Instants.Format(violation.At)}: {violation.Detail}";

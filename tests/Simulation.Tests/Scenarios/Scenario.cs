@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using OrleansKv.Changes;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Hosting;
@@ -21,7 +22,8 @@ internal sealed class Scenario(SimulatedWorld world)
 
     /// <summary>Starts the nodes n0, n1 and so on, dealt out to the zones in turn and followed by the spares, and runs a test.</summary>
     public static Task RunAsync(
-        int nodes, Action<Scenario> test, int zones = 1, int spares = 0, TimeSpan? removeAfter = null, DataTypeOptions? limits = null) =>
+        int nodes, Action<Scenario> test, int zones = 1, int spares = 0, TimeSpan? removeAfter = null, DataTypeOptions? limits = null,
+        ChangesOptions? changes = null, LogStoreOptions? store = null) =>
         WorldThread.Start(() =>
         {
             RingMember[] all = [.. Enumerable.Range(0, nodes + spares).Select(i => new RingMember($"n{i}", 1, $"zone-{i % zones}"))];
@@ -31,13 +33,14 @@ internal sealed class Scenario(SimulatedWorld world)
                 Ring = new RingParameters { KeyRanges = 32 },
                 Handoff = new() { RemoveAfter = removeAfter },
                 DataTypes = limits ?? new(),
+                Changes = changes ?? new(),
             };
             var plan = SimulationPlan.Create(new SimulationOptions { Seed = 1, Faults = ImmutableSortedSet<string>.Empty }) with
             {
                 NodeOptions = options,
                 Ring = new HashRing(options.Members, options.Ring),
                 Spares = [.. all[nodes..]],
-                Store = new LogStoreOptions(),
+                Store = store ?? new(),
                 ValueBytesPerSecond = null,
             };
             var scenario = new Scenario(new SimulatedWorld(plan, null));

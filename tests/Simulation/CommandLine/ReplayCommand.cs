@@ -13,6 +13,7 @@ internal static class ReplayCommand
         if (options.Faults is { } faults) Append("--faults", FaultNames.Format(faults));
         if (options.FixedRing) command.Append(" --fixed-ring");
         if (options.Linearizable is { } only) command.Append(only ? " --linearizable" : " --linearizable false");
+        if (options.Changes is { } changes) command.Append(changes ? " --changes" : " --changes false");
         Append("--scenario", options.Scenario);
         Append("--nodes", options.Nodes);
         Append("--clients", options.Clients);

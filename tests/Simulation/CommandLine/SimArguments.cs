@@ -28,6 +28,10 @@ internal sealed class SimArguments
     {
         Description = "All clients use linearizable buckets; with 'false', none does. Otherwise the seed may add some that do.",
     };
+    private readonly Option<bool?> _changes = new("--changes")
+    {
+        Description = "Every run has mirrors that follow change feeds; with 'false', none has. Otherwise half of the runs have some.",
+    };
     private readonly Option<string> _scenario = new("--scenario")
     {
         Description = "Runs fixed steps in place of random clients and faults. A planted bug of consensus chooses its own by default.",
@@ -59,7 +63,7 @@ internal sealed class SimArguments
         });
         _root = new RootCommand("Runs and checks whole clusters in a simulated world, seed by seed. See docs/internals/simulation.md.")
         {
-            _seed, _runs, _minutes, _faults, _fixedRing, _linearizable, _scenario, _nodes, _clients, _operations, _injections,
+            _seed, _runs, _minutes, _faults, _fixedRing, _linearizable, _changes, _scenario, _nodes, _clients, _operations, _injections,
             _planted, _trace, _hashes, _shrink, _shrinkMinutes, _jobs,
         };
     }
@@ -96,6 +100,7 @@ internal sealed class SimArguments
                 Faults = faults,
                 FixedRing = parsed.GetValue(_fixedRing),
                 Linearizable = parsed.GetValue(_linearizable),
+                Changes = parsed.GetValue(_changes),
                 Scenario = parsed.GetValue(_scenario) ?? (ShapesRandomRun(parsed) ? null : DirectedScenario.Finding(planted)?.Name),
                 Nodes = parsed.GetValue(_nodes),
                 Clients = parsed.GetValue(_clients),
@@ -120,7 +125,7 @@ internal sealed class SimArguments
     }
 
     private bool ShapesRandomRun(ParseResult parsed) =>
-        new Option[] { _faults, _fixedRing, _linearizable, _nodes, _clients, _operations, _injections, _shrink }
+        new Option[] { _faults, _fixedRing, _linearizable, _changes, _nodes, _clients, _operations, _injections, _shrink }
             .Any(option => parsed.GetResult(option) is { Implicit: false });
 
     private List<string> ErrorsTogether(ParseResult parsed)
@@ -133,6 +138,8 @@ internal sealed class SimArguments
         if (trace && !isOne) errors.Add("--trace is for one run: it needs --seed, and neither --runs nor --minutes.");
         if (trace && parsed.GetValue(_hashes)) errors.Add("--trace and --hashes both write to standard output: choose one.");
         if (parsed.GetValue(_shrinkMinutes) is not null && !parsed.GetValue(_shrink)) errors.Add("--shrink-minutes needs --shrink.");
+        if (parsed.GetValue(_changes) == true && parsed.GetValue(_linearizable) == true)
+            errors.Add("--changes needs plain buckets, which --linearizable leaves out.");
         if (parsed.GetValue(_scenario) is not null && ShapesRandomRun(parsed))
             errors.Add("--scenario has its own nodes, clients and faults, and cannot be shrunk.");
         if (seed > ulong.MaxValue - (ulong)(runs - 1)) errors.Add("--seed and --runs go beyond the last seed.");

@@ -5,6 +5,7 @@ using OrleansKv.DataTypes;
 using OrleansKv.Deletions;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
 using OrleansKv.Versioning;
 
@@ -156,23 +157,8 @@ internal sealed class DeletionWorkload(SimulatedWorld world)
         }
     }
 
-    private async Task<T> InsistAsync<T>(Func<SimulatedNode, ValueTask<T>> call, Func<T, bool> isGood) where T : class
-    {
-        while (true)
-        {
-            if (await CallAsync(call) is { } result && isGood(result)) return result;
-            await world.DelayAsync(Retry);
-        }
-    }
+    private Task<T> InsistAsync<T>(Func<SimulatedNode, ValueTask<T>> call, Func<T, bool> isGood) where T : class =>
+        new AnyNode(world, _random).InsistAsync(call, isGood);
 
-    /// <summary>Calls any node, and waits until the call has ended or the node has died. Null without an answer.</summary>
-    private async Task<T?> CallAsync<T>(Func<SimulatedNode, ValueTask<T>> call) where T : class
-    {
-        if (world.Nodes.Where(static node => node.IsUp).ToList() is not { Count: > 0 } up) return null;
-        var node = _random.Pick(up);
-        var process = node.Process!;
-        var answer = process.Run(async () => node.IsUp ? await call(node) : null);
-        while (!answer.IsCompleted && !process.IsDead) await Task.WhenAny(answer, world.DelayAsync(Retry));
-        return !answer.IsCompleted || answer.Exception?.InnerException is OrleansException or TimeoutException ? null : await answer;
-    }
+    private Task<T?> CallAsync<T>(Func<SimulatedNode, ValueTask<T>> call) where T : class => new AnyNode(world, _random).CallAsync(call);
 }

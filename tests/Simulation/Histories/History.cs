@@ -1,6 +1,7 @@
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Simulation.Changes;
 using OrleansKv.Simulation.Deletions;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Linearizable;
@@ -69,6 +70,9 @@ internal sealed class History(SimulationPlan plan)
         .SelectMany(static bucket => bucket);
 
     public DeletionHistory Deletions { get; } = new();
+
+    /// <summary>The readers of change feeds.</summary>
+    public List<Mirror> Mirrors { get; } = [];
 
     /// <summary>The lists of keys that came to their end.</summary>
     public List<KeyList> Lists { get; } = [];

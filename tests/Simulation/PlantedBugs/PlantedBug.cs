@@ -193,6 +193,30 @@ internal static class PlantedBug
     /// <summary>A node takes plain writes to a bucket that it has reserved.</summary>
     public const string ReservationIgnored = "reservation-ignored";
 
+    /// <summary>The keys that a deletion of many keys removes are not in the feed.</summary>
+    public const string SweepNotNumbered = "sweep-not-numbered";
+
+    /// <summary>An expired key is not in the feed until it is reaped.</summary>
+    public const string ExpiryNotNumbered = "expiry-not-numbered";
+
+    /// <summary>A new replica numbers all that it copies.</summary>
+    public const string MoveReplays = "move-replays";
+
+    /// <summary>A node begins a new journal at each start.</summary>
+    public const string RestartLosesJournal = "restart-loses-journal";
+
+    /// <summary>A reader takes another state of a key that it has passed for a duplicate.</summary>
+    public const string DuplicateByName = "duplicate-by-name";
+
+    /// <summary>A reader does not go back to the keys that it passed without a quorum.</summary>
+    public const string NoRewind = "no-rewind";
+
+    /// <summary>A cursor passes an entry whose key could not be read.</summary>
+    public const string UnreadKeyPassed = "unread-key-passed";
+
+    /// <summary>A reader takes the journals' positions at the end of its first listing.</summary>
+    public const string PositionsAfterListing = "positions-after-listing";
+
     /// <summary>Every bug, by name.</summary>
     public static ImmutableArray<string> Names { get; } =
         [.. typeof(PlantedBug).GetFields().Select(static constant => (string)constant.GetRawConstantValue()!)];

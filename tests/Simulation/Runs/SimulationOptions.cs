@@ -14,6 +14,9 @@ internal sealed record SimulationOptions
     /// <summary>True if all clients use linearizable buckets, and false if none does. Null: the seed may add some that do.</summary>
     public bool? Linearizable { get; init; }
 
+    /// <summary>Whether mirrors follow change feeds. Null: the seed decides, unless <see cref="Linearizable"/> is given.</summary>
+    public bool? Changes { get; init; }
+
     /// <summary>The directed scenario that takes the place of random clients and faults; null for none.</summary>
     public string? Scenario { get; init; }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using OrleansKv.Simulation.Changes;
 using OrleansKv.Simulation.Checks;
 using OrleansKv.Simulation.Deletions;
 using OrleansKv.Simulation.Faults;
@@ -30,6 +31,7 @@ internal sealed class SimulationRun
     private readonly SimulatedWorld _world;
     private readonly RegisterWorkload _registers;
     private readonly DeletionWorkload _deletions;
+    private readonly MirrorWorkload? _mirrors;
     private readonly List<Task> _tasks = [];
     private ImmutableArray<SimulatedClient> _clients;
 
@@ -40,6 +42,8 @@ internal sealed class SimulationRun
             DirectedScenario.Named(options.Scenario)?.PlanFor(options.Seed) ?? SimulationPlan.Create(options), sink);
         _registers = new RegisterWorkload(_world);
         _deletions = new DeletionWorkload(_world);
+        if (options.Changes ?? (options.Linearizable is null && Randomness.Stream(options.Seed, "feeds").Chance(0.5)))
+            _mirrors = new MirrorWorkload(_world);
     }
 
     /// <param name="options">The seed, and what is not left to it.</param>
@@ -95,6 +99,7 @@ internal sealed class SimulationRun
     private void RunAtRandom()
     {
         Await(_deletions.CreateAsync, BootLimit, "the buckets for deletions are made");
+        if (_mirrors is not null) Await(_mirrors.CreateAsync, BootLimit, "the feeds are switched on");
         RunSafetyPhase();
         RunLivenessPhase();
         RecordBeliefs();
@@ -102,6 +107,7 @@ internal sealed class SimulationRun
         if (_world.Plan.DataClients > 0) Await(new ExpiryClients(_world).ReadAllAsync, LivenessLimit, "expired values are read");
         Await(_registers.ReadAllAsync, LivenessLimit, "every linearizable key can be read after the reaping");
         Await(_deletions.FinishAsync, LivenessLimit, "every living node finishes the deletions");
+        if (_mirrors is not null) Await(_mirrors.FinishAsync, LivenessLimit, "every mirror comes to the end of its feed");
         Await(_registers.WriteAllAsync, LivenessLimit, "every linearizable key can be written");
     }
 
@@ -131,6 +137,7 @@ internal sealed class SimulationRun
         if (_world.Plan.RegisterClients > 0) _tasks.Add(_world.Outside.Run(_registers.RunAsync));
         if (plainClients > 0 && Lister.TakesPart(_world.Plan)) _tasks.Add(_world.Outside.Run(() => new Lister(_world).RunAsync()));
         _tasks.Add(_world.Outside.Run(_deletions.RunAsync));
+        if (_mirrors is not null) _tasks.Add(_world.Outside.Run(_mirrors.RunAsync));
         _world.Loop.RunUntil(() => _world.IsSafetyOver, TimeSpan.MaxValue);
     }
 
