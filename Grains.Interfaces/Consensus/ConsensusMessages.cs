@@ -126,6 +126,9 @@ internal enum RegisterAction
     Touch,
     Increment,
     Restore,
+
+    /// <summary>Takes the state of another cluster. The ballot of the record is its revision.</summary>
+    Copy,
 }
 
 /// <summary>A change function of CASPaxos, as data.</summary>
@@ -152,7 +155,7 @@ internal sealed record RegisterOperation([property: Id(0)] RegisterAction Action
     [Id(5)]
     public ulong Id { get; init; }
 
-    /// <summary>The record of a backup.</summary>
+    /// <summary>The record of a backup, or of another cluster.</summary>
     [Id(6)]
     public Proposal? Restored { get; init; }
 
@@ -167,6 +170,10 @@ internal sealed record RegisterOperation([property: Id(0)] RegisterAction Action
     /// <summary>Whether the time to live is only for a key without a value.</summary>
     [Id(9)]
     public bool KeepsExpiry { get; init; }
+
+    /// <summary>When the bucket became a copy, in Unix milliseconds. The proposer sets it.</summary>
+    [Id(10)]
+    public long CopySince { get; init; }
 }
 
 /// <summary>The numbers are stored.</summary>
@@ -184,6 +191,12 @@ internal enum AnswerKind
 
     /// <summary>The register no longer tells whether an earlier attempt was chosen.</summary>
     Unknown,
+
+    /// <summary>The bucket is a copy, which only its link may write.</summary>
+    ReadOnly,
+
+    /// <summary>The bucket is no copy any more.</summary>
+    Fenced,
 }
 
 /// <summary>What an operation found or did. An increment has a number, and a read has content.</summary>

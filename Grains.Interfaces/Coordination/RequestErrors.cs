@@ -74,4 +74,13 @@ public enum KvErrorCode
 
     /// <summary>The bucket has no change feed; <c>changes-off</c>. The detail says how to switch it on.</summary>
     ChangesOff,
+
+    /// <summary>The bucket is a read-only copy from another cluster; <c>read-only</c>.</summary>
+    ReadOnly,
+
+    /// <summary>There is no such link to another cluster; <c>link-not-found</c>.</summary>
+    LinkNotFound,
+
+    /// <summary>The clusters cannot be linked so; <c>link-refused</c>. The detail says why.</summary>
+    LinkRefused,
 }

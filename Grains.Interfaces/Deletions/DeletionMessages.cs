@@ -64,6 +64,13 @@ internal sealed record Deletion(
     /// <summary>When all nodes had swept their stores; null until then.</summary>
     [Id(5)]
     public long? FinishedAt { get; init; }
+
+    /// <summary>When it came from another cluster; 0 for one of this cluster.</summary>
+    [Id(6)]
+    public long AdoptedAt { get; init; }
+
+    /// <summary>Deletions are forgotten in this order. One from another cluster may come long after its cutoff.</summary>
+    public long KnownSince() => Math.Max(Cutoff, AdoptedAt);
 }
 
 /// <summary>How far one node has swept its store for a deletion.</summary>

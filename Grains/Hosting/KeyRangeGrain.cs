@@ -62,7 +62,7 @@ public sealed class KeyRangeGrain(
         _exchange = new ReplicaExchange(_replica, Indexes, _check, acceptor, reaped, Get<ForegroundLatency>());
         _handOver = new ReplicaHandOver(_replica, Indexes, _check, hints, ring);
         var registers = new RegisterReaping(acceptor, buckets, Get<Registers>(), Get<Peers>(), Get<DataTypeOptions>());
-        _reaping = new ReplicaReaping(_replica, Indexes, _check, registers, logger);
+        _reaping = new ReplicaReaping(_replica, Indexes, _check, registers, Get<Peers>(), logger);
         _listing = new ReplicaListing(id, _replica.Reads, Indexes, completeness, buckets, node.Memory, node.Deletions, logger);
         links.Add(id.Range, new RangeConsensus(acceptor, Indexes.FindOrderAsync, Get<Peers>(), links, Get<AnswerPages>()));
         replicas.Add(id.Range, _replica);

@@ -6,6 +6,7 @@ using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
 using OrleansKv.Membership;
 using OrleansKv.Reaping;
+using OrleansKv.Replication;
 using OrleansKv.Ring;
 using OrleansKv.Versioning;
 
@@ -62,6 +63,9 @@ public sealed record KvNodeOptions
     /// <summary>Who may use the cluster.</summary>
     public AccessOptions Access { get; init; } = new();
 
+    /// <summary>How buckets are sent to other clusters.</summary>
+    public ReplicationOptions Replication { get; init; } = new();
+
     /// <summary>Checks every value.</summary>
     /// <exception cref="ArgumentException">A value cannot be used; the message names it.</exception>
     public void Validate()
@@ -78,6 +82,7 @@ public sealed record KvNodeOptions
         if (types.FirstOrDefault(static group => group.Skip(1).Any()) is { } doubled)
             throw new ArgumentException($"Two merges are for the media type '{doubled.Key}'.", nameof(Merges));
         Access.Validate();
+        Replication.Validate();
         if (Handoff.MaxAge >= Reaping.Grace)
         {
             throw new ArgumentException(

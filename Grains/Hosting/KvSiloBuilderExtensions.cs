@@ -21,6 +21,7 @@ using OrleansKv.Pinning;
 using OrleansKv.Reaping;
 using OrleansKv.Reminders;
 using OrleansKv.Replicas;
+using OrleansKv.Replication;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Log;
@@ -49,6 +50,7 @@ public static class KvSiloBuilderExtensions
         silo.Services.AddNode(options);
         silo.Services.AddCoordination(options);
         silo.Services.AddChanges(options.Changes);
+        silo.Services.AddReplication(options.Replication);
         silo.Services.AddSparingLogs();
         silo.Configure<SiloMessagingOptions>(static messaging => messaging.MaxMessageBodySize = MessageSize.Most);
         ClientCalls.AddTo(silo);
@@ -79,6 +81,7 @@ public static class KvSiloBuilderExtensions
             grains.GetGrain<IRingGrain>(node).GetTokensAsync().AsTask(),
             grains.GetGrain<IAntiEntropyGrain>(node).StartAsync().AsTask(),
             grains.GetGrain<ISweepGrain>(node).StartAsync().AsTask(),
+            grains.GetGrain<IReplicatorGrain>(node).StartAsync().AsTask(),
             grains.GetGrain<IReapGrain>(node).StartAsync().AsTask());
     }
 
@@ -164,6 +167,16 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<NodeJournals>());
         services.AddSingleton<JournalCalls>().AddSingleton<Watchers>().AddSingleton<LatestStates>().AddSingleton<ShownStates>();
         services.AddSingleton<FeedListing>().AddSingleton<FeedFollowing>().AddSingleton<FeedReader>().AddSingleton<RecordFeed>();
+    }
+
+    private static void AddReplication(this IServiceCollection services, ReplicationOptions options)
+    {
+        KvMetrics.Start(typeof(ReplicationMetrics));
+        services.AddSingleton(options).AddSingleton<ReplicationTable>().AddSingleton<ReplicationJournal>().AddSingleton<ReplicationSync>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<ReplicationJournal>());
+        services.AddSingleton<LinkedBuckets>().AddSingleton<LinkRequests>().AddSingleton<LinkReceiver>().AddSingleton<RecordMerger>();
+        services.AddTransient<BucketSender>().LogSparingly<ReplicatorGrain>();
+        services.TryAddSingleton<ILinkTransport, HttpLinkTransport>();
     }
 
     /// <summary>Those whose troubles come with each request, call or round.</summary>

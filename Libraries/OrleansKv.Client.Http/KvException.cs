@@ -106,6 +106,9 @@ public static class KvCodes
     /// <summary>409: the bucket has no change feed; see <see cref="BucketProperties.Changes"/>.</summary>
     public const string ChangesOff = "changes-off";
 
+    /// <summary>409: the bucket is a read-only copy from another cluster.</summary>
+    public const string ReadOnly = "read-only";
+
     /// <summary>410: the change feed cannot go on from the cursor without a gap. Begin again without one.</summary>
     public const string CursorExpired = "cursor-expired";
 

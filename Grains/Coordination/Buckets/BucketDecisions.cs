@@ -26,7 +26,9 @@ internal sealed class BucketDecisions(
         properties = properties with { IsDropped = false };
         if (properties is { Type: not null, Ttl: not null } && await expiry.CheckAsync(deadline) is { } unsupported)
             return new BucketResult(unsupported, null);
-        if (properties.Changes && (await lookup.ReadAsync(bucket, deadline)) is { Properties: not { Changes: true } } present
+        // A linked bucket has passed this check before, and must get its feed back while a node is down.
+        if (properties.Changes && !peers.Replication.CheckpointsOf(bucket).Any()
+            && (await lookup.ReadAsync(bucket, deadline)) is { Properties: not { Changes: true } } present
             && (present.Error ?? await ChangesSupport.CheckAsync(peers, deadline)) is { } refusal)
             return new BucketResult(refusal, null);
         if (properties.Consistency != Consistency.Linearizable) return await lookup.WriteAsync(bucket, properties, deadline);

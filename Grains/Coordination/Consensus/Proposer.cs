@@ -30,10 +30,26 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
         if (range.Acceptor.Abstain(request) is { } refusal) return Task.FromResult(refusal);
         if (request.Operation!.Content is { } content && !ValueChecksum.Verify(content))
             throw new InvalidDataException("A value did not match its checksum on arrival.");
+        if (CheckCopy(ref request) is { } kind) return Task.FromResult(ConsensusReply.Ok with { Answer = new(kind) });
         var waiting = new Waiting(request);
         if (_queues.TryGetValue(request.Key.Key, out var queue)) queue.Add(waiting);
         else _ = DrainAsync(request.Key, _queues[request.Key.Key] = [waiting]);
         return waiting.Task;
+    }
+
+    /// <summary>Only its link writes a copy from another cluster, and only clients write any other bucket.</summary>
+    private AnswerKind? CheckCopy(ref ConsensusRequest request)
+    {
+        var operation = request.Operation!;
+        if (operation.Action == RegisterAction.Read) return null;
+        var (copy, isOfLink) = (range.Peers.Replication.CopyOf(request.Key.Bucket), operation.Action == RegisterAction.Copy);
+        if (isOfLink != (copy?.LinkId is not null)) return isOfLink ? AnswerKind.Fenced : AnswerKind.ReadOnly;
+        if (copy?.Since is not { } since) return null;
+        // After a promotion, revisions also pass those of the source's writes that never arrived.
+        request = isOfLink
+            ? request with { Operation = operation with { CopySince = since.ToUnixTimeMilliseconds() } }
+            : request with { Ballot = Math.Max(request.Ballot, CasPaxos.TermAfter(0, since)) };
+        return null;
     }
 
     private async Task DrainAsync(ObjectKey key, List<Waiting> queue)

@@ -1,5 +1,6 @@
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
+using OrleansKv.Replication;
 using OrleansKv.Ring;
 
 namespace OrleansKv.Consensus;
@@ -32,7 +33,8 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
 
         private TimeSpan Left => _timeout - peers.Time.GetElapsedTime(_began);
 
-        private bool IsRepeatable => operation.Id != 0 || operation.Action is RegisterAction.Read or RegisterAction.Restore;
+        private bool IsRepeatable =>
+            operation.Id != 0 || operation.Action is RegisterAction.Read or RegisterAction.Restore or RegisterAction.Copy;
 
         public async Task<RegisterResult> RunAsync()
         {
@@ -102,6 +104,9 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
             AnswerKind.NotANumber => RequestRules.Invalid("The value is not a whole number of 64 bits in decimal digits.").NotDone(),
             AnswerKind.Overflow => RequestRules.Invalid("The number would not fit in 64 bits.").NotDone(),
             AnswerKind.KeyReused => RequestRules.Invalid("The idempotency key was used for a different request to this key.").NotDone(),
+            AnswerKind.ReadOnly =>
+                ReplicationTable.ReadOnly with { Outcome = _mayBeDone ? FailureOutcome.Unknown : FailureOutcome.NotDone },
+            AnswerKind.Fenced => new RequestError(KvErrorCode.LinkRefused, "The bucket is not a read-only copy."),
             _ => Failure("The key's proposer changed too often."),
         };
 

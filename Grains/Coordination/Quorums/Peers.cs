@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using OrleansKv.Deletions;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
+using OrleansKv.Replication;
 using OrleansKv.Ring;
 using OrleansKv.Versioning;
 
@@ -10,7 +11,8 @@ namespace OrleansKv.Coordination;
 /// <summary>The cluster as this node calls it: where the replicas are, which nodes are worth a call, and how long to wait.</summary>
 internal sealed record Peers(
     CurrentRing Ring, ActiveNodes Nodes, IMemberStates Members, OwnZone Zone, OwnReplicas OwnReplicas, IGrainFactory Grains,
-    CoordinationOptions Options, TimeProvider Time, RingSync? Sync = null, DeletionTable? Deletions = null)
+    CoordinationOptions Options, TimeProvider Time, RingSync? Sync = null, DeletionTable? Deletions = null,
+    ReplicationTable? Replication = null)
 {
     /// <summary>Until now the others took the place of the node itself.</summary>
     private readonly ConcurrentDictionary<string, NodeCalls> _calls =
@@ -18,6 +20,8 @@ internal sealed record Peers(
     private volatile ReplicaTable? _replicas;
 
     public DeletionTable Deletions { get; } = Deletions ?? new();
+
+    public ReplicationTable Replication { get; } = Replication ?? new(new ReplicationOptions());
 
     /// <summary>True for a node that is worth a call: it has a silo, answers what it is asked, and nothing is heard against it.</summary>
     public bool IsReachable(string node) =>

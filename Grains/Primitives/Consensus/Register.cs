@@ -98,6 +98,9 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
             RegisterAction.Put => Set(Until(operation.Content!, expiry), revision, now),
             RegisterAction.Increment => Increment(operation.Amount, expiry is null ? null : _content.ExpiresAt ?? expiry, revision, now),
             RegisterAction.Restore => Restore(operation.Restored!),
+            RegisterAction.Copy => Copy(operation.Restored!, operation.CopySince),
+            // Another cluster orders the delete by its revision.
+            RegisterAction.Read when !exists => Missing with { Revision = Notes.Revision, Written = _written },
             _ when !exists => Missing,
             RegisterAction.Delete => Set(RegisterRecords.Nothing, revision, now),
             // A touch keeps the time of the write: a cache counts its absolute expiry from it.
@@ -128,6 +131,22 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
         var notes = RegisterNotes.Read(record.Notes);
         var answer = Set(record.Content, notes.Revision, record.Written.UnixMilliseconds);
         (Notes.RestoredFrom, Notes.Answers) = (record.Ballot, notes.Answers);
+        return answer;
+    }
+
+    /// <summary>
+    /// The higher revision wins, so a late batch undoes nothing. What clients wrote here loses if that was before the bucket became a copy,
+    /// and wins after a promotion.
+    /// </summary>
+    private RegisterAnswer Copy(Proposal record, long since)
+    {
+        var written = record.Written.UnixMilliseconds;
+        var isNewer = Notes.RestoredFrom > 0
+            ? (record.Ballot, written).CompareTo((Notes.Revision, _written.UnixMilliseconds)) > 0
+            : Notes.Revision == 0 || _written.UnixMilliseconds <= since;
+        if (!isNewer || written <= cutoff) return new RegisterAnswer(AnswerKind.Done, Notes.Revision);
+        var answer = Set(record.Content, record.Ballot, written);
+        Notes.RestoredFrom = record.Ballot;
         return answer;
     }
 

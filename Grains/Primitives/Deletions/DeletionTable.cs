@@ -46,6 +46,14 @@ internal sealed class DeletionTable
         foreach (var drop in news.Where(static each => each.Scope == DeletionScope.Bucket)) Dropped?.Invoke(drop.Bucket);
     }
 
+    /// <summary>How far <see cref="ForgottenUpTo"/> may rise: past the deletions that finished by a time, and that are not held.</summary>
+    public long Forgettable(long finishedBy, Func<Deletion, bool> isHeld)
+    {
+        var all = All;
+        var needed = all.Where(each => !(each.FinishedAt <= finishedBy) || isHeld(each)).Min(static each => (long?)each.KnownSince());
+        return all.Select(static each => each.KnownSince()).Where(since => !(since >= needed)).DefaultIfEmpty().Max();
+    }
+
     /// <summary>Up to when the key's versions are deleted; 0 if none are.</summary>
     public long CutoffOf(ObjectKey key) => Find(key)?.Cutoff ?? 0;
 
@@ -118,12 +126,12 @@ internal sealed class DeletionTable
         {
             if (upTo <= forgottenUpTo && !news.Any(IsNew)) return this;
             upTo = Math.Max(upTo, forgottenUpTo);
-            var joined = All.Concat(news).Where(each => each.Cutoff > upTo)
+            var joined = All.Concat(news).Where(each => each.KnownSince() > upTo)
                 .OrderBy(static each => each.Cutoff).ThenBy(static each => each.FinishedAt is null).DistinctBy(static each => each.Id);
             return new Contents([.. joined], upTo);
         }
 
-        private bool IsNew(Deletion deletion) => deletion.Cutoff > forgottenUpTo
+        private bool IsNew(Deletion deletion) => deletion.KnownSince() > forgottenUpTo
             && (!_byId.TryGetValue(deletion.Id, out var known) || (known.FinishedAt is null && deletion.FinishedAt is not null));
     }
 }

@@ -235,6 +235,18 @@ internal static class LooseRecords
         }
     }
 
+    public static void Write(IEnumerable<KeyVersions> sets, MemoryStream to)
+    {
+        var start = to.Length;
+        foreach (var (key, set) in sets)
+        {
+            var (buffer, length) = RecordCodec.Set(range: 0, key, set, Array.MaxLength);
+            RecordFormat.Place(buffer.AsSpan(0, length), storeId: 0, (ulong)(to.Length - start), allBeforeIsDurable: false);
+            to.Write(buffer, 0, length);
+            RecordBuffers.Return(buffer);
+        }
+    }
+
     /// <summary>Reads all of them; false when they are not whole, or something else is among them.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out List<KeyVersions> sets)
     {

@@ -1,5 +1,7 @@
 using System.Globalization;
 using OrleansKv.Coordination;
+using OrleansKv.Reaping;
+using OrleansKv.Replication;
 using OrleansKv.Ring;
 using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
@@ -7,8 +9,9 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Deletions;
 
 /// <summary>Starts a deletion: reads the clocks of the nodes, and gives them a range tombstone with the latest one as its cutoff.</summary>
-internal sealed class DeletionRequests(
-    Peers peers, DeletionTable table, BucketLookup buckets, VersioningOptions versioning, Random random, ILogger<DeletionRequests> logger)
+internal sealed partial class DeletionRequests(
+    Peers peers, DeletionTable table, BucketLookup buckets, VersioningOptions versioning, ReapingOptions reaping, Random random,
+    ILogger<DeletionRequests> logger)
 {
     private static readonly RequestError TooFew = new(KvErrorCode.QuorumNotMet, "Too few nodes answered. Nothing was deleted.");
 
@@ -31,6 +34,7 @@ internal sealed class DeletionRequests(
     public async ValueTask<DeletionsResult> StartAsync(string bucket, DeletionScope scope, string? prefix)
     {
         if ((RequestRules.CheckBucket(bucket) ?? CheckScope(scope, prefix)) is { } invalid) return Refused(invalid);
+        if (peers.Replication.CopyOf(bucket)?.LinkId is not null) return Refused(ReplicationTable.ReadOnly);
         var (unknown, properties) = await buckets.FindDecidedAsync(bucket, peers.Time.GetUtcNow() + StepTime);
         if (properties is null) return Refused(unknown!);
 

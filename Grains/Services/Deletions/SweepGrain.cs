@@ -48,7 +48,7 @@ internal sealed class SweepGrain(
         var (asked, durable) = (deletions.Select(static each => each.Id).ToHashSet(), journal.Durable);
         var sweeps = durable.Deletions.Where(each => each.FinishedAt is null || each.Bucket == bucket || asked.Contains(each.Id))
             .Select(each => new SweepProgress(each, durable.Swept.Contains(each.Id) ? 100 : sweep.PercentOf(each)));
-        var latest = table.All is [.., var last] ? last.Cutoff : table.ForgottenUpTo;
+        var latest = Math.Max(table.All is [.., var last] ? last.Cutoff : 0, table.ForgottenUpTo);
         return new SweepReport([.. sweeps], Math.Max(clock.Next().UnixMilliseconds, latest + 1), [.. journal.OldNodes]);
     }
 
@@ -120,8 +120,7 @@ internal sealed class SweepGrain(
         var all = table.All;
         var kept = reaping.ConfirmedFor + (all.Length > DeletionTable.Capacity / 2 ? TimeSpan.Zero : reaping.Grace);
         var before = Now - (long)kept.TotalMilliseconds;
-        var needed = all.FirstOrDefault(each => each.FinishedAt is not { } at || at > before)?.Cutoff ?? long.MaxValue;
-        return all.LastOrDefault(each => each.Cutoff < needed)?.Cutoff ?? 0;
+        return table.Forgettable(before, each => peers.Replication.Holds(each, peers.Time.GetUtcNow(), reaping.ConfirmedFor));
     }
 
     /// <summary>By a timer, whose token ends the sweep when the node stops.</summary>

@@ -45,7 +45,7 @@ internal sealed class EndingKeys(IKeyNames? names = null)
     /// <remarks><paramref name="read"/>: reads a key; null when it is damaged.</remarks>
     /// <exception cref="IOException">The store cannot be read.</exception>
     public async ValueTask<List<(ObjectKey Key, uint Digest)>> ListAsync(
-        Func<ObjectKey, ValueTask<VersionSet?>> read, DateTimeOffset endedBefore, int maxKeys)
+        Func<ObjectKey, ValueTask<VersionSet?>> read, DateTimeOffset endedBefore, int maxKeys, Func<string, bool>? isHeld = null)
     {
         foreach (var (hash, key, ending) in Where(static ticks => ticks == Unknown).Take(maxKeys).ToList())
         {
@@ -55,7 +55,8 @@ internal sealed class EndingKeys(IKeyNames? names = null)
                 _keys[hash] = ending with { Ticks = (set?.EndsAt() ?? DateTimeOffset.MaxValue).UtcTicks };
         }
 
-        return [.. Where(ticks => ticks < endedBefore.UtcTicks).Take(maxKeys).Select(static each => (each.Key, each.Ending.Digest))];
+        var ended = Where(ticks => ticks < endedBefore.UtcTicks).Where(each => isHeld?.Invoke(each.Key.Bucket) != true);
+        return [.. ended.Take(maxKeys).Select(static each => (each.Key, each.Ending.Digest))];
     }
 
     private IEnumerable<(ulong Hash, ObjectKey Key, Ending Ending)> Where(Func<long, bool> endsAt)

@@ -4,6 +4,7 @@ using Orleans.GrainDirectory;
 using Orleans.Placement;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
 using OrleansKv.Pinning;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
@@ -94,6 +95,8 @@ public sealed class ReapGrain(
         var holders = await Task.WhenAll(snapshot.Ring.Members.Select(async member =>
             (member.Node, Ranges: (await WaitAsync(GrainFactory.GetGrain<IReapGrain>(member.Node).GetRangesAsync())).ToHashSet())));
         var now = _peers.Time.GetElapsedTime(0);
+        // Links to other clusters must have caught up well after the key was first confirmed.
+        var backlogs = _peers.Replication.Backlogs(_peers.Time.GetUtcNow());
         foreach (var (range, keys) in ended)
         {
             var ripe = ImmutableArray.CreateBuilder<EndedKey>();
@@ -103,7 +106,8 @@ public sealed class ReapGrain(
             foreach (var key in confirmed)
             {
                 var since = earlier.GetValueOrDefault(key, now);
-                if (now - since >= options.ConfirmedFor) ripe.Add(key);
+                var backlog = backlogs.GetValueOrDefault(CellNames.OwnerOf(key.Key.Bucket));
+                if (now - since - backlog >= options.ConfirmedFor) ripe.Add(key);
                 else if (_confirmed.Count < options.MaxConfirmed) _confirmed.Add(key, since);
             }
 

@@ -1,12 +1,20 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
 using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
 
 namespace OrleansKv.Reaping;
 
 /// <summary>A replica's side of forgetting keys that were deleted or have expired.</summary>
-internal sealed class ReplicaReaping(Replica replica, ReplicaIndexes indexes, ReplicaCheck check, RegisterReaping registers, ILogger logger)
+internal sealed class ReplicaReaping(
+    Replica replica, ReplicaIndexes indexes, ReplicaCheck check, RegisterReaping registers, Peers peers, ILogger logger)
 {
+    /// <summary>
+    /// The keys of a bucket whose link is further behind are not listed: they would take the places of other buckets' keys.
+    /// </summary>
+    private static readonly TimeSpan LongBacklog = TimeSpan.FromSeconds(30);
+
     public async ValueTask<EndedKeysReply> ListEndedAsync(long ringVersion, DateTimeOffset endedBefore, int maxKeys)
     {
         try
@@ -14,7 +22,10 @@ internal sealed class ReplicaReaping(Replica replica, ReplicaIndexes indexes, Re
             var (status, tree) = await check.PrepareAsync(ringVersion);
             if (status != ExchangeStatus.Ok) return new EndedKeysReply(status, [], 0);
             var ending = await indexes.GetEndingKeysAsync();
-            var ended = await ending.ListAsync(replica.Reads.ReadSoundAsync, endedBefore, maxKeys);
+            var backlogs = peers.Replication.Backlogs(peers.Time.GetUtcNow());
+            var ended = await ending.ListAsync(
+                replica.Reads.ReadSoundAsync, endedBefore, maxKeys,
+                bucket => backlogs.GetValueOrDefault(CellNames.OwnerOf(bucket)) > LongBacklog);
             // A bucket that came while these were read is not known yet: its keys have time.
             var keys = ended.Select(each => new EndedKey(each.Key, each.Digest, tree!.ReplicasOf(each.Key.Bucket))).Where(static key => key.N > 0);
             return new EndedKeysReply(ExchangeStatus.Ok, [.. keys], ending.Count);

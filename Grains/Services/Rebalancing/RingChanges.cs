@@ -115,7 +115,7 @@ internal sealed class RingChanges(
                     $"Node '{name}' runs a release without linearizable buckets, and this cluster has some. Upgrade it first.");
             if (!introduction.KnowsExpiry && buckets.AllKnowExpiry)
                 return (introduction, $"Node '{name}' runs a release without expiry of data types, which may be in use. Upgrade it first.");
-            if (!introduction.KnowsChanges && buckets.HasFeeds)
+            if (!introduction.KnowsChanges && (buckets.HasFeeds || !peers.Replication.IsEmpty))
                 return (introduction, $"Node '{name}' runs a release without change feeds, and this cluster has some. Upgrade it first.");
             return (introduction, NodeAdmission.Refusal(
                 name, introduction, cluster.Value.ClusterId, ring.Snapshot.Ring.Parameters, (asked, Now), versioning.MaxClockDrift,

@@ -31,15 +31,26 @@ internal static class AuthorityFile
 
     /// <summary>The settings of an HTTPS client that trusts a file's authorities; without a file, those of the machine.</summary>
     /// <exception cref="ArgumentException">The file cannot be used.</exception>
-    public static SslClientAuthenticationOptions ForHttps(string? path, string setting)
+    public static SslClientAuthenticationOptions ForHttps(string? path, string setting) =>
+        path is null ? new SslClientAuthenticationOptions() : ForHttps(Read(path, setting));
+
+    public static SslClientAuthenticationOptions ForHttps(X509Certificate2Collection authorities) => new()
     {
-        if (path is null) return new SslClientAuthenticationOptions();
-        var authorities = Read(path, setting);
-        return new SslClientAuthenticationOptions
+        CertificateChainPolicy = Trust(authorities),
+        RemoteCertificateValidationCallback = authorities.All(IsRoot) ? null : CheckServer,
+    };
+
+    /// <summary>Whether a text in PEM is whole, and has an authority.</summary>
+    public static bool HasAuthority(string pem)
+    {
+        try
         {
-            CertificateChainPolicy = Trust(authorities),
-            RemoteCertificateValidationCallback = authorities.All(IsRoot) ? null : CheckServer,
-        };
+            return PemCertificates.Read(pem).Any(static each => IsRoot(each) || IsAuthority(each));
+        }
+        catch (CryptographicException)
+        {
+            return false;
+        }
     }
 
     /// <summary>

@@ -8,6 +8,7 @@ using OrleansKv.Handoff;
 using OrleansKv.Hosting;
 using OrleansKv.Membership;
 using OrleansKv.Reaping;
+using OrleansKv.Replication;
 using OrleansKv.Ring;
 using OrleansKv.Security;
 using OrleansKv.Seeds;
@@ -64,6 +65,9 @@ internal sealed record ServeSettings
     /// <summary>Who may use the cluster.</summary>
     public AccessSettings Access { get; init; } = new();
 
+    /// <summary>How buckets are sent to other clusters.</summary>
+    public ReplicationOptions Replication { get; init; } = new();
+
     /// <summary>When keys that were deleted or have expired are forgotten.</summary>
     public ReapingOptions Reaping { get; init; } = new();
 
@@ -81,6 +85,7 @@ internal sealed record ServeSettings
         Coordination = Coordination,
         AntiEntropy = AntiEntropy,
         Gossip = Gossip,
+        Replication = Replication,
         Handoff = Handoff,
         Reaping = Reaping,
         Changes = Changes,

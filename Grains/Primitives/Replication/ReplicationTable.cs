@@ -1,0 +1,97 @@
+using OrleansKv.Coordination;
+using OrleansKv.Deletions;
+
+namespace OrleansKv.Replication;
+
+/// <summary>The links, checkpoints and copies that a node knows. Safe for concurrent use; reads take no lock.</summary>
+internal sealed class ReplicationTable(ReplicationOptions options)
+{
+    /// <summary>Removed links that are remembered, so that a node which was away does not bring them back.</summary>
+    private const int MaxRemoved = 1_000;
+
+    /// <summary>A working link makes a checkpoint more often than this, also when it is idle.</summary>
+    private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(5);
+
+    private ReplicationState _state = ReplicationState.Empty;
+
+    public static RequestError ReadOnly { get; } = new RequestError(
+        KvErrorCode.ReadOnly,
+        "The bucket is a read-only copy from another cluster. Write there, or promote the copy with 'kv replicate promote'.").NotDone();
+
+    public ReplicationState State => Volatile.Read(ref _state);
+
+    public bool IsEmpty => State is { Links.IsEmpty: true, Copies.IsEmpty: true };
+
+    public IEnumerable<ClusterLink> Links => State.Links.Where(static link => link.Target is not null);
+
+    /// <summary>The age of the oldest change that the target may lack. It grows when no node works on the link.</summary>
+    public static TimeSpan LagOf(Checkpoint at, DateTimeOffset now)
+    {
+        var end = at.Error is null && now - at.MadeAt < Fresh ? at.MadeAt : now;
+        return end > at.UpTo ? end - at.UpTo : TimeSpan.Zero;
+    }
+
+    public void Learn(ReplicationState news) => ImmutableInterlocked.Update(ref _state, Join, news);
+
+    public BucketCopy? CopyOf(string bucket)
+    {
+        foreach (var copy in State.Copies)
+            if (copy.Bucket == bucket) return copy;
+        return null;
+    }
+
+    public Checkpoint? CheckpointOf(string linkId, string bucket) => CheckpointsOf(bucket).FirstOrDefault(each => each.LinkId == linkId);
+
+    public IEnumerable<Checkpoint> CheckpointsOf(string bucket) => State.Checkpoints.Where(each => each.Bucket == bucket);
+
+    /// <summary>An expired link sends nothing, so it stays expired.</summary>
+    public bool HasExpired(Checkpoint at, DateTimeOffset now) => !at.IsFenced && now - at.UpTo > options.MaxLag;
+
+    /// <summary>The link, if it is to go on from this checkpoint.</summary>
+    public ClusterLink? FindActive(Checkpoint at, DateTimeOffset now) =>
+        IsAlive(at, now) ? Links.FirstOrDefault(link => link.Id == at.LinkId && !link.IsPaused && link.Buckets.Contains(at.Bucket)) : null;
+
+    /// <summary>By bucket, how long ago all its links had delivered everything. A tombstone that came later must stay.</summary>
+    public Dictionary<string, TimeSpan> Backlogs(DateTimeOffset now) => State.Checkpoints.Where(each => IsAlive(each, now))
+        .GroupBy(static each => each.Bucket)
+        .ToDictionary(static group => group.Key, group => group.Max(each => (now - each.CompleteAt.GetValueOrDefault()).Duration()));
+
+    /// <summary>Whether a link has yet to deliver a deletion, or older records may still be on their way back.</summary>
+    public bool Holds(Deletion deletion, DateTimeOffset now, TimeSpan inFlight) => CheckpointsOf(deletion.Bucket).Any(each =>
+        IsAlive(each, now) && Sends(each, deletion) && !each.Deletions.Any(sent => sent.Id == deletion.Id && now - sent.At >= inFlight));
+
+    /// <summary>A deletion from before the link must not take what the target had then.</summary>
+    public static bool Sends(Checkpoint at, Deletion deletion) => deletion.KnownSince() > at.Since.ToUnixTimeMilliseconds();
+
+    private bool IsAlive(Checkpoint at, DateTimeOffset now) => !at.IsFenced && !HasExpired(at, now);
+
+    private static ReplicationState Join(ReplicationState known, ReplicationState news)
+    {
+        var links = Join(known.Links, news.Links, static each => each.Name, static each => (each.Version, each.IsPaused ? 1 : 0));
+        if (links.Length > MaxRemoved)
+        {
+            var removed = links.Where(static each => each.Target is null).OrderByDescending(static each => each.Version);
+            links = links.RemoveRange(removed.Skip(MaxRemoved));
+        }
+
+        var checkpoints = Join(
+            known.Checkpoints, news.Checkpoints,
+            static each => $"{each.LinkId}/{each.Bucket}", static each => (each.UpTo.UtcTicks, each.MadeAt.UtcTicks));
+        var joined = new ReplicationState
+        {
+            Links = links,
+            Checkpoints = checkpoints.RemoveAll(each => !links.Any(link => link.Id == each.LinkId && link.Buckets.Contains(each.Bucket))),
+            Copies = Join(known.Copies, news.Copies, static each => each.Bucket, static each => (each.Version, 0)),
+        };
+        return joined == known ? known : joined;
+    }
+
+    /// <summary>Returns the known array itself if nothing is new.</summary>
+    private static ImmutableArray<T> Join<T>(
+        ImmutableArray<T> known, ImmutableArray<T> news, Func<T, string> nameOf, Func<T, (long, long)> rankOf)
+    {
+        if (news.IsEmpty) return known;
+        ImmutableArray<T> joined = [.. known.Concat(news).GroupBy(nameOf, (_, same) => same.MaxBy(rankOf)!)];
+        return joined.SequenceEqual(known) ? known : joined;
+    }
+}

@@ -1,0 +1,78 @@
+using OrleansKv.Coordination;
+using OrleansKv.Ring;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Replication;
+
+/// <summary>Reads and writes the properties of buckets at both ends of a link.</summary>
+internal sealed class LinkedBuckets(
+    Peers peers, BucketLookup lookup, BucketCatalog catalog, BucketDecisions decisions, ReplicationSync sync)
+{
+    private DateTimeOffset Deadline => peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
+
+    /// <summary>Whether two buckets merge versions alike. N, quorums and the ttl may differ.</summary>
+    public static bool Match(BucketProperties left, BucketProperties right) => KindOf(left) == KindOf(right);
+
+    /// <summary>The properties that somebody gave the bucket; null if it has none, or was dropped.</summary>
+    public BucketProperties? FindOwn(string bucket) => catalog.FindWritten(bucket)?.Properties is { IsDropped: false } own ? own : null;
+
+    public Task<BucketResult> ReadAsync(string bucket) => lookup.ReadAsync(bucket, Deadline);
+
+    public LinkBatch BatchOf(BatchKind kind, ClusterLink link, BucketProperties? properties) =>
+        LinkBatch.Of(kind, link, properties) with { HasDefaultN = properties?.N == lookup.Defaults.N };
+
+    public async Task<RequestError?> SwitchFeedOnAsync(string bucket)
+    {
+        var (error, properties) = await ReadAsync(bucket);
+        return properties is { Changes: false }
+            ? (await decisions.WriteAsync(bucket, properties with { Changes = true }, Deadline)).Error
+            : error;
+    }
+
+    /// <summary>Whether the bucket surely has neither properties nor keys, as after a drop. Null if the drop is about to finish.</summary>
+    public async Task<bool?> IsUnusedAsync(string bucket) =>
+        FindOwn(bucket) is not null || !peers.Ring.Snapshot.Nodes.All(peers.IsReachable) ? false
+        : peers.Deletions.FindUnfinished((BucketLookup.ReservedBucket, bucket)) is not null ? null
+        : await HasKeysAsync(bucket) == false;
+
+    /// <summary>Null if a node that does not answer may have some. Tombstones of a linearizable bucket do not count.</summary>
+    public async Task<bool?> HasKeysAsync(string bucket)
+    {
+        var (nodes, wait) = (peers.Ring.Snapshot.Nodes.ToList(), peers.Options.RequestTimeout);
+        var answers = catalog.FindWritten(bucket)?.Properties.Consistency == Consistency.Linearizable
+            ? await sync.AskAsync(node => node.HasValuesAsync(bucket), wait)
+            : await peers.AskAllAsync(nodes, (IRingGrain node) => node.HasKeysAsync(bucket), wait);
+        return answers.ContainsValue(true) ? true : nodes.TrueForAll(answers.ContainsKey) ? false : null;
+    }
+
+    /// <summary>The properties with which this cluster would take a source's records, or why it cannot.</summary>
+    public async Task<BucketResult> PlanAsync(string bucket, BucketProperties source, bool hasDefaultN)
+    {
+        var read = await ReadAsync(bucket);
+        if (read.Properties is not { } present) return read;
+        var hasKeys = FindOwn(bucket) is not null || present.Consistency == Consistency.Linearizable ? true : await HasKeysAsync(bucket);
+        if (hasKeys == true && !Match(present, source))
+        {
+            var reason = $"The bucket '{bucket}' has {KindOf(source)} at the source, but {KindOf(present)} at the target.";
+            return new(LinkRules.Refused(reason), null);
+        }
+
+        if (FindOwn(bucket) is not null) return read;
+        var nodes = peers.Ring.Snapshot.Ring.Members.Length;
+        var n = hasKeys == false && !hasDefaultN ? Math.Min(source.N, nodes) : present.N;
+        var (r, w) = n == source.N ? (source.R, source.W) : (QuorumSize.Quorum, QuorumSize.Quorum);
+        var planned = new BucketProperties(n, r, w, source.Conflict, source.Consistency, source.Ttl) { Type = source.Type };
+        return BucketRules.Check(planned, nodes, peers.Options.MaxTtl) is { } unfit
+            ? new(LinkRules.Refused($"The bucket '{bucket}' does not fit the target: {unfit}"), null)
+            : new(null, planned);
+    }
+
+    public async Task<RequestError?> CreateAsync(string bucket, BucketProperties planned) =>
+        (await decisions.WriteAsync(bucket, planned, Deadline)).Error;
+
+    private static string KindOf(BucketProperties bucket) =>
+        bucket.Consistency == Consistency.Linearizable ? "consistency 'linearizable'"
+        : bucket.Type is { } type ? $"type '{EnumText.Of(type)}'"
+        : bucket.Conflict == ConflictPolicy.LastWriteWins ? "conflict 'lww'"
+        : $"conflict '{EnumText.Of(bucket.Conflict)}'";
+}

@@ -1,0 +1,34 @@
+using Orleans.Concurrency;
+using Orleans.GrainDirectory;
+using OrleansKv.Access;
+using OrleansKv.Access.Clients;
+using OrleansKv.Backup;
+using OrleansKv.Configuration;
+using OrleansKv.Coordination;
+using OrleansKv.Pinning;
+
+namespace OrleansKv.Replication;
+
+/// <summary>Takes the requests of operators and the batches of other clusters, on the silo that took the call.</summary>
+[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
+internal sealed class ReplicationGrain(LinkRequests links, LinkReceiver receiver, RequestRunner runner, WorkUnderWay requests)
+    : Grain, IReplicationGrain, IOpenToClients
+{
+    public async ValueTask<LinkReply> ManageAsync(LinkRequest request) => await links.RunAsync(request);
+
+    public async ValueTask<ReceiveReply> ReceiveAsync(string bucket, BackupRecords batch)
+    {
+        if (!Caller.MayWrite(bucket)) throw new AccessRefusedException(true, "The access key has not the right to do this.");
+        if ((RequestRules.CheckBucket(bucket) ?? runner.Enter(batch.Value.Length)) is { } refusal) return new(refusal);
+        try
+        {
+            return LinkBatch.Read(batch.Value.AsSpan()) is { } read
+                ? await receiver.ReceiveAsync(bucket, read)
+                : new(RequestRules.Invalid("The body is not a batch that this release can read."));
+        }
+        finally
+        {
+            requests.End(batch.Value.Length);
+        }
+    }
+}

@@ -1,0 +1,161 @@
+using Microsoft.Extensions.DependencyInjection;
+using Orleans.Concurrency;
+using Orleans.GrainDirectory;
+using Orleans.Placement;
+using OrleansKv.AntiEntropy;
+using OrleansKv.Coordination;
+using OrleansKv.Pinning;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Storage;
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.Replication;
+
+/// <summary>
+/// Spreads the table, and runs this node's share of the linked buckets. Nodes may disagree on who runs one: two senders only repeat work.
+/// Without links it sends nothing.
+/// </summary>
+[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
+internal sealed class ReplicatorGrain(
+    Peers peers, ReplicationTable table, ReplicationJournal journal, ReplicationSync sync, INodeStore store,
+    ILogger<ReplicatorGrain> logger) : Grain, IReplicatorGrain
+{
+    private const int TicksPerSave = 20;
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
+
+    private readonly Dictionary<string, (SiloAddress? Address, ReplicationState Told)> _met = [];
+    private readonly HashSet<string> _calling = [];
+    private readonly Dictionary<(string LinkId, string Bucket), IGrainTimer> _running = [];
+    private Task _saving = Task.CompletedTask;
+    private bool _wasLinked = !table.IsEmpty;
+    private int _expired;
+    private long _ticks;
+
+    public override Task OnActivateAsync(CancellationToken cancellationToken)
+    {
+        this.RegisterGrainTimer(TickAsync, new GrainTimerCreationOptions(TimeSpan.Zero, Interval) { Interleave = true });
+        return Task.CompletedTask;
+    }
+
+    public ValueTask StartAsync() => ValueTask.CompletedTask;
+
+    /// <exception cref="IOException">The store did not take the news.</exception>
+    public async ValueTask<ReplicatorReport> SyncAsync(ReplicationState news)
+    {
+        table.Learn(news);
+        if (!_wasLinked && !table.IsEmpty)
+        {
+            // A store cannot tell that it is a block-level clone.
+            _wasLinked = true;
+            await journal.RenewEpochAsync();
+        }
+
+        if (journal.IsSaveDue && !await journal.SaveAsync()) throw new IOException("The store did not take the links.");
+        return new ReplicatorReport(table.State, sync.Clock, sync.Instance);
+    }
+
+    public ValueTask AdvanceAsync(ImmutableArray<Checkpoint> checkpoints)
+    {
+        table.Learn(new() { Checkpoints = checkpoints });
+        return ValueTask.CompletedTask;
+    }
+
+    public async ValueTask<ImmutableArray<ObjectKey>> FindHeldAsync(ImmutableArray<ObjectKey> keys)
+    {
+        var (ring, held) = (peers.Ring.Snapshot, ImmutableArray.CreateBuilder<ObjectKey>());
+        var byRange = keys.ToLookup(key => KeySpace.RangeOf(key.Bucket, key.Key, ring.KeyRanges));
+        foreach (var range in await ListRangesAsync())
+        {
+            var replica = GrainFactory.Replica<IKeyRangeGrain>(range, peers.Node);
+            foreach (var key in byRange[range])
+                if ((await replica.ReadDigestAsync(key, ring.VersionOf(range))).Status != ReadStatus.Missing) held.Add(key);
+        }
+
+        return held.ToImmutable();
+    }
+
+    public async ValueTask<bool> HasValuesAsync(string bucket)
+    {
+        foreach (var range in await ListRangesAsync())
+            if (await (await peers.OpenOwnAsync(range)).HasValuesAsync(bucket)) return true;
+        return false;
+    }
+
+    private async Task<List<int>> ListRangesAsync() =>
+        [.. (await store.ListRangesAsync()).Where(range => range < peers.Ring.Snapshot.KeyRanges)];
+
+    private Task TickAsync()
+    {
+        var (now, checkpoints) = (peers.Time.GetUtcNow(), table.State.Checkpoints);
+        var isRound = ++_ticks % TicksPerSave == 0 && !checkpoints.IsEmpty;
+        if (_saving.IsCompleted && (isRound || journal.IsSaveDue)) _saving = journal.SaveAsync();
+        var lag = checkpoints.Select(each => ReplicationTable.LagOf(each, now)).DefaultIfEmpty().Max();
+        ReplicationMetrics.Lag.Record(lag.TotalSeconds, KvMetrics.Of(peers.Node));
+        if (table.IsEmpty) return Task.CompletedTask;
+
+        // Now and then one node is asked for all, in case this one cannot hear a sender.
+        var others = peers.Nodes.Names.Where(node => node != peers.Node && !peers.Nodes.IsSilent(node)).ToList();
+        foreach (var (i, node) in others.Index())
+            if (_calling.Add(node)) _ = TellAsync(node, isWhole: isRound && i == _ticks / TicksPerSave % others.Count);
+
+        // After a start, a link may have been paused or removed meanwhile.
+        var ring = peers.Ring.Snapshot.Nodes.Order(StringComparer.Ordinal).ToList();
+        if (2 * ring.Count(node => node == peers.Node || _met.ContainsKey(node)) < ring.Count) return Task.CompletedTask;
+        var own = checkpoints.Where(each => SenderOf(each, ring) == peers.Node).ToList();
+        Run([.. own.Where(each => table.FindActive(each, now) is not null).Select(static each => (each.LinkId, each.Bucket))]);
+        var expired = own.Count(each => table.HasExpired(each, now));
+        if (expired > _expired) logger.LinksExpired(expired);
+        _expired = expired;
+        return Task.CompletedTask;
+    }
+
+    private string? SenderOf(Checkpoint at, List<string> ring)
+    {
+        var first = (int)((KeyHash.Of(new ObjectKey(at.Bucket, at.LinkId)) + (ulong)at.Turn) % (ulong)ring.Count);
+        return ring.Skip(first).Concat(ring).FirstOrDefault(node => node == peers.Node || peers.IsReachable(node));
+    }
+
+    /// <summary>By timers, whose tokens end the work when they are disposed of or the node stops.</summary>
+    private void Run(List<(string LinkId, string Bucket)> wanted)
+    {
+        foreach (var ended in _running.Keys.Except(wanted).ToList())
+            if (_running.Remove(ended, out var timer)) timer.Dispose();
+        foreach (var (linkId, bucket) in wanted.Where(each => !_running.ContainsKey(each)))
+        {
+            var sender = ServiceProvider.GetRequiredService<BucketSender>();
+            _running[(linkId, bucket)] = this.RegisterGrainTimer(
+                token => sender.StepAsync(linkId, bucket, token),
+                new GrainTimerCreationOptions(TimeSpan.Zero, BucketSender.Linger) { Interleave = true });
+        }
+    }
+
+    /// <summary>A restarted node is told all again: its disk may be new.</summary>
+    private async Task TellAsync(string node, bool isWhole)
+    {
+        try
+        {
+            var (address, state, wait) = (peers.Nodes.AddressOf(node), table.State, peers.Options.RequestTimeout);
+            var other = GrainFactory.GetGrain<IReplicatorGrain>(node);
+            if (isWhole || !_met.TryGetValue(node, out var met) || !Equals(met.Address, address)
+                || met.Told.Links != state.Links || met.Told.Copies != state.Copies)
+            {
+                table.Learn((await other.SyncAsync(state).AsTask().WaitAsync(wait, peers.Time)).State);
+            }
+            else if (state.Checkpoints.RemoveAll(each => each.Node != peers.Node || met.Told.Checkpoints.Contains(each)) is [_, ..] news)
+            {
+                await other.AdvanceAsync(news).AsTask().WaitAsync(wait, peers.Time);
+            }
+
+            _met[node] = (address, state);
+        }
+        catch (Exception exception)
+        {
+            logger.LinksNotSynced(node, exception.Reason());
+        }
+        finally
+        {
+            _calling.Remove(node);
+        }
+    }
+}
