@@ -15,6 +15,7 @@ using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Deletions;
 using OrleansKv.Membership;
+using OrleansKv.Replication;
 using OrleansKv.Ring;
 using OrleansKv.Versioning;
 
@@ -45,6 +46,8 @@ namespace OrleansKv.Client.Api;
 [JsonSerializable(typeof(PauseDocument))]
 [JsonSerializable(typeof(PlanDocument))]
 [JsonSerializable(typeof(PlansDocument))]
+[JsonSerializable(typeof(ReplicationView))]
+[JsonSerializable(typeof(BatchReceipt))]
 [JsonSerializable(typeof(AccessKeyDocument))]
 [JsonSerializable(typeof(AccessKeysDocument))]
 [JsonSerializable(typeof(HotKeysDocument))]

@@ -16,11 +16,20 @@ internal sealed class RestoreEndpoint(ClusterGrains grains, FrontDoorAdmission a
     /// <summary>The largest body: a record may be as large in a store, with all siblings of a key.</summary>
     internal const int MaxBytes = 128 * 1024 * 1024;
 
-    public async Task PostAsync(HttpContext context)
+    public Task PostAsync(HttpContext context) => ReadAsync(context, "records of a backup", async records =>
+    {
+        if (await grains.Restore.RestoreAsync(records).AsTask().WaitAsync(context.RequestAborted) is { } error)
+            await problems.WriteAsync(context, error);
+        else
+            context.Response.StatusCode = StatusCodes.Status204NoContent;
+    });
+
+    /// <summary>Reads a body of records, and holds room for it while it is used.</summary>
+    public async Task ReadAsync(HttpContext context, string what, Func<BackupRecords, Task> use)
     {
         if (context.Request.GetTypedHeaders().ContentType?.MediaType.Equals(MediaType, StringComparison.OrdinalIgnoreCase) != true)
             throw new BadInputException(
-                $"The body must be records of a backup, with Content-Type: {MediaType}.", ProblemKind.UnsupportedMediaType);
+                $"The body must be {what}, with Content-Type: {MediaType}.", ProblemKind.UnsupportedMediaType);
         BodyReader.SetServerLimit(context, 2L * MaxBytes);
         using var room = admission.Reserve(BodyReader.MostBytes(context.Request, MaxBytes));
         if (room is null)
@@ -31,9 +40,6 @@ internal sealed class RestoreEndpoint(ClusterGrains grains, FrontDoorAdmission a
         }
         var records = await BodyReader.ReadAsync(context.Request, MaxBytes, context.RequestAborted)
             ?? throw BodyReader.TooLarge("body", MaxBytes);
-        if (await grains.Restore.RestoreAsync(new BackupRecords(ImmutableCollectionsMarshal.AsImmutableArray(records))).AsTask().WaitAsync(context.RequestAborted) is { } error)
-            await problems.WriteAsync(context, error);
-        else
-            context.Response.StatusCode = StatusCodes.Status204NoContent;
+        await use(new BackupRecords(ImmutableCollectionsMarshal.AsImmutableArray(records)));
     }
 }

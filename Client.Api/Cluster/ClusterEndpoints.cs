@@ -7,6 +7,7 @@ using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Coordination;
 using OrleansKv.Membership;
+using OrleansKv.Replication;
 using OrleansKv.Ring;
 
 namespace OrleansKv.Client.Api.Cluster;
@@ -81,6 +82,35 @@ internal sealed class ClusterGrains(IGrainFactory grains, Lanes lanes)
     {
         _ = Coordinator(lane);
         return grains.ReadChangesAsync(lane, bucket, request, cancellationToken);
+    }
+
+    /// <summary>Calls the grain for links to other clusters, which the nodes may lack during an upgrade.</summary>
+    public async Task<T> ReplicateAsync<T>(Func<IReplicationGrain, ValueTask<T>> call)
+    {
+        var lane = lanes.Next();
+        _ = Coordinator(lane);
+        try
+        {
+            return await call(Find());
+        }
+        catch (TypeLoadException exception) when (exception.Message.Contains(nameof(IReplicationGrain), StringComparison.Ordinal))
+        {
+            throw new BadInputException("A node runs a release without replication. Upgrade all nodes first.", ProblemKind.QuorumNotMet);
+        }
+
+        IReplicationGrain Find()
+        {
+            try
+            {
+                return grains.GetGrain<IReplicationGrain>(lane);
+            }
+            catch (ArgumentException)
+            {
+                // An Orleans client that connected before an upgrade may not know which grain has the interface.
+                var id = GrainId.Create(GrainType.Create("replication"), GrainIdKeyExtensions.CreateIntegerKey(lane));
+                return grains.GetGrain<IReplicationGrain>(id);
+            }
+        }
     }
 
     /// <summary>One that a call by this lane reaches.</summary>

@@ -14,7 +14,9 @@ using OrleansKv.Client.Api.Page;
 using OrleansKv.Client.Api.Plans;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Repair;
+using OrleansKv.Client.Api.Replication;
 using OrleansKv.Client.Api.Routing;
+using OrleansKv.Replication;
 
 namespace OrleansKv.Client.Api.Hosting;
 
@@ -55,6 +57,17 @@ public static class KvApiEndpointRouteBuilderExtensions
         MapAdmin("/v1/cluster/plans/{id}", Get, plans.GetAsync);
         MapAdmin("/v1/cluster/plans/{id}", Delete, plans.CancelAsync);
         MapAdmin("/v1/cluster/plans/{id}/commit", Post, plans.CommitAsync);
+
+        var links = routes.ServiceProvider.GetRequiredService<ReplicationEndpoints>();
+        MapAdmin("/v1/replication/links", Get, links.Manage(LinkAction.List));
+        MapAdmin("/v1/replication/links", Post, links.Manage(LinkAction.Add));
+        MapAdmin("/v1/replication/links/{name}", Put, links.Manage(LinkAction.Update));
+        MapAdmin("/v1/replication/links/{name}", Delete, links.Manage(LinkAction.Remove));
+        MapAdmin("/v1/replication/links/{name}/pause", Post, links.Manage(LinkAction.Pause));
+        MapAdmin("/v1/replication/links/{name}/resume", Post, links.Manage(LinkAction.Resume));
+        MapAdmin("/v1/replication/copies/{name}/promote", Post, links.Manage(LinkAction.Promote));
+        // The nodes check the rights on the bucket.
+        Map(AccessNeed.Key, "/v1/replication/batches", Post, links.ReceiveAsync);
 
         var health = routes.ServiceProvider.GetRequiredService<HealthEndpoints>();
         Map(AccessNeed.Nothing, "/health/startup", Get, health.StartupAsync);

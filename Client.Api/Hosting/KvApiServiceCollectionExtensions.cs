@@ -19,6 +19,7 @@ using OrleansKv.Client.Api.OpenApi;
 using OrleansKv.Client.Api.Plans;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Repair;
+using OrleansKv.Client.Api.Replication;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Logging;
 
@@ -90,6 +91,7 @@ public static class KvApiServiceCollectionExtensions
         services.AddSingleton<ClusterEndpoints>();
         services.AddSingleton<RepairEndpoints>();
         services.AddSingleton<RestoreEndpoint>();
+        services.AddSingleton<ReplicationEndpoints>();
         services.AddSingleton<PlanEndpoints>();
         services.AddSingleton<AccessAnswers>();
         services.AddSingleton<ClientLimits>();

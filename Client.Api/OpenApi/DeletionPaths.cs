@@ -16,7 +16,7 @@ internal static class DeletionPaths
             "startDeletion", "Deletes a prefix, empties the bucket, or drops it.", [ObjectPaths.Bucket()],
             [(202, operations.Json("The keys read as deleted. The nodes remove them in the background.", "Deletion"))],
             [
-                .. OperationBuilder.Always, ProblemKind.RequestTimeout, ProblemKind.ValueTooLarge,
+                .. OperationBuilder.Always, ProblemKind.RequestTimeout, ProblemKind.ValueTooLarge, ProblemKind.ReadOnly,
                 ProblemKind.UnsupportedMediaType, ProblemKind.QuorumNotMet, ProblemKind.DeadlineExceeded,
             ]);
         start.RequestBody = operations.JsonBody("NewDeletion", options.MaxDocumentBytes);

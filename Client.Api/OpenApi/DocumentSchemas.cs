@@ -53,6 +53,7 @@ internal static class DocumentSchemas
         .. RepairSchemas.All(document),
         .. PlanSchemas.All(document),
         .. AccessPaths.Schemas(document),
+        .. ReplicationPaths.Schemas(),
     ];
 
     public static OpenApiSchema Text(string description, string? format = null) =>

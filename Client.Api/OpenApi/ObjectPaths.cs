@@ -99,7 +99,8 @@ internal static class ObjectPaths
                 OperationBuilder.InHeader("If-Match", "Entity tags, or *: write when one of them is the present one."),
             ],
             [(204, OperationBuilder.Bare("Written.", Context, ETag, RingVersion, Revision))],
-            ProblemKind.InvalidArgument, ProblemKind.RequestTimeout, ProblemKind.TooManySiblings, ProblemKind.PreconditionFailed, ProblemKind.ValueTooLarge,
+            ProblemKind.InvalidArgument, ProblemKind.RequestTimeout, ProblemKind.TooManySiblings, ProblemKind.ReadOnly,
+            ProblemKind.PreconditionFailed, ProblemKind.ValueTooLarge,
             ProblemKind.Internal, ProblemKind.QuorumNotMet, ProblemKind.Overloaded, ProblemKind.ClusterUnavailable, ProblemKind.DeadlineExceeded, ProblemKind.StoreFull);
         put.RequestBody = new OpenApiRequestBody
         {
@@ -132,7 +133,7 @@ internal static class ObjectPaths
             [(200, value), (204, OperationBuilder.Bare("Done. The value was not asked for, or there is none now.", RingVersion))],
             ProblemKind.InvalidArgument, ProblemKind.RequestTimeout, ProblemKind.ValueTooLarge, ProblemKind.UnsupportedMediaType,
             ProblemKind.Internal, ProblemKind.PartlyDone, ProblemKind.QuorumNotMet, ProblemKind.Overloaded, ProblemKind.ClusterUnavailable,
-            ProblemKind.DeadlineExceeded, ProblemKind.StoreFull);
+            ProblemKind.DeadlineExceeded, ProblemKind.StoreFull, ProblemKind.ReadOnly);
         update.RequestBody = operations.JsonBody("Operation", options.MaxValueBytes);
         return update;
     }
@@ -147,7 +148,7 @@ internal static class ObjectPaths
             OperationBuilder.InHeader("If-Match", "Entity tags, or *: delete when one of them is the present one."),
         ],
         [(204, OperationBuilder.Bare("Deleted, or there was nothing to delete.", Context, RingVersion, Revision))],
-        ProblemKind.InvalidArgument, ProblemKind.TooManySiblings, ProblemKind.PreconditionFailed,
+        ProblemKind.InvalidArgument, ProblemKind.TooManySiblings, ProblemKind.ReadOnly, ProblemKind.PreconditionFailed,
         ProblemKind.Internal, ProblemKind.QuorumNotMet, ProblemKind.Overloaded, ProblemKind.ClusterUnavailable, ProblemKind.DeadlineExceeded, ProblemKind.StoreFull);
 
     private static OpenApiOperation Touch(OperationBuilder operations) => operations.Operation(
@@ -160,7 +161,8 @@ internal static class ObjectPaths
         ],
         [(204, OperationBuilder.Bare("The value lives so long.", Context, ETag, RingVersion, Revision))],
         ProblemKind.InvalidArgument, ProblemKind.KeyNotFound,
-        ProblemKind.Internal, ProblemKind.QuorumNotMet, ProblemKind.Overloaded, ProblemKind.ClusterUnavailable, ProblemKind.DeadlineExceeded, ProblemKind.StoreFull);
+        ProblemKind.Internal, ProblemKind.QuorumNotMet, ProblemKind.Overloaded, ProblemKind.ClusterUnavailable,
+        ProblemKind.DeadlineExceeded, ProblemKind.StoreFull, ProblemKind.ReadOnly);
 
     private static OpenApiParameter Timeout() => OperationBuilder.InQuery("timeout", new OpenApiSchema
     {

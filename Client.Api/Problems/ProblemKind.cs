@@ -13,6 +13,7 @@ internal sealed record ProblemKind(string Code, int Status, string Title)
     public static readonly ProblemKind KeyNotFound = new("key-not-found", 404, "The key has no value");
     public static readonly ProblemKind PlanNotFound = new("plan-not-found", 404, "There is no such plan");
     public static readonly ProblemKind AccessKeyNotFound = new("access-key-not-found", 404, "There is no such access key");
+    public static readonly ProblemKind LinkNotFound = new("link-not-found", 404, "There is no such link");
     public static readonly ProblemKind NotFound = new("not-found", 404, "There is no such resource");
     public static readonly ProblemKind MethodNotAllowed = new("method-not-allowed", 405, "The resource does not support the method");
     public static readonly ProblemKind RequestTimeout = new("request-timeout", 408, "The request arrived too slowly");
@@ -21,6 +22,8 @@ internal sealed record ProblemKind(string Code, int Status, string Title)
     public static readonly ProblemKind PlanRefused = new("plan-refused", 409, "The ring cannot be changed so");
     public static readonly ProblemKind AccessKeyRefused = new("access-key-refused", 409, "The access keys cannot be changed so");
     public static readonly ProblemKind ChangesOff = new("changes-off", 409, "The bucket has no change feed");
+    public static readonly ProblemKind ReadOnly = new("read-only", 409, "The bucket is a read-only copy");
+    public static readonly ProblemKind LinkRefused = new("link-refused", 409, "The clusters cannot be linked so");
     public static readonly ProblemKind CursorExpired = new("cursor-expired", 410, "The cursor is too old");
     public static readonly ProblemKind PreconditionFailed = new("precondition-failed", 412, "The condition of the request does not hold");
     public static readonly ProblemKind ValueTooLarge = new("value-too-large", 413, "The body is too large");
@@ -38,8 +41,8 @@ internal sealed record ProblemKind(string Code, int Status, string Title)
     /// <summary>Every kind, in the order of the statuses.</summary>
     public static readonly IReadOnlyList<ProblemKind> All =
     [
-        InvalidArgument, Unauthorized, Forbidden, KeyNotFound, PlanNotFound, AccessKeyNotFound, NotFound, MethodNotAllowed, RequestTimeout,
-        TooManySiblings, BucketInUse, PlanRefused, AccessKeyRefused, ChangesOff, CursorExpired,
+        InvalidArgument, Unauthorized, Forbidden, KeyNotFound, PlanNotFound, AccessKeyNotFound, LinkNotFound, NotFound, MethodNotAllowed,
+        RequestTimeout, TooManySiblings, BucketInUse, PlanRefused, AccessKeyRefused, ChangesOff, ReadOnly, LinkRefused, CursorExpired,
         PreconditionFailed, ValueTooLarge, UnsupportedMediaType,
         TooManyRequests, Internal, PartlyDone, ValueDamaged, QuorumNotMet, Overloaded, ClusterUnavailable, DeadlineExceeded, StoreFull,
     ];

@@ -78,6 +78,26 @@ tests:
           - exp_labels: { cluster: c, instance: "node-1:8080", kv_certificate: https, severity: ticket }
             exp_annotations: { summary: "The certificate for https of node-1:8080 in c expires in 10d 0h 0m 0s." }
 
+  - name: one link is cut, and another has a record rejected
+    interval: 15s
+    input_series:
+      - { series: 'kv_replication_lag_seconds{cluster="c", kv_node="node-1"}', values: "0+15x40" }
+      - { series: 'kv_replication_lag_seconds{cluster="d", kv_node="node-1"}', values: "1+0x40" }
+      - { series: 'kv_replication_records_total{cluster="c", kv_kind="sent"}', values: "0+9x40" }
+      - { series: 'kv_replication_records_total{cluster="d", kv_kind="rejected"}', values: "0+0x10 1+0x30" }
+    alert_rule_test:
+      - { alertname: KvReplicationLags, eval_time: 5m, exp_alerts: [] }
+      - alertname: KvReplicationLags
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { cluster: c, severity: page }
+            exp_annotations: { summary: "Another cluster is 8m 0s behind c: see 'kv replicate list'." }
+      - alertname: KvReplicationRejected
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { cluster: d, severity: ticket }
+            exp_annotations: { summary: "Another cluster has rejected records of d: the two differ." }
+
   - name: nothing is said of a healthy cluster
     interval: 15s
     input_series:

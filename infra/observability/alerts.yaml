@@ -119,6 +119,20 @@ groups:
         annotations:
           summary: "Merkle trees of {{ $labels.cluster }} did not say what the store has."
 
+  - name: orleanskv-replication
+    rules:
+      - alert: KvReplicationLags
+        expr: max by (cluster) (kv_replication_lag_seconds) > 60
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "Another cluster is {{ $value | humanizeDuration }} behind {{ $labels.cluster }}: see 'kv replicate list'."
+      - alert: KvReplicationRejected
+        expr: sum by (cluster) (increase(kv_replication_records_total{kv_kind="rejected"}[15m])) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "Another cluster has rejected records of {{ $labels.cluster }}: the two differ."
+
   - name: orleanskv-store
     rules:
       - alert: KvStoreDamaged

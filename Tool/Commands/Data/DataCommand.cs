@@ -7,6 +7,7 @@ using OrleansKv.Silo.Data.Export;
 using OrleansKv.Silo.Data.Import;
 using OrleansKv.Silo.Data.Locks;
 using OrleansKv.Silo.Data.Objects;
+using OrleansKv.Silo.Data.Replication;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Data.Status;
 
@@ -26,6 +27,7 @@ internal static class DataCommand
         BucketCommand.Create(console), .. DeletionCommands.Create(console), StatusCommand.Create(console),
         ListCommand.Create(console), WatchCommand.Create(console), ExportCommand.Create(console), ImportCommand.Create(console),
         KeysCommand.Create(console), HotCommand.Create(console), LockCommand.Create(console), MigrateCommand.Create(console),
+        ReplicateCommand.Create(console),
     ];
 
     /// <summary>Makes a command that talks to a cluster.</summary>

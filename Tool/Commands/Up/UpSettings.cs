@@ -40,7 +40,7 @@ internal sealed record UpSettings(int Nodes, int Port, StoreSettings Store)
 internal static class UpVariables
 {
     private static readonly string[] NodeSections =
-        ["Ring", "Versioning", "Coordination", "AntiEntropy", "Gossip", "Handoff", "Reaping", "DataTypes", "Changes"];
+        ["Ring", "Versioning", "Coordination", "AntiEntropy", "Gossip", "Handoff", "Reaping", "DataTypes", "Changes", "Replication"];
 
     /// <summary>Whether a variable applies to all nodes.</summary>
     public static bool IsForNodes(string variable) => NodeSections.Any(section => IsIn(section, variable));

@@ -11,7 +11,7 @@ using OrleansKv.Coordination;
 
 namespace OrleansKv.Client.Api.OpenApi;
 
-public sealed class DocumentTests : ApiTest
+public sealed partial class DocumentTests : ApiTest
 {
     private const string ObjectPath = "/v1/buckets/{bucket}/keys/{key}";
     private const string TouchPath = ObjectPath + "/touch";
@@ -104,6 +104,7 @@ public sealed class DocumentTests : ApiTest
         await ProvokeResourcesAsync(provoked);
         await ProvokePlansAsync(provoked);
         await ProvokeRestoreAsync(provoked);
+        await ProvokeReplicationAsync(provoked);
         await ProvokeAccessAsync(provoked);
         Assert.Equal(described.Order(StringComparer.Ordinal), provoked);
     }
@@ -158,10 +159,11 @@ public sealed class DocumentTests : ApiTest
         await Updates(415, type: "text/plain");
         await FaultsAsync(
             status => Updates(status), KvErrorCode.PartlyDone, KvErrorCode.QuorumNotMet, KvErrorCode.DeadlineExceeded,
-            KvErrorCode.StoreFull);
+            KvErrorCode.StoreFull, KvErrorCode.ReadOnly);
         await Touches(400, "");
         await Touches(404);
-        await FaultsAsync(status => Touches(status), KvErrorCode.QuorumNotMet, KvErrorCode.DeadlineExceeded, KvErrorCode.StoreFull);
+        await FaultsAsync(
+            status => Touches(status), KvErrorCode.ReadOnly, KvErrorCode.QuorumNotMet, KvErrorCode.DeadlineExceeded, KvErrorCode.StoreFull);
         await Answers(413, "PUT", Object("k"), new byte[1_048_577]);
         await Answers(204, "DELETE", Object("k"), null);
         await Answers(404, "GET", Object("k"), null);
@@ -199,6 +201,9 @@ public sealed class DocumentTests : ApiTest
             SlowAsync("POST", DeletionsPath, "/v1/buckets/slow/deletions"),
             SlowAsync("POST", PlansPath, PlansPath),
             SlowAsync("POST", KeysPath, KeysPath),
+            SlowAsync("POST", LinksPath, LinksPath),
+            SlowAsync("PUT", LinkPath, LinksPath + "/slow"),
+            SlowAsync("POST", BatchesPath, BatchesPath + "?bucket=slow", "application/octet-stream"),
             SlowAsync("POST", RestorePath, RestorePath, "application/octet-stream"));
     }
 
@@ -257,7 +262,7 @@ public sealed class DocumentTests : ApiTest
         await Answers(400, "POST", DeletionsPath, deletions, """{"scope":"prefix","scope":"keys"}""");
         await Answers(413, "POST", DeletionsPath, deletions, all.PadRight(20_000));
         await Answers(415, "POST", DeletionsPath, deletions, all, "text/plain");
-        await FaultsAsync(status => Answers(status, "POST", DeletionsPath, deletions, all), codes);
+        await FaultsAsync(status => Answers(status, "POST", DeletionsPath, deletions, all), [.. codes, KvErrorCode.ReadOnly]);
         await Answers(200, "GET", LocatePath, "/v1/cluster/locate/b/k");
         await Answers(400, "GET", LocatePath, "/v1/cluster/locate/b/");
         await FaultsAsync(status => Answers(status, "GET", LocatePath, "/v1/cluster/locate/b/k"), codes);

@@ -33,6 +33,9 @@ public sealed class ErrorTests : IAsyncLifetime
         { KvErrorCode.ValueDamaged, 500, KvCodes.ValueDamaged },
         { KvErrorCode.CursorExpired, 410, KvCodes.CursorExpired },
         { KvErrorCode.ChangesOff, 409, KvCodes.ChangesOff },
+        { KvErrorCode.ReadOnly, 409, KvCodes.ReadOnly },
+        { KvErrorCode.LinkNotFound, 404, "link-not-found" },
+        { KvErrorCode.LinkRefused, 409, "link-refused" },
     };
 
     public async Task InitializeAsync()

@@ -20,17 +20,17 @@ internal static class ToolKey
 
     /// <summary>Reads the key; null for none.</summary>
     /// <exception cref="CommandException">It is none; the message does not have it.</exception>
-    public static string? Read(FileInfo? file)
+    public static string? Read(FileInfo? file, string option = "--key-file", string variable = Variable)
     {
-        var text = (file is null ? Environment.GetEnvironmentVariable(Variable) : TextOf(file))?.Trim();
+        var text = (file is null ? Environment.GetEnvironmentVariable(variable) : TextOf(file, option))?.Trim();
         if (string.IsNullOrEmpty(text) && file is null) return null;
         return text is not null && AccessKeyText.IsKey(text) ? text : throw new CommandException(
-            $"{(file is null ? $"The variable {Variable}" : file.FullName)} has no access key: it is "
+            $"{(file is null ? $"The variable {variable}" : file.FullName)} has no access key: it is "
             + $"{AccessKeyText.MinLength} to {AccessKeyText.MaxLength} characters without spaces.",
             ExitCode.WrongCommandLine);
     }
 
-    private static string TextOf(FileInfo file)
+    private static string TextOf(FileInfo file, string option)
     {
         try
         {
@@ -38,7 +38,7 @@ internal static class ToolKey
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            throw new CommandException($"--key-file: {exception.Message}", ExitCode.WrongCommandLine);
+            throw new CommandException($"{option}: {exception.Message}", ExitCode.WrongCommandLine);
         }
     }
 }

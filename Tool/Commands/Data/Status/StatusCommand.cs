@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using OrleansKv.Client.Api;
+using OrleansKv.Silo.Data.Replication;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Plans;
 using Spectre.Console;
@@ -44,11 +46,13 @@ internal static class StatusCommand
         var ring = await GetAsync(http, "v1/cluster/ring", cancellationToken).ReadAsync(StatusJson.Default.RingShares);
         var plans = await GetAsync(http, "v1/cluster/plans", cancellationToken).ReadAsync(PlanJson.Default.PlanList);
         var loads = new NodeLoads(await GetAsync(http, "metrics", cancellationToken));
+        var links = (await FindLinksAsync(http, cancellationToken))?.Deserialize(ApiJson.Default.ReplicationView);
         await console.ShowAsync(
             screen =>
             {
                 if (isWatched && console.IsOutputTerminal) screen.Clear(home: true);
                 StatusText.Write(screen, state, nodes.Nodes, ring, loads, plans);
+                if (links is not null) ReplicationText.WriteStatus(screen, links);
                 if (isWatched && !console.IsOutputTerminal) screen.WriteLine();
             },
             cancellationToken);
@@ -59,7 +63,15 @@ internal static class StatusCommand
         var cluster = JsonNode.Parse(await GetAsync(http, "v1/cluster", cancellationToken))!;
         foreach (var part in new[] { "nodes", "plans" })
             cluster[part] = JsonNode.Parse(await GetAsync(http, $"v1/cluster/{part}", cancellationToken))![part]!.DeepClone();
+        cluster["replication"] = await FindLinksAsync(http, cancellationToken);
         await console.WriteJsonAsync(json => cluster.WriteTo(json), cancellationToken);
+    }
+
+    /// <summary>Null from an earlier release. A newer front door answers 503 for such nodes.</summary>
+    private static async Task<JsonNode?> FindLinksAsync(HttpClient http, CancellationToken cancellationToken)
+    {
+        using var response = await http.GetAsync(new Uri(ReplicateCommand.Links, UriKind.Relative), cancellationToken);
+        return response.IsSuccessStatusCode ? JsonNode.Parse(await response.Content.ReadAsStringAsync(cancellationToken)) : null;
     }
 
     private static Task<string> GetAsync(HttpClient http, string path, CancellationToken cancellationToken) => http.CallAsync(

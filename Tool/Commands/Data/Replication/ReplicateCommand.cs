@@ -1,0 +1,192 @@
+using System.Text.Json.Nodes;
+using OrleansKv.Client.Api;
+using OrleansKv.Coordination;
+using OrleansKv.Replication;
+using OrleansKv.Security;
+using OrleansKv.Silo.Data.Access;
+using OrleansKv.Silo.Data.Screen;
+using Spectre.Console;
+
+namespace OrleansKv.Silo.Data.Replication;
+
+/// <summary><c>kv replicate</c>: manages links to other clusters.</summary>
+internal static class ReplicateCommand
+{
+    internal const string Links = "v1/replication/links";
+    private const string KeyVariable = "KV_TO_KEY";
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(250);
+
+    public static Command Create(DataConsole console) => new("replicate", "Copies buckets to another cluster, and keeps them up to date.")
+    {
+        Define("add", "Starts sending buckets to another cluster.", console),
+        List(console),
+        Define("update", "Changes a link's URLs, key or buckets, and keeps its progress.", console),
+        Change("pause", "Stops sending, and keeps the link's progress.", HttpMethod.Post, name => $"{Links}/{name}/pause", console),
+        Change("resume", "Goes on after a pause.", HttpMethod.Post, name => $"{Links}/{name}/resume", console),
+        Change("remove", "Removes a link. Both clusters keep their data.", HttpMethod.Delete, name => $"{Links}/{name}", console),
+        Wait(console),
+        Change(
+            "promote", "Makes read-only copies writable. Run it at the target.", HttpMethod.Post,
+            name => $"v1/replication/copies/{name}/promote", console, "A read-only bucket, or the link that writes such buckets."),
+    };
+
+    private static Argument<string> Name(string? description = null) => new("NAME") { Description = description ?? "The link's name." };
+
+    private static Command Define(string verb, string description, DataConsole console)
+    {
+        var (name, json, isNew) = (Name(), DataCommand.Json(), verb == "add");
+        var to = Several("--to", "URL", "The target's front doors, with commas between them. Name several, or a load balancer.");
+        var buckets = Several("--buckets", "BUCKETS", "The buckets, with commas between them.");
+        var keyFile = Symbols.Value<FileInfo?>(
+            "--to-key-file", "FILE", $"A file with an access key of the target; when left out that of the variable {KeyVariable}.");
+        var ca =
+            Symbols.Value<string?>("--to-ca", "FILE", "The authority of the target's certificate; when left out those that nodes trust.");
+        var allowHttp = new Option<bool>("--allow-http") { Description = "Allows unencrypted HTTP to other machines." };
+        Symbol[] symbols = [name, to, buckets, keyFile, ca, allowHttp, json];
+        return DataCommand.Create(verb, description, symbols, console, async (parsed, cluster, cancellationToken) =>
+        {
+            var link = new JsonObject { ["allowHttp"] = parsed.GetValue(allowHttp) };
+            if (isNew) link["name"] = parsed.GetValue(name);
+            if (parsed.GetValue(to) is [_, ..] urls) link["to"] = Split(urls);
+            if (parsed.GetValue(buckets) is [_, ..] names) link["buckets"] = Split(names);
+            if (ToolKey.Read(parsed.GetValue(keyFile), keyFile.Name, KeyVariable) is { } key) link["key"] = key;
+            if (parsed.GetValue(ca) is { } file) link["ca"] = ReadAuthority(file, ca.Name);
+            using var content = new StringContent(link.ToJsonString(), Encoding.UTF8, "application/json");
+            var (method, path) = isNew ? (HttpMethod.Post, Links) : (HttpMethod.Put, $"{Links}/{Escape(parsed.GetValue(name)!)}");
+            var body = await SendAsync(cluster, method, path, content, cancellationToken);
+            return await ShowAsync(body, parsed.GetValue(json), console, cancellationToken);
+        });
+
+        Option<string[]> Several(string option, string label, string text) =>
+            new(option) { Description = text, HelpName = label, Required = isNew, AllowMultipleArgumentsPerToken = true };
+    }
+
+    private static JsonArray Split(string[] lists) =>
+        new([.. lists.SelectMany(static list => list.Split(',', StringSplitOptions.TrimEntries)).Select(static each => (JsonNode)each)]);
+
+    private static string Escape(string name) => name.Trim('.').Length > 0
+        ? Uri.EscapeDataString(name)
+        : throw new CommandException("NAME is not a link's name.", ExitCode.WrongCommandLine);
+
+    /// <summary>Only the certificates: the file may hold the authority's private key too.</summary>
+    private static string ReadAuthority(string file, string option)
+    {
+        try
+        {
+            return AuthorityFile.Read(file, option).ExportCertificatePems();
+        }
+        catch (ArgumentException exception)
+        {
+            throw new CommandException(exception.Message, ExitCode.WrongCommandLine);
+        }
+    }
+
+    private static Command List(DataConsole console)
+    {
+        var json = DataCommand.Json();
+        return DataCommand.Create("list", "Shows the links with their lag, and the read-only copies.", [json], console,
+            async (parsed, cluster, token) =>
+                await ShowAsync(await SendAsync(cluster, HttpMethod.Get, Links, null, token), parsed.GetValue(json), console, token));
+    }
+
+    private static Command Change(
+        string verb, string description, HttpMethod method, Func<string, string> pathOf, DataConsole console, string? nameIs = null)
+    {
+        var name = Name(nameIs);
+        return DataCommand.Create(verb, description, [name], console, async (parsed, cluster, cancellationToken) =>
+        {
+            await SendAsync(cluster, method, pathOf(Escape(parsed.GetValue(name)!)), null, cancellationToken);
+            return ExitCode.Done;
+        });
+    }
+
+    private static Command Wait(DataConsole console)
+    {
+        var name = Name();
+        var timeout = Symbols.Value<string?>("--timeout", "TIME", "How long to wait, such as 10m; for ever when left out.")
+            .Refusing(static text => !TtlText.TryParse(text, out _), TtlText.Rule);
+        const string description = "Waits until the target has every write that was acknowledged before now.";
+        return DataCommand.Create("wait", description, [name, timeout], console, async (parsed, cluster, cancellationToken) =>
+        {
+            var limit = TtlText.TryParse(parsed.GetValue(timeout), out var time) ? time : TimeSpan.MaxValue;
+            var told = new HashSet<string>();
+            for (DateTimeOffset? began = null; ; await Task.Delay(Poll, cancellationToken))
+            {
+                var view = await SendAsync(cluster, HttpMethod.Get, Links, null, cancellationToken)
+                    .ReadAsync(ApiJson.Default.ReplicationView);
+                var link = view.Links.FirstOrDefault(each => each.Name == parsed.GetValue(name))
+                    ?? throw new CommandException("There is no link of this name.", ExitCode.NotFound);
+                began ??= view.Now;
+                if (link.Buckets.FirstOrDefault(IsStuck) is { } stuck) throw new CommandException(ReplicationText.LineOf(link, stuck));
+                if (link.Buckets.FirstOrDefault(each => !(each.CompleteAt > began)) is not { } behind) return ExitCode.Done;
+                var line = ReplicationText.LineOf(link, behind);
+                if (view.Now - began > limit)
+                    throw new CommandException($"Not caught up in time; that needs all nodes of the source. {line}", ExitCode.Unavailable);
+                if (behind.Error is not null && told.Add(behind.Bucket)) await console.SayAsync($"kv: {line}");
+            }
+        });
+
+        static bool IsStuck(LinkBucketView bucket) =>
+            bucket.Rejected > 0 || bucket.State is LinkStates.Paused or LinkStates.Fenced or LinkStates.Expired;
+    }
+
+    private static Task<string> SendAsync(Cluster cluster, HttpMethod method, string path, HttpContent? content, CancellationToken token) =>
+        cluster.Http.CallAsync(new(method, path) { Content = content }, token, static status =>
+            ($"The cluster answers {status}: does its release know replication?",
+                status == 404 ? ExitCode.NotFound : Failures.ExitCodeOf(status)));
+
+    private static async Task<int> ShowAsync(string body, bool asJson, DataConsole console, CancellationToken cancellationToken)
+    {
+        var view = JsonSerializer.Deserialize(body, ApiJson.Default.ReplicationView)!;
+        foreach (var warning in view.Warnings) await console.SayAsync($"kv: {TerminalText.OneLine(warning)}");
+        if (asJson) await console.WriteJsonAsync(body, cancellationToken);
+        else if (view.Links.IsEmpty && view.ReadOnly.IsEmpty) await console.SayAsync("kv: this cluster sends to no other.");
+        else await console.ShowAsync(screen => ReplicationText.WriteList(screen, view), cancellationToken);
+        return ExitCode.Done;
+    }
+}
+
+/// <summary>Links for people.</summary>
+internal static class ReplicationText
+{
+    public static string LineOf(LinkView link, LinkBucketView bucket) => TerminalText.OneLine(
+        $"{link.Name}/{bucket.Bucket}: {bucket.State}, lag {LagOf(bucket)}"
+            + (bucket.Rejected > 0 ? $", {bucket.Rejected} records rejected" : "") + (bucket.Error is null ? "" : $". {bucket.Error}"));
+
+    /// <summary>Each link's worst bucket.</summary>
+    public static void WriteStatus(IAnsiConsole screen, ReplicationView view)
+    {
+        if (view.Links.IsEmpty && view.ReadOnly.IsEmpty) return;
+        screen.WriteLine("replication:");
+        foreach (var link in view.Links)
+            if (link.Buckets.MaxBy(static each => (HasTrouble(each), each.LagSeconds)) is { } worst)
+                screen.WriteLine($"  {LineOf(link, worst)}");
+        WriteCopies(screen, view, "  ");
+    }
+
+    public static void WriteList(IAnsiConsole screen, ReplicationView view)
+    {
+        var table = DataConsole.TableOf("link", "bucket", "state", "lag", "sent", "node");
+        var rows = view.Links.SelectMany(static link => link.Buckets, static (link, bucket) => (Link: link, Bucket: bucket)).ToList();
+        foreach (var (link, bucket) in rows)
+        {
+            string[] cells = [link.Name, bucket.Bucket, bucket.State, LagOf(bucket), $"{bucket.Sent}", bucket.Node ?? "-"];
+            table.AddRow(cells.Select(static cell => new Text(TerminalText.OneLine(cell))));
+        }
+
+        if (rows.Count > 0) screen.Write(table);
+        foreach (var link in view.Links) screen.WriteLine(TerminalText.OneLine($"{link.Name} sends to {string.Join(", ", link.To)}"));
+        foreach (var (link, bucket) in rows.Where(static row => HasTrouble(row.Bucket))) screen.WriteLine(LineOf(link, bucket));
+        WriteCopies(screen, view, "");
+    }
+
+    private static bool HasTrouble(LinkBucketView bucket) => bucket.Error is not null || bucket.Rejected > 0;
+
+    private static void WriteCopies(IAnsiConsole screen, ReplicationView view, string indent)
+    {
+        foreach (var link in view.ReadOnly.GroupBy(static copy => copy.Link, static copy => copy.Bucket))
+            screen.WriteLine(indent + TerminalText.OneLine($"read-only copies from link {link.Key}: {string.Join(", ", link)}"));
+    }
+
+    private static string LagOf(LinkBucketView bucket) => string.Create(CultureInfo.InvariantCulture, $"{bucket.LagSeconds:0.0} s");
+}
