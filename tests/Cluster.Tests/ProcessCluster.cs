@@ -28,6 +28,8 @@ public partial class ProcessCluster : IAsyncLifetime
     /// <summary>Whether a PostgreSQL of the cluster's own runs.</summary>
     public bool RunsDatabase => File.Exists(Path.Combine(Data, "postgres", "data", "postmaster.pid"));
 
+    public int Size { get; init; } = Nodes;
+
     public Uri FrontDoor => UrlOf(0);
 
     /// <summary>How long it took until all processes were ready.</summary>
@@ -50,7 +52,7 @@ public partial class ProcessCluster : IAsyncLifetime
         (_port, _gatewayPort) = (TestPorts.Free(3 * Nodes), TestPorts.Free(3 * Nodes));
         _up =
         [
-            "up", "--detach", "--nodes", Text(Nodes), "--port", Text(_port), "--silo-port", Text(TestPorts.Free(3 * Nodes)),
+            "up", "--detach", "--nodes", Text(Size), "--port", Text(_port), "--silo-port", Text(TestPorts.Free(3 * Nodes)),
             "--gateway-port", Text(_gatewayPort),
         ];
         var watch = Stopwatch.StartNew();
@@ -93,11 +95,12 @@ public partial class ProcessCluster : IAsyncLifetime
     /// <summary>Waits until every node is ready, and sees every other one alive.</summary>
     public async Task AwaitWholeAsync()
     {
-        for (var node = 1; node <= Nodes; node++)
+        for (var node = 1; node <= Size; node++)
         {
             await AwaitReadyAsync(node);
             using var http = new HttpClient { BaseAddress = UrlOf(node) };
-            await EventuallyAsync($"node-{node} sees all others alive", async () => AliveMembers().Match(await http.GetStringAsync("/metrics")).Groups[1].Value == Text(Nodes));
+            await EventuallyAsync($"node-{node} sees all others alive",
+                async () => AliveMembers().Match(await http.GetStringAsync("/metrics")).Groups[1].Value == Text(Size));
         }
     }
 

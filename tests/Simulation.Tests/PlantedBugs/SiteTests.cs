@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using OrleansKv.Simulation.Replication;
 using OrleansKv.Simulation.Scenarios;
 
 namespace OrleansKv.PlantedBugs;
@@ -11,7 +12,7 @@ public sealed class SiteTests
     {
         var mutations = File.ReadAllText(MutationsPath());
         var constants = typeof(PlantedBug).GetFields().Where(field => field.IsLiteral).ToDictionary(field => (string)field.GetRawConstantValue()!, field => field.Name);
-        var directed = DirectedScenario.All.SelectMany(scenario => scenario.Finds);
+        var directed = DirectedScenario.All.SelectMany(scenario => scenario.Finds).Concat(ReplicationRun.Finds.Select(each => each.Bug));
         Assert.Equal(PlantedBug.Names.Order(), HuntedBug.All.Select(bug => bug.Name).Union(directed).Order());
         Assert.All(constants.Values, constant => Assert.Contains($"{nameof(PlantedBug)}.{constant}", mutations, StringComparison.Ordinal));
     }

@@ -10,6 +10,7 @@ internal static class ReplayCommand
     public static string For(SimulationOptions options)
     {
         var command = new StringBuilder().Append(CultureInfo.InvariantCulture, $"./kv sim --seed {options.Seed}");
+        if (options.Replication) command.Append(" --replication");
         if (options.Faults is { } faults) Append("--faults", FaultNames.Format(faults));
         if (options.FixedRing) command.Append(" --fixed-ring");
         if (options.Linearizable is { } only) command.Append(only ? " --linearizable" : " --linearizable false");

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Invocation;
 using System.Globalization;
 using System.Security.Cryptography;
+using OrleansKv.Simulation.Replication;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.Scenarios;
 
@@ -37,6 +38,11 @@ internal sealed class SimArguments
         Description = "Runs fixed steps in place of random clients and faults. A planted bug of consensus chooses its own by default.",
         HelpName = "NAME",
     };
+    private readonly Option<bool> _replication = new("--replication")
+    {
+        Description = "Runs two linked clusters that both take writes. A planted bug of replication implies it.",
+    };
+
     private readonly Option<int?> _nodes = Number("--nodes", MinNodes, MaxNodes, $"Nodes, {MinNodes} to {MaxNodes}; otherwise the seed decides.");
     private readonly Option<int?> _clients = Number("--clients", 1, MaxClients, $"Clients, 1 to {MaxClients}; otherwise the seed decides.");
     private readonly Option<int?> _operations = Number("--operations", 1, MaxOperations, $"Operations of each client at most, 1 to {MaxOperations}; otherwise the seed decides.");
@@ -64,7 +70,7 @@ internal sealed class SimArguments
         _root = new RootCommand("Runs and checks whole clusters in a simulated world, seed by seed. See docs/internals/simulation.md.")
         {
             _seed, _runs, _minutes, _faults, _fixedRing, _linearizable, _changes, _scenario, _nodes, _clients, _operations, _injections,
-            _planted, _trace, _hashes, _shrink, _shrinkMinutes, _jobs,
+            _planted, _trace, _hashes, _shrink, _shrinkMinutes, _jobs, _replication,
         };
     }
 
@@ -107,6 +113,7 @@ internal sealed class SimArguments
                 Operations = parsed.GetValue(_operations),
                 Injections = parsed.GetValue(_injections),
                 PlantedBug = planted,
+                Replication = parsed.GetValue(_replication) || ReplicationRun.Finds.Any(each => each.Bug == planted),
             },
             IsFresh = seed is null,
             Runs = parsed.GetValue(_runs) ?? (minutes, seed) switch
@@ -142,6 +149,9 @@ internal sealed class SimArguments
             errors.Add("--changes needs plain buckets, which --linearizable leaves out.");
         if (parsed.GetValue(_scenario) is not null && ShapesRandomRun(parsed))
             errors.Add("--scenario has its own nodes, clients and faults, and cannot be shrunk.");
+        if (parsed.GetValue(_replication)
+            && new Option[] { _scenario, _linearizable, _changes }.Any(option => parsed.GetResult(option) is { Implicit: false }))
+            errors.Add("--replication has its own clients: leave out --scenario, --linearizable and --changes.");
         if (seed > ulong.MaxValue - (ulong)(runs - 1)) errors.Add("--seed and --runs go beyond the last seed.");
         return errors;
     }

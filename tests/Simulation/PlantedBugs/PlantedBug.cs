@@ -112,6 +112,24 @@ internal static class PlantedBug
     /// <summary>An increment that two replicas made, as the first was slow, counts twice when the copy of the first comes late.</summary>
     public const string LateCopyCounts = "late-copy-counts";
 
+    /// <summary>Tombstones are reaped although another cluster has not got them.</summary>
+    public const string ReapingIgnoresLinks = "reaping-ignores-links";
+
+    /// <summary>A link saves its position before the target has answered.</summary>
+    public const string FailedBatchSkipped = "failed-batch-skipped";
+
+    /// <summary>Range deletions are not sent to other clusters.</summary>
+    public const string DeletionsStayLocal = "deletions-stay-local";
+
+    /// <summary>A copy of a store goes on with the dots of the original.</summary>
+    public const string CloneKeepsEpoch = "clone-keeps-epoch";
+
+    /// <summary>A read-only copy takes each record that arrives, whatever its revision.</summary>
+    public const string LateBatchWins = "late-batch-wins";
+
+    /// <summary>A target stamps the records that it takes, so that each echo is a change.</summary>
+    public const string EchoChangesRecord = "echo-changes-record";
+
     /// <summary>A read neither finishes nor fences a half-accepted write.</summary>
     public const string ReadSkipsAccept = "read-skips-accept";
 

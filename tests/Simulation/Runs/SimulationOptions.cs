@@ -20,6 +20,9 @@ internal sealed record SimulationOptions
     /// <summary>The directed scenario that takes the place of random clients and faults; null for none.</summary>
     public string? Scenario { get; init; }
 
+    /// <summary>True for a run of two linked clusters.</summary>
+    public bool Replication { get; init; }
+
     /// <summary>Nodes, 3 to 9; null: the seed decides.</summary>
     public int? Nodes { get; init; }
 

@@ -5,6 +5,7 @@ using OrleansKv.Simulation.Deletions;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Linearizable;
+using OrleansKv.Simulation.Replication;
 using OrleansKv.Simulation.Scenarios;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
@@ -53,7 +54,7 @@ internal sealed class SimulationRun
         PlantedBug.Plant(options.PlantedBug);
         try
         {
-            return new SimulationRun(options, sink).Execute();
+            return options.Replication ? ReplicationRun.Execute(options, sink) : new SimulationRun(options, sink).Execute();
         }
         finally
         {

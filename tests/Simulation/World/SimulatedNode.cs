@@ -156,6 +156,7 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
             silo.Services.AddSingleton(new ReadyWork(process));
             silo.Services.AddSingleton(random);
             silo.Services.AddSingleton<IHeap, EmptyHeap>();
+            if (world.Links is { } links) silo.Services.AddSingleton(links(clock));
             // By the wall clock: the supervisor has a limit by the world's.
             silo.Services.Configure<HostOptions>(static options => options.ShutdownTimeout = Timeout.InfiniteTimeSpan);
             silo.Services.AddSingleton<INodeStore>(store);

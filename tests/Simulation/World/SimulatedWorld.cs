@@ -1,5 +1,6 @@
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
+using OrleansKv.Replication;
 using OrleansKv.Ring;
 using OrleansKv.Simulation.Engine;
 using OrleansKv.Simulation.Histories;
@@ -21,13 +22,14 @@ internal sealed class SimulatedWorld
 
     private readonly Random _readTimes;
 
-    public SimulatedWorld(SimulationPlan plan, Action<string>? sink)
+    /// <remarks><paramref name="beside"/>: another cluster, whose time and thread this one shares.</remarks>
+    public SimulatedWorld(SimulationPlan plan, Action<string>? sink, SimulatedWorld? beside = null)
     {
         Plan = plan;
         _readTimes = Randomness.Stream(plan.Seed, "read times");
-        Trace = new Trace(sink);
-        Loop = new EventLoop(Randomness.Stream(plan.Seed, "schedule"), Trace);
-        Outside = new SimulatedProcess(Loop, "outside");
+        Trace = beside?.Trace ?? new Trace(sink);
+        Loop = beside?.Loop ?? new EventLoop(Randomness.Stream(plan.Seed, "schedule"), Trace);
+        Outside = beside?.Outside ?? new SimulatedProcess(Loop, "outside");
         Clock = new ProcessClock(Loop, Outside, new MachineClock(Loop));
         Network = new SimulatedNetwork(Loop, Randomness.Stream(plan.Seed, "network"));
         Cluster = new SimulatedCluster(new SimulatedClusterOptions
@@ -57,6 +59,9 @@ internal sealed class SimulatedWorld
     public SimulatedNetwork Network { get; }
 
     public SimulatedCluster Cluster { get; }
+
+    /// <summary>Makes a node's way to other clusters from its clock; null where there are none.</summary>
+    public Func<TimeProvider, ILinkTransport>? Links { get; set; }
 
     /// <summary>The newest ring that any node goes by.</summary>
     public RingSnapshot Ring => History.Rings[^1].Ring;
