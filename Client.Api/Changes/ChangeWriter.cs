@@ -15,6 +15,7 @@ internal sealed class ChangeWriter(HttpContext context, bool withValues, TimePro
     public const string EventStream = "text/event-stream";
 
     private const int FlushBytes = 16_384;
+    private const int ShortId = 256;
 
     /// <summary>A client that reads nothing for so long is disconnected, which frees its page.</summary>
     private static readonly TimeSpan Stall = TimeSpan.FromMinutes(2);
@@ -46,16 +47,17 @@ internal sealed class ChangeWriter(HttpContext context, bool withValues, TimePro
     }
 
     /// <summary>
-    /// Only the last event of a page has the page's cursor as its id, so a client that is cut off earlier gets the page again. The first
-    /// one repeats the cursor before the page, for parsers that drop an id without data.
+    /// Only the last event of a page has the page's cursor as its id, so a client that is cut off earlier gets the page again. The others
+    /// have the cursor before the page. An id stays in force, so a long one is sent only once.
     /// </summary>
     public async Task WriteEventsAsync(ChangePage page, string? since)
     {
+        since ??= ChangesQuery.Start;
         if (page.Changes.IsEmpty) Write($": heartbeat\nid: {page.Next}\n\n");
         for (var index = 0; index < page.Changes.Length; index++)
         {
             if (index == page.Changes.Length - 1) Write($"id: {page.Next}\n");
-            else if (index == 0 && IsId(since)) Write($"id: {since}\n");
+            else if (IsId(since) && (index == 0 || since.Length <= ShortId)) Write($"id: {since}\n");
             Body.Write("data: "u8);
             Write(page.Changes[index]);
             Body.Write("\n\n"u8);
@@ -73,8 +75,7 @@ internal sealed class ChangeWriter(HttpContext context, bool withValues, TimePro
     }
 
     /// <summary>It may be the client's own text, and decoders of base64 skip line breaks.</summary>
-    private static bool IsId(string? since) =>
-        since is not (null or ChangesRequest.Now) && !since.AsSpan().ContainsAnyExceptInRange('!', '~');
+    private static bool IsId(string since) => since != ChangesRequest.Now && !since.AsSpan().ContainsAnyExceptInRange('!', '~');
 
     private void Write(string text) => Encoding.UTF8.GetBytes(text, Body);
 

@@ -112,7 +112,9 @@ internal sealed class ChangesEndpoint(
         {
             try
             {
-                using var held = await reader.ReadAsync(context, bucket, request, end);
+                // Without a wait, a separate front door tries another gateway.
+                var sent = failingSince is null ? request : request with { Wait = TimeSpan.Zero };
+                using var held = await reader.ReadAsync(context, bucket, sent, end);
                 if (held.Page.Error is { } error) return (ProblemKind.Of(error.Code), error.Detail);
                 await writer.WriteEventsAsync(held.Page, request.Since);
                 request = request with { Since = held.Page.Next };

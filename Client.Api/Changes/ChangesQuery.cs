@@ -11,6 +11,9 @@ internal static class ChangesQuery
 {
     public const string LastEventId = "Last-Event-ID";
 
+    /// <summary>The id of events before the first cursor.</summary>
+    public const string Start = "start";
+
     private static readonly string[] Known = ["since", "prefix", "limit", "wait", "values"];
 
     public static ChangesRequest Read(HttpRequest http)
@@ -24,14 +27,14 @@ internal static class ChangesQuery
         return http.Headers[LastEventId] switch
         {
             [] or [""] => request,
-            [var id] => request with { Since = id },
+            [var id] => With(request, "since", id!),
             _ => throw new BadInputException($"{LastEventId} is given more than once."),
         };
     }
 
     private static ChangesRequest With(ChangesRequest request, ReadOnlySpan<char> name, string value) => name switch
     {
-        "since" => request with { Since = value },
+        "since" => request with { Since = value == Start ? null : value },
         "prefix" => request with { Prefix = value },
         "limit" when WholeOf(value) is >= 1 and <= ListLimits.MaxPage and var limit => request with { Limit = limit },
         "limit" => throw new BadInputException($"limit is '{value}'; it must be a whole number from 1 to {ListLimits.MaxPage}."),

@@ -15,24 +15,18 @@ namespace OrleansKv.Caching;
 /// the options say so.
 /// </summary>
 internal sealed class CacheEntries(
-    IKvClient client, KvCacheOptions options, ILogger<CacheEntries> logger, TimeProvider time, bool isWatched = false)
+    IKvClient client, KvCacheOptions options, ILogger<CacheEntries> logger, TimeProvider time, bool readsQuorum = false)
 {
     private readonly EntryNames _names = new(options.KeyPrefix);
 
     /// <summary>An entry is always replaced as a whole, so the last write is to win.</summary>
-    private readonly PackageBucket _bucket = new(client, options.Bucket, found => found with
-    {
-        Conflict = ConflictPolicy.LastWriteWins,
-        // In the same write, or servers that start together would switch each other's feed off.
-        Changes = found.Changes || (isWatched && found.Conflict != ConflictPolicy.LastWriteWins),
-    });
+    private readonly PackageBucket _bucket = new(
+        client, options.Bucket, static found => found with { Conflict = ConflictPolicy.LastWriteWins });
 
     private readonly CacheFailures _failures = new(logger, time);
 
     /// <summary>So short that a read still goes to another front door in time when the first one hangs.</summary>
-    private readonly KvGetOptions _quick = new() { Timeout = options.Timeout / 3, R = isWatched ? KvQuorum.Majority : (QuorumSize?)null };
-
-    public ValueTask PrepareAsync(CancellationToken token) => _bucket.PrepareAsync(token);
+    private readonly KvGetOptions _quick = new() { Timeout = options.Timeout / 3, R = readsQuorum ? KvQuorum.Majority : (QuorumSize?)null };
 
     /// <summary>The value of a key that was found. It has siblings only if the bucket lacks <c>lww</c>, as after a drop.</summary>
     public static KvValue Latest(KvGetResult read) =>

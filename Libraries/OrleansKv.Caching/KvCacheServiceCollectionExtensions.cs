@@ -28,8 +28,7 @@ public static class KvCacheServiceCollectionExtensions
     {
         Prepare(services, "", new KvCacheOptions(), configure);
         return services.AddSingleton<IDistributedCache>(
-            provider => new KvDistributedCache(
-                EntriesOf(provider, "", services.Any(IsWatch)), provider.GetRequiredService<TimeProvider>()));
+            provider => new KvDistributedCache(EntriesOf(provider, ""), provider.GetRequiredService<TimeProvider>()));
     }
 
     /// <summary>
@@ -56,7 +55,7 @@ public static class KvCacheServiceCollectionExtensions
     public static IServiceCollection AddOrleansKvCacheInvalidation(this IServiceCollection services)
     {
         ArgumentNullException.ThrowIfNull(services);
-        if (services.Any(IsWatch)) return services;
+        if (services.Any(static service => service.ServiceType == typeof(WatchedHybridCache))) return services;
         if (services.LastOrDefault(static service => service.ServiceType == typeof(HybridCache) && !service.IsKeyedService)
             is not { ImplementationInstance: null } hybrid)
             throw new InvalidOperationException($"Call AddHybridCache() before {nameof(AddOrleansKvCacheInvalidation)}().");
@@ -72,8 +71,6 @@ public static class KvCacheServiceCollectionExtensions
         return services.AddSingleton<HybridCache>(static provider => provider.GetRequiredService<WatchedHybridCache>());
     }
 
-    private static bool IsWatch(ServiceDescriptor service) => service.ServiceType == typeof(WatchedHybridCache);
-
     private static void Prepare(
         IServiceCollection services, string name, KvCacheOptions defaults, Func<KvCacheOptions, KvCacheOptions>? configure)
     {
@@ -85,12 +82,12 @@ public static class KvCacheServiceCollectionExtensions
         services.AddLogging();
     }
 
-    private static CacheEntries EntriesOf(IServiceProvider provider, string name, bool isWatched = false)
+    private static CacheEntries EntriesOf(IServiceProvider provider, string name)
     {
         var (client, options) = ClientOf(provider, name);
         var logger = provider.GetRequiredService<ILogger<CacheEntries>>();
         RecordOptions<KvCacheOptions>.WarnOfUnnamed(provider, name, logger);
-        return new(client, options, logger, provider.GetRequiredService<TimeProvider>(), isWatched);
+        return new(client, options, logger, provider.GetRequiredService<TimeProvider>());
     }
 
     private static (IKvClient, KvCacheOptions) ClientOf(IServiceProvider provider, string name)

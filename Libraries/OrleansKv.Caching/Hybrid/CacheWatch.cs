@@ -1,11 +1,11 @@
 using Microsoft.Extensions.Logging;
 using OrleansKv.Client;
+using OrleansKv.Client.Buckets;
 
 namespace OrleansKv.Caching.Hybrid;
 
 /// <summary>Follows the cache's bucket, and evicts local copies. An eviction writes nothing, so there can be no loop.</summary>
-internal sealed partial class CacheWatch(
-    IKvClient client, CacheEntries entries, LocalCopies copies, KvCacheOptions options, ILogger logger, TimeProvider time)
+internal sealed partial class CacheWatch(IKvClient client, LocalCopies copies, KvCacheOptions options, ILogger logger, TimeProvider time)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
@@ -46,7 +46,10 @@ internal sealed partial class CacheWatch(
 
     private async Task SwitchFeedOnAsync(CancellationToken stop)
     {
-        await entries.PrepareAsync(stop);
+        // A new bucket gets both in one write, or servers that start together would switch each other's feed off.
+        await new PackageBucket(client, options.Bucket, static found => found.Conflict == KvConflict.LastWriteWins
+            ? found
+            : found with { Conflict = KvConflict.LastWriteWins, Changes = true }).PrepareAsync(stop);
         if (await client.GetBucketAsync(options.Bucket, stop) is { Changes: false } found)
             await client.PutBucketAsync(options.Bucket, found with { Changes = true }, stop);
     }

@@ -9,12 +9,14 @@ namespace OrleansKv.Caching.Hybrid;
 /// The cluster as <c>HybridCache</c> sees it. Tags are checked here, because <c>HybridCache</c> reads the time of a tag's removal only
 /// once, and offers no way to refresh it.
 /// </summary>
-/// <remarks><paramref name="store"/> throws its failures. Reads wait for <paramref name="started"/>.</remarks>
+/// <remarks><paramref name="store"/> throws its failures. Calls wait for <paramref name="started"/>.</remarks>
 internal sealed class SharedEntries(
     IDistributedCache store, LocalCopies copies, Task started, KvCacheOptions options, CacheFailures failures, TimeProvider time)
     : IDistributedCache
 {
     private const int MaxOwed = 10_000;
+
+    private static readonly DistributedCacheEntryOptions Brief = new() { AbsoluteExpirationRelativeToNow = TimeSpan.FromMinutes(1) };
 
     private readonly ConcurrentDictionary<string, Task> _writing = new(StringComparer.Ordinal);
 
@@ -67,7 +69,12 @@ internal sealed class SharedEntries(
 
     private static bool IsTag(string key) => key.StartsWith(LocalCopies.TagPrefix, StringComparison.Ordinal);
 
-    private Write Removal(string key) => end => store.RemoveAsync(key, end);
+    private Write Removal(string key) => async end =>
+    {
+        // Deleting an absent key is no change, yet others may hold a copy that never reached the store.
+        if (await store.GetAsync(key, end) is null) await store.SetAsync(key, [], Brief, end);
+        await store.RemoveAsync(key, end);
+    };
 
     private bool IsHidden(Exception exception) =>
         !options.ThrowOnFailure && exception is TimeoutException or KvException { Status: 408 or >= 500 };
@@ -79,7 +86,7 @@ internal sealed class SharedEntries(
         copies.Bind(copy, copy.Key);
         try
         {
-            if (_owed.ContainsKey(copy.Key) || await store.GetAsync(copy.Key, token) is not { } entry) return null;
+            if (_owed.ContainsKey(copy.Key) || await store.GetAsync(copy.Key, token) is not { Length: > 0 } entry) return null;
             var header = EntryHeader.Read(entry);
             var removals = header.Tags.Append(LocalCopies.Wildcard).Select(tag => RemovedAtAsync(copy, LocalCopies.TagPrefix + tag));
             return header.CreatedAt > (await Task.WhenAll(removals).WaitAsync(token)).Max() ? entry : null;
@@ -133,6 +140,7 @@ internal sealed class SharedEntries(
         _writing[key] = done.Task;
         try
         {
+            await started.WaitAsync(token);
             await AwaitWriteAsync(before, token);
             var owed = _owed.GetValueOrDefault(key);
             await write(token);

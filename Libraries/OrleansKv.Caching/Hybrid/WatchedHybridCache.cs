@@ -19,9 +19,9 @@ internal sealed class WatchedHybridCache : HybridCache, IDisposable
     public WatchedHybridCache(IServiceProvider services, IKvClient client, KvCacheOptions options, Func<IServiceProvider, object> create)
     {
         var (time, logger) = (services.GetRequiredService<TimeProvider>(), services.GetRequiredService<ILogger<CacheEntries>>());
-        var entries = new CacheEntries(client, options with { ThrowOnFailure = true }, logger, time, isWatched: true);
+        var entries = new CacheEntries(client, options with { ThrowOnFailure = true }, logger, time, readsQuorum: true);
         _copies = new LocalCopies(services.GetRequiredService<IMemoryCache>(), new EntryNames(options.KeyPrefix));
-        var watch = new CacheWatch(client, entries, _copies, options, logger, time);
+        var watch = new CacheWatch(client, _copies, options, logger, time);
         // What is read before the first cursor is dropped again, so the first reads wait a moment for it.
         var started = Task.WhenAny(watch.Tried, Task.Delay(options.Timeout / 3, time, _stop.Token));
         var shared = new SharedEntries(new KvDistributedCache(entries, time), _copies, started, options, new(logger, time), time);

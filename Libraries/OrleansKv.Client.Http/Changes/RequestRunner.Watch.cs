@@ -22,12 +22,13 @@ internal sealed partial class RequestRunner
     {
         RequestAddresses? addresses = null;
         string? address = null;
-        for (var failures = 0; ;)
+        for (var (failures, isBehind) = (0, false); ;)
         {
             cancellationToken.ThrowIfCancellationRequested();
             ObjectDisposedException.ThrowIf(_isClosed, typeof(IKvClient));
             // The first request to an address does not wait: it turns "now" into a cursor, and shows that the node answers.
-            var wait = address is null ? TimeSpan.Zero : WatchWait;
+            // Nor does one that catches up, so that the caller learns at once when it has.
+            var wait = address is null || isBehind ? TimeSpan.Zero : WatchWait;
             KvChangePage page;
             try
             {
@@ -49,7 +50,7 @@ internal sealed partial class RequestRunner
                 continue;
             }
             if (failures > 1) logger.WatchResumed(failures);
-            (failures, watch) = (0, watch with { Since = page.Next });
+            (failures, isBehind, watch) = (0, page.More, watch with { Since = page.Next });
             yield return page;
         }
     }

@@ -72,6 +72,7 @@ public sealed class ChangesTests : ApiTest
             id: c1
             data: {"key":"a","deleted":false}
 
+            id: c1
             data: {"key":"b\n\nid: x","deleted":false}
 
             id: c2
@@ -88,6 +89,17 @@ public sealed class ChangesTests : ApiTest
 
         Fail(KvErrorCode.CursorExpired);
         await ProblemAsync(await OpenAsync("", "c3"), HttpStatusCode.Gone, "cursor-expired");
+    }
+
+    [Fact]
+    public async Task A_stream_that_is_cut_in_its_first_page_resumes_with_all_keys()
+    {
+        Give("c1", Put("a"), Put("b"));
+        Fail(KvErrorCode.ChangesOff);
+        Assert.StartsWith("id: start\n", await (await OpenAsync()).Content.ReadAsStringAsync().WaitAsync(Patience));
+        Cluster.Requests.Clear();
+        using var resumed = await OpenAsync("?since=now", "start");
+        Assert.Equal(new ChangesRequest(), Cluster.Requests.First());
     }
 
     [Fact]

@@ -17,6 +17,7 @@ public sealed class ReconnectTests
             3 => new TaskCompletionSource<long>().Task.WaitAsync(token),
             4 => throw KvErrors.NotSent("It is down.", null),
             5 => throw new KvException(KvCodes.QuorumNotMet),
+            6 => Task.FromResult(-6L),
             7 => throw new KvException(KvCodes.CursorExpired),
             var count => Task.FromResult((long)count),
         };
@@ -24,7 +25,7 @@ public sealed class ReconnectTests
         var refusal = await Assert.ThrowsAsync<KvException>(
             async () => await client.WatchAsync("b", new() { Since = KvWatchOptions.Now }).CountAsync());
         Assert.Equal(410, refusal.Status);
-        Assert.Equal(["a now 0", "a c1 5", "a c2 5", "b c2 0", "b c2 0", "a c2 0", "a c6 5"], _transport.Polls);
+        Assert.Equal(["a now 0", "a c1 5", "a c2 5", "b c2 0", "b c2 0", "a c2 0", "a c6 0"], _transport.Polls);
     }
 
     [Fact]

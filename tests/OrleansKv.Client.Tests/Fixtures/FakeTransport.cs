@@ -100,7 +100,9 @@ internal sealed class FakeTransport(params string[] endpoints) : IKvTransport
         string address, string bucket, KvWatchOptions options, TimeSpan wait, CancellationToken cancellationToken)
     {
         Polls.Enqueue($"{address} {options.Since} {wait.TotalSeconds:0}");
-        return new([], $"c{await Answer(address, cancellationToken)}", false);
+        // A negative answer is a page with more behind it.
+        var answer = await Answer(address, cancellationToken);
+        return new([], $"c{Math.Abs(answer)}", answer < 0);
     }
 
     public Task<RingTable> GetRingAsync(string address, CancellationToken cancellationToken)
