@@ -35,9 +35,8 @@ internal sealed partial class Replica
         {
             var isFollowed = node.Journal?.Follows(key.Bucket) == true;
             // Two exchanges may bring the same set at once.
-            var held = ReferenceEquals(flight.Newest, flight.Loaded) || (cause == CommitCause.Exchange && flight.Newest == set)
-                ? flight.Loaded
-                : null;
+            var isRepeat = cause == CommitCause.Exchange && ReferenceEquals(flight.Newest, set);
+            var held = isRepeat || ReferenceEquals(flight.Newest, flight.Loaded) ? flight.Loaded : null;
             var numbered = isFollowed ? node.Journal!.Begin(id.Range, key, held, set, cause) : null;
             flight.Newest = set;
             try

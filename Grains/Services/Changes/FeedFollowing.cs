@@ -27,14 +27,21 @@ internal sealed class FeedFollowing(Peers peers, BucketLookup buckets, JournalCa
     {
         if (cursor.Rewind is var (range, earlier) && await states.HasQuorumAsync(query, range)) cursor = earlier;
         var ring = peers.Ring.Snapshot;
+        var known = ring.Nodes.Concat(ring.State.Former.Select(static former => former.Node));
+        // The cursor comes from another cluster.
+        if (!known.Select(FeedCursor.IdOf).Any(cursor.Nodes.ContainsKey) && ring.Contains(peers.Node) && ring.Nodes.All(calls.IsUp))
+            return FeedPage.Failed(FeedErrors.Expired);
         cursor = Follow(cursor, ring);
         var nodes = ring.Nodes.Union(ring.State.Former.Where(static former => !former.WasRemoved).Select(static former => former.Node))
             .Where(node => cursor.Nodes.ContainsKey(FeedCursor.IdOf(node))).ToList();
         if (await AskAsync(query, nodes.Except(stuck), cursor) is not { } journals) return FeedPage.Failed(FeedErrors.Off);
         cursor = NoteLosses(cursor, ring, nodes, journals);
         // Every home replica numbers a change sooner or later. A majority of gaps is enough, because the rest may be silent for long.
-        var (gaps, n) = (cursor.Nodes.Values.Count(static node => node.HasGap), Math.Min(query.Properties.N, ring.MostMembers + cursor.Gone));
+        var gaps = cursor.Nodes.Values.Count(static node => node.HasGap);
+        var n = Math.Min(query.Properties.N, cursor.Nodes.Count + cursor.Gone);
         if (gaps >= QuorumArithmetic.Majority(n) || gaps + cursor.Gone >= n) return FeedPage.Failed(FeedErrors.Expired);
+        // This node's quorums are out of date until it has learned the cursor's ring.
+        if (ring.Version < cursor.RingVersion) return new FeedPage(cursor, [], More: false) { Error = FeedErrors.TooFew };
 
         var keys = Choose(query, ring, journals);
         var at = states.TimeOf(cursor, journals.Select(static journal => journal.Reply.UpTo).DefaultIfEmpty().Max());
@@ -51,7 +58,7 @@ internal sealed class FeedFollowing(Peers peers, BucketLookup buckets, JournalCa
         return Enumerable.Range(0, ring.KeyRanges).Any(range => !answered.Overlaps(ring.LayoutOf(range).ReadList.Take(query.Properties.N)));
     }
 
-    /// <summary>Adds the nodes that have joined, also those that have left again. A quorum of the old ring may be none of the new.</summary>
+    /// <summary>Adds the nodes that have joined, also those that have left again. After a move, earlier quorums prove nothing.</summary>
     private static FeedCursor Follow(FeedCursor cursor, RingSnapshot ring)
     {
         if (ring.Version <= cursor.RingVersion) return cursor;
@@ -136,10 +143,10 @@ internal sealed class FeedFollowing(Peers peers, BucketLookup buckets, JournalCa
             next = next with { Rewind = next.Rewind ?? (unsure.Wanted.Range, cursor.Distrust()) };
         var isComplete = ended.Count == next.Nodes.Count && next.Rewind is null;
         if (isComplete) next = next.WithEach(static node => node with { HasGap = false }) with { Gone = 0 };
-        foreach (var node in ended.Where(node => ring.Version == cursor.RingVersion && !ring.Contains(node) && next.Nodes.Count > 1))
+        foreach (var node in ended.Where(node => !ring.Contains(node) && next.Nodes.Count > 1))
             next = next with { Nodes = next.Nodes.Remove(FeedCursor.IdOf(node)), Gone = next.Gone + (next.Of(node).HasGap ? 1 : 0) };
-        var items = keys.Values.Where(passed.Contains).Select(static key => key.Item).OfType<FeedItem>().DistinctBy(static item => item.Key);
-        return new FeedPage(next, [.. items], More: left.Count > 0)
+        var items = keys.Values.Where(passed.Contains).Select(static key => key.Item).OfType<FeedItem>();
+        return new FeedPage(next, [.. items.DistinctBy(static item => item.Key)], More: left.Count > 0)
         {
             Ended = ended,
             IsComplete = isComplete,

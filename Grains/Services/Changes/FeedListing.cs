@@ -55,7 +55,8 @@ internal sealed class FeedListing(Peers peers, LatestStates states, ShownStates 
     }
 
     /// <summary>The names in a range, with those of tombstones. Of a CRDT that the reader gets whole, one cell stands for all.</summary>
-    private async Task<(RequestError? Error, List<KeyState> Keys, bool IsLast)> ListAsync(FeedQuery query, int range, string? after, int max)
+    private async Task<(RequestError? Error, List<KeyState> Keys, bool IsLast)> ListAsync(
+        FeedQuery query, int range, string? after, int max)
     {
         if (query.JoinsCells && query.Prefix.Contains(CellNames.End)) return (null, [], true);
         var (ring, n) = (peers.Ring.Snapshot, query.Properties.N);
@@ -65,7 +66,8 @@ internal sealed class FeedListing(Peers peers, LatestStates states, ShownStates 
         if (replicas.Missed(FeedErrors.TooFew.Detail) is { } error) return (error, [], false);
         var holders = replicas.Answers.Where(static answer => !answer.Names.Keys.IsEmpty).Select(static answer => answer.Node).ToList();
         var keys = NameMerge.Of(replicas.Answers.Select(static answer => answer.Names), int.MaxValue, out var isLast)
-            .DistinctBy(found => query.NameOf(found.Name)).Select(found => new KeyState((query.Stored, found.Name), range, ring, n)).ToList();
+            .DistinctBy(found => query.NameOf(found.Name))
+            .Select(found => new KeyState((query.Stored, found.Name), range, ring, n)).ToList();
         foreach (var key in keys) key.Sources.AddRange(holders);
         return (null, keys, isLast);
     }

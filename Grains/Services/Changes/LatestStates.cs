@@ -15,7 +15,7 @@ internal sealed class LatestStates(Peers peers, JournalCalls calls, VersioningOp
     /// <summary>Replicas usually differ because the write is still on its way. They get these pauses before they are repaired.</summary>
     private static readonly ImmutableArray<int> PauseMilliseconds = [0, 1, 2, 4, 8, 16];
 
-    /// <summary>The time by which values expire, in Unix milliseconds. A node that has numbered an expiry may have a faster clock.</summary>
+    /// <summary>The time by which values expire, in Unix milliseconds. The node that numbered an expiry may be ahead.</summary>
     public long TimeOf(FeedCursor cursor, long latestEntry = 0)
     {
         var now = peers.Time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -51,7 +51,8 @@ internal sealed class LatestStates(Peers peers, JournalCalls calls, VersioningOp
             }
         }
 
-        if (!isLinearizable) await SettleAsync(query, keys.FindAll(key => key.Outcome == KeyOutcome.Settled && !IsHeld(query, key, key.Set)));
+        if (isLinearizable) return;
+        await SettleAsync(query, keys.FindAll(key => key.Outcome == KeyOutcome.Settled && !IsHeld(query, key, key.Set)));
     }
 
     /// <summary>So many home replicas meet every majority, and every read with the bucket's R.</summary>

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using OrleansKv.Coordination;
 
 namespace OrleansKv.Changes;
@@ -31,6 +32,8 @@ internal sealed class Watchers(Peers peers, JournalCalls calls, NodeJournals jou
 
     private async Task WatchAsync(Watched watched)
     {
+        // The polls outlive the request that began them, and are no part of its trace.
+        Activity.Current = null;
         var (polls, ring) = (new Dictionary<string, Task>(), peers.Ring.Snapshot);
         while (!journals.Stopping.IsCompleted && (watched.ByLength.Count > 0 || peers.Time.GetElapsedTime(watched.UsedAt) < LongPoll))
         {
@@ -128,7 +131,8 @@ internal sealed class Watchers(Peers peers, JournalCalls calls, NodeJournals jou
         /// <summary>By the length of the prefix, so that an entry costs a look-up for each length and not for each reader.</summary>
         public Dictionary<int, Dictionary<string, Watcher>> ByLength { get; } = [];
 
-        public void WakeAll() => ByLength.Values.SelectMany(static prefixes => prefixes.Values).ToList().ForEach(static each => each.Wake());
+        public void WakeAll() =>
+            ByLength.Values.SelectMany(static prefixes => prefixes.Values).ToList().ForEach(static each => each.Wake());
 
         public bool Wake(List<JournalEntry> entries)
         {

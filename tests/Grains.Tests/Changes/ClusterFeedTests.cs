@@ -73,7 +73,8 @@ public sealed class ClusterFeedTests(PostgresServer server) : IDisposable
     private static async Task<KvTestCluster> StartAsync(int nodes, Action<string, ISiloBuilder> configure)
     {
         var kv = await KvTestCluster.StartAsync(nodes, static all => all with { Ring = KvTestCluster.SmallRing }, configureSilo: configure);
-        Assert.Equal(new BucketResult(null, Fed with { N = nodes }), await kv.Coordinator.PutBucketAsync("b", Fed with { N = nodes }, default));
+        var bucket = Fed with { N = nodes };
+        Assert.Equal(new BucketResult(null, bucket), await kv.Coordinator.PutBucketAsync("b", bucket, default));
         return kv;
     }
 

@@ -136,6 +136,17 @@ public sealed class FeedFaultTests
     }, spares: 3);
 
     [Fact]
+    public Task A_cursor_of_a_later_ring_is_to_be_retried_and_one_of_another_cluster_has_expired() => Scenario.RunAsync(3, kv =>
+    {
+        var feed = new FeedSteps(kv);
+        var later = FeedCursor.Read(feed.Since!, "b", 32)! with { RingVersion = 99 };
+        Assert.Equal(KvErrorCode.QuorumNotMet, feed.Read(new(later.Write("b"))).Error?.Code);
+        var foreign = (later with { Nodes = later.Nodes.Clear() }).With("other", later.Of("n0"));
+        Assert.Equal(KvErrorCode.CursorExpired, feed.Read(new(foreign.Write("b"))).Error?.Code);
+        Assert.Equal(KvErrorCode.CursorExpired, feed.Read(new((foreign with { RingVersion = 1 }).Write("b"))).Error?.Code);
+    });
+
+    [Fact]
     public Task A_watcher_hears_that_its_node_is_cut_off_or_stops() => Scenario.RunAsync(3, kv =>
     {
         var feed = new FeedSteps(kv);

@@ -141,7 +141,8 @@ public sealed class FeedTests
         kv.Nodes[2].Kill();
         Assert.False(Records(listed.Next).IsComplete);
 
-        RecordPage Records(string? since) => kv.At<RecordPage>(0, node => new(node.Service<RecordFeed>().ReadAsync("b", new(since), default)));
+        RecordPage Records(string? since) =>
+            kv.At<RecordPage>(0, node => new(node.Service<RecordFeed>().ReadAsync("b", new(since), default)));
     });
 
     [Fact]

@@ -70,7 +70,7 @@ internal sealed class MirrorWorkload(SimulatedWorld world)
         .. world.History.Mirrors.Where(static mirror => !mirror.IsFromNow).Select(FollowAsync),
     ]);
 
-    /// <summary>The mirrors catch up before the keys are read: a read repairs, and so might bring a change that the feed has missed.</summary>
+    /// <summary>The mirrors catch up before the keys are read: a read repairs, and so might hide a missed change.</summary>
     public async Task FinishAsync()
     {
         foreach (var (bucket, _) in _buckets.Where(each => !world.History.LostProperties(each.Name)))

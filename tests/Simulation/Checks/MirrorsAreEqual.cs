@@ -17,13 +17,15 @@ internal sealed class MirrorsAreEqual : ICheck
         from key in mirror.Keys.Keys.Union(mirror.Truth!.Keys)
         let held = mirror.Keys.GetValueOrDefault(key, "nothing")
         let truth = mirror.Truth!.GetValueOrDefault(key, "nothing")
-        where held != truth && !(key.StartsWith(MirrorWorkload.Expiring, StringComparison.Ordinal) && KeptNoHome(history, mirror.Bucket, key))
+        where held != truth
+        where !(key.StartsWith(MirrorWorkload.Expiring, StringComparison.Ordinal) && KeptNoHome(history, mirror.Bucket, key))
         select (mirror.Deliveries.FindLast(each => each.Key == key).At, $"{mirror.Bucket}/{key} has {truth}, and its mirror {held}");
 
     private static bool KeptNoHome(History history, string bucket, string key)
     {
         var range = Ring.KeySpace.RangeOf(bucket, key, history.Plan.Ring.KeyRanges);
         return history.Plan.Faults.Contains(ChangedRing.FaultName) && !history.HomesOf((bucket, key), 3).Any(node =>
-            node != history.DeadNode && !history.LostItsDisk(node) && history.Rings.All(each => each.Ring.LayoutOf(range).PlaceOf(node) < 3));
+            node != history.DeadNode && !history.LostItsDisk(node)
+            && history.Rings.All(each => each.Ring.LayoutOf(range).PlaceOf(node) < 3));
     }
 }

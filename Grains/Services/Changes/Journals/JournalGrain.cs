@@ -3,11 +3,13 @@ using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Configuration;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Storage;
 using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 
@@ -17,7 +19,7 @@ namespace OrleansKv.Changes;
 [Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 internal sealed class JournalGrain(
     NodeJournals journals, JournalStore store, BucketCatalog catalog, Peers peers, RangeCompleteness completeness, ChangesOptions options,
-    ILogger<JournalGrain> logger) : Grain, IJournalGrain
+    INodeStore nodeStore, ILogger<JournalGrain> logger) : Grain, IJournalGrain
 {
     /// <summary>Bound the work for one call, or for one journal in one tick.</summary>
     private const int MaxPages = 256, MaxReplyBytes = 128 << 10;
@@ -26,6 +28,7 @@ internal sealed class JournalGrain(
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
 
     private readonly ServedEntries _served = new();
+    private readonly long _maxBytes = nodeStore is MemoryNodeStore ? ProcessMemory.Limit(options.MaxBytes) : options.MaxBytes;
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
@@ -148,7 +151,7 @@ internal sealed class JournalGrain(
             foreach (var journal in journals.All)
             {
                 await NumberExpiredAsync(journal);
-                journal.Trim(JournalEntry.NumberAt(peers.Time.GetUtcNow() - options.Retention), options.MaxBytes);
+                journal.Trim(JournalEntry.NumberAt(peers.Time.GetUtcNow() - options.Retention), _maxBytes);
             }
             await store.FlushAsync();
             await store.CollectGarbageAsync();
