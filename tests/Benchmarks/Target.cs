@@ -11,7 +11,7 @@ internal static class Target
         var isMet = isLeast ? measured >= target : measured <= target;
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{(isMet ? "met" : "MISSED")}: {what}: {measured:0.000}; {(isLeast ? "at least" : "at most")} {target:0.0} is the target"));
+            $"{(isMet ? "met" : "MISSED")}: {what}: {measured:0.000}; {(isLeast ? "at least" : "at most")} {target:0.0#} is the target"));
         return isMet;
     }
 }

@@ -63,7 +63,8 @@ internal sealed class ChangesBenchmark(KvNodes nodes, KvHttpClient[] clients, Ca
         Print($"ms to read {Changes} changes of {ManyKeys} keys", static round => round.LargeMs);
         Print($"ms from sending a write to hearing it at {WritesPerSecond}/s, p50", static round => round.Heard.P50.TotalMilliseconds);
         Print("the same, p99", static round => round.Heard.P99.TotalMilliseconds);
-        Console.WriteLine();
+        var (alone, watched) = (await RestAsync(), await BesideWatchersAsync(Quiet, RestAsync));
+        Console.WriteLine($"\nWithout writes the nodes use {alone:0.0}% of a core, and {watched:0.0}% with {Watchers} watchers.\n");
         return Target.Judge("ms until a watcher hears, p99", Median(static round => round.Heard.P99.TotalMilliseconds), 50, isLeast: false)
             & Target.Judge("write rate, feed on to off", Median(static round => round.On / round.Off), 0.9, isLeast: true)
             & Target.Judge("catching up, large to small bucket", Median(static round => round.LargeMs / round.SmallMs), 2, isLeast: false)
@@ -88,7 +89,19 @@ internal sealed class ChangesBenchmark(KvNodes nodes, KvHttpClient[] clients, Ca
         return report.Errors == 0 ? report.Rate : throw new InvalidOperationException($"{report.Errors} writes failed.");
     }
 
-    private async Task<double> WriteBesideWatchersAsync(string bucket)
+    /// <summary>Percent of one core that the nodes use without writes. It is far less noisy than a ratio of rates.</summary>
+    private async Task<double> RestAsync()
+    {
+        var before = Used();
+        await Task.Delay(2 * Turn, token);
+        return 100 * (Used() - before) / (2 * Turn).TotalSeconds;
+
+        double Used() => nodes.Servers.Sum(static server => server.ProcessorTime.TotalSeconds);
+    }
+
+    private Task<double> WriteBesideWatchersAsync(string bucket) => BesideWatchersAsync(bucket, () => WriteAsync(Busy));
+
+    private async Task<double> BesideWatchersAsync(string bucket, Func<Task<double>> measure)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(token);
         var watchers = new List<Task>();
@@ -99,13 +112,14 @@ internal sealed class ChangesBenchmark(KvNodes nodes, KvHttpClient[] clients, Ca
             await pages.MoveNextAsync();
             watchers.Add(IdleAsync(pages));
         }
-        var rate = await WriteAsync(Busy);
+        // A turn must not pay for opening or closing their connections.
+        await Task.Delay(1_000, token);
+        var figure = await measure();
         if (watchers.Find(static watcher => watcher.IsCompleted) is { } failed) await failed;
         await stop.CancelAsync();
         await Task.WhenAll(watchers).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        // The next turn must not pay for closing their connections.
         await Task.Delay(500, token);
-        return rate;
+        return figure;
 
         static async Task IdleAsync(IAsyncEnumerator<KvChangePage> pages)
         {
