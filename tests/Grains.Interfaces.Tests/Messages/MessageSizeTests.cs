@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
+using OrleansKv.Changes;
 using OrleansKv.Coordination;
 using OrleansKv.Listing;
 using OrleansKv.Replicas;
@@ -36,6 +37,9 @@ public sealed class MessageSizeTests
         new FetchReply(ExchangeStatus.Ok, 1, [new KeyVersions(Key, Set)]),
         new HeldNames(ExchangeStatus.Ok, Content.Value, true, 1),
         new ValuePage(null, [new ListedKey("key", [Content])], null),
+        new ChangePage(null, [new Change("key", false, [Content])], null, false),
+        new JournalReply(JournalStatus.Ok, Entries: new CallBatch(Content.Value)),
+        new HeldState(new(ReadStatus.Found, Set), default, 0),
     ];
 
     public static TheoryData<string> Kinds => [.. Messages.Select(static message => message.GetType().Name)];
@@ -76,6 +80,9 @@ public sealed class MessageSizeTests
         ReadReply read => read.Set!.Siblings[0].Content.Value,
         HeldNames held => held.Keys,
         ValuePage page => page.Keys[0].Versions[0].Value,
+        ChangePage page => page.Changes[0].Versions[0].Value,
+        JournalReply journal => journal.Entries!.Value,
+        HeldState held => ValueIn(held.Reply),
         FetchReply fetched => fetched.Versions[0].Set.Siblings[0].Content.Value,
         _ => throw new ArgumentException($"Not a message with a value: {message}.", nameof(message)),
     };

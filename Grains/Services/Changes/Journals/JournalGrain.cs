@@ -42,14 +42,16 @@ internal sealed class JournalGrain(
     public async ValueTask<JournalReply> ReadAsync(JournalRequest request)
     {
         var (bucket, properties, written) = request.Bucket;
-        if (journals.Find(bucket) is null)
+        var isPoll = request.Wait > TimeSpan.Zero;
+        // A poll outlives its readers, so its properties may be those of a bucket that was dropped since.
+        if (!isPoll && journals.Find(bucket) is null)
         {
             catalog.Learn(bucket, properties, written, isCertain: false);
             journals.Follow(bucket);
         }
 
         if (journals.Find(bucket) is not { } journal) return new(JournalStatus.Off);
-        var (isPoll, acknowledged) = (request.Wait > TimeSpan.Zero, journal.LastEnded);
+        var acknowledged = journal.LastEnded;
         if (journal.End < 0) _ = store.FlushAsync();
         await WaitAsync(journal, acknowledged - 1, peers.Options.ReplicaTimeout * 0.8);
         if (request.After is { } last && last.Run == journal.Run) await WaitAsync(journal, last.Number, request.Wait);
