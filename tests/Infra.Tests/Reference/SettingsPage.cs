@@ -33,6 +33,7 @@ internal static class SettingsPage
     [
         ("KV_URL", "`http://127.0.0.1:8080`", "The cluster for data commands without `--url`."),
         ("KV_KEY", "none", "The access key itself, for commands without `--key-file`."),
+        ("KV_TO_KEY", "none", "The access key of the other cluster, for `kv replicate add`."),
         ("KV_CA", "the machine's trust store", "The certificate authority's file, for commands without `--ca`."),
         ("KV_FENCING_TOKEN", "none", "Set by `kv lock` for the command that it runs."),
         ("KV_POSTGRES", "none", "The connection string for `kv up --store postgres`."),
