@@ -82,6 +82,7 @@ public sealed class UpgradeTests
             await cluster.DoAsync("restart", "front-door");
             using var http = new HttpClient { BaseAddress = new Uri(cluster.FrontDoor, "/v1/buckets/b/") };
             await AssertRefusedAsync(http.GetAsync("deletions"));
+            Assert.Contains("earlier release", await (await http.GetAsync("changes")).Content.ReadAsStringAsync());
             await AssertRefusedAsync(http.PostAsJsonAsync("deletions", new { scope = "keys" }));
 
             for (var node = 1; node <= ProcessCluster.Nodes; node++) await cluster.DoAsync("restart", $"node-{node}");
@@ -91,6 +92,8 @@ public sealed class UpgradeTests
                 return answer.StatusCode == HttpStatusCode.Accepted;
             });
             Assert.Contains("\"cutoff\"", await http.GetStringAsync("deletions"));
+            (await http.PutAsJsonAsync("../b", new { changes = true })).EnsureSuccessStatusCode();
+            Assert.Contains("\"next\"", await http.GetStringAsync("changes"));
         }
         finally
         {

@@ -1,8 +1,12 @@
 using System.Net;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.TestHost;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Access;
 using OrleansKv.Changes;
 using OrleansKv.Client.Api.Fakes;
+using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Coordination;
 using OrleansKv.Versioning;
 
@@ -161,6 +165,28 @@ public sealed class ChangesTests : ApiTest
         Assert.Contains("c2", await door.Client.GetStringAsync(Path + "?since=c1&wait=60"));
         Assert.Equal(new ChangesRequest("c1", Wait: TimeSpan.FromSeconds(4)), dead.Last<ChangesRequest>());
         Assert.Equal(new ChangesRequest("c1"), Cluster.Last<ChangesRequest>());
+    }
+
+    [Fact]
+    public async Task In_another_application_a_wait_outlasts_its_request_timeout()
+    {
+        var builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        builder.WebHost.UseTestServer();
+        builder.Services.AddSingleton(FakeGrainFactory.For((_, _) => Cluster)).AddKvApi(new ApiOptions())
+            .AddRequestTimeouts(static timeouts => timeouts.DefaultPolicy = new() { Timeout = TimeSpan.FromMilliseconds(50) });
+        await using var app = builder.Build();
+        app.UseRequestTimeouts();
+        app.MapGroup("/kv").MapKvApi();
+        app.MapGet("/slow", static (CancellationToken token) => Task.Delay(Timeout.Infinite, token));
+        await app.StartAsync();
+
+        using var http = app.GetTestClient();
+        var poll = http.GetStringAsync($"/kv{Path}?wait=60");
+        await Eventually.TrueAsync(() => Task.FromResult(!Cluster.Requests.IsEmpty), "the watcher waits");
+        Assert.Equal(HttpStatusCode.GatewayTimeout, (await http.GetAsync("/slow")).StatusCode);
+        Give("c1", Put("k"));
+        Assert.Contains("c1", await poll);
     }
 
     private static Change Put(string key, int bytes = 1) =>
