@@ -1,0 +1,42 @@
+using OrleansKv.Backup;
+using OrleansKv.Cluster;
+using OrleansKv.Coordination;
+using OrleansKv.Deletions;
+using OrleansKv.Ring;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Replication;
+
+public sealed class LinkReceiverTests
+{
+    [Fact]
+    public async Task A_target_waits_for_its_last_upgrade_and_then_stores_the_valid_records_with_a_node_down()
+    {
+        var isOld = true;
+        await using var kv = await KvTestCluster.StartAsync(3, configureSilo: (node, silo) => silo.AddIncomingGrainCallFilter(async call =>
+        {
+            await call.Invoke();
+            if (isOld && node == "Silo_2" && call.Result is NodeIntroduction said) call.Result = said with { KnowsChanges = false };
+        }));
+        kv.EntersByNode = "Silo_0";
+        var batch = LinkBatch.Of(BatchKind.Open, new("west", "id", 1, null, []), kv.Service<BucketLookup>().Defaults);
+        Assert.Contains("earlier release", (await SendAsync(batch)).Error?.Detail);
+        isOld = false;
+        batch = batch with { Kind = BatchKind.Data, Generation = (await SendAsync(batch)).Receipt!.Generation };
+        await kv.KillAsync("Silo_2");
+
+        var value = new VersionedValue(new Dot(new Actor("Silo_0", 1), 1), new(1), ValueChecksum.Create([.. "far"u8], null));
+        var set = new VersionSet(CausalContext.Empty.With(value.Dot, value.Written), [value]);
+        await kv.PutAsync(("b", "k"), "near");
+        var (error, receipt) = await SendAsync(batch with { Records = [new(("other", "k"), set), new(("b", "k"), set)] });
+        Assert.Equal((null, 1), (error, receipt?.Rejected));
+        Deletion[] deletions = [new("a", "other", DeletionScope.Keys, null, 1), new("a", "b", DeletionScope.Keys, null, 1L << 45)];
+        foreach (var bad in deletions)
+            Assert.Equal(KvErrorCode.InvalidArgument, (await SendAsync(batch with { Deletions = [bad] })).Error?.Code);
+        Assert.Equal(["far", "near"], (await kv.ValuesAsync(("b", "k"))).Order());
+        Assert.Empty(await kv.ValuesAsync(("other", "k")));
+
+        ValueTask<ReceiveReply> SendAsync(LinkBatch sent) =>
+            kv.Grains.GetGrain<IReplicationGrain>(0).ReceiveAsync("b", new BackupRecords([.. sent.Write()]));
+    }
+}
