@@ -74,7 +74,7 @@ internal sealed class BucketSender(
             case { Code: KvErrorCode.CursorExpired }:
                 return StartOver(link, at, "its position in the change feed has expired");
             case { Code: KvErrorCode.ChangesOff }:
-                return await AwaitFeedAsync(at, began, cancellationToken);
+                return await AwaitFeedAsync(link, at, began, cancellationToken);
             case { } error:
                 throw new LinkFailedException(error.Detail);
         }
@@ -92,14 +92,15 @@ internal sealed class BucketSender(
     }
 
     /// <summary>A dropped bucket stays away until it is used again. Any other gets its feed back.</summary>
-    private async Task<Checkpoint> AwaitFeedAsync(Checkpoint at, DateTimeOffset began, CancellationToken cancellationToken)
+    private async Task<Checkpoint> AwaitFeedAsync(
+        ClusterLink link, Checkpoint at, DateTimeOffset began, CancellationToken cancellationToken)
     {
         await Task.Delay(Poll, peers.Time, cancellationToken);
         if (UnsentDeletions(at).Length > 0 || await buckets.IsUnusedAsync(at.Bucket) is not { } isUnused) return at;
         if (isUnused) return at with { Cursor = null, IsFollowing = true, UpTo = Later(at.UpTo, Now), CompleteAt = began };
         return await buckets.SwitchFeedOnAsync(at.Bucket) is { } error
             ? throw new LinkFailedException(error.Detail)
-            : at with { IsFollowing = false };
+            : StartOver(link, at, "its change feed was switched off");
     }
 
     private Checkpoint StartOver(ClusterLink link, Checkpoint at, string reason)
@@ -140,6 +141,8 @@ internal sealed class BucketSender(
             return StartOver(link, at, "the target's bucket is new or restored") with { Generation = receipt.Generation, Deletions = [] };
         ReplicationMetrics.Records.Add(records.Count, "sent");
         ReplicationMetrics.Records.Add(receipt.Rejected, "rejected");
+        // A drop ends the feed.
+        if (deletions.Any(static each => each.Scope == DeletionScope.Bucket)) next = next with { Cursor = null, IsFollowing = false };
         var remembered = at.Deletions.IntersectBy(peers.Deletions.All.Select(static each => each.Id), static sent => sent.Id);
         return next with
         {
