@@ -31,7 +31,8 @@ internal sealed partial record BucketDocument(
     {
         var document = JsonSerializer.Deserialize(bytes, Json.Default.BucketDocument);
         TimeSpan? ttl = document?.TtlMilliseconds is { } life ? TimeSpan.FromMilliseconds(life) : null;
-        return document is not null && QuorumSize.TryParse(document.R, out var r) && QuorumSize.TryParse(document.W, out var w)
+        return document is { R: not null, W: not null }
+            && QuorumSize.TryParse(document.R, out var r) && QuorumSize.TryParse(document.W, out var w)
             ? new BucketProperties(document.N, r, w, document.Conflict, document.Consistency, ttl)
             {
                 Type = document.Type,

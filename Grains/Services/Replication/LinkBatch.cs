@@ -55,7 +55,9 @@ internal sealed record LinkBatch(int Format, BatchKind Kind, string LinkId, stri
                 return null;
             var isSound = Enum.IsDefined(batch.Kind) && LinkRules.IsName(batch.LinkId) && LinkRules.IsName(batch.LinkName)
                 && batch.Deletions?.Any(static each => !LinkRules.IsName(each?.Id)) != true
-                && (batch.ReadProperties() is not null || (batch.Kind == BatchKind.Data && end == bytes.Length - 1));
+                && (batch.ReadProperties() is { } properties
+                    ? BucketRules.Check(properties, BucketRules.MaxN, TimeSpan.MaxValue) is null
+                    : batch.Kind == BatchKind.Data && end == bytes.Length - 1);
             return isSound && LooseRecords.TryRead(bytes[(end + 1)..], out var records) ? batch with { Records = records } : null;
         }
         catch (Exception exception) when (exception is JsonException or ArgumentOutOfRangeException or OverflowException)
