@@ -127,7 +127,7 @@ internal static class PlantedBug
     /// <summary>A read-only copy takes each record that arrives, whatever its revision.</summary>
     public const string LateBatchWins = "late-batch-wins";
 
-    /// <summary>A target stamps the records that it takes, so that each echo is a change.</summary>
+    /// <summary>A target writes a record anew in place of merging it, so that each echo is a change.</summary>
     public const string EchoChangesRecord = "echo-changes-record";
 
     /// <summary>A read neither finishes nor fences a half-accepted write.</summary>
