@@ -46,7 +46,7 @@ internal sealed class LatestStates(Peers peers, JournalCalls calls, VersioningOp
             else
             {
                 key.Outcome = cursor is null || key.Homes.Any(home => calls.IsUp(home) && !key.HasAnswered(home)) ? KeyOutcome.Failed
-                    : isLinearizable || key.Set.IsNothing ? KeyOutcome.Unknown
+                    : isLinearizable || key.Set.IsNothing || !HasSecondHolder(query, key) ? KeyOutcome.Unknown
                     : KeyOutcome.Provisional;
             }
         }
@@ -77,6 +77,13 @@ internal sealed class LatestStates(Peers peers, JournalCalls calls, VersioningOp
         var own = VersionSets.Reduce(peers.Deletions.Apply(key.Key, held.Reply.Set ?? VersionSet.Empty), query.Properties.Conflict);
         return VersionSets.AreEqual(VersionSets.Sync(own, peers.Deletions.Apply(key.Key, set), query.Properties.Conflict), own);
     }
+
+    /// <summary>
+    /// Without a quorum, the state may be older than one that was delivered. If its only holder were then lost, no journal would name the
+    /// key again. A bucket with W = 1 takes that risk.
+    /// </summary>
+    private bool HasSecondHolder(FeedQuery query, KeyState key) => key.Answers.Count(answer => Covers(query, key, answer.Held, key.Set))
+        >= Math.Min(2, QuorumArithmetic.Resolve(query.Properties.W, query.Properties.N));
 
     private bool IsHeld(FeedQuery query, KeyState key, VersionSet set)
     {

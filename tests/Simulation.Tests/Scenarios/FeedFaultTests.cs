@@ -73,10 +73,13 @@ public sealed class FeedFaultTests
         kv.Nodes[4].Kill();
         kv.Pass(15);
         var early = feed.Drain().Distinct().ToList();
-        if (consistency == Consistency.Eventual) Assert.Equal(keys, early);
-        else Assert.InRange(early.Count, 20, 59);
+        // The word of a single replica is not enough. Sloppy writes have a fallback's too.
+        Assert.InRange(early.Count, 20, 59);
+        var sloppy = feed.Write(100, consistency == Consistency.Eventual ? 30 : 0);
+        kv.Pass(1);
+        Assert.Equal(sloppy, feed.Drain().Distinct());
         feed.Restart(3, 4);
-        Assert.Equal(keys, early.Union(feed.Drain()).Order());
+        Assert.Equal(keys, early.Union(feed.Drain()).Except(sloppy).Order());
     });
 
     [Fact]
