@@ -16,7 +16,8 @@ internal sealed class FeedFollowing(Peers peers, BucketLookup buckets, JournalCa
         if (await AskAsync(query, ring.Nodes, cursor: null) is not { } journals) return FeedPage.Failed(FeedErrors.Off);
         // The silent node's clock may be slow. Another replica of each range makes up for that.
         if (journals.Count < ring.Nodes.Count() && HasUnreadRange(query, ring, journals)) return FeedPage.Failed(FeedErrors.TooFew);
-        var nodes = ring.Nodes.ToImmutableSortedDictionary(FeedCursor.IdOf, _ => new NodeCursor(new(0, now), now));
+        var guess = Math.Max(now, JournalEntry.NumberAt(query.Known.Written.Time));
+        var nodes = ring.Nodes.ToImmutableSortedDictionary(FeedCursor.IdOf, _ => new NodeCursor(new(0, guess), guess));
         var cursor = new FeedCursor(ring.Version, nodes) { Began = now };
         foreach (var (node, reply) in journals) cursor = cursor.With(node, new NodeCursor(reply.From, reply.UpTo, IsStart: true));
         return new FeedPage(cursor, [], More: false);

@@ -150,6 +150,19 @@ public sealed class FeedFaultTests
     });
 
     [Fact]
+    public Task A_node_that_the_reader_never_met_reports_that_the_feed_was_off() => Scenario.RunAsync(3, kv =>
+    {
+        var feed = new FeedSteps(kv);
+        kv.Nodes[2].Kill();
+        feed.Since = feed.Read(new(ChangesRequest.Now)).Next;
+        feed.Restart(2);
+        kv.MakeBucket("b", Scenario.Plain);
+        kv.MakeBucket("b", FeedSteps.Fed);
+        kv.Nodes[1].Kill();
+        Assert.Equal(KvErrorCode.CursorExpired, feed.Refusal);
+    });
+
+    [Fact]
     public Task A_watcher_hears_that_its_node_is_cut_off_or_stops() => Scenario.RunAsync(3, kv =>
     {
         var feed = new FeedSteps(kv);

@@ -1,6 +1,7 @@
 using System.Globalization;
 using OrleansKv.Replicas;
 using OrleansKv.Storage;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Changes;
 
@@ -26,6 +27,9 @@ internal sealed record JournalHead(
     public const string PageBucket = "$changes", KeyPrefix = "$changes/";
     public const int MaxRuns = 64;
 
+    /// <summary>When the properties were written that opened the journal, as an entry's number.</summary>
+    public long OpenedAt { get; init; } = JournalEntry.NumberAt(new HybridTimestamp(Written).Time);
+
     /// <summary>Among the node's states, so that it is always synced.</summary>
     public ObjectKey Key() => new(SyncedWrites.States, KeyPrefix + Bucket);
 
@@ -47,8 +51,10 @@ internal sealed record JournalHead(
         while (run >= 0 && Runs[run].Id != position.Run) run--;
         if (position.Run != 0 && run < Runs.Length - 1) end = Runs[run < 0 ? ^1 : run + 1].After;
         var number = Math.Min(position.Number, end);
-        var isLost = position.Run != 0
-            && (run < 0 || position.Number > end || Runs.Skip(run + 1).Any(static later => later.FollowsDamage));
+        // A reader that began while this node was silent has only a time. The feed may have been off since.
+        var isLost = position.Run == 0
+            ? position.Number > 0 && position.Number < OpenedAt
+            : run < 0 || position.Number > end || Runs.Skip(run + 1).Any(static later => later.FollowsDamage);
         return (Math.Max(number, TrimmedUpTo), isLost || number < TrimmedUpTo);
     }
 }
