@@ -241,7 +241,7 @@ internal sealed partial class Replica(
     {
         uint? digest = null;
         // A write in flight may have the same set and still fail. Only what was loaded is known to be durable.
-        if (!ReferenceEquals(set, flight.Loaded))
+        if (flight.BeginWrite(set))
         {
             flight.Newest = set;
             digest = await store.WriteAsync(key, set);

@@ -18,8 +18,16 @@ internal sealed class WriteInFlight
 
     public int Users;
 
+    private bool _hasWritten;
+
     /// <summary>True when the key was loaded, and the replica holds no record of it.</summary>
     public bool IsNewKey => Newest is { IsNothing: true } && !ReferenceEquals(Newest, DamagedRecord);
+
+    /// <summary>
+    /// False if the store holds the set already. After any write, even the loaded set must be stored again: the removal of a new key
+    /// brings back the empty set.
+    /// </summary>
+    public bool BeginWrite(VersionSet set) => _hasWritten |= !ReferenceEquals(set, Loaded);
 
     public VersionSet SetLoaded(VersionSet stored)
     {

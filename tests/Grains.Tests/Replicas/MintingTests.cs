@@ -1,5 +1,6 @@
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
+using OrleansKv.Deletions;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
@@ -130,6 +131,25 @@ public sealed class MintingTests : IAsyncLifetime
         Assert.Equal(isToldEarly, minted.Task.IsCompleted);
         gate.SetResult();
         Assert.Equal(WriteStatus.Stored, (await stored).Status);
+    }
+
+    [Fact]
+    public async Task A_sweep_removes_a_new_key_that_still_waits_for_the_store()
+    {
+        var (kv, first) = await StartAsync(1);
+        var (key, own) = (first with { Key = "new" }, kv.Service<OwnReplicas>().Find(0)!);
+        var (gate, hasBegun) = HoldWrites(key);
+        var stored = own.MintAsync(Command(key, "v"), isOperation: false, early: null);
+        await hasBegun;
+        var cutoff = kv.Service<HybridLogicalClock>().Next().UnixMilliseconds;
+        kv.Service<DeletionTable>().Learn([new Deletion("1", key.Bucket, DeletionScope.Keys, null, cutoff)]);
+        var purged = own.PurgeAsync(key);
+        // This call's turn comes after the one in which the purge began.
+        Assert.Contains(key, await own.ListAsync());
+
+        gate.SetResult();
+        await Task.WhenAll(stored, purged);
+        Assert.Null(await (await _stores["Silo_0"].OpenRangeAsync(0, default)).ReadAsync(key));
     }
 
     [Fact]
