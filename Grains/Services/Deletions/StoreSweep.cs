@@ -27,6 +27,12 @@ internal sealed class StoreSweep(
     private List<Deletion> _running = [];
     private int _percent;
 
+    /// <summary>
+    /// Whether a start must repeat earlier sweeps. A record that they could not read may be readable again, and a lost removal shows the
+    /// value before it.
+    /// </summary>
+    public bool MustRepeat => store.MayHaveForgotten || store.Losses.Count > 0;
+
     public int PercentOf(Deletion deletion) => _running.Exists(each => each.Id == deletion.Id) ? _percent : 0;
 
     /// <summary>Passes over the store once, and returns the deletions of which nothing is left.</summary>

@@ -33,6 +33,7 @@ internal sealed class SweepGrain(
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
+        if (sweep.MustRepeat) journal.Swept = [];
         this.RegisterGrainTimer(TickAsync, new GrainTimerCreationOptions(TimeSpan.Zero, Interval) { Interleave = true });
         return Task.CompletedTask;
     }
@@ -45,7 +46,7 @@ internal sealed class SweepGrain(
         table.Learn(deletions, forgottenUpTo);
         StartSweep();
         if (!await journal.SaveAsync()) throw new IOException("The store did not take the deletions.");
-        var (asked, durable) = (deletions.Select(static each => each.Id).ToHashSet(), journal.Durable);
+        var (asked, durable) = (deletions.Concat(Unswept).Select(static each => each.Id).ToHashSet(), journal.Durable);
         var sweeps = durable.Deletions.Where(each => each.FinishedAt is null || each.Bucket == bucket || asked.Contains(each.Id))
             .Select(each => new SweepProgress(each, durable.Swept.Contains(each.Id) ? 100 : sweep.PercentOf(each)));
         var latest = table.All is [.., var last] ? last.Cutoff : table.ForgottenUpTo;
@@ -111,7 +112,9 @@ internal sealed class SweepGrain(
             nodes, static (ISweepGrain node) => node.SyncAsync([], 0, null), peers.Options.ReplicaTimeout,
             (node, exception) => logger.DeletionsNotSynced(node, exception.Reason()));
         foreach (var report in reports.Values) Learn(report);
-        if (reports.Count == nodes.Count) table.Learn([], Forgettable());
+        var isSweptAgain = reports.Values.SelectMany(static report => report.Sweeps)
+            .Any(static each => each is { Deletion.FinishedAt: not null, Percent: < 100 });
+        if (reports.Count == nodes.Count && !isSweptAgain) table.Learn([], Forgettable());
     }
 
     /// <summary>A finished deletion stays as long as a tombstone. In a crowded table it only outlasts the messages in flight.</summary>

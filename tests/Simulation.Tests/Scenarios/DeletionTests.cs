@@ -39,6 +39,27 @@ public sealed class DeletionTests
         Assert.All([0, 1, 2], at => Assert.Equal(["k2"], Keys(kv, at)));
     });
 
+    [Fact]
+    public Task A_record_that_the_sweep_could_not_read_is_removed_after_a_restart() => Scenario.RunAsync(3, kv =>
+    {
+        var node = kv.Nodes[2];
+        for (var i = 0; i < 20; i++) kv.Write(0, Scenario.Put("b", i) with { W = 3 });
+        node.Disk.FailingReads = 1;
+        // Half of all reads come from the page cache, and do not fail.
+        Assert.Contains(Enumerable.Range(0, 20), i => kv.At(2, async at =>
+        {
+            var range = await at.Service<INodeStore>().OpenRangeAsync(KeySpace.RangeOf("b", $"k{i}", 32), default);
+            return await Record.ExceptionAsync(() => range.ReadAsync(new ObjectKey("b", $"k{i}")).AsTask()) is RecordDamagedException;
+        }));
+        Assert.Null(Start(kv));
+        // No pause: repair is not to replace the record first.
+        Assert.Contains(Enumerable.Range(0, 1_000), _ => Status(kv).State == DeletionState.Done);
+        node.Kill();
+        kv.Run(node.StartAsync);
+        kv.Pass(1);
+        Assert.False(kv.At(2, static at => at.Service<IGrainFactory>().GetGrain<IRingGrain>(at.Name).HasKeysAsync("b")));
+    });
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
