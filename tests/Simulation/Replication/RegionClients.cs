@@ -96,7 +96,7 @@ internal sealed class RegionClients(SimulatedWorld east, SimulatedWorld west)
             Fail("no-acknowledged-write-lost", $"{key} lacks {lost}");
         if (read.Siblings.Any(version => _replaced.Contains((key, version.Dot)))
             || (key.Bucket == Sets && _removed.Any(element => shown.Contains($"\"{element}\"", StringComparison.Ordinal)))
-            || (key.Bucket == Swept && shown != "" && writes[0].IsDone && !MayEscapeSweep(east, key) && !MayEscapeSweep(west, key)
+            || (key.Bucket == Swept && shown != "" && writes[0].IsDone
                 && DeletionsOf(key).Any(each => each.IsDone && writes[0].Ended + Skew < each.Began)))
             Fail("no-resurrection", $"{key} has {shown}");
         if (key.Bucket != Counts) return;
@@ -112,10 +112,6 @@ internal sealed class RegionClients(SimulatedWorld east, SimulatedWorld west)
 
     private static BucketProperties Of(ConflictPolicy conflict) =>
         new(3, QuorumSize.Quorum, QuorumSize.Quorum, conflict, Consistency.Eventual);
-
-    /// <summary>A sweep leaves a record that it cannot read, and the next start may read it. That is so within one cluster too.</summary>
-    private static bool MayEscapeSweep(SimulatedWorld region, ObjectKey key) => region.Node(region.Plan.Victim).Disk.FailedReads > 0
-        && region.History.Stored.Any(stored => stored.Key == key && stored.Node == region.Plan.Victim);
 
     private IEnumerable<Write> DeletionsOf(ObjectKey key) =>
         _deletions.Where(each => key.Key.StartsWith(each.Text, StringComparison.Ordinal));
