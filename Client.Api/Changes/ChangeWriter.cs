@@ -52,12 +52,11 @@ internal sealed class ChangeWriter(HttpContext context, bool withValues, TimePro
     /// </summary>
     public async Task WriteEventsAsync(ChangePage page, string? since)
     {
-        since ??= ChangesQuery.Start;
         if (page.Changes.IsEmpty) Write($": heartbeat\nid: {page.Next}\n\n");
         for (var index = 0; index < page.Changes.Length; index++)
         {
             if (index == page.Changes.Length - 1) Write($"id: {page.Next}\n");
-            else if (IsId(since) && (index == 0 || since.Length <= ShortId)) Write($"id: {since}\n");
+            else if (since is not null && IsId(since) && (index == 0 || since.Length <= ShortId)) Write($"id: {since}\n");
             Body.Write("data: "u8);
             Write(page.Changes[index]);
             Body.Write("\n\n"u8);

@@ -75,6 +75,8 @@ internal sealed class ChangesEndpoint(
     private async Task<string?> BeginStreamAsync(
         HttpContext context, string bucket, ChangesRequest request, ChangeWriter writer, CancellationToken end)
     {
+        // The first event needs a cursor too. A client that began anew after it would never hear that its key was deleted meanwhile.
+        if (request.Since is null) request = request with { Limit = 1 };
         using var held = await reader.ReadAsync(context, bucket, request with { Wait = TimeSpan.Zero }, end);
         if (held.Page.Error is { } error)
         {

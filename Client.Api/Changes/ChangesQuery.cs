@@ -11,9 +11,6 @@ internal static class ChangesQuery
 {
     public const string LastEventId = "Last-Event-ID";
 
-    /// <summary>The id of events before the first cursor.</summary>
-    public const string Start = "start";
-
     private static readonly string[] Known = ["since", "prefix", "limit", "wait", "values"];
 
     public static ChangesRequest Read(HttpRequest http)
@@ -34,7 +31,7 @@ internal static class ChangesQuery
 
     private static ChangesRequest With(ChangesRequest request, ReadOnlySpan<char> name, string value) => name switch
     {
-        "since" => request with { Since = value == Start ? null : value },
+        "since" => request with { Since = value },
         "prefix" => request with { Prefix = value },
         "limit" when WholeOf(value) is >= 1 and <= ListLimits.MaxPage and var limit => request with { Limit = limit },
         "limit" => throw new BadInputException($"limit is '{value}'; it must be a whole number from 1 to {ListLimits.MaxPage}."),

@@ -66,8 +66,8 @@ public sealed class KvChange(string key, bool isDeleted)
     public KvException? Error { get; init; }
 
     /// <summary>
-    /// The <see cref="KvWatchOptions.Since"/> to resume with once this change is handled. It advances with the last change of each page,
-    /// so it is null within the first page of all keys.
+    /// The <see cref="KvWatchOptions.Since"/> to resume with once this change is handled. It advances with the last change of each page.
+    /// If you read by pages, it is null within the first page of all keys; <see cref="IKvClient.WatchAsync"/> always sets it.
     /// </summary>
     public string? Cursor { get; init; }
 

@@ -30,7 +30,7 @@ public abstract partial class KvClientBase
     /// <inheritdoc/>
     public IAsyncEnumerable<KvChange> WatchAsync(
         string bucket, KvWatchOptions? options = null, CancellationToken cancellationToken = default) =>
-        FlattenAsync(WatchPagesAsync(bucket, options, CancellationToken.None), cancellationToken);
+        FlattenAsync(bucket, CheckWatch(bucket, options), cancellationToken);
 
     /// <inheritdoc/>
     public IAsyncEnumerable<KvChangePage> WatchPagesAsync(
@@ -42,10 +42,21 @@ public abstract partial class KvClientBase
         string bucket, KvWatchOptions? options, Action<KvException>? interrupted, CancellationToken cancellationToken) =>
         _runner.WatchAsync(bucket, CheckWatch(bucket, options), interrupted, cancellationToken);
 
-    private static async IAsyncEnumerable<KvChange> FlattenAsync(
-        IAsyncEnumerable<KvChangePage> pages, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private async IAsyncEnumerable<KvChange> FlattenAsync(
+        string bucket, KvWatchOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        await foreach (var page in pages.WithCancellation(cancellationToken))
+        // The first change needs a cursor too. A caller that began anew after it would never hear that its key was deleted meanwhile.
+        if (options.Since is null)
+        {
+            await foreach (var first in WatchPagesAsync(bucket, options with { PageSize = 1 }, cancellationToken))
+            {
+                foreach (var change in first.Changes) yield return change;
+                options = options with { Since = first.Next };
+                break;
+            }
+        }
+
+        await foreach (var page in WatchPagesAsync(bucket, options, cancellationToken))
         {
             foreach (var change in page.Changes)
             {

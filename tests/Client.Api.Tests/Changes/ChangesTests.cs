@@ -96,14 +96,12 @@ public sealed class ChangesTests : ApiTest
     }
 
     [Fact]
-    public async Task A_stream_that_is_cut_in_its_first_page_resumes_with_all_keys()
+    public async Task A_stream_of_all_keys_begins_with_a_page_of_one_so_that_every_event_has_a_cursor()
     {
-        Give("c1", Put("a"), Put("b"));
+        Give("c1", Put("a"));
         Fail(KvErrorCode.ChangesOff);
-        Assert.StartsWith("id: start\n", await (await OpenAsync()).Content.ReadAsStringAsync().WaitAsync(Patience));
-        Cluster.Requests.Clear();
-        using var resumed = await OpenAsync("?since=now", "start");
-        Assert.Equal(new ChangesRequest(), Cluster.Requests.First());
+        Assert.StartsWith("id: c1\n", await (await OpenAsync("?limit=50")).Content.ReadAsStringAsync().WaitAsync(Patience));
+        Assert.Equal([1, 50], Cluster.Requests.OfType<ChangesRequest>().Select(static request => request.Limit));
     }
 
     [Fact]
@@ -126,7 +124,7 @@ public sealed class ChangesTests : ApiTest
     public async Task A_reader_that_stalls_holds_one_page_and_holds_up_no_writer_no_small_page_and_no_stop()
     {
         Give("c1", [.. Enumerable.Repeat(Put("large", 1 << 20), 64)]);
-        using var stalled = await OpenAsync("?values=true");
+        using var stalled = await OpenAsync("?values=true", "c0");
         Assert.Equal(HttpStatusCode.NoContent, (await PutAsync(Object("k"), new byte[1 << 20])).StatusCode);
 
         Give("c2", Put("a", 10_000), Put("b", 10_000));

@@ -55,6 +55,19 @@ public sealed class WatchTests(ClientCluster cluster) : IClassFixture<ClientClus
     }
 
     [Fact]
+    public async Task A_watch_that_resumes_after_its_first_key_hears_of_that_keys_deletion()
+    {
+        await using var client = cluster.Client(Way.Http);
+        await SwitchOnAsync(client);
+        foreach (var key in new[] { "a", "b", "c" }) await client.PutAsync(_bucket, key, "v"u8.ToArray());
+        var first = await client.WatchAsync(_bucket).FirstAsync(_patience.Token);
+        await client.DeleteAsync(_bucket, first.Key);
+        var rest = await CatchUpAsync(client, new() { Since = first.Cursor });
+        Assert.Equal(["a", "b", "c"], rest.Select(static change => change.Key).Distinct().Order());
+        Assert.True(rest.Last(change => change.Key == first.Key).IsDeleted);
+    }
+
+    [Fact]
     public async Task A_page_may_wait_for_up_to_a_minute()
     {
         await using var client = cluster.Client(Way.Http);

@@ -43,7 +43,7 @@ internal sealed class WatchCommand(DataConsole console, bool isJson)
         }
         catch (KvException refusal) when (refusal.Code == KvCodes.CursorExpired)
         {
-            throw new CommandException($"{refusal.Message} Leave out --since to start again with all keys.");
+            throw new CommandException("The cursor has expired. Leave out --since to start again with all keys.");
         }
         if (console.IsOutputClosed) return ExitCode.Failed;
         if (options.Since is not (null or KvWatchOptions.Now)) await console.SayAsync($"Resume with --since={options.Since}");
