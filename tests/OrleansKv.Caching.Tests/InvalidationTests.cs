@@ -113,6 +113,21 @@ public sealed class InvalidationTests : IDisposable
     }
 
     [Fact]
+    public async Task A_change_that_the_feed_has_missed_while_it_was_off_evicts_too()
+    {
+        await ShareAsync("k", "old");
+        await SettleAsync("k");
+        _b.IsCut = true;
+        var client = _a.Services.GetRequiredService<IKvClient>();
+        await client.PutBucketAsync(_bucket, await client.GetBucketAsync(_bucket) with { Changes = false });
+        await _a.Cache.SetAsync("k", "new");
+        await Eventually.TrueAsync(async () => (await client.GetBucketAsync(_bucket)).Changes, "the cache has switched the feed on again");
+        _b.IsCut = false;
+        await _b.SeesAsync("k", "new");
+        await ShareAsync("k", "newer");
+    }
+
+    [Fact]
     public async Task A_writer_that_was_cut_off_invalidates_when_it_is_back()
     {
         string[] keys = ["set", "removed", "tagged"];
