@@ -135,6 +135,10 @@ internal sealed record Checkpoint(
     /// <summary>The version of the link with which the target last answered.</summary>
     [Id(18)]
     public long LinkVersion { get; init; }
+
+    /// <summary>When the target last took a batch.</summary>
+    [Id(19)]
+    public DateTimeOffset AnsweredAt { get; init; }
 }
 
 [GenerateSerializer, Immutable, Alias("kv.SentDeletion")]

@@ -151,6 +151,7 @@ public sealed class UpgradeTests
         using var made = await http.PutAsJsonAsync($"names-{node}", new { consistency = "linearizable" });
         Assert.Contains(node == 1 ? "\"linearizable\"" : "earlier release", await made.Content.ReadAsStringAsync());
         Assert.Equal(node == 1 ? HttpStatusCode.OK : HttpStatusCode.ServiceUnavailable, made.StatusCode);
+        Assert.Contains("\"links\":[]", await http.GetStringAsync("/v1/replication/links"));
         // A refused bucket still takes plain writes.
         using var written = await http.PutAsJsonAsync($"names-{node}/keys/ada", 17);
         Assert.Equal((HttpStatusCode.NoContent, node == 1), (written.StatusCode, written.Headers.Contains("X-Kv-Revision")));

@@ -17,11 +17,15 @@ public sealed record ReplicationOptions
     /// <summary>Timeout of one batch. Keep it below <c>Reaping:ConfirmedFor</c>. 100 ms to 5 min; default 15 s.</summary>
     public TimeSpan SendTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
+    /// <summary>How often an idle link checks that its target is up, and was not replaced. 1 s to 1 day; default 5 min.</summary>
+    public TimeSpan IdleCheck { get; init; } = TimeSpan.FromMinutes(5);
+
     /// <summary>Checks every value.</summary>
     /// <exception cref="ArgumentOutOfRangeException">A value is out of bounds; the message names it.</exception>
     public void Validate()
     {
         OptionRange.Check(MaxLag, TimeSpan.FromSeconds(1), TimeSpan.FromDays(365));
+        OptionRange.Check(IdleCheck, TimeSpan.FromSeconds(1), TimeSpan.FromDays(1));
         OptionRange.Check(MaxBatchRecords, 1, 10_000);
         OptionRange.Check(MaxBatchBytes, 1 << 10, 16 << 20);
         OptionRange.Check(SendTimeout, TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(5));

@@ -61,8 +61,8 @@ internal sealed class BucketSender(
     private async Task<Checkpoint> AdvanceAsync(ClusterLink link, Checkpoint at, CancellationToken cancellationToken)
     {
         var began = Now;
-        // A link that has changed may lead to another cluster, so it asks for the generation even if it has nothing to send.
-        if (at.LinkVersion != link.Version || UnsentDeletions(at).Length > 0)
+        // A link that has changed, or was idle for long, may lead to another cluster. It asks for the generation with nothing to send.
+        if (at.LinkVersion != link.Version || began - at.AnsweredAt > options.IdleCheck || UnsentDeletions(at).Length > 0)
             return await SendAsync(at, at with { LinkVersion = link.Version }, null, [], cancellationToken);
         var (maxRecords, maxBytes) = (Math.Max(1, options.MaxBatchRecords >> _halvings), options.MaxBatchBytes >> _halvings);
         var request = new RecordsRequest(at.Cursor, maxRecords, maxBytes, at.IsFollowing ? Poll : default);
@@ -146,6 +146,7 @@ internal sealed class BucketSender(
         var remembered = at.Deletions.IntersectBy(peers.Deletions.All.Select(static each => each.Id), static sent => sent.Id);
         return next with
         {
+            AnsweredAt = Now,
             Sent = at.Sent + records.Count,
             Rejected = at.Rejected + receipt.Rejected,
             Deletions = [.. remembered, .. deletions.Select(each => new SentDeletion(each.Id, Now))],

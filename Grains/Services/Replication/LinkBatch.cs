@@ -32,6 +32,9 @@ internal sealed record LinkBatch(int Format, BatchKind Kind, string LinkId, stri
     /// <summary>Then a new bucket gets the target's default: a source of one node must not make it keep one replica.</summary>
     public bool HasDefaultN { get; init; }
 
+    /// <summary>The link has the bucket already, so it must not take back a copy that it has lost.</summary>
+    public bool IsLinked { get; init; }
+
     public string? Generation { get; init; }
 
     /// <inheritdoc cref="Checkpoint.TargetSince"/>

@@ -32,12 +32,15 @@ internal sealed class LinkReceiver(
 
     private static ReceiveReply Refused(string reason) => new(LinkRules.Refused(reason));
 
+    private static bool IsFenced(BucketCopy? copy, LinkBatch batch) => copy?.Since is not null && copy.LinkId != batch.LinkId;
+
     private bool HasExpired(string bucket) => table.CheckpointsOf(bucket).Any(each => table.HasExpired(each, peers.Time.GetUtcNow()));
 
     private BatchReceipt ReceiptOf(string? generation) => new(sync.Instance, sync.Clock, generation);
 
     private async Task<ReceiveReply> OpenAsync(string bucket, LinkBatch batch, DateTimeOffset clock)
     {
+        if (batch.IsLinked && IsFenced(table.CopyOf(bucket), batch)) return new(null, ReceiptOf(null) with { Fenced = true });
         var (error, planned) = await buckets.PlanAsync(bucket, batch.ReadProperties()!, batch.HasDefaultN);
         var claims = planned?.Consistency == Consistency.Linearizable && table.CopyOf(bucket)?.LinkId != batch.LinkId;
         if (claims) error = await CheckClaimAsync(bucket, batch);
@@ -84,7 +87,7 @@ internal sealed class LinkReceiver(
         if (table.CopyOf(bucket) is null && await RenewAsync(bucket) is { } unstored) return new(unstored);
         var copy = table.CopyOf(bucket)!;
         var receipt = ReceiptOf(copy.Generation);
-        if (copy.Since is not null && copy.LinkId != batch.LinkId) return new(null, receipt with { Fenced = true });
+        if (IsFenced(copy, batch)) return new(null, receipt with { Fenced = true });
         // A full copy follows. A deletion from before the link would drop its older records on arrival.
         if (copy.Generation != batch.Generation) return new(await deletions.ForgetAsync(bucket, batch.TargetSince), receipt);
         if (batch.Deletions is [_, ..] news && await deletions.AdoptAsync(bucket, news) is { } refusal) return new(refusal);

@@ -11,6 +11,10 @@ internal sealed class LinkRequests(
 
     public async Task<LinkReply> RunAsync(LinkRequest request)
     {
+        // Each 'kv status' lists the links, also during an upgrade. A node of an earlier release could not read the call.
+        if (request.Action == LinkAction.List && table.IsEmpty
+            && await ChangesSupport.CheckAsync(peers, peers.Time.GetUtcNow() + peers.Options.ReplicaTimeout) is not null && table.IsEmpty)
+            return new LinkReply(null, new ReplicationView(sync.Clock, [], [], ["Not all nodes were asked, so this may be out of date."]));
         var (synced, warnings) = (await sync.RunAsync(), new List<string>());
         if (request.Action != LinkAction.List)
         {
@@ -140,8 +144,8 @@ internal sealed class LinkRequests(
     {
         var (error, properties) = await buckets.ReadAsync(bucket);
         if (error is not null) throw new LinkFailedException(error.Detail);
-        return await transport.SendAsync(
-            link.Target!, url, bucket, buckets.BatchOf(kind, link, properties).Write(), CancellationToken.None);
+        var batch = buckets.BatchOf(kind, link, properties) with { IsLinked = table.CheckpointOf(link.Id, bucket) is not null };
+        return await transport.SendAsync(link.Target!, url, bucket, batch.Write(), CancellationToken.None);
     }
 
     private async Task<RequestError?> PromoteAsync(string name, DateTimeOffset clock)

@@ -12,13 +12,16 @@ public sealed class LinkReceiverTests
     [Fact]
     public async Task A_target_waits_for_its_last_upgrade_and_then_stores_the_valid_records_with_a_node_down()
     {
-        var isOld = true;
+        var (isOld, wasSynced) = (true, false);
         await using var kv = await KvTestCluster.StartAsync(3, configureSilo: (node, silo) => silo.AddIncomingGrainCallFilter(async call =>
         {
             await call.Invoke();
+            if (node == "Silo_2" && call.Result is ReplicatorReport) wasSynced = true;
             if (isOld && node == "Silo_2" && call.Result is NodeIntroduction said) call.Result = said with { KnowsChanges = false };
         }));
         kv.EntersByNode = "Silo_0";
+        Assert.Empty((await kv.Grains.GetGrain<IReplicationGrain>(0).ManageAsync(new(LinkAction.List))).View!.Links);
+        Assert.False(wasSynced);
         var batch = LinkBatch.Of(BatchKind.Open, new("west", "id", 1, null, []), kv.Service<BucketLookup>().Defaults);
         Assert.Contains("earlier release", (await SendAsync(batch)).Error?.Detail);
         isOld = false;

@@ -63,9 +63,27 @@ public sealed class LostRegionTests
     }
 
     [Fact]
+    public async Task An_idle_link_notices_that_its_target_is_gone_and_fills_the_new_one()
+    {
+        var port = TestPorts.Free();
+        await using var east = await Region.StartAsync(links: new() { IdleCheck = TimeSpan.FromSeconds(1) });
+        await east.RunAsync("put cold k v");
+        await using (var west = await Region.StartAsync(port: port))
+        {
+            await east.LinkAsync("west", west, "cold");
+            await east.CatchUpAsync("west");
+        }
+
+        await east.AwaitAsync("cold", "retrying");
+        await using var rebuilt = await Region.StartAsync(port: port);
+        await east.CatchUpAsync("west");
+        Assert.Equal("v", await rebuilt.RunAsync("get cold k"));
+    }
+
+    [Fact]
     public async Task A_link_beyond_its_limit_stops_both_directions_until_one_side_is_emptied()
     {
-        await using var east = await Region.StartAsync(maxLag: TimeSpan.FromSeconds(12));
+        await using var east = await Region.StartAsync(links: new() { MaxLag = TimeSpan.FromSeconds(12) });
         await using var west = await Region.StartAsync();
         await east.RunAsync("put b gone v", "put b kept v");
         await east.LinkAsync("west", west, "b");

@@ -18,7 +18,7 @@ internal sealed class Region(UpApplication up) : IAsyncDisposable
     public string Port => $"{new Uri(Url).Port}";
 
     public static async Task<Region> StartAsync(
-        int nodes = 1, int ranges = 8, StoreSettings? store = null, bool hasKeys = false, int port = 0, TimeSpan? maxLag = null)
+        int nodes = 1, int ranges = 8, StoreSettings? store = null, bool hasKeys = false, int port = 0, ReplicationOptions? links = null)
     {
         var second = TimeSpan.FromSeconds(1);
         var settings = new UpSettings(nodes, port, store ?? StoreSettings.Memory) { HasKeys = hasKeys, Configure = Configure };
@@ -29,7 +29,7 @@ internal sealed class Region(UpApplication up) : IAsyncDisposable
             Ring = node.Ring with { KeyRanges = ranges },
             Handoff = node.Handoff with { MaxAge = second },
             Reaping = node.Reaping with { Grace = 2 * second, ConfirmedFor = second, Interval = second / 2 },
-            Replication = node.Replication with { MaxLag = maxLag ?? node.Replication.MaxLag },
+            Replication = links ?? node.Replication,
         };
     }
 

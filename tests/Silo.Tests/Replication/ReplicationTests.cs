@@ -30,9 +30,23 @@ public sealed class ReplicationTests(TwoRegions regions) : IClassFixture<TwoRegi
         Assert.Matches(@"replication:[\s\S]*new/\w+: following, lag", await _small.RunAsync("status"));
         Assert.DoesNotContain(_large.Up.Key!, await _small.RunAsync("status --json"));
 
+        await _small.RunAsync("replicate update new --buckets orders,visits");
         await _large.RunAsync("replicate promote new", "put locks leader eve", "replicate remove old");
+        await _small.CatchUpAsync("new");
         await _small.RunAsync("replicate remove new");
         Assert.True(await _large.RevisionAsync("locks", "leader") > revision);
+    }
+
+    [Fact]
+    public async Task An_update_of_the_old_link_does_not_take_a_promoted_copy_back()
+    {
+        await _small.RunAsync("bucket leases consistency=linearizable");
+        await _small.LinkAsync("promoted", _large, "leases");
+        await _large.RunAsync("replicate promote promoted");
+        await _small.RunAsync("replicate update promoted");
+        await _large.RunAsync("put leases k v");
+        await _small.AwaitAsync("leases", "fenced");
+        await _small.RunAsync("replicate update promoted", "replicate remove promoted");
     }
 
     [Fact]
