@@ -63,7 +63,8 @@ internal static class ApiMeter
     internal static readonly Meter Meter = new("OrleansKv");
 
     internal static readonly KnownCounter Refusals = new(
-        Meter, "kv.http.refused", "{request}", "Requests that the front door refused because it had too much to do, by the limit that was reached: requests, bytes or watchers.",
+        Meter, "kv.http.refused", "{request}",
+        "Requests that the front door refused because it had too much to do, by the limit that was reached: requests, bytes or watchers.",
         "kv.limit", "requests", "bytes", "watchers");
 
     internal static readonly KnownCounter Denials = new(
