@@ -146,6 +146,7 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
         var random = Randomness.Stream(world.Plan.Seed, $"{name} life {life}");
         var store = new ObservedNodeStore(_store = await OpenStoreAsync(process, clock, random), world, clock, name, life);
         var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton<IHostLifetime, NoSignals>();
         builder.UseOrleans(silo =>
         {
             silo.UseSimulatedCluster(world.Cluster);
@@ -215,5 +216,13 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
     {
         IsUp = false;
         (_host, _store) = (null, null);
+    }
+
+    /// <summary>The default lifetime would stop a simulated node when the simulator's own process gets a signal.</summary>
+    private sealed class NoSignals : IHostLifetime
+    {
+        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 }
