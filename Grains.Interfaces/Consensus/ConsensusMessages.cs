@@ -1,4 +1,5 @@
 using OrleansKv.Replicas;
+using OrleansKv.Replication;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Consensus;
@@ -113,6 +114,10 @@ internal sealed record ConsensusReply([property: Id(0)] ConsensusStatus Status, 
     /// <summary>The proposer's clock, in Unix milliseconds.</summary>
     [Id(5)]
     public long Now { get; init; }
+
+    /// <summary>With a promise: whether the bucket is a copy from another cluster. A new or damaged node may not know that yet.</summary>
+    [Id(6)]
+    public BucketCopy? Copy { get; init; }
 
     public override long Bytes() => Accepted?.Bytes() ?? Answer?.Content?.Value.Length ?? Names?.Sum(static name => name.Length) ?? 0;
 }

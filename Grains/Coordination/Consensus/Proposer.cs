@@ -56,7 +56,10 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
     {
         while (queue.Count > 0)
         {
+            var copy = range.Peers.Replication.CopyOf(key.Bucket);
             var status = await EnsureTermAsync(queue[^1].Request);
+            // The promises have brought news of the copy. Coordinators retry, and so their operations are checked again.
+            if (copy != range.Peers.Replication.CopyOf(key.Bucket)) status = ConsensusStatus.Conflict;
             var batch = queue[..(status == ConsensusStatus.Ok ? Math.Min(queue.Count, MaxBatch) : queue.Count)];
             queue.RemoveRange(0, batch.Count);
             var began = Elapsed;

@@ -15,9 +15,9 @@ internal sealed record RangeConsensus(
     public async ValueTask<ConsensusReply> ServeAsync(ConsensusRequest request)
     {
         await _turns;
-        return request.Step == ConsensusStep.Propose
-            ? await ProposerOf(request.Key.Bucket).ProposeAsync(request)
-            : await Acceptor.VoteAsync(request);
+        if (request.Step == ConsensusStep.Propose) return await ProposerOf(request.Key.Bucket).ProposeAsync(request);
+        var vote = await Acceptor.VoteAsync(request);
+        return request.Step == ConsensusStep.Prepare ? vote with { Copy = Peers.Replication.CopyOf(request.Key.Bucket) } : vote;
     }
 
     private Proposer ProposerOf(string bucket) =>

@@ -142,6 +142,7 @@ internal sealed class Term
     {
         var (node, wait) = (_quorums.Nodes[acceptor], _peers.Options.ReplicaTimeout);
         var reply = await _range.Links.CallAsync(node, request, wait);
+        if (reply.Copy is { } copy) _peers.Replication.Learn(new() { Copies = [copy] });
         if (reply.Status == ConsensusStatus.StaleRing && acceptor > 0) _ = _peers.Sync?.WithAsync(node);
         if (CasPaxos.TermOf(reply.Ballot) <= Ballot) return reply;
         // Repair may bring a record of a later term before its promise.
