@@ -1,0 +1,55 @@
+using System.Net;
+
+namespace OrleansKv.Redis;
+
+/// <summary>Settings of a node's Redis listener.</summary>
+internal sealed record RedisOptions
+{
+    /// <summary>The port for Redis clients. 0 turns the listener off. 0 to 65,535; default 0.</summary>
+    public int Port { get; init; }
+
+    /// <summary>The IP address to listen on. <c>0.0.0.0</c> is all of IPv4. Default <c>127.0.0.1</c>.</summary>
+    public string Address { get; init; } = "127.0.0.1";
+
+    /// <summary>Whether the port takes only TLS, with the certificate of <c>Kestrel:Certificates:Default</c>. Default false.</summary>
+    public bool Tls { get; init; }
+
+    /// <summary>A database's bucket is this prefix and its number. Set it alike on all nodes. Default <c>redis-</c>.</summary>
+    public string BucketPrefix { get; init; } = "redis-";
+
+    /// <summary>How many databases <c>SELECT</c> offers. 1 to 1,024; default 16.</summary>
+    public int Databases { get; init; } = 16;
+
+    /// <summary>Open connections; further ones get an error. 1 to 1,000,000; default 10,000.</summary>
+    public int MaxConnections { get; init; } = 10_000;
+
+    /// <summary>The largest command or transaction. Each argument counts 32 bytes more. 64 KiB to 1 GiB; default 64 MiB.</summary>
+    public int MaxRequestBytes { get; init; } = 64 << 20;
+
+    /// <summary>Unanswered commands of one connection; the next ones wait in the socket. 1 to 65,536; default 1,024.</summary>
+    public int MaxPipelineDepth { get; init; } = 1_024;
+
+    /// <summary>Replies and messages that a client has not read; more close its connection. 64 KiB to 1 GiB; default 256 MiB.</summary>
+    public int MaxOutputBytes { get; init; } = 256 << 20;
+
+    /// <summary>How long a connection may stay without a valid access key, where one is needed. 1 s to 1 h; default 30 s.</summary>
+    public TimeSpan AuthTimeout { get; init; } = TimeSpan.FromSeconds(30);
+
+    /// <exception cref="ArgumentException">A setting is out of its bounds; the message names it.</exception>
+    public void Validate()
+    {
+        Check(Port is >= 0 and <= 65_535, nameof(Port), Port, "1 to 65535, or 0 for no listener");
+        Check(IPAddress.TryParse(Address, out _), nameof(Address), $"'{Address}'", "an IP address, such as 127.0.0.1 or 0.0.0.0");
+        Check(Databases is >= 1 and <= 1_024, nameof(Databases), Databases, "1 to 1024");
+        Check(MaxConnections is >= 1 and <= 1_000_000, nameof(MaxConnections), MaxConnections, "1 to 1000000");
+        Check(MaxRequestBytes is >= 1 << 16 and <= 1 << 30, nameof(MaxRequestBytes), MaxRequestBytes, "65536 to 1073741824");
+        Check(MaxPipelineDepth is >= 1 and <= 65_536, nameof(MaxPipelineDepth), MaxPipelineDepth, "1 to 65536");
+        Check(MaxOutputBytes is >= 1 << 16 and <= 1 << 30, nameof(MaxOutputBytes), MaxOutputBytes, "65536 to 1073741824");
+        Check(AuthTimeout.TotalSeconds is >= 1 and <= 3_600, nameof(AuthTimeout), AuthTimeout, "00:00:01 to 01:00:00");
+    }
+
+    private static void Check(bool holds, string name, object value, string bounds)
+    {
+        if (!holds) throw new ArgumentException($"Kv:Redis:{name} is {value}; it must be {bounds}.");
+    }
+}
