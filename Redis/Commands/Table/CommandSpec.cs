@@ -1,0 +1,108 @@
+using static OrleansKv.Redis.Operands;
+
+namespace OrleansKv.Redis;
+
+/// <summary>Who runs a command.</summary>
+internal enum CommandKind
+{
+    /// <summary><see cref="KeyCommands"/>, atomically.</summary>
+    OneKey,
+
+    /// <summary><see cref="KeyCommands"/>, once for each key.</summary>
+    EachKey,
+
+    /// <summary>The listener.</summary>
+    Server,
+
+    /// <summary>Nobody.</summary>
+    Refused,
+}
+
+/// <summary>What a command's reply discloses, and what the command may do.</summary>
+[Flags]
+internal enum CommandNeeds
+{
+    None = 0,
+    Read = 1,
+    Write = 2,
+    Delete = 4,
+}
+
+/// <summary>A row of <see cref="CommandTable"/>.</summary>
+internal sealed class CommandSpec
+{
+    private readonly CommandNeeds _needs;
+
+    /// <param name="name">In lower case. A subcommand is "client|setname".</param>
+    /// <param name="arity">The number of arguments with the name; negative for "at least".</param>
+    /// <param name="traits">Redis' flags, then the ACL categories that they do not imply, then tips after a plus sign.</param>
+    /// <param name="syntax">The arguments, as the manual shows them.</param>
+    /// <param name="keys">Each <see cref="KeySpec"/>, separated by commas.</param>
+    /// <param name="run">The function of a command on a key.</param>
+    public CommandSpec(string name, int arity, string traits, string syntax = "", string? keys = null, KeyCommand? run = null)
+    {
+        (Name, Arity, Syntax, Run) = (name, arity, syntax, run);
+        Traits = traits.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        Flags = Array.FindAll(Traits, trait => trait[0] is not ('@' or '+'));
+        KeySpecs = keys is null ? [] : Array.ConvertAll(keys.Split(", "), KeySpec.Parse);
+        Kind = run is null ? CommandKind.Server : CommandKind.OneKey;
+        IsWrite = Flags.Contains("write");
+        HasOneKeyPlace = KeySpecs is [{ Index: 1, Last: 0, IsCounted: false }];
+        _needs = UsualNeeds();
+    }
+
+    public string Name { get; }
+    public int Arity { get; }
+    public string Syntax { get; }
+    public string[] Traits { get; }
+    public string[] Flags { get; }
+    public KeySpec[] KeySpecs { get; }
+    public KeyCommand? Run { get; }
+    public bool IsWrite { get; }
+    public bool HasOneKeyPlace { get; }
+    public CommandKind Kind { get; init; }
+
+    /// <summary>Why the command is refused.</summary>
+    public string? Refusal { get; init; }
+
+    public bool Accepts(int arguments) => Arity < 0 ? arguments >= -Arity : arguments == Arity;
+
+    /// <summary>With repeats. A command on keys that <see cref="CommandTable.Find"/> accepts has at least one.</summary>
+    public byte[][] KeysOf(byte[][] command) => HasOneKeyPlace && Run is not null ? [command[1]] : AllKeysOf(command);
+
+    public CommandNeeds Needs(byte[][] command) => Name switch
+    {
+        "set" when !Has(command.AsSpan(3), "GET") => CommandNeeds.Write,
+        "zadd" when command.Skip(2).TakeWhile(IsZaddOption).Any(option => Is(option, "INCR")) => _needs | CommandNeeds.Read,
+        "getex" when command.Length == 2 => CommandNeeds.Read,
+        "bitfield" when !Has(command.AsSpan(2), "SET") && !Has(command.AsSpan(2), "INCRBY") => CommandNeeds.Read,
+        "sort" when SortOptions.KeysOf(command).Destination is null => CommandNeeds.Read,
+        "expire" or "pexpire" or "expireat" or "pexpireat" when TryInteger(command[2], out var time) && time <= 0 =>
+            _needs | CommandNeeds.Delete,
+        _ => _needs,
+    };
+
+    /// <summary>The needs of the command's plain form, or of its widest one where options narrow them.</summary>
+    public CommandNeeds UsualNeeds()
+    {
+        if (Name is "del" or "unlink" or "flushdb" or "flushall") return CommandNeeds.Delete;
+        if (Name is "getdel") return CommandNeeds.Read | CommandNeeds.Delete;
+        if (Traits.Contains("pubsub")) return Name.EndsWith("publish", StringComparison.Ordinal) ? CommandNeeds.Write : CommandNeeds.Read;
+        if (!IsWrite) return Flags.Contains("readonly") ? CommandNeeds.Read : CommandNeeds.None;
+        var flags = KeySpecs.SelectMany(key => key.Flags).ToArray();
+        // A command that stores an empty result deletes its destination.
+        var deletes = flags.Contains("delete") || (KeySpecs.Length > 1 && flags.Contains("OW"));
+        return CommandNeeds.Write | (flags.Contains("access") ? CommandNeeds.Read : 0) | (deletes ? CommandNeeds.Delete : 0);
+    }
+
+    private byte[][] AllKeysOf(byte[][] command) => Run is null && Name != "watch" ? [] : [.. KeySpecs.SelectMany(k => k.KeysOf(command))];
+
+    private static bool IsZaddOption(byte[] argument) => OneOf(argument, "NX", "XX", "GT", "LT", "CH", "INCR") is not null;
+
+    private static bool Has(ReadOnlySpan<byte[]> options, string word)
+    {
+        foreach (var option in options)
+            if (Is(option, word)) return true;
+        return false;
+    }
+}

@@ -1,0 +1,42 @@
+namespace OrleansKv.Redis;
+
+/// <summary>The commands that are refused, whatever their arguments. A command's row also stands for its subcommands.</summary>
+internal static class RefusedRows
+{
+    public const string Modules = "OrleansKv loads no modules";
+
+    public static readonly string[] ModulePrefixes = ["BF.", "CF.", "CMS.", "FT.", "GRAPH.", "JSON.", "TDIGEST.", "TOPK.", "TS."];
+
+    public static readonly CommandSpec[] All =
+    [
+        .. Because("OrleansKv has access keys in place of ACL users",
+            "acl"),
+        .. Because("OrleansKv stores and replicates each write before it answers",
+            "bgrewriteaof bgsave failover lastsave psync replconf replicaof save slaveof sync"),
+        .. Because("OrleansKv has no blocking commands",
+            "blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin client|unblock"),
+        .. Because("OrleansKv does not track keys for client-side caching",
+            "client|caching client|getredir client|tracking client|trackinginfo"),
+        .. Because("OrleansKv is managed and monitored through its own settings, commands and metrics",
+            "client|pause client|unpause config|resetstat config|rewrite config|set latency lolwut monitor shutdown slowlog"),
+        .. Because("OrleansKv does not use Redis' encodings or its dump format",
+            "debug dump memory migrate object restore restore-asking"),
+        .. Because("OrleansKv runs no Lua scripts or functions",
+            "eval eval_ro evalsha evalsha_ro fcall fcall_ro function script"),
+        .. Because("OrleansKv has no geo indexes",
+            "geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore"),
+        .. Because(Modules,
+            "module"),
+        .. Because("OrleansKv cannot change two databases atomically",
+            "move swapdb"),
+        .. Because("OrleansKv has no HyperLogLog",
+            "pfadd pfcount pfdebug pfmerge pfselftest"),
+        .. Because("OrleansKv has no shard channels; use PUBLISH and SUBSCRIBE",
+            "pubsub|shardchannels pubsub|shardnumsub spublish ssubscribe sunsubscribe"),
+        .. Because("OrleansKv has no streams",
+            "xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim"),
+    ];
+
+    private static IEnumerable<CommandSpec> Because(string reason, string names) =>
+        names.Split(' ').Select(name => new CommandSpec(name, -1, "") { Kind = CommandKind.Refused, Refusal = reason });
+}
