@@ -10,7 +10,7 @@ internal static class RefusedRows
     public static readonly CommandSpec[] All =
     [
         .. Because("OrleansKv has access keys in place of ACL users",
-            "acl"),
+            "acl|cat acl|deluser acl|dryrun acl|genpass acl|getuser acl|list acl|load acl|log acl|save acl|setuser acl|users"),
         .. Because("OrleansKv stores and replicates each write before it answers",
             "bgrewriteaof bgsave failover lastsave psync replconf replicaof save slaveof sync"),
         .. Because("OrleansKv has no blocking commands",
@@ -31,8 +31,6 @@ internal static class RefusedRows
             "move swapdb"),
         .. Because("OrleansKv has no HyperLogLog",
             "pfadd pfcount pfdebug pfmerge pfselftest"),
-        .. Because("OrleansKv has no shard channels; use PUBLISH and SUBSCRIBE",
-            "pubsub|shardchannels pubsub|shardnumsub spublish ssubscribe sunsubscribe"),
         .. Because("OrleansKv has no streams",
             "xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim"),
     ];

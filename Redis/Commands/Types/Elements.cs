@@ -1,0 +1,122 @@
+using System.Globalization;
+using static OrleansKv.Redis.Operands;
+
+namespace OrleansKv.Redis;
+
+/// <summary>What the commands of the four collections share.</summary>
+internal static class Elements
+{
+    public const string BadKeyCount = "ERR numkeys should be greater than 0";
+    public const string BadLimit = "ERR LIMIT can't be negative";
+
+    public static Reply Name(Entry entry) => Reply.Bulk(entry.Name);
+
+    public static Reply Value(Entry entry) => Reply.Bulk(entry.Value);
+
+    public static Reply Score(Entry entry) => Reply.Double(entry.Score);
+
+    public static Reply Names(Entry[] entries) => Reply.Array(entries.Select(Name));
+
+    /// <summary>Each name, followed by its value or score.</summary>
+    public static IEnumerable<Reply> Flat(IEnumerable<Entry> entries, Func<Entry, Reply> second)
+    {
+        foreach (var entry in entries)
+        {
+            yield return Name(entry);
+            yield return second(entry);
+        }
+    }
+
+    public static Reply Pairs(Entry[] entries, Func<Entry, Reply> second, bool isNested) =>
+        Reply.Array(isNested ? entries.Select(entry => Reply.Array(Name(entry), second(entry))) : Flat(entries, second));
+
+    public static Reply RemoveNamed(Collection items, byte[][] args)
+    {
+        var before = items.Count;
+        foreach (var name in args.AsSpan(2))
+            if (items.IndexOf(name) is >= 0 and var index) items.RemoveAt(index);
+        return Reply.Integer(before - items.Count);
+    }
+
+    /// <summary>In the order in which Redis shows a small collection: a set of integers is ascending.</summary>
+    public static Entry[] InOrder(Collection items)
+    {
+        var entries = items.All();
+        if (items.Type != KeyType.Set) return entries;
+        var numbers = new long[entries.Length];
+        for (var i = 0; i < entries.Length; i++)
+            if (!TryInteger(entries[i].Name.Span, out numbers[i])) return entries;
+        Array.Sort(numbers, entries);
+        return entries;
+    }
+
+    /// <summary>The arguments of LMPOP and ZMPOP.</summary>
+    public static (bool FromEnd, long Count) ReadPop(byte[][] args, string start, string end)
+    {
+        var keys = AtLeast(1, args[1], BadKeyCount);
+        if (keys >= args.Length - 2) throw SyntaxError();
+        var options = args.AsSpan((int)keys + 2);
+        var side = OneOf(options[0], start, end) ?? throw SyntaxError();
+        if (options.Length == 1) return (side == end, 1);
+        if (options.Length == 2 || !Is(options[1], "COUNT")) throw SyntaxError();
+        var count = AtLeast(1, options[2], "ERR count should be greater than 0");
+        return options.Length == 3 ? (side == end, count) : throw SyntaxError();
+    }
+
+    /// <summary>HRANDFIELD, SRANDMEMBER and ZRANDMEMBER.</summary>
+    public static Reply RandomOf(WorkingKey key, KeyType type, byte[][] args)
+    {
+        if (args.Length == 2) return Sample(key, key.As(type), -1) is [var one] ? Name(one) : Reply.Null;
+        var count = Negatable(args[2]);
+        if (args.Length == 3) return Names(Sample(key, key.As(type), count));
+        if (args.Length > 4 || !Is(args[3], type == KeyType.Hash ? "WITHVALUES" : "WITHSCORES")) throw SyntaxError();
+        if (Math.Abs(count) > long.MaxValue / 2) return Reply.Error("ERR value is out of range");
+        return Pairs(Sample(key, key.As(type), count), type == KeyType.Hash ? Value : Score, key.Context.IsResp3);
+    }
+
+    /// <summary>HSCAN, SSCAN and ZSCAN. The whole value has been read anyway, so one call returns all, as for Redis' small ones.</summary>
+    public static Reply ScanOf(WorkingKey key, KeyType type, byte[][] args, Func<Entry, Reply>? second)
+    {
+        var cursor = CString(args[2]);
+        var digits = cursor is [(byte)'+' or (byte)'-', ..] ? cursor[1..] : cursor;
+        if (!cursor.IsEmpty && !ulong.TryParse(digits, NumberStyles.None, null, out _)) return Reply.Error("ERR invalid cursor");
+        var items = key.As(type);
+        byte[]? pattern = null;
+        for (var i = 3; key.Exists && i < args.Length; i += 2)
+        {
+            if (i + 1 == args.Length) throw SyntaxError();
+            if (Is(args[i], "MATCH")) pattern = args[i + 1];
+            else if (!Is(args[i], "COUNT") || Integer(args[i + 1]) < 1) throw SyntaxError();
+        }
+        var found = InOrder(items).Where(entry => pattern is null or [(byte)'*'] || Matches(key.Budget, pattern, entry.Name.Span));
+        return Reply.Array(Reply.Bulk("0"), Reply.Array(second is null ? found.Select(Name) : Flat(found, second)));
+    }
+
+    private static bool Matches(Budget budget, byte[] pattern, ReadOnlySpan<byte> name)
+    {
+        var left = budget.Steps;
+        var isMatch = Glob.Matches(pattern, name, ref left);
+        budget.Spend(budget.Steps - Math.Max(left, 0));
+        // This fails if the match gave up.
+        budget.Spend(1);
+        return isMatch;
+    }
+
+    // A negative count allows repeats.
+    private static Entry[] Sample(WorkingKey key, Collection items, long count)
+    {
+        if (items.Count == 0) return [];
+        if (count >= items.Count) return items.Type == KeyType.ZSet ? items.Slice(0, items.Count, isReversed: true) : InOrder(items);
+        key.Budget.SpendOnRepeats(Math.Abs(count));
+        var sample = new Entry[Math.Abs(count)];
+        // A Fisher-Yates shuffle that stores only what it has moved.
+        var moved = new Dictionary<int, int>();
+        for (var i = 0; i < sample.Length; i++)
+        {
+            var pick = key.Context.Random.Next(count < 0 ? 0 : i, items.Count);
+            sample[i] = items[moved.GetValueOrDefault(pick, pick)];
+            if (count > 0) moved[pick] = moved.GetValueOrDefault(i, i);
+        }
+        return sample;
+    }
+}

@@ -1,0 +1,48 @@
+namespace OrleansKv.Redis;
+
+/// <summary>
+/// Bounds the work and the replies of a batch, which holds up the other keys of its vnode. Work is counted in steps of about one
+/// comparison, because a clock would make results differ from run to run.
+/// </summary>
+/// <param name="valueBytes">The largest size that the value may have. The budget grows with it, so that all of it can be read.</param>
+internal sealed class Budget(long valueBytes)
+{
+    /// <summary>The steps for copying an element, or making a reply of it.</summary>
+    public const int Element = 16;
+
+    /// <summary>The steps for an element that is sorted.</summary>
+    public const int SortedElement = 64;
+
+    public const int BytesInStep = 32;
+    public const int ReplyBytes = 64 << 20;
+
+    // Each command may use this much, whatever the ones before it used. So a transaction's plain writes do not fail after its reads.
+    private const int OwnSteps = 1024;
+    private const int OwnReplyBytes = 256;
+
+    private long _replyBytes = Math.Max(ReplyBytes, valueBytes + OwnReplyBytes);
+
+    public long Steps { get; private set; } = 128 * Math.Max(valueBytes, 1 << 20);
+
+    public void BeginCommand() => (Steps, _replyBytes) = (Math.Max(Steps, OwnSteps), Math.Max(_replyBytes, OwnReplyBytes));
+
+    public void Spend(long steps)
+    {
+        if (steps > Steps) throw new CommandException("ERR too much work on one key at once; send fewer or smaller commands together");
+        Steps -= steps;
+    }
+
+    /// <summary>Call it before making a reply that may repeat elements, which takes memory that the value's size does not bound.</summary>
+    public void SpendOnRepeats(long elements)
+    {
+        var most = Math.Max(valueBytes, 1 << 20);
+        if (elements > most) throw new CommandException($"ERR value is out of range, a reply may have {most} elements");
+        Spend(elements * Element);
+    }
+
+    public void SpendOnReply(long bytes)
+    {
+        if (bytes > _replyBytes) throw new CommandException("ERR the replies for one key would exceed 64 MiB; ask for less at once");
+        _replyBytes -= bytes;
+    }
+}
