@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net;
 using System.Text;
 using OrleansKv.Silo;
 
@@ -12,7 +13,13 @@ internal sealed class KvNodes(DirectoryInfo data, string? tool = null) : Peer("O
     public const string Bucket = "bench";
     private int _reads;
 
-    public IEnumerable<Uri> Urls => Doors.Select(static door => new Uri($"http://{door}"));
+    /// <summary>Whether the load goes to the nodes' Redis listeners.</summary>
+    public bool SpeaksResp { get; init; }
+
+    public override IPEndPoint[] Doors =>
+        SpeaksResp ? [.. Ports[(3 * Nodes)..].Select(static port => new IPEndPoint(IPAddress.Loopback, port))] : base.Doors;
+
+    public IEnumerable<Uri> Urls => base.Doors.Select(static door => new Uri($"http://{door}"));
 
     /// <summary>How long it took until all were ready.</summary>
     public TimeSpan StartTime { get; private set; }
@@ -84,6 +91,7 @@ internal sealed class KvNodes(DirectoryInfo data, string? tool = null) : Peer("O
             ["Kv__Store__Directory"] = Path.Combine(data.FullName, name),
             ["ASPNETCORE_URLS"] = Url(node),
         };
+        if (SpeaksResp) settings["Kv__Redis__Port"] = $"{Doors[node].Port}";
         if (tool is null)
         {
             (settings["DOTNET_gcServer"], settings["DOTNET_GCgen0size"]) = ("0", "0x2000000");

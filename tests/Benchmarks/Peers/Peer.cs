@@ -12,11 +12,13 @@ internal abstract class Peer(string name) : IAsyncDisposable
 
     public IReadOnlyList<ServerProcess> Servers => _servers;
 
+    public TimeSpan ProcessorTime => TimeSpan.FromTicks(_servers.Sum(static server => server.ProcessorTime.Ticks));
+
     /// <summary>Where clients connect.</summary>
     public virtual IPEndPoint[] Doors => [.. Ports[..Nodes].Select(static port => new IPEndPoint(IPAddress.Loopback, port))];
 
-    /// <summary>Three for each server. Those for clients come first.</summary>
-    protected int[] Ports { get; } = ServerProcess.FreePorts(3 * Nodes);
+    /// <summary>Four for each server. Those for clients come first.</summary>
+    protected int[] Ports { get; } = ServerProcess.FreePorts(4 * Nodes);
 
     public abstract Wire NewWire();
 

@@ -8,9 +8,10 @@ namespace OrleansKv.Benchmarks.Peers;
 internal sealed record PeerRow(string Name, string Bucket, Func<Workload> NewWorkload, double? Target = null)
 {
     public const int Many = 64;
+    public const string Linearizable = "\"consistency\":\"linearizable\"";
     private const int FixedRate = 1_000;
     private const string Siblings = "\"conflict\":\"siblings\"", Lww = "\"conflict\":\"lww\"";
-    private const string Strong = Lww + ",\"consistency\":\"strong\"", Linearizable = "\"consistency\":\"linearizable\"";
+    private const string Strong = Lww + ",\"consistency\":\"strong\"";
 
     public static readonly PeerRow[] All =
     [

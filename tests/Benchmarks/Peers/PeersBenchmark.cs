@@ -13,14 +13,14 @@ namespace OrleansKv.Benchmarks.Peers;
 internal sealed class PeersBenchmark(int rounds, TimeSpan roundTime)
 {
     /// <summary>.NET needs so long to optimize the code that a load runs. The other stores get one round.</summary>
-    private const int WarmUpRounds = 6;
+    internal const int WarmUpRounds = 6;
 
     private long _errors;
 
     public static async Task<int> RunAsync(string[] args)
     {
         var names = new Argument<string[]>("ROW") { Description = "All when left out." };
-        names.AcceptOnlyFromAmong([.. PeerRow.All.Select(static row => row.Name)]);
+        names.AcceptOnlyFromAmong([.. PeerRow.All.Select(static row => row.Name), SetRow.Name]);
         var rounds = Symbols.Number("--rounds", "How many rounds each row has.", 3, 1, 99);
         var seconds = Symbols.Number("--seconds", "How long a round lasts.", 5, 1, 60);
         var command = new RootCommand("Three nodes beside etcd and Redis.") { names, rounds, seconds };
@@ -29,7 +29,7 @@ internal sealed class PeersBenchmark(int rounds, TimeSpan roundTime)
             var chosen = parsed.GetValue(names) ?? [];
             var rows = Array.FindAll(PeerRow.All, row => chosen is [] || chosen.Contains(row.Name));
             var benchmark = new PeersBenchmark(parsed.GetValue(rounds), TimeSpan.FromSeconds(parsed.GetValue(seconds)));
-            return RunAsync((data, token) => benchmark.CompareAsync(rows, data, token));
+            return RunAsync((data, token) => benchmark.CompareAsync(rows, chosen is [] || chosen.Contains(SetRow.Name), data, token));
         });
         var line = command.Parse(args);
         var code = await line.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null });
@@ -70,7 +70,7 @@ internal sealed class PeersBenchmark(int rounds, TimeSpan roundTime)
         return (package, data.GetFiles("kv.dll", SearchOption.AllDirectories).Single().FullName);
     }
 
-    private async Task<int> CompareAsync(PeerRow[] rows, DirectoryInfo data, CancellationToken token)
+    private async Task<int> CompareAsync(PeerRow[] rows, bool hasSet, DirectoryInfo data, CancellationToken token)
     {
         var (package, tool) = await UnpackAsync(data, token);
         Console.WriteLine($"peers: three processes each on {Environment.ProcessorCount} cores, synced logs, "
@@ -79,7 +79,7 @@ internal sealed class PeersBenchmark(int rounds, TimeSpan roundTime)
         foreach (var program in new[] { "etcd", RedisPeer.Program })
             Console.WriteLine((await Programs.RunAsync(Programs.Piped(program, "--version"), token)).Said.Split('\n')[0]);
         Console.WriteLine();
-        PeersTable.PrintHead();
+        if (rows.Length > 0) PeersTable.PrintHead("etcd's");
 
         var ratios = new List<double>();
         foreach (var row in rows)
@@ -93,6 +93,7 @@ internal sealed class PeersBenchmark(int rounds, TimeSpan roundTime)
         var isWell = _errors == 0;
         foreach (var (row, ratio) in rows.Zip(ratios))
             if (row.Target is { } target) isWell &= Target.Judge($"{row.Name}, of etcd's rate", ratio, target, isLeast: true);
+        if (hasSet) isWell &= await SetRow.RunAsync(rounds, roundTime, tool, data.CreateSubdirectory(SetRow.Name), token);
         return isWell ? 0 : 1;
     }
 
@@ -124,7 +125,7 @@ internal sealed class PeersBenchmark(int rounds, TimeSpan roundTime)
             foreach (var peer in row.Kills ? peers : []) await peer.RestartAsync(round % Peer.Nodes, token);
         }
 
-        foreach (var peer in peers) PeersTable.Print(row, peer.Name, results[peer], results[etcd]);
+        foreach (var peer in peers) PeersTable.Print(row.Name, peer.Name, results[peer], row.Rate is null ? results[etcd] : null);
         return PeersTable.Ratio(results[kv], results[etcd]);
     }
 
@@ -140,7 +141,7 @@ internal sealed class PeersBenchmark(int rounds, TimeSpan roundTime)
         // A single caller gets another server in each round: etcd's leader is faster than its followers.
         var first = round % peer.Doors.Length;
         var load = new SocketLoad([.. peer.Doors[first..], .. peer.Doors[..first]], peer.NewWire, workload) { Rate = row.Rate };
-        var (servers, own) = (ServerTime(), Environment.CpuUsage.TotalTime);
+        var (servers, own) = (peer.ProcessorTime, Environment.CpuUsage.TotalTime);
         // A p99.9 needs more samples than a fixed rate gives in one round's time.
         var running = load.RunAsync(row.Connections, row.Rate is null ? roundTime : 3 * roundTime);
         if (row.Kills)
@@ -151,8 +152,6 @@ internal sealed class PeersBenchmark(int rounds, TimeSpan roundTime)
 
         var report = await running.WaitAsync(token);
         _errors += report.Errors;
-        return new PeerRound(report, row.Kills ? null : ServerTime() - servers, Environment.CpuUsage.TotalTime - own);
-
-        TimeSpan ServerTime() => TimeSpan.FromTicks(peer.Servers.Sum(static server => server.ProcessorTime.Ticks));
+        return new PeerRound(report, row.Kills ? null : peer.ProcessorTime - servers, Environment.CpuUsage.TotalTime - own);
     }
 }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Text;
 using System.Net;
 using System.Net.Sockets;
@@ -74,35 +75,49 @@ internal sealed class HttpWire(string bucket, int valueBytes = Workload.ValueByt
         head.IndexOf(name) is >= 0 and var at && Utf8Parser.TryParse(head[(at + name.Length)..], out long number, out _) ? number : 0;
 }
 
-/// <summary>RESP. A write is followed by <c>WAIT 1</c>, so that a replica acknowledges it.</summary>
-internal sealed class RedisWire : Wire
+/// <summary>RESP.</summary>
+/// <param name="waits">Writes are followed by <c>WAIT 1</c>, so that a replica of Redis acknowledges them.</param>
+/// <param name="depth">A write is a pipeline for so many different keys.</param>
+internal sealed class RedisWire(bool waits = true, int depth = 1) : Wire
 {
+    private readonly ArrayBufferWriter<byte> _sent = new();
+
     public override void Send(Request request)
     {
-        var key = $"{request.Key}";
-        Socket.Send(request.Operation switch
+        _sent.ResetWrittenCount();
+        for (var i = 0; i < depth; i++)
         {
-            Operation.Read => Ascii($"*2\r\n$3\r\nGET\r\n${key.Length}\r\n{key}\r\n"),
-            Operation.Put => Set(3, ""),
-            Operation.Create => Set(4, "$2\r\nNX\r\n"),
-            _ => throw new NotSupportedException("Redis has no revisions."),
-        });
-
-        byte[] Set(int words, string option) =>
-        [
-            .. Ascii($"*{words}\r\n$3\r\nSET\r\n${key.Length}\r\n{key}\r\n${Workload.ValueBytes}\r\n"),
-            .. Workload.Value,
-            .. Ascii($"\r\n{option}*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$1\r\n0\r\n"),
-        ];
+            var key = $"{(i == 0 ? request.Key : (request.Key + (i * i * 7_919)) % SetRow.Keys)}";
+            _sent.Write(request.Operation switch
+            {
+                Operation.Read => "*2\r\n$3\r\nGET\r\n"u8,
+                Operation.Put => "*3\r\n$3\r\nSET\r\n"u8,
+                Operation.Create => "*4\r\n$3\r\nSET\r\n"u8,
+                _ => throw new NotSupportedException("Redis has no revisions."),
+            });
+            Add(Ascii(key));
+            if (request.Operation != Operation.Read) Add(Workload.Value);
+            if (request.Operation == Operation.Create) Add("NX"u8);
+        }
+        if (waits && request.Operation != Operation.Read) _sent.Write("*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$1\r\n0\r\n"u8);
+        Socket.Send(_sent.WrittenSpan);
     }
 
-    /// <summary>A success has two lines: a length and the value, or OK and the number of replicas.</summary>
+    /// <summary>A read gets two lines: a length and the value. Each write gets OK, and a wait the number of replicas.</summary>
     protected override Reply? Read(ref ReadOnlySpan<byte> unread)
     {
         if (unread.StartsWith("-"u8) || unread.StartsWith("$-"u8)) return new Reply(false);
-        if (unread.Count("\r\n"u8) < 2) return null;
-        var isSuccess = unread[0] == '$' || (unread.StartsWith("+OK\r\n:"u8) && !unread.EndsWith(":0\r\n"u8));
+        if (unread.Count("\r\n"u8) < depth + (waits || unread[0] == '$' ? 1 : 0)) return null;
+        var isSuccess = unread[0] == '$'
+            || (unread.Count("+OK\r\n"u8) == depth && (!waits || unread.EndsWith(":1\r\n"u8) || unread.EndsWith(":2\r\n"u8)));
         unread = [];
         return new Reply(isSuccess);
+    }
+
+    private void Add(ReadOnlySpan<byte> argument)
+    {
+        _sent.Write(Ascii($"${argument.Length}\r\n"));
+        _sent.Write(argument);
+        _sent.Write("\r\n"u8);
     }
 }
