@@ -1,0 +1,52 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+
+namespace OrleansKv.Cluster.Network;
+
+/// <summary>A Redis client that never repeats a command. It moves to the next node after an error, and now and then without one.</summary>
+internal sealed class RedisCaller(Server[] nodes, int node) : IDisposable
+{
+    public const int Port = 6379;
+    public const string Nil = "$-1";
+
+    private StreamReader? _reader;
+    private int _watches;
+
+    /// <summary>Whether a reply is an error that leaves the outcome open.</summary>
+    public static bool IsUnknown(string reply) => reply[0] == '-' && reply.Split(' ')[0] is not ("-TRYAGAIN" or "-LOADING" or "-UNSENT");
+
+    /// <summary>Returns the last reply as its first line, or the text of a bulk string.</summary>
+    public async Task<string> CallAsync(params string[] commands)
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(30));
+        // No state of the connection is needed here. The move brings clients back to a node that has failed.
+        if (commands[0].StartsWith("WATCH", StringComparison.Ordinal) && ++_watches % 10 == 0) Dispose();
+        var reply = "";
+        try
+        {
+            _reader ??= new StreamReader(
+                await nodes[node++ % nodes.Length].Machine.Namespace.ConnectAsync(new(IPAddress.Loopback, Port), patience.Token));
+            await _reader.BaseStream.WriteAsync(Encoding.ASCII.GetBytes($"{string.Join("\r\n", commands)}\r\n"), patience.Token);
+            foreach (var _ in commands)
+            {
+                reply = await ReadAsync(_reader);
+                if (reply is "*1" or ['$', not '-', ..]) reply = await ReadAsync(_reader);
+            }
+        }
+        catch (Exception exception) when (exception is IOException or SocketException)
+        {
+            reply = _reader is null ? "-UNSENT" : "-BROKEN";
+        }
+        if (reply[0] == '-') Dispose();
+        return reply;
+
+        async Task<string> ReadAsync(StreamReader reader) => await reader.ReadLineAsync(patience.Token) ?? throw new EndOfStreamException();
+    }
+
+    public void Dispose()
+    {
+        _reader?.Dispose();
+        _reader = null;
+    }
+}
