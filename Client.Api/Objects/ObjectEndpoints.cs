@@ -144,7 +144,7 @@ internal sealed class ObjectEndpoints(
     /// When a value expires, or was read (RFC 3339), to the millisecond: the date of a standard header would leave that out.
     /// </summary>
     internal static string ExpiryText(long unixMilliseconds) =>
-        DateTimeOffset.FromUnixTimeMilliseconds(unixMilliseconds).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+        ExpiryTime.Of(unixMilliseconds).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
     /// <summary>PUT.</summary>
     public async Task PutAsync(HttpContext context)

@@ -1,3 +1,4 @@
+using OrleansKv.Redis;
 using OrleansKv.Replicas;
 using OrleansKv.Replication;
 using OrleansKv.Versioning;
@@ -47,7 +48,7 @@ internal sealed record ConsensusRequest(
     [Id(8)]
     public RegisterOperation? Operation { get; init; }
 
-    public override long Bytes() => (Proposal ?? Operation?.Restored)?.Bytes() ?? Operation?.Content?.Value.Length ?? 0;
+    public override long Bytes() => Proposal?.Bytes() ?? Operation?.Bytes() ?? 0;
 }
 
 /// <summary>A register's state under a ballot: the client's value, and the notes that only proposers read.</summary>
@@ -119,7 +120,7 @@ internal sealed record ConsensusReply([property: Id(0)] ConsensusStatus Status, 
     [Id(6)]
     public BucketCopy? Copy { get; init; }
 
-    public override long Bytes() => Accepted?.Bytes() ?? Answer?.Content?.Value.Length ?? Names?.Sum(static name => name.Length) ?? 0;
+    public override long Bytes() => Accepted?.Bytes() ?? Answer?.Bytes() ?? Names?.Sum(static name => name.Length) ?? 0;
 }
 
 [GenerateSerializer, Alias("kv.RegisterAction")]
@@ -134,6 +135,9 @@ internal enum RegisterAction
 
     /// <summary>Takes the state of another cluster. The ballot of the record is its revision.</summary>
     Copy,
+
+    /// <summary>Runs Redis commands that may write. Those that only read come with <see cref="Read"/>.</summary>
+    Commands,
 }
 
 /// <summary>A change function of CASPaxos, as data.</summary>
@@ -179,6 +183,12 @@ internal sealed record RegisterOperation([property: Id(0)] RegisterAction Action
     /// <summary>When the bucket became a copy, in Unix milliseconds. The proposer sets it.</summary>
     [Id(10)]
     public long CopySince { get; init; }
+
+    [Id(11)]
+    public CommandBatch? Commands { get; init; }
+
+    public long Bytes() =>
+        (Restored?.Bytes() ?? Content?.Value.Length ?? Commands?.Bytes() ?? 0) + (Doubts?.Sum(static doubt => doubt.Bytes()) ?? 0);
 }
 
 /// <summary>The numbers are stored.</summary>
@@ -204,11 +214,17 @@ internal enum AnswerKind
     Fenced,
 }
 
-/// <summary>What an operation found or did. An increment has a number, and a read has content.</summary>
+/// <summary>
+/// What an operation found or did. An increment has a number, and a read has content. Commands have replies, and the key's stamp as number.
+/// </summary>
 [GenerateSerializer, Immutable, Alias("kv.RegisterAnswer")]
 internal sealed record RegisterAnswer(
     [property: Id(0)] AnswerKind Kind,
     [property: Id(1)] long Revision = 0,
     [property: Id(2)] long Number = 0,
     [property: Id(3)] ValueContent? Content = null,
-    [property: Id(4)] HybridTimestamp Written = default);
+    [property: Id(4)] HybridTimestamp Written = default,
+    [property: Id(5)] byte[][]? Replies = null)
+{
+    public long Bytes() => Content?.Value.Length ?? Replies?.Sum(static reply => (long)reply.Length) ?? 0;
+}

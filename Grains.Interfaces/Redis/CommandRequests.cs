@@ -3,12 +3,10 @@ using OrleansKv.Replicas;
 
 namespace OrleansKv.Redis;
 
-/// <summary>The coordinator's Redis commands. Closed to clients: the node's listener calls it, and has checked the rights.</summary>
-[Alias("kv.ICommandGrain")]
-internal interface ICommandGrain : IGrainWithIntegerKey
+/// <summary>A node's service for its Redis listener, which has checked the client's rights.</summary>
+internal interface ICommandGrain
 {
     /// <summary>Runs commands on one key of a linearizable bucket, as one atomic step and at most once.</summary>
-    [Alias("Run")]
     ValueTask<CommandResult> RunAsync(ObjectKey key, CommandBatch batch, CancellationToken cancellationToken);
 }
 
@@ -35,8 +33,4 @@ internal sealed record CommandBatch(
 /// <param name="Error">Why it has no replies. The code is <see cref="KvErrorCode.PreconditionFailed"/> if a watched key changed.</param>
 /// <param name="Replies">The encoded reply to each command.</param>
 /// <param name="Stamp">Of the key's state afterwards. Each write, delete and expiry changes it.</param>
-[GenerateSerializer, Immutable, Alias("kv.CommandResult")]
-internal sealed record CommandResult(
-    [property: Id(0)] RequestError? Error,
-    [property: Id(1)] byte[][] Replies,
-    [property: Id(2)] long Stamp = 0);
+internal sealed record CommandResult(RequestError? Error, byte[][] Replies, long Stamp = 0);

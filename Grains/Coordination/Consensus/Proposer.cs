@@ -1,4 +1,5 @@
 using OrleansKv.Coordination;
+using OrleansKv.Redis;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
@@ -12,10 +13,14 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
 {
     private const int MaxBatch = 256;
 
+    /// <summary>Each operation with Redis commands may copy the whole value. This bounds the time and the memory of a round.</summary>
+    private const int MaxCopiedBytes = 8 << 20;
+
     private static readonly TimeSpan ShortestRound = TimeSpan.FromMilliseconds(3);
 
     private readonly Dictionary<string, List<Waiting>> _queues = new(StringComparer.Ordinal);
     private readonly TimeProvider _time = range.Peers.Time;
+    private readonly CommandContext _commands = new(Now: 0, range.Peers.Options.MaxValueBytes, IsResp3: false, random);
     private Term? _term;
     private Task<ConsensusStatus> _prepared = Task.FromResult(ConsensusStatus.Ok);
     private TimeSpan _roundTime = ShortestRound;
@@ -144,7 +149,16 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
         if (found.Status != ConsensusStatus.Ok) return found.Status;
         if (found.Accepted is null && !range.Acceptor.Memory.Admits(key, mayUseReserve: false) && RefuseCreators(batch))
             return ConsensusStatus.Ok;
-        var register = new Register(found.Accepted, range.Acceptor.FloorOf(key.Bucket), range.Peers.Deletions.CutoffOf(key));
+        if (found.Accepted is { Content: var content } && batch.Exists(static waiting => waiting.Operation.Commands is not null))
+        {
+            // A command's result gets a new checksum, which would hide the damage.
+            if (!ValueChecksum.Verify(content)) throw new InvalidDataException("A value did not match its checksum on arrival.");
+            Postpone(key, batch, kept: 1 + (MaxCopiedBytes / (1 + content.Value.Length)));
+        }
+        var register = new Register(found.Accepted, range.Acceptor.FloorOf(key.Bucket), range.Peers.Deletions.CutoffOf(key))
+        {
+            CommandContext = _commands,
+        };
         Dictionary<ulong, PastAnswer>? paged = null;
         if (pages.AreNeeded(register.Notes) && batch.Exists(static waiting => waiting.Operation.Id != 0))
         {
@@ -176,20 +190,30 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
         return found.IsConfirmed ? ConsensusStatus.Ok : await term.ConfirmAsync();
     }
 
+    /// <summary>Leaves the end of a batch to the next round.</summary>
+    private void Postpone(ObjectKey key, List<Waiting> batch, int kept)
+    {
+        if (batch.Count <= kept) return;
+        _queues[key.Key].InsertRange(0, batch[kept..]);
+        batch.RemoveRange(kept, batch.Count - kept);
+    }
+
     /// <summary>Before anything is proposed, so that clients hear "not done". True if no other operation is left.</summary>
-    private static bool RefuseCreators(List<Waiting> batch)
+    private bool RefuseCreators(List<Waiting> batch)
     {
         foreach (var waiting in batch)
-            if (waiting.Operation is { Action: RegisterAction.Put or RegisterAction.Increment, Condition: null or { MustBeAbsent: true } })
+            if (waiting.Operation is { Action: RegisterAction.Put or RegisterAction.Increment, Condition: null or { MustBeAbsent: true } }
+                || (waiting.Operation.Action == RegisterAction.Commands && !OnlyReads([waiting], accepted: null)))
                 waiting.Refusal = ConsensusStatus.MemoryFull;
         return batch.TrueForAll(static waiting => waiting.Refusal is not null);
     }
 
     /// <summary>A trial on a copy of the state.</summary>
-    private static bool OnlyReads(List<Waiting> batch, Proposal? accepted)
+    private bool OnlyReads(List<Waiting> batch, Proposal? accepted)
     {
-        var trial = new Register(accepted, floor: 0);
-        for (var i = 0; i < batch.Count && trial.Changes == 0; i++) trial.Apply(batch[i].Operation, paged: null, revision: 0, now: 0);
+        var trial = new Register(accepted, floor: 0) { CommandContext = _commands };
+        for (var i = 0; i < batch.Count && trial.Changes == 0; i++)
+            if (batch[i].Operation.Action != RegisterAction.Read) trial.Apply(batch[i].Operation, paged: null, revision: 0, now: 0);
         return trial.Changes == 0;
     }
 

@@ -1,7 +1,9 @@
 using System.Globalization;
 using System.Numerics;
+using System.Runtime.InteropServices;
 using System.Text;
 using OrleansKv.DataTypes;
+using OrleansKv.Redis;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
@@ -24,6 +26,12 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
 
     /// <summary>How often the state has changed. If it has, no answer holds until the new state is chosen.</summary>
     public int Changes { get; private set; }
+
+    /// <summary>The size limit and the random numbers for Redis commands.</summary>
+    public CommandContext CommandContext { get; init; }
+
+    /// <summary>What WATCH compares. An expiry keeps the revision, so the sign tells whether there is a value.</summary>
+    private long Stamp => _content.IsTombstone ? -Notes.Revision : Notes.Revision;
 
     public static string TagOf(long revision) => revision.ToString(CultureInfo.InvariantCulture);
 
@@ -89,6 +97,7 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
 
     private RegisterAnswer Change(RegisterOperation operation, long revision, long now)
     {
+        if (operation.Commands is { } batch) return Run(batch, revision, now);
         var exists = !_content.IsTombstone;
         if (operation.Condition is { } condition && !PreconditionCheck.Holds(condition, exists ? TagOf(Notes.Revision) : null))
             return new RegisterAnswer(AnswerKind.ConditionFailed);
@@ -107,6 +116,21 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
             RegisterAction.Touch => Set(Until(_content, expiry), revision, _written.UnixMilliseconds),
             _ => new RegisterAnswer(AnswerKind.Done, Notes.Revision, 0, _content, _written),
         };
+    }
+
+    private RegisterAnswer Run(CommandBatch batch, long revision, long now)
+    {
+        if (batch.Watched is { } watched && watched != Stamp) return new RegisterAnswer(AnswerKind.ConditionFailed);
+        var before = _content.IsTombstone
+            ? null
+            : new StoredValue(ImmutableCollectionsMarshal.AsArray(_content.Value)!, _content.ContentType, _content.ExpiresAt);
+        var (after, isChanged, replies) =
+            KeyCommands.Run(before, batch.Commands, CommandContext with { Now = now, IsResp3 = batch.IsResp3 });
+        if (isChanged) Set(after is null ? RegisterRecords.Nothing : ContentOf(after), revision, now);
+        return new RegisterAnswer(AnswerKind.Done, Notes.Revision, Stamp, Replies: replies);
+
+        static ValueContent ContentOf(StoredValue value) =>
+            ValueChecksum.Create(ImmutableCollectionsMarshal.AsImmutableArray(value.Bytes), value.MediaType, value.ExpiresAt);
     }
 
     private static ValueContent Until(ValueContent content, long? expiry) =>

@@ -40,6 +40,9 @@ internal sealed record KvOperation(string Name)
     /// <summary>An operation on a value of a data type.</summary>
     public static KvOperation Update { get; } = new("update");
 
+    /// <summary>Redis commands for one key.</summary>
+    public static KvOperation Redis { get; } = new("redis");
+
     /// <summary>The name of the operation's span.</summary>
     public string SpanName { get; } = $"kv.{Name}";
 }

@@ -41,7 +41,7 @@ public static class LiveValues
     {
         if (!set.MayEnd()) return null;
         var end = set.Siblings.Max(static each => Math.Max(each.Written.UnixMilliseconds, each.Content.ExpiresAt ?? long.MinValue));
-        return DateTimeOffset.FromUnixTimeMilliseconds(end);
+        return ExpiryTime.Of(end);
     }
 
     /// <summary>

@@ -41,8 +41,10 @@ internal sealed class RecordMerger(
         var isCell = properties.Type is not null;
         if (key.Bucket != (isCell ? CellNames.BucketOf(bucket) : bucket)) return "It belongs to another bucket, or to another type.";
         if (!set.Verify()) return "A value does not match its checksum.";
+        // A Redis command may set any expiry.
+        var latest = properties.Consistency == Consistency.Linearizable ? long.MaxValue : EndOfTime - 1;
         if (!IsTime(set.Context.LatestWrite.UnixMilliseconds)
-            || !set.Siblings.All(static each => IsTime(each.Written.UnixMilliseconds) && IsTime(each.Content.ExpiresAt ?? 0)))
+            || set.Siblings.Any(each => !IsTime(each.Written.UnixMilliseconds) || (ulong?)each.Content.ExpiresAt > (ulong)latest))
             return "It has an impossible time.";
         if (set.Siblings.Any(static each => each.Content.ContentType?.Any(char.IsControl) == true)) return "A media type is not valid.";
         var isSound = properties.Consistency == Consistency.Linearizable

@@ -97,7 +97,7 @@ internal sealed partial class OrleansTransport(
             {
                 RingVersion = result.RingVersion,
                 Revision = result.Revision,
-                ExpiresAt = value.ExpiresAt is { } expiry ? DateTimeOffset.FromUnixTimeMilliseconds(expiry) : null,
+                ExpiresAt = value.ExpiresAt is { } expiry ? ExpiryTime.Of(expiry) : null,
             }
             : new KvUpdateResult { RingVersion = result.RingVersion };
     }
@@ -233,7 +233,7 @@ internal sealed partial class OrleansTransport(
     }
 
     private static DateTimeOffset? ExpiryOf(ValueContent content) =>
-        content.ExpiresAt is { } expiry ? DateTimeOffset.FromUnixTimeMilliseconds(expiry) : null;
+        content.ExpiresAt is { } expiry ? ExpiryTime.Of(expiry) : null;
 }
 
 /// <summary>Makes the exceptions of what coordinators refuse or fail at: the same that the HTTP API leads to.</summary>

@@ -150,6 +150,19 @@ public sealed class RegisterTests
         long Any() => random.NextInt64(long.MinValue, long.MaxValue) >> random.Next(64);
     }
 
+    [Theory]
+    [InlineData(99, false)]
+    [InlineData(100, true)]
+    public void A_watched_key_counts_as_changed_when_it_expires(long now, bool isChanged)
+    {
+        Run(Put("a") with { Ttl = 100 });
+        var stamp = Run(RegisterOperation.Read with { Commands = new([]) }).Number;
+
+        var answer = Run(RegisterOperation.Read with { Commands = new([], Watched: stamp) }, now);
+
+        Assert.Equal(isChanged ? AnswerKind.ConditionFailed : AnswerKind.Done, answer.Kind);
+    }
+
     private static RegisterOperation Put(string value) =>
         new(RegisterAction.Put) { Content = ValueChecksum.Create([.. Encoding.UTF8.GetBytes(value)], null) };
 

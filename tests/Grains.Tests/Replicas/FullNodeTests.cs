@@ -1,7 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Cluster;
+using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Redis;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
@@ -40,6 +42,23 @@ public sealed class FullNodeTests(FullNodeTests.Nodes nodes) : IClassFixture<Ful
 
         Use(0, 0, 0);
         Assert.Null((await _kv.PutAsync(added, "1")).Error);
+    }
+
+    [Fact]
+    public async Task Full_nodes_refuse_only_the_Redis_commands_that_would_create_a_key()
+    {
+        var (old, added) = await CreateAsync("commands", BucketLookup.OfDecisions);
+        Assert.Null(await RunAsync(old, "INCR old"));
+        Use(Full, Full, Full);
+
+        var refusal = await RunAsync(added, "INCR added");
+        AssertRefused(refusal);
+        Assert.Equal(FailureOutcome.NotDone, refusal!.Outcome);
+        Assert.Null(await RunAsync(added, "SET added 1 XX"));
+        Assert.Null(await RunAsync(old, "INCR old"));
+
+        async Task<RequestError?> RunAsync(ObjectKey key, string line) =>
+            (await _kv.ServiceOf<ICommandGrain>("Silo_0").RunAsync(key, LinearizableKeyTests.Batch(line), default)).Error;
     }
 
     [Fact]

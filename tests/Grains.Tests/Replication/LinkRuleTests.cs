@@ -75,6 +75,16 @@ public sealed class LinkRuleTests
         Assert.All(invalid, static record => Assert.NotNull(RecordMerger.Check("b", Bucket, record)));
     }
 
+    [Theory]
+    [InlineData(long.MaxValue, true)]
+    [InlineData(-1, false)]
+    public void A_linearizable_record_may_expire_as_late_as_a_Redis_command_says(long expiry, bool isValid)
+    {
+        var set = Set with { Siblings = [Value with { Content = ValueChecksum.Create([], null, expiry) }] };
+
+        Assert.Equal(isValid, RecordMerger.Check("b", BucketLookup.OfDecisions, new(("b", "k"), set)) is null);
+    }
+
     [Fact]
     public void Tables_agree_in_any_order_and_a_removed_link_stays_removed()
     {

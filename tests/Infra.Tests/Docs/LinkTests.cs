@@ -17,7 +17,7 @@ public sealed partial class LinkTests
 
     // Named one by one, because a checkout also has build output and the data of local clusters.
     private static readonly string[] Folders =
-        ["Client.Api", "Grains", "Grains.Interfaces", "Libraries", "Silo", "Tool", "docs", "infra", "samples", "tests"];
+        ["Client.Api", "Grains", "Grains.Interfaces", "Libraries", "Redis", "Silo", "Tool", "docs", "infra", "samples", "tests"];
 
     private static readonly string[] Files = ["README.md", "kv", .. Folders.SelectMany(static folder => RepositoryFiles.Find(folder, "*"))];
 

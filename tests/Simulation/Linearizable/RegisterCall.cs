@@ -12,6 +12,9 @@ internal sealed class RegisterCall(ObjectKey key, KeyCall request)
 
     public string? IdempotencyKey { get; init; }
 
+    /// <summary>Whether it is sent as a Redis command, which has no idempotency key and no time-out of its own.</summary>
+    public bool IsCommand { get; init; }
+
     public TimeSpan? Ttl { get; init; }
 
     public TimeSpan? Timeout { get; init; }

@@ -70,12 +70,19 @@ internal sealed class RegisterClient(SimulatedWorld world, RegisterSender sender
         return Call(key, request, idShare);
     }
 
-    private RegisterCall Call(ObjectKey key, KeyCall request, double idShare) => new(key, request with { Client = number })
+    private RegisterCall Call(ObjectKey key, KeyCall request, double idShare)
     {
-        IdempotencyKey = request.Kind != CallKind.Read && _random.Chance(idShare) ? $"c{number}-{_started}" : null,
-        Ttl = request.Expires ? TimeSpan.FromSeconds(_random.Next(1, 4)) : null,
-        Timeout = _random.Chance(_traits.OwnTimeoutShare) ? TimeSpan.FromMilliseconds(_random.Pick([20, 200, 1_000])) : null,
-    };
+        var id = request.Kind != CallKind.Read && _random.Chance(idShare) ? $"c{number}-{_started}" : null;
+        TimeSpan? ttl = request.Expires ? TimeSpan.FromSeconds(_random.Next(1, 4)) : null;
+        TimeSpan? timeout = _random.Chance(_traits.OwnTimeoutShare) ? TimeSpan.FromMilliseconds(_random.Pick([20, 200, 1_000])) : null;
+        return new(key, request with { Client = number })
+        {
+            IdempotencyKey = id,
+            Ttl = ttl,
+            Timeout = timeout,
+            IsCommand = id is null && timeout is null && _started % 2 == 0,
+        };
+    }
 
     private async Task SendAsync(RegisterCall call)
     {

@@ -2,6 +2,7 @@ using System.Text;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Drill.Linearizability;
+using OrleansKv.Redis;
 using OrleansKv.Replicas;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.World;
@@ -27,7 +28,7 @@ internal sealed class RegisterSender(SimulatedWorld world)
         var attempt = call.Request with { Start = world.Now.Ticks, Outcome = CallOutcome.Unknown, Expires = call.Ttl is not null };
         if (index == 0) world.History.Registers.Add(call);
         call.Attempts.Add(attempt);
-        var reply = await AskAsync(node, () => RunAsync(node, call));
+        var reply = await AskAsync(node, () => call.IsCommand ? RunCommandAsync(node, call) : RunAsync(node, call));
         call.Attempts[index] = attempt = attempt with
         {
             End = world.Now.Ticks,
@@ -111,6 +112,32 @@ internal sealed class RegisterSender(SimulatedWorld world)
                 new(key, value, null, null, condition, null, timeout, Ttl: call.Ttl) { IdempotencyKey = id }, default),
         });
         return new Reply(written.Error, written.Revision, null);
+    }
+
+    /// <summary>The stamp of a key with a value is its revision, so WATCH is a compare-and-set.</summary>
+    private static async Task<Reply> RunCommandAsync(SimulatedNode node, RegisterCall call)
+    {
+        var (request, ttl) = (call.Request, call.Ttl?.TotalMilliseconds);
+        var line = request.Kind switch
+        {
+            CallKind.Read => "GET k",
+            CallKind.Increment => $"INCRBY k {request.By}",
+            CallKind.Delete => "DEL k",
+            CallKind.Touch => $"PEXPIRE k {ttl}",
+            _ => $"SET k {request.Value}{(request.IfAbsent ? " NX" : "")}{(ttl is null ? "" : $" PX {ttl}")}",
+        };
+        var batch = new CommandBatch([[.. line.Split(' ').Select(Encoding.UTF8.GetBytes)]], Watched: request.IfRevision);
+        var (error, replies, stamp) = await node.Service<ICommandGrain>().RunAsync(call.Key, batch, default);
+        if (error is not null) return new Reply(error, null, null);
+        return (request.Kind, Encoding.UTF8.GetString(replies[0]).Split("\r\n")) switch
+        {
+            (CallKind.Put, ["$-1", _]) => new Reply(new(KvErrorCode.PreconditionFailed, "The key exists."), null, null),
+            (CallKind.Increment, [[':', .. var sum], _]) => new Reply(null, stamp, sum),
+            (CallKind.Read, [_, var value, _]) => new Reply(null, stamp, value),
+            (_, ["$-1" or ":0", _]) => new Reply(null, null, null),
+            (_, ["+OK" or ":1", _]) => new Reply(null, Math.Abs(stamp), null),
+            var (_, other) => throw new InvalidOperationException($"{line} got {other[0]}."),
+        };
     }
 
     private sealed record Reply(RequestError? Error, long? Revision, string? Value);
