@@ -78,8 +78,8 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     public ValueTask<BucketResult> PutBucketAsync(string bucket, BucketProperties properties, CancellationToken cancellationToken)
     {
         var refusal = RequestRules.CheckBucket(bucket);
-        if (BucketRules.Check(properties, _peers.Replicas.Ring.Ring.Members.Length, _peers.Options.MaxTtl) is { } reason)
-            refusal ??= RequestRules.Invalid(reason);
+        if (refusal is null && BucketRules.Check(properties, _decisions.MostReplicasOf(bucket), _peers.Options.MaxTtl) is { } reason)
+            refusal = RequestRules.Invalid(reason);
         return RunAsync(refusal, () => _decisions.WriteAsync(bucket, properties, _runner.DeadlineOf(null)), cancellationToken);
     }
 

@@ -13,6 +13,7 @@ using OrleansKv.Listing;
 using OrleansKv.Pacing;
 using OrleansKv.Pinning;
 using OrleansKv.Reaping;
+using OrleansKv.Redis;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Versioning;
@@ -65,6 +66,7 @@ public sealed class KeyRangeGrain(
         _reaping = new ReplicaReaping(_replica, Indexes, _check, registers, Get<Peers>(), logger);
         _listing = new ReplicaListing(id, _replica.Reads, Indexes, completeness, buckets, node.Memory, node.Deletions, logger);
         links.Add(id.Range, new RangeConsensus(acceptor, Indexes.FindOrderAsync, Get<Peers>(), links, Get<AnswerPages>()));
+        services.GetService<NodeScan>()?.Add(id.Range, new ReplicaScan(id.Range, _replica.Reads, Indexes, Get<Peers>()));
         replicas.Add(id.Range, _replica);
 
         T Get<T>() where T : notnull => services.GetRequiredService<T>();

@@ -19,6 +19,7 @@ using OrleansKv.Membership;
 using OrleansKv.Pacing;
 using OrleansKv.Pinning;
 using OrleansKv.Reaping;
+using OrleansKv.Redis;
 using OrleansKv.Reminders;
 using OrleansKv.Replicas;
 using OrleansKv.Replication;
@@ -154,6 +155,8 @@ public static class KvSiloBuilderExtensions
             options.Merges, options.Coordination.MaxValueBytes, provider.GetRequiredService<ILogger<ValueMerges>>()));
         services.AddSingleton<OperationIds>();
         services.AddSingleton<DataValues>().AddSingleton<PartReads>().AddSingleton<ExpirySupport>();
+        services.AddSingleton<NodeScan>().LogSparingly<NodeScan>();
+        services.AddSingleton<Broadcast>().AddSingleton<IBroadcast>(static provider => provider.GetRequiredService<Broadcast>());
         services.AddSingleton(options.Access);
         services.AddSingleton<AccessLookup>();
         services.AddSingleton(provider => new ContextTokens(options.Versioning, provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId));

@@ -4,13 +4,15 @@ using Orleans.Placement;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.Pinning;
+using OrleansKv.Redis;
 using OrleansKv.Telemetry;
 
 namespace OrleansKv.Replicas;
 
 /// <summary>The end of other nodes' links on this node. It hands each call to its replica, and each reply to its caller.</summary>
 [Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
-internal sealed class LinkGrain(NodeLinks links, ConsensusCalls consensus, Peers peers) : Grain, ILinkGrain
+internal sealed class LinkGrain(NodeLinks links, ConsensusCalls consensus, NodeScan scan, Broadcast broadcast, Peers peers)
+    : Grain, ILinkGrain
 {
     private static readonly TimeSpan AddressPoll = TimeSpan.FromMilliseconds(20);
 
@@ -20,8 +22,10 @@ internal sealed class LinkGrain(NodeLinks links, ConsensusCalls consensus, Peers
         var link = links.To(batch.From.Node);
         foreach (var (id, message) in batch.Messages)
         {
-            if (message is ReadCall or MergeCall or MintCall or ConsensusRequest) _ = ServeAsync(link, id, message);
-            else link.Complete(id, message);
+            if (message is ReadCall or MergeCall or MintCall or ConsensusRequest or ScanCall or BroadcastCall)
+                _ = ServeAsync(link, id, message);
+            else
+                link.Complete(id, message);
         }
     }
 
@@ -51,6 +55,8 @@ internal sealed class LinkGrain(NodeLinks links, ConsensusCalls consensus, Peers
                 MergeCall(var bucket, var conflict, var merge) => new MergeDone(
                     await (await peers.OpenOwnAsync(merge.Key.Range)).MergeAsync(EncodedSets.CommandOf(bucket, conflict, merge))),
                 MintCall mint => await MintAsync(link, id, mint),
+                ScanCall keys => await scan.ServeAsync(keys),
+                BroadcastCall command => await broadcast.ServeAsync(command),
                 _ => await consensus.ServeAsync((ConsensusRequest)call),
             });
         }

@@ -19,6 +19,17 @@ internal sealed class BucketDecisions(
     /// </summary>
     private const string Proposed = "proposed", Decided = "decided";
 
+    /// <summary>
+    /// The properties of a new Redis database. N can never change, so a small cluster gets the full default too. It keeps a replica on each
+    /// node until it has grown.
+    /// </summary>
+    public BucketProperties OfDatabase => BucketLookup.OfDecisions with { N = peers.Options.DefaultBucket.N };
+
+    /// <summary>The largest N that a bucket may be given: the number of nodes, or the N that a linearizable bucket must keep.</summary>
+    public int MostReplicasOf(string bucket) => Math.Max(
+        peers.Replicas.Ring.Ring.Members.Length,
+        catalog.FindWritten(bucket)?.Properties is { Consistency: Consistency.Linearizable } own ? own.N : 0);
+
     /// <summary>Writes a bucket's properties, after the decision if they make it linearizable.</summary>
     public async Task<BucketResult> WriteAsync(string bucket, BucketProperties properties, DateTimeOffset deadline)
     {
@@ -33,6 +44,9 @@ internal sealed class BucketDecisions(
             return new BucketResult(refusal, null);
         if (properties.Consistency != Consistency.Linearizable) return await lookup.WriteAsync(bucket, properties, deadline);
         properties = properties with { Conflict = ConflictPolicy.LastWriteWins, KeepsConflictUnderKeys = false };
+        // The default N of a small cluster means a replica on each node, as a larger N does.
+        if (properties is { R.Kind: QuorumKind.Quorum, W.Kind: QuorumKind.Quorum } && properties.N == peers.Replicas.Ring.MostMembers)
+            properties = properties with { N = Math.Max(properties.N, MostReplicasOf(bucket)) };
         if (await CreateAsync(bucket, properties, deadline) is { } error) return new BucketResult(error, null);
         return await lookup.WriteAsync(bucket, properties, deadline);
     }

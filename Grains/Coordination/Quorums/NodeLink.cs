@@ -30,15 +30,16 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
     /// <summary>The silo that has said whether its release has links, and what it said.</summary>
     private (SiloAddress? Silo, bool HasLinks) _release;
     private TimeSpan _askAgainAt;
+    private volatile TaskCompletionSource? _asking;
 
     /// <summary>When the last reply came, or the last ping ended.</summary>
     private TimeSpan? _knownAt;
 
     public bool IsGathering => Volatile.Read(ref _open) is not null;
 
-    private ILinkGrain Grain => field ??= peers.Grains.GetGrain<ILinkGrain>(node);
+    public LinkSender Self => new(peers.Node, peers.Nodes.AddressOf(peers.Node)?.Generation ?? 0);
 
-    private LinkSender Self => new(peers.Node, peers.Nodes.AddressOf(peers.Node)?.Generation ?? 0);
+    private ILinkGrain Grain => field ??= peers.Grains.GetGrain<ILinkGrain>(node);
 
     private TimeSpan Now => peers.Time.GetElapsedTime(0);
 
@@ -60,15 +61,23 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
     public bool IsProven()
     {
         if (peers.Nodes.AddressOf(node) is not { } silo || !peers.Nodes.IsActive(peers.Node)) return false;
-        bool isKnown;
+        TaskCompletionSource? asking = null;
         lock (_lock)
         {
-            isKnown = silo.Equals(_release.Silo);
+            var isKnown = silo.Equals(_release.Silo);
             if (isKnown ? !_release.HasLinks : Now < _askAgainAt) return false;
-            if (!isKnown) _askAgainAt = Now + peers.Options.ReplicaTimeout;
+            if (!isKnown) (_askAgainAt, _asking) = (Now + peers.Options.ReplicaTimeout, asking = new());
         }
-        if (!isKnown) _ = AskReleaseAsync(silo);
-        return isKnown && IsUp();
+        if (asking is not null) _ = AskReleaseAsync(silo, asking);
+        return asking is null && IsUp();
+    }
+
+    /// <summary>The same, but it waits for the answer, unless gossip has found the node silent.</summary>
+    public async ValueTask<bool> ProveAsync()
+    {
+        if (IsProven()) return true;
+        if (_asking is { } asking && !peers.Nodes.IsSilent(node)) await asking.Task;
+        return IsProven();
     }
 
     /// <summary>Returns the reply, or a <see cref="CallFailed"/>.</summary>
@@ -177,14 +186,17 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
         lock (_lock) (_failure, _knownAt, _isPinging) = (_knownAt > began ? null : failure, Now, false);
     }
 
-    private async Task AskReleaseAsync(SiloAddress silo)
+    private async Task AskReleaseAsync(SiloAddress silo, TaskCompletionSource asking)
     {
         var answers = await peers.AskAllAsync(
             [node], static (IRingAgreementGrain other) => other.IntroduceAsync(), peers.Options.ReplicaTimeout,
             (_, exception) => logger.NodeNotReached(node, exception.Reason()));
-        if (!answers.TryGetValue(node, out var introduction)) return;
-        if (introduction.KnowsConsensus) await PingAsync();
-        lock (_lock) _release = (silo, introduction.KnowsConsensus);
+        if (answers.TryGetValue(node, out var introduction))
+        {
+            if (introduction.KnowsConsensus) await PingAsync();
+            lock (_lock) _release = (silo, introduction.KnowsConsensus);
+        }
+        asking.SetResult();
     }
 
     private sealed class Call(long id, TimeSpan sent, TimeSpan wait, Action<MintDone>? onEarly) : TaskCompletionSource<LinkMessage>

@@ -89,7 +89,9 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
         try
         {
             var properties = BucketDocument.Read(content.Value.AsSpan());
-            return BucketRules.Check(properties, _peers.Replicas.Ring.Ring.Members.Length, _peers.Options.MaxTtl);
+            // A small cluster must take its own backup, with the N of its Redis databases.
+            var least = properties.Consistency == Consistency.Linearizable ? _decisions.OfDatabase.N : 0;
+            return BucketRules.Check(properties, Math.Max(least, _peers.Replicas.Ring.Ring.Members.Length), _peers.Options.MaxTtl);
         }
         catch (JsonException exception)
         {
@@ -144,9 +146,10 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
         if (wanted is null) return null;
         if ((await _decisions.CreateAsync(bucket, wanted, Deadline) ?? _buckets.RefuseIfLinearizable(bucket, wanted)) is { } refusal)
             return refusal;
-        // What a drop has left is newer than the backup, and would win the merge.
+        // What a drop has left, or a Redis listener has created, is newer than the backup, and would win the merge.
         var (error, present) = await _buckets.ReadAsync(bucket, Deadline);
-        return present is { IsDropped: true } ? (await _buckets.WriteAsync(bucket, wanted, Deadline)).Error : error;
+        var isReplaced = present is { IsDropped: true } || present == _decisions.OfDatabase;
+        return isReplaced ? (await _buckets.WriteAsync(bucket, wanted, Deadline)).Error : error;
     }
 
     private async Task<RequestError?> StoreAsync(KeyRangeId replica, ImmutableArray<MergeCommand> merges)

@@ -30,7 +30,7 @@ internal sealed class EndingKeys(IKeyNames? names = null)
         if (digest is { } held && RecordDigest.MayEnd(held))
         {
             _keys.GrowGently();
-            _keys[hash] = new Ending(held, set?.EndsAt()?.UtcTicks ?? Unknown);
+            _keys[hash] = new Ending(held, IsTombstone(set), set?.EndsAt()?.UtcTicks ?? Unknown);
             if (names is null) _ownNames[hash] = key;
         }
         else if (_keys.Remove(hash))
@@ -40,6 +40,12 @@ internal sealed class EndingKeys(IKeyNames? names = null)
             _ownNames.ShrinkIfSparse();
         }
     }
+
+    /// <summary>When a record ends; null if it never does, or it takes a read to know.</summary>
+    public (DateTimeOffset At, bool IsTombstone)? EndOf(KeyDigest held) =>
+        _keys.TryGetValue(held.Key, out var ending) && ending.Digest == held.Digest && ending.Ticks < DateTimeOffset.MaxValue.UtcTicks
+            ? (new DateTimeOffset(ending.Ticks, TimeSpan.Zero), ending.IsTombstone)
+            : null;
 
     /// <summary>Some keys that ended before an instant. Reads those of which it is not known, as many as are asked for, and may so return fewer.</summary>
     /// <remarks><paramref name="read"/>: reads a key; null when it is damaged.</remarks>
@@ -52,12 +58,14 @@ internal sealed class EndingKeys(IKeyNames? names = null)
             var set = await read(key);
             // Written, or gone, while it was read: that has been noted. What is damaged is repaired first.
             if (_keys.TryGetValue(hash, out var now) && now == ending)
-                _keys[hash] = ending with { Ticks = (set?.EndsAt() ?? DateTimeOffset.MaxValue).UtcTicks };
+                _keys[hash] = new Ending(ending.Digest, IsTombstone(set), (set?.EndsAt() ?? DateTimeOffset.MaxValue).UtcTicks);
         }
 
         var ended = Where(ticks => ticks < endedBefore.UtcTicks).Where(each => isHeld?.Invoke(each.Key.Bucket) != true);
         return [.. ended.Take(maxKeys).Select(static each => (each.Key, each.Ending.Digest))];
     }
+
+    private static bool IsTombstone(VersionSet? set) => set?.Siblings.All(static sibling => sibling.Content.IsTombstone) == true;
 
     private IEnumerable<(ulong Hash, ObjectKey Key, Ending Ending)> Where(Func<long, bool> endsAt)
     {
@@ -65,5 +73,5 @@ internal sealed class EndingKeys(IKeyNames? names = null)
             if (endsAt(ending.Ticks) && (names is null ? _ownNames[hash] : names.NameOf(hash)) is { } key) yield return (hash, key, ending);
     }
 
-    private readonly record struct Ending(uint Digest, long Ticks);
+    private readonly record struct Ending(uint Digest, bool IsTombstone, long Ticks);
 }

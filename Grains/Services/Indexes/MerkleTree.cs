@@ -157,6 +157,21 @@ public sealed class MerkleTree
         bool IsNarrow(int n) => n > 0 && n <= replicas;
     }
 
+    /// <summary>A bucket's keys in the order of their hashes, from a hash on. The tree may change between two parts.</summary>
+    internal IEnumerable<List<KeyDigest>> ListParts(string bucket, ulong from)
+    {
+        if (!_numbers.TryGetValue(bucket, out var number)) yield break;
+        for (var i = LeafOf(from) / LeavesPerPart; i < _parts.Length; i++)
+        {
+            if (_parts[i] is not { } part) continue;
+            var keys = new List<KeyDigest>();
+            foreach (var (hash, entry) in part)
+                if (entry.Bucket == number && hash >= from) keys.Add(new KeyDigest(hash, entry.Digest));
+            keys.Sort(static (left, right) => left.Key.CompareTo(right.Key));
+            if (keys.Count > 0) yield return keys;
+        }
+    }
+
     private ref Dictionary<ulong, Entry>? PartOf(ulong hash) => ref _parts[LeafOf(hash) / LeavesPerPart];
 
     private IEnumerable<KeyValuePair<ulong, Entry>> Entries() => _parts.OfType<Dictionary<ulong, Entry>>().SelectMany(static part => part);

@@ -1,0 +1,35 @@
+using OrleansKv.Replicas;
+
+namespace OrleansKv.Redis;
+
+/// <summary>Carries pub/sub commands to the Redis listeners of all nodes, at most once. A singleton of the silo.</summary>
+internal interface IBroadcast
+{
+    /// <summary>The most bytes that a command may carry.</summary>
+    int MaxBytes { get; }
+
+    /// <summary>Sets this node's receiver. It must return at once, and run commands in the order of the calls.</summary>
+    void Listen(Func<byte[][], Task<BroadcastDone>> receiver);
+
+    /// <summary>The answers of the nodes that are up. No node receives the command after one that is sent once this call ended.</summary>
+    Task<BroadcastDone[]> SendAsync(byte[][] command);
+}
+
+/// <summary>A command, with the sender's generation and the number of its earlier calls to this node that got no answer.</summary>
+[GenerateSerializer, Immutable, Alias("kv.BroadcastCall")]
+internal sealed record BroadcastCall([property: Id(0)] byte[][] Command, [property: Id(1)] LinkSender From, [property: Id(2)] long Losses)
+    : LinkMessage
+{
+    public override long Bytes() => Command.Sum(static argument => 8L + argument.Length);
+}
+
+/// <summary>A node's part of the reply.</summary>
+/// <param name="Counts">Numbers of subscribers.</param>
+/// <param name="Names">Channels or patterns; null if there are too many.</param>
+[GenerateSerializer, Immutable, Alias("kv.BroadcastDone")]
+internal sealed record BroadcastDone([property: Id(0)] long[] Counts, [property: Id(1)] byte[][]? Names) : LinkMessage
+{
+    public static BroadcastDone Nothing { get; } = new([], []);
+
+    public override long Bytes() => (8L * Counts.Length) + (Names?.Sum(static name => 8L + name.Length) ?? 0);
+}

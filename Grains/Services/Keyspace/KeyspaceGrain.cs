@@ -1,0 +1,130 @@
+using Orleans.Concurrency;
+using Orleans.GrainDirectory;
+using OrleansKv.Consensus;
+using OrleansKv.Coordination;
+using OrleansKv.Pinning;
+using OrleansKv.Replicas;
+using OrleansKv.Replication;
+
+namespace OrleansKv.Redis;
+
+/// <summary>Creates, scans, counts and flushes Redis databases, on the node that took the command.</summary>
+[StatelessWorker(1), Reentrant, GrainDirectory(PinnedPlacement.Directory)]
+internal sealed class KeyspaceGrain(
+    Peers peers, NodeLinks links, NodeScan own, Registers registers, BucketLookup buckets, BucketCatalog catalog, BucketDecisions decisions)
+    : Grain, IKeyspaceGrain
+{
+    private const int KeysAtOnce = 256;
+
+    private static readonly KeyspaceStep NoMajority =
+        Failed(new RequestError(KvErrorCode.QuorumNotMet, "No majority of a key range's replicas answered in time."));
+
+    private DateTimeOffset Deadline => peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
+
+    public async ValueTask<RequestError?> CreateAsync(string bucket)
+    {
+        if (buckets.StateOf(bucket) == BucketState.Linearizable) return null;
+        if ((RequestRules.CheckBucket(bucket) ?? (await buckets.ReadAsync(bucket, Deadline)).Error) is { } unread) return unread.NotDone();
+        // A bucket cannot become plain again, so one that somebody has set up is left alone even without keys.
+        var isTaken = catalog.FindWritten(bucket) is not null || peers.Replication.CopyOf(bucket)?.LinkId is not null;
+        var error = isTaken ? null : await decisions.CreateAsync(bucket, decisions.OfDatabase, Deadline);
+        if (buckets.StateOf(bucket) == BucketState.Linearizable) return null;
+        return error is { Code: not KvErrorCode.BucketInUse }
+            ? error.NotDone() with { Detail = $"The bucket '{bucket}' of this database is not created yet. {error.Detail}" }
+            : NotLinearizable(bucket);
+    }
+
+    public async ValueTask<KeyspaceStep> FindWritableAsync(ImmutableArray<string> names)
+    {
+        // Every node takes part in making a bucket linearizable, so only one with a new store has to ask.
+        var found = names.Where(name => !catalog.IsAll || buckets.StateOf(name) != BucketState.Plain).ToList();
+        foreach (var (error, _) in await Task.WhenAll(found.Select(name => buckets.FindDecidedAsync(name, Deadline))))
+            if (error is not null) return Failed(error);
+        found.RemoveAll(name => buckets.StateOf(name) != BucketState.Linearizable);
+        var hasCopy = found.Exists(name => peers.Replication.CopyOf(name)?.LinkId is not null);
+        return hasCopy ? Failed(ReplicationTable.ReadOnly) : new(null, [.. found]);
+    }
+
+    public async ValueTask<KeyspaceStep> ScanAsync(string bucket, long? cursor, int count)
+    {
+        if (ScanOf(bucket) is not { } scan) return Failed(NotLinearizable(bucket));
+        var (live, from, began) = (new List<FoundKey>(), cursor ?? links.NextRandom() % scan.End, peers.Time.GetTimestamp());
+        // One key more shows whether this page is the last. Where expired keys fill the answers, the next ones are longer.
+        for (var asked = count + 1; from < scan.End && live.Count <= count && HasTime(began); asked = QuorumScan.MaxKeys)
+        {
+            if (await ListLiveAsync(scan, from, scan.End, asked) is not var (keys, next)) return NoMajority;
+            live.AddRange(keys);
+            from = next;
+        }
+
+        if (live.Count > count) from = live[count - 1].Position + 1;
+        return new(null, [.. live.Where(key => key.Position < from).Select(static key => key.Name)], from < scan.End ? from : 0);
+    }
+
+    public async ValueTask<KeyspaceStep> CountAsync(string bucket, long cursor)
+    {
+        if (ScanOf(bucket) is not { } scan) return Failed(NotLinearizable(bucket));
+        if (await scan.AskAsync(cursor, scan.End, int.MaxValue, ScanDetail.NoKeys) is not var (ranges, upTo)) return NoMajority;
+        var (count, began) = (0L, peers.Time.GetTimestamp());
+        foreach (var votes in ranges)
+        {
+            var end = ScanPosition.Of(votes.Range + 1);
+            if (end <= upTo && votes.Live is { } live) (count, cursor) = (count + live, end);
+            // The replicas differ, so their keys are compared.
+            while (cursor < end)
+            {
+                if (await ListLiveAsync(scan, cursor, end, QuorumScan.MaxKeys) is not var (keys, next)) return NoMajority;
+                (count, cursor) = (count + keys.Count, next);
+                if (!HasTime(began)) return Step();
+            }
+        }
+        return Step();
+
+        KeyspaceStep Step() => new(null, [], cursor < scan.End ? cursor : 0, count);
+    }
+
+    /// <summary>Not by a range tombstone: its cutoff depends on clocks, and the cluster remembers only a thousand.</summary>
+    public async ValueTask<KeyspaceStep> DeleteAsync(string bucket, long cursor)
+    {
+        if (ScanOf(bucket) is not { } scan) return Failed(NotLinearizable(bucket));
+        if (await scan.ListAsync(cursor, scan.End, QuorumScan.MaxKeys) is not var (keys, next)) return NoMajority;
+        // Expired values go too: a proposer with a slower clock would show them.
+        foreach (var some in keys.Chunk(KeysAtOnce))
+        {
+            // With an id the delete is retried if its proposer dies, and a late copy cannot take a later write.
+            var results = await Task.WhenAll(some.Select(key => registers.RunAsync(
+                (bucket, key.Name), scan.N, new(RegisterAction.Delete) { Id = (ulong)links.NextRandom() + 1 }, Deadline)));
+            if (Array.Find(results, static result => result.Error is not null).Error is { } error) return new(error, [], Count: keys.Count);
+        }
+        return new(null, [], next < scan.End ? next : 0, keys.Count);
+    }
+
+    private static KeyspaceStep Failed(RequestError error) => new(error.NotDone(), []);
+
+    private static RequestError NotLinearizable(string bucket) => new RequestError(
+        KvErrorCode.BucketInUse,
+        $"The bucket '{bucket}' is in use and not linearizable, so it cannot be a database. Drop it, or change Kv:Redis:BucketPrefix.")
+        .NotDone();
+
+    private bool HasTime(long began) => peers.Time.GetElapsedTime(began) < peers.Options.RequestTimeout / 2;
+
+    private QuorumScan? ScanOf(string bucket) => catalog.FindWritten(bucket)?.Properties is { Consistency: Consistency.Linearizable } known
+        ? new QuorumScan(peers, links, own, bucket, known.N)
+        : null;
+
+    private async Task<(List<FoundKey> Keys, long Next)?> ListLiveAsync(QuorumScan scan, long from, long to, int maxKeys)
+    {
+        if (await scan.ListAsync(from, to, maxKeys) is not var (keys, next)) return null;
+        // Fewer than deletes, because each answer has a value in it.
+        foreach (var some in Enumerable.Range(0, keys.Count).Where(i => keys[i].State == Liveness.Unsure).Chunk(KeysAtOnce / 8))
+        {
+            var reads = some.Select(i => registers.RunAsync((scan.Bucket, keys[i].Name), scan.N, RegisterOperation.Read, Deadline));
+            foreach (var (i, (error, read, _)) in some.Zip(await Task.WhenAll(reads)))
+            {
+                if (error is not null) return null;
+                if (read!.Content is not null) keys[i] = keys[i] with { State = Liveness.Live };
+            }
+        }
+        return (keys.FindAll(static key => key.State == Liveness.Live), next);
+    }
+}

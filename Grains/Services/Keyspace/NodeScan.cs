@@ -1,0 +1,50 @@
+using System.Collections.Concurrent;
+using OrleansKv.AntiEntropy;
+using OrleansKv.Coordination;
+using OrleansKv.Listing;
+using OrleansKv.Replicas;
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.Redis;
+
+/// <summary>A node's side of scans. One message covers many ranges, so a small database takes one round trip. Safe on any thread.</summary>
+internal sealed class NodeScan(Peers peers, RangeCompleteness completeness, ILogger<NodeScan> logger)
+{
+    private readonly ConcurrentDictionary<int, ReplicaScan> _replicas = new();
+
+    public void Add(int range, ReplicaScan replica) => _replicas[range] = replica;
+
+    public async Task<LinkMessage> ServeAsync(ScanCall call)
+    {
+        var (began, first) = (peers.Time.GetTimestamp(), ScanPosition.RangeOf(call.From));
+        var (ranges, left, next) = (new List<ScannedRange>(), call.MaxKeys, call.From);
+        for (var range = first; range < first + call.Versions.Length; range++)
+        {
+            next = ScanPosition.Of(range + 1);
+            if (!HasVote(range)) continue;
+            try
+            {
+                await peers.OpenOwnAsync(range);
+                (var held, next) = await _replicas[range].ScanAsync(call, left, IsLate);
+                // Again: meanwhile the range may have moved, or damage been found.
+                if (HasVote(range)) ranges.Add(held);
+                if ((left -= held.Keys.Length) <= 0 || IsLate()) break;
+            }
+            catch (IOException exception)
+            {
+                logger.KeysNotListed(new KeyRangeId(range, peers.Node), exception.Reason());
+            }
+        }
+        return new ScanDone([.. ranges], next);
+
+        bool IsLate() => peers.Time.GetElapsedTime(began) > peers.Options.ReplicaTimeout / 4;
+
+        bool HasVote(int range)
+        {
+            var layout = peers.Ring.Snapshot.LayoutOf(range);
+            var homes = Math.Min(call.N, layout.ReadList.Length);
+            return layout.Version == call.Versions[range - first] && layout.ReadList.IndexOf(peers.Node, 0, homes) >= 0
+                && completeness.CompleteUpTo(range, layout.Version, RecordKinds.Votes) >= homes;
+        }
+    }
+}

@@ -1,0 +1,80 @@
+using OrleansKv.AntiEntropy;
+using OrleansKv.Coordination;
+using OrleansKv.Replicas;
+
+namespace OrleansKv.Redis;
+
+/// <summary>A key that may have a value.</summary>
+internal readonly record struct FoundKey(long Position, string Name, Liveness State);
+
+/// <summary>Scans a linearizable bucket at a majority of each range's replicas. Null means that some range had none in time.</summary>
+internal sealed class QuorumScan(Peers peers, NodeLinks links, NodeScan own, string bucket, int n)
+{
+    /// <summary>The most keys of one answer.</summary>
+    public const int MaxKeys = 1_024;
+
+    private const int MaxRanges = 256;
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+
+    public string Bucket => bucket;
+
+    public int N => n;
+
+    /// <summary>The position after the last one.</summary>
+    public long End => ScanPosition.Of(peers.Ring.Snapshot.KeyRanges);
+
+    /// <summary>The next keys in their order, and the position after them. It stops at <paramref name="to"/>, a range's start.</summary>
+    public async Task<(List<FoundKey> Keys, long Next)?> ListAsync(long from, long to, int maxKeys)
+    {
+        var found = await AskAsync(from, to, Math.Min(maxKeys, MaxKeys), ScanDetail.WithoutTombstones);
+        if (found?.Ranges.Exists(static votes => votes.NeedsTombstones) == true)
+            found = await AskAsync(from, to, MaxKeys, ScanDetail.AllKeys);
+        if (found is not var (ranges, next)) return null;
+        var keys = ranges.SelectMany(
+            static votes => votes.Keys().Where(static key => key.State != Liveness.Tombstone),
+            (votes, key) => new FoundKey(ScanPosition.Of(votes.Range, KeyHash.Of(bucket, key.Name)), key.Name, key.State));
+        return ([.. keys.Where(key => key.Position < next).OrderBy(static key => key.Position)], next);
+    }
+
+    /// <summary>The answers for the next ranges, and the position up to which all are complete.</summary>
+    public async Task<(List<RangeVotes> Ranges, long Next)?> AskAsync(long from, long to, int maxKeys, ScanDetail detail)
+    {
+        var (began, first) = (peers.Time.GetTimestamp(), ScanPosition.RangeOf(from));
+        do
+        {
+            var layouts = Enumerable.Range(first, Math.Min(MaxRanges, ScanPosition.RangeOf(to) - first))
+                .Select(peers.Ring.Snapshot.LayoutOf).ToList();
+            var call = new ScanCall(bucket, n, from, [.. layouts.Select(static layout => layout.Version)], maxKeys, detail);
+            var nodes = layouts.SelectMany(layout => layout.ReadList.Take(n)).Distinct().ToList();
+            var (held, next) = (new Dictionary<(string Node, int Range), ScannedRange>(), ScanPosition.Of(first + layouts.Count));
+            foreach (var (node, reply) in nodes.Zip(await Task.WhenAll(nodes.Select(node => CallAsync(node, call)))))
+            {
+                if (reply is not ScanDone done) continue;
+                next = Math.Min(next, done.Next);
+                foreach (var range in done.Ranges) held[(node, range.Range)] = range;
+            }
+
+            var ranges = layouts.Take(ScanPosition.RangeOf(next - 1) - first + 1).Select((layout, i) => new RangeVotes(
+                [.. layout.ReadList.Take(n).Select(node => held.GetValueOrDefault((node, first + i))).OfType<ScannedRange>()],
+                Math.Min(n, layout.ReadList.Length), Math.Min(QuorumArithmetic.Majority(n), layout.ReadList.Length))).ToList();
+            var lacking = ranges.FindIndex(static votes => votes.Answers.Count < votes.Majority);
+            if (lacking != 0) return lacking < 0 ? (ranges, next) : (ranges[..lacking], ScanPosition.Of(first + lacking));
+
+            // The replicas may have another version of the ring.
+            foreach (var node in layouts[0].ReadList.Take(n).Where(node => node != peers.Node && !held.ContainsKey((node, first))))
+                if (links.To(node).IsUp()) _ = peers.Sync?.WithAsync(node);
+            await Task.Delay(Pause, peers.Time);
+        }
+        while (peers.Time.GetElapsedTime(began) < peers.Options.RequestTimeout);
+        return null;
+    }
+
+    private async Task<LinkMessage?> CallAsync(string node, ScanCall call)
+    {
+        var wait = peers.Options.ReplicaTimeout;
+        if (node != peers.Node) return links.To(node).IsUp() ? await links.To(node).CallAsync(call, wait) : null;
+        var serving = own.ServeAsync(call);
+        return await Waits.EndsWithinAsync(serving, wait, peers.Time) ? await serving : null;
+    }
+}

@@ -1,0 +1,46 @@
+using System.Collections.Concurrent;
+using OrleansKv.Coordination;
+
+namespace OrleansKv.Redis;
+
+/// <summary>
+/// Sends each command to every node, so that no node has to know another's subscriptions. The links batch the messages and leave out
+/// nodes that are down, or run a release without links. Safe on any thread.
+/// </summary>
+internal sealed class Broadcast(Peers peers, NodeLinks links) : IBroadcast
+{
+    private static readonly Task<BroadcastDone> Nothing = Task.FromResult(BroadcastDone.Nothing);
+
+    private readonly ConcurrentDictionary<string, long> _losses = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (int Generation, long Losses)> _latest = new(StringComparer.Ordinal);
+    private volatile Func<byte[][], Task<BroadcastDone>> _receiver = static _ => Nothing;
+
+    public int MaxBytes => peers.Options.MaxValueBytes;
+
+    public void Listen(Func<byte[][], Task<BroadcastDone>> receiver) => _receiver = receiver;
+
+    public Task<BroadcastDone[]> SendAsync(byte[][] command) => Task.WhenAll(
+        peers.Nodes.Names.Where(node => node != peers.Node).Select(node => SendAsync(node, command)).Append(_receiver(command)));
+
+    /// <summary>A call that its sender gave up may arrive after the next one. It is dropped, to keep the order.</summary>
+    public Task<BroadcastDone> ServeAsync(BroadcastCall call)
+    {
+        var (node, stamp) = (call.From.Node, (call.From.Generation, call.Losses));
+        lock (_latest)
+        {
+            if (stamp.CompareTo(_latest.GetValueOrDefault(node)) < 0) return Nothing;
+            _latest[node] = stamp;
+            return _receiver(call.Command);
+        }
+    }
+
+    private async Task<BroadcastDone> SendAsync(string node, byte[][] command)
+    {
+        var link = links.To(node);
+        if (!await link.ProveAsync()) return BroadcastDone.Nothing;
+        var call = new BroadcastCall(command, link.Self, _losses.GetValueOrDefault(node));
+        if (await link.CallAsync(call, peers.Options.RequestTimeout) is BroadcastDone done) return done;
+        _losses.AddOrUpdate(node, 1, static (_, losses) => losses + 1);
+        return BroadcastDone.Nothing;
+    }
+}
