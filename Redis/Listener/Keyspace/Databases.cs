@@ -1,0 +1,75 @@
+using System.Collections.Immutable;
+using OrleansKv.Coordination;
+
+namespace OrleansKv.Redis;
+
+/// <summary>
+/// The buckets of the databases. A bucket stays linearizable even after a drop, so each is checked once. Creation needs all nodes, so
+/// database 0 is created as soon as they are up, and does not wait for a client.
+/// </summary>
+internal sealed partial class Databases(
+    RedisOptions options, IGrainFactory grains, IHostApplicationLifetime lifetime, TimeProvider time, ILogger<Databases> logger)
+    : BackgroundService
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan ShortPause = TimeSpan.FromMilliseconds(200), LongPause = TimeSpan.FromSeconds(5);
+
+    private readonly Task<RequestError?>?[] _attempts = new Task<RequestError?>?[options.Databases];
+    private readonly TaskCompletionSource _firstCreated = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public ImmutableArray<string> Buckets { get; } = [.. Enumerable.Range(0, options.Databases).Select(n => $"{options.BucketPrefix}{n}")];
+
+    /// <summary>Completes when database 0 exists, or a plain bucket turned out to have its name.</summary>
+    public Task FirstCreated => _firstCreated.Task;
+
+    public string BucketOf(int database) => Buckets[database];
+
+    /// <summary>Null once the database's bucket is linearizable. Concurrent callers share one attempt.</summary>
+    public ValueTask<RequestError?> EnsureAsync(int database, CancellationToken cancellationToken)
+    {
+        if (Volatile.Read(ref _attempts[database]) is { IsCompletedSuccessfully: true, Result: null }) return default;
+        lock (_attempts)
+        {
+            if (_attempts[database] is not { IsCompleted: false } attempt)
+                _attempts[database] = attempt = grains.GetGrain<IKeyspaceGrain>(0).CreateAsync(Buckets[database]).AsTask();
+            return new(attempt.WaitAsync(cancellationToken));
+        }
+    }
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        // The silo takes no call before it has started.
+        var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using (lifetime.ApplicationStarted.Register(started.SetResult)) await started.Task.WaitAsync(stoppingToken);
+        var (began, hasWarned) = (time.GetTimestamp(), false);
+        while (await TryFirstAsync(stoppingToken) is { } error)
+        {
+            var isFinal = error.Code == KvErrorCode.BucketInUse;
+            if (isFinal || (!hasWarned && time.GetElapsedTime(began) > Patience))
+            {
+                NotCreated(logger, error.Detail);
+                hasWarned = true;
+            }
+            if (isFinal) break;
+            await Task.Delay(hasWarned ? LongPause : ShortPause, time, stoppingToken);
+        }
+        _firstCreated.SetResult();
+    }
+
+    [LoggerMessage(5120, LogLevel.Warning, "Redis database 0 cannot be used yet: {Reason}")]
+    private static partial void NotCreated(ILogger logger, string reason);
+
+    private async Task<RequestError?> TryFirstAsync(CancellationToken stoppingToken)
+    {
+        try
+        {
+            return await EnsureAsync(0, stoppingToken);
+        }
+        catch (Exception exception)
+        {
+            // Any other exception of a background service would stop the node.
+            stoppingToken.ThrowIfCancellationRequested();
+            return new RequestError(KvErrorCode.QuorumNotMet, exception.Message);
+        }
+    }
+}

@@ -1,0 +1,9 @@
+namespace OrleansKv.Redis;
+
+internal static class KeyspaceServices
+{
+    public static IServiceCollection AddKeyspace(this IServiceCollection services) => services
+        .AddSingleton<KeyspaceCommands>()
+        .AddSingleton<Databases>()
+        .AddHostedService(static provider => provider.GetRequiredService<Databases>());
+}

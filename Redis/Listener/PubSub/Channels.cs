@@ -1,0 +1,71 @@
+using System.Text;
+
+namespace OrleansKv.Redis;
+
+/// <summary>PUBLISH and PUBSUB. Every node runs the command for its own subscribers, and this one adds up the answers.</summary>
+internal sealed class Channels
+{
+    private readonly SubscriberTable _table = new();
+    private readonly IBroadcast _broadcast;
+
+    public Channels(IBroadcast broadcast)
+    {
+        _broadcast = broadcast;
+        // In order, and off the caller's thread, which also carries the messages of consensus.
+        var queue = new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler;
+        broadcast.Listen(command => Task.Factory.StartNew(
+            () => Answer(command), CancellationToken.None, TaskCreationOptions.RunContinuationsAsynchronously, queue));
+    }
+
+    public Subscriptions Open(Action<Reply> push) => new(_table, push);
+
+    /// <summary>Messages keep their order if each is published after the call for the one before has ended.</summary>
+    public async Task<Reply> RunAsync(CommandSpec spec, byte[][] command, CancellationToken cancellationToken)
+    {
+        if (spec.Name == "pubsub|help") return CommandTable.Help("pubsub");
+        if (Refuse(spec, command) is { } refusal) return refusal;
+        var answers = await _broadcast.SendAsync(command).WaitAsync(cancellationToken);
+        if (spec.Name is "publish" or "spublish") return Sum(0);
+        if (spec.Name is "pubsub|numsub" or "pubsub|shardnumsub")
+            return Reply.Array(command.Skip(2).SelectMany((channel, i) => new[] { Reply.Bulk(channel), Sum(i) }));
+        if (Array.Exists(answers, static answer => answer.Names is null))
+            return Reply.Error("ERR There are too many channels to list. Use a narrower or simpler pattern.");
+        var names = answers.SelectMany(static answer => answer.Names!).DistinctBy(Encoding.Latin1.GetString);
+        return spec.Name == "pubsub|numpat" ? Reply.Integer(names.Count()) : Reply.Array(names.Select(static name => Reply.Bulk(name)));
+
+        Reply Sum(int i) => Reply.Integer(answers.Sum(answer => answer.Counts.ElementAtOrDefault(i)));
+    }
+
+    private Reply? Refuse(CommandSpec spec, byte[][] command) => spec.Name switch
+    {
+        "pubsub|channels" or "pubsub|shardchannels" when command.Length > 3 =>
+            Reply.Error($"ERR unknown subcommand or wrong number of arguments for '{Operands.Echo(command[1])}'. Try PUBSUB HELP."),
+        _ when command[1].Length > SubscriberTable.MaxNameBytes => SubscriberTable.NameTooLong,
+        _ when command.Skip(2).Sum(static argument => Math.Max(1L, argument.Length)) > _broadcast.MaxBytes =>
+            Reply.Error($"ERR The message is too large: {_broadcast.MaxBytes} bytes is the limit."),
+        _ => null,
+    };
+
+    private BroadcastDone Answer(byte[][] command)
+    {
+        var name = CommandTable.Find(command, out _)?.Name;
+        var kind = name is "spublish" or "pubsub|shardnumsub" or "pubsub|shardchannels" ? ChannelKind.Shard : ChannelKind.Channel;
+        lock (_table.Lock)
+        {
+            return name switch
+            {
+                "publish" or "spublish" => new([_table.Publish(kind, command[1], command[2])], []),
+                "pubsub|numsub" or "pubsub|shardnumsub" => new([.. command.Skip(2).Select(channel => _table.CountOf(kind, channel))], []),
+                "pubsub|channels" or "pubsub|shardchannels" => new([], _table.List(kind, command.ElementAtOrDefault(2))),
+                "pubsub|numpat" => new([], _table.List(ChannelKind.Pattern, pattern: null)),
+                // From a node of a later release.
+                _ => BroadcastDone.Nothing,
+            };
+        }
+    }
+}
+
+internal static class PubSubServices
+{
+    public static IServiceCollection AddPubSub(this IServiceCollection services) => services.AddSingleton<Channels>();
+}
