@@ -3,10 +3,18 @@ using OrleansKv.Replicas;
 
 namespace OrleansKv.Redis;
 
-/// <summary>A node's service for its Redis listener, which has checked the client's rights.</summary>
-internal interface ICommandGrain
+/// <summary>The coordinator's Redis commands. Closed to clients: the node's listener calls it, and has checked the rights.</summary>
+[Alias("kv.IRedisGrain")]
+internal interface IRedisGrain : IGrainWithIntegerKey
 {
     /// <summary>Runs commands on one key of a linearizable bucket, as one atomic step and at most once.</summary>
+    [Alias("Run")]
+    ValueTask<CommandResult> RunAsync(ObjectKey key, CommandBatch batch, CancellationToken cancellationToken);
+}
+
+/// <summary>A node's service that reaches its <see cref="IRedisGrain"/> without a message.</summary>
+internal interface ICommandGrain
+{
     ValueTask<CommandResult> RunAsync(ObjectKey key, CommandBatch batch, CancellationToken cancellationToken);
 }
 
@@ -33,4 +41,8 @@ internal sealed record CommandBatch(
 /// <param name="Error">Why it has no replies. The code is <see cref="KvErrorCode.PreconditionFailed"/> if a watched key changed.</param>
 /// <param name="Replies">The encoded reply to each command.</param>
 /// <param name="Stamp">Of the key's state afterwards. Each write, delete and expiry changes it.</param>
-internal sealed record CommandResult(RequestError? Error, byte[][] Replies, long Stamp = 0);
+[GenerateSerializer, Immutable, Alias("kv.CommandResult")]
+internal sealed record CommandResult(
+    [property: Id(0)] RequestError? Error,
+    [property: Id(1)] byte[][] Replies,
+    [property: Id(2)] long Stamp = 0);

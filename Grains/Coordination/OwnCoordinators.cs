@@ -1,5 +1,7 @@
 using System.Diagnostics;
 using OrleansKv.Access;
+using OrleansKv.Redis;
+using OrleansKv.Replicas;
 
 namespace OrleansKv.Coordination;
 
@@ -7,7 +9,7 @@ namespace OrleansKv.Coordination;
 /// The node's coordinators for callers in its process, such as its front door: reads, writes and deletes go to them without a message.
 /// Calls take them in turn. All other calls are messages. Access keys are checked alike on both ways.
 /// </summary>
-internal sealed class OwnCoordinators(IGrainFactory grains, IAccessCheck access) : ICoordinatorGrain
+internal sealed class OwnCoordinators(IGrainFactory grains, IAccessCheck access) : ICoordinatorGrain, ICommandGrain
 {
     /// <summary>
     /// One for every two processors: coordinators do less than half of a node's work. With fewer of them, more of the answers to a
@@ -46,12 +48,21 @@ internal sealed class OwnCoordinators(IGrainFactory grains, IAccessCheck access)
     public ValueTask<BucketResult> PutBucketAsync(string bucket, BucketProperties properties, CancellationToken cancellationToken) =>
         At(0).PutBucketAsync(bucket, properties, cancellationToken);
 
+    public ValueTask<CommandResult> RunAsync(ObjectKey key, CommandBatch batch, CancellationToken cancellationToken)
+    {
+        var next = Next();
+        if (Volatile.Read(ref _active[next]) is not { } own)
+            return grains.GetGrain<IRedisGrain>(next).RunAsync(key, batch, cancellationToken);
+        using var flow = ExecutionContext.SuppressFlow();
+        return new(own.Turns.RunAsync(() => ((IRedisGrain)own).RunAsync(key, batch, cancellationToken).AsTask()));
+    }
+
     /// <summary>Calls the next one in a turn of its own; by a message where it is not active yet, which that changes.</summary>
     private ValueTask<TResult> CallNextAsync<TRequest, TResult>(
         AccessNeed need, TRequest request, Func<ICoordinatorGrain, TRequest, CancellationToken, ValueTask<TResult>> call,
         CancellationToken cancellationToken)
     {
-        var key = (int)(Interlocked.Increment(ref _turn) % (uint)_active.Length);
+        var key = Next();
         if (Volatile.Read(ref _active[key]) is not { } own)
             return call(At(key), request, cancellationToken);
         // Each await costs more with the caller's async locals. The coordinator needs only the request context, which mostly is empty.
@@ -63,6 +74,8 @@ internal sealed class OwnCoordinators(IGrainFactory grains, IAccessCheck access)
             return access.RunAsync(need, request, () => call(own, request, cancellationToken).AsTask());
         }));
     }
+
+    private int Next() => (int)(Interlocked.Increment(ref _turn) % (uint)_active.Length);
 
     private ICoordinatorGrain At(int key) => grains.GetGrain<ICoordinatorGrain>(key);
 }

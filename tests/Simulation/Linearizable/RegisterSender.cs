@@ -127,7 +127,7 @@ internal sealed class RegisterSender(SimulatedWorld world)
             _ => $"SET k {request.Value}{(request.IfAbsent ? " NX" : "")}{(ttl is null ? "" : $" PX {ttl}")}",
         };
         var batch = new CommandBatch([[.. line.Split(' ').Select(Encoding.UTF8.GetBytes)]], Watched: request.IfRevision);
-        var (error, replies, stamp) = await node.Service<ICommandGrain>().RunAsync(call.Key, batch, default);
+        var (error, replies, stamp) = await node.Service<IGrainFactory>().GetGrain<IRedisGrain>(0).RunAsync(call.Key, batch, default);
         if (error is not null) return new Reply(error, null, null);
         return (request.Kind, Encoding.UTF8.GetString(replies[0]).Split("\r\n")) switch
         {
