@@ -6,11 +6,21 @@ using OrleansKv.Coordination;
 
 namespace OrleansKv.Client.Api.Access;
 
+/// <summary>Where the <see cref="AccessGate"/> looks access keys up.</summary>
+internal interface IAccessAnswers
+{
+    /// <inheritdoc cref="AccessAnswers.KeyOf"/>
+    AccessKey? KeyOf(string? text);
+
+    /// <inheritdoc cref="AccessAnswers.FindAsync"/>
+    ValueTask<AccessAnswer> FindAsync(string? text, CancellationToken cancellationToken);
+}
+
 /// <summary>
 /// What the cluster says of access keys. With a key a request costs a hash and a look here. The last answer stands until there is a newer
 /// one, which is asked for while requests go on: the nodes check each call themselves.
 /// </summary>
-internal sealed class AccessAnswers(ICoordinators coordinators, ClusterGrains grains, TimeProvider time)
+internal sealed class AccessAnswers(ICoordinators coordinators, ClusterGrains grains, TimeProvider time) : IAccessAnswers
 {
     /// <summary>How old an answer grows before a newer one is asked for: so soon a withdrawn key is noticed.</summary>
     private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(1);

@@ -7,7 +7,7 @@ namespace OrleansKv.Client.Api.Access;
 /// The way in for every protocol: checks a request's rate limit and access key, then runs it. The key goes along with its calls of grains,
 /// where the nodes check the details.
 /// </summary>
-internal sealed class AccessGate(AccessAnswers answers, ClientLimits limits)
+internal sealed class AccessGate(IAccessAnswers answers, ClientLimits limits)
 {
     /// <summary>Runs a request and returns null, or returns why it did not run.</summary>
     /// <param name="request">Who asks for what.</param>
@@ -15,22 +15,28 @@ internal sealed class AccessGate(AccessAnswers answers, ClientLimits limits)
     /// <param name="cancellationToken">Ends the wait for the cluster.</param>
     public async ValueTask<Denial?> RunAsync(ClientRequest request, Func<ClientBudget?, Task> run, CancellationToken cancellationToken)
     {
+        var (denial, key, budget) = await AdmitAsync(request, isCounted: true, cancellationToken);
+        if (denial is not null) return denial;
+        if (key is not null) RequestContext.Set(PresentedKey.ContextName, request.AccessKey!);
+        await run(budget);
+        return null;
+    }
+
+    /// <summary>The checks alone, for a protocol that checks the details itself. Only counted requests meet the rate limit.</summary>
+    public async ValueTask<Admission> AdmitAsync(ClientRequest request, bool isCounted, CancellationToken cancellationToken)
+    {
         var text = request.AccessKey is { Length: > 0 and <= AccessKeyText.MaxLength } ? request.AccessKey : null;
         // The limit comes first, and an unknown key counts against the address. So guessing keys cannot load the nodes.
         var budget = limits.AreOn ? limits.BudgetOf(answers.KeyOf(text)?.Id, request.Address) : null;
-        if (budget is not null && limits.WaitOf(budget) is { } wait)
-            return Denial.RateLimited with { RetryAfter = wait };
+        if (isCounted && budget is not null && limits.WaitOf(budget) is { } wait) return new(Denial.RateLimited with { RetryAfter = wait });
 
         var (state, key) = await answers.FindAsync(text, cancellationToken);
-        if (state == AccessState.Unknown) return Denial.NotReady;
-        if (state == AccessState.On)
-        {
-            if (key is null) return Denial.NoKey;
-            if (!key.Allows(request.Need, request.Bucket)) return new(DenialKind.NoRight, "The access key has not the right to do this.");
-            RequestContext.Set(PresentedKey.ContextName, text!);
-        }
-        await run(budget);
-        return null;
+        if (state == AccessState.Unknown) return new(Denial.NotReady);
+        if (state == AccessState.Off) return new(null, null, budget);
+        if (key is null) return new(Denial.NoKey);
+        return key.Allows(request.Need, request.Bucket)
+            ? new(null, key, budget)
+            : new(new Denial(DenialKind.NoRight, "The access key has not the right to do this."));
     }
 }
 
@@ -40,6 +46,9 @@ internal readonly record struct ClientRequest(string? AccessKey, IPAddress? Addr
     /// <summary>Leaves out the key.</summary>
     public override string ToString() => nameof(ClientRequest);
 }
+
+/// <summary>A denial, or else the client's key and budget. Those are null without access keys and without rate limits.</summary>
+internal readonly record struct Admission(Denial? Denial, AccessKey? Key = null, ClientBudget? Budget = null);
 
 internal enum DenialKind { NoKey, NoRight, RateLimited, NotReady }
 

@@ -6,6 +6,7 @@ using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Security;
 
@@ -28,14 +29,7 @@ internal static class DoorHttps
     {
         if (!Addresses(builder.Configuration).Any(static address => address.Contains("https:", StringComparison.OrdinalIgnoreCase)))
             return false;
-        var read = ReaderOf(builder.Configuration.GetSection(Section), builder.Environment.ContentRootPath);
-        if (read is not null)
-        {
-            read();
-            builder.Services.AddSingleton(provider => new RenewedCertificate(
-                "https", read, provider.GetRequiredService<ILogger<RenewedCertificate>>(), provider.GetRequiredService<TimeProvider>()));
-        }
-
+        var hasCertificate = AddCertificate(builder);
         builder.Services.AddOptions<KestrelServerOptions>().Configure<IServiceProvider>((server, provider) =>
         {
             var certificate = provider.GetService<RenewedCertificate>();
@@ -46,7 +40,18 @@ internal static class DoorHttps
             server.ConfigureEndpointDefaults(static listen => listen.Use(
                 next => listen.ToString()?.StartsWith("https:", StringComparison.Ordinal) == true ? AnswerPlain(next) : next));
         });
-        return read is not null;
+        return hasCertificate;
+    }
+
+    /// <summary>Adds the default certificate as a <see cref="RenewedCertificate"/>. False if none is configured.</summary>
+    /// <exception cref="ArgumentException">It cannot be used; the message names the setting.</exception>
+    public static bool AddCertificate(WebApplicationBuilder builder)
+    {
+        if (ReaderOf(builder.Configuration.GetSection(Section), builder.Environment.ContentRootPath) is not { } read) return false;
+        read();
+        builder.Services.TryAddSingleton(provider => new RenewedCertificate(
+            "https", read, provider.GetRequiredService<ILogger<RenewedCertificate>>(), provider.GetRequiredService<TimeProvider>()));
+        return true;
     }
 
     private static ConnectionDelegate AnswerPlain(ConnectionDelegate next) => connection =>
@@ -105,7 +110,7 @@ internal static class DoorHttps
         .AddInMemoryCollection(
             new Dictionary<string, string?> { ["Certificates:Default:Path"] = "", ["Certificates:Default:Subject"] = "" }).Build();
 
-    private static void Configure(HttpsConnectionAdapterOptions https, RenewedCertificate? certificate)
+    public static void Configure(HttpsConnectionAdapterOptions https, RenewedCertificate? certificate)
     {
         var first = certificate?.Current;
         if (first is not null) (https.ServerCertificate, https.ServerCertificateChain) = (first.Certificate, first.Chain);

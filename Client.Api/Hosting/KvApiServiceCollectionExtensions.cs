@@ -61,6 +61,17 @@ public static class KvApiServiceCollectionExtensions
     internal static IServiceCollection CheckHostsOfBrowsersOnly(this IServiceCollection services) =>
         services.Configure<HostFilteringOptions>(static filter => filter.AllowedHosts = ["*"]);
 
+    /// <summary>Adds what HTTP and the Redis listener both use, unless it is there.</summary>
+    internal static IServiceCollection AddSharedByProtocols(this IServiceCollection services, ApiOptions options)
+    {
+        services.TryAddSingleton(options);
+        services.TryAddSingleton(provider => new Lanes(1, TimeSpan.Zero, provider.GetRequiredService<TimeProvider>()));
+        services.TryAddSingleton<ClusterGrains>();
+        services.TryAddSingleton<ICoordinators, OwnCoordinator>();
+        services.TryAddSingleton<ClientLimits>();
+        return services;
+    }
+
     private static void AddEndpoints(IServiceCollection services, ApiOptions options)
     {
         options.Validate();
@@ -76,9 +87,7 @@ public static class KvApiServiceCollectionExtensions
         services.AddSingleton<JsonBody>();
         ApiMeter.Start();
         services.AddSingleton<FrontDoorAdmission>();
-        services.TryAddSingleton(provider => new Lanes(1, TimeSpan.Zero, provider.GetRequiredService<TimeProvider>()));
-        services.AddSingleton<ClusterGrains>();
-        services.TryAddSingleton<ICoordinators, OwnCoordinator>();
+        services.AddSharedByProtocols(options);
         services.AddSingleton<FrontDoor>();
         services.AddSingleton<ObjectEndpoints>();
         services.AddSingleton<BulkEndpoint>();
@@ -94,7 +103,7 @@ public static class KvApiServiceCollectionExtensions
         services.AddSingleton<ReplicationEndpoints>();
         services.AddSingleton<PlanEndpoints>();
         services.AddSingleton<AccessAnswers>();
-        services.AddSingleton<ClientLimits>();
+        services.AddSingleton<IAccessAnswers>(static provider => provider.GetRequiredService<AccessAnswers>());
         services.AddSingleton<HotKeys>();
         services.AddSingleton<AccessGate>();
         services.AddSingleton<KeyEndpoints>();

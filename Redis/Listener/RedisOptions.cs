@@ -1,4 +1,5 @@
 using System.Net;
+using OrleansKv.Configuration;
 
 namespace OrleansKv.Redis;
 
@@ -29,8 +30,16 @@ internal sealed record RedisOptions
     /// <summary>Unanswered commands of one connection; the next ones wait in the socket. 1 to 65,536; default 1,024.</summary>
     public int MaxPipelineDepth { get; init; } = 1_024;
 
-    /// <summary>Replies and messages that a client has not read; more close its connection. 64 KiB to 1 GiB; default 256 MiB.</summary>
+    /// <summary>Unread replies at which a connection's commands wait. 64 KiB to 1 GiB; default 256 MiB.</summary>
     public int MaxOutputBytes { get; init; } = 256 << 20;
+
+    /// <summary>Unread messages at which a subscriber is disconnected. 64 KiB to 1 GiB; default 32 MiB.</summary>
+    public int MaxSubscriberBytes { get; init; } = 32 << 20;
+
+    /// <summary>
+    /// Buffers of all connections together; above it the largest are disconnected. 64 KiB to 64 GiB; default 1 GiB, at most 1/8 of memory.
+    /// </summary>
+    public long MaxBufferedBytes { get; init; } = 8 * ProcessMemory.Limit(128 << 20);
 
     /// <summary>How long a connection may stay without a valid access key, where one is needed. 1 s to 1 h; default 30 s.</summary>
     public TimeSpan AuthTimeout { get; init; } = TimeSpan.FromSeconds(30);
@@ -45,6 +54,8 @@ internal sealed record RedisOptions
         Check(MaxRequestBytes is >= 1 << 16 and <= 1 << 30, nameof(MaxRequestBytes), MaxRequestBytes, "65536 to 1073741824");
         Check(MaxPipelineDepth is >= 1 and <= 65_536, nameof(MaxPipelineDepth), MaxPipelineDepth, "1 to 65536");
         Check(MaxOutputBytes is >= 1 << 16 and <= 1 << 30, nameof(MaxOutputBytes), MaxOutputBytes, "65536 to 1073741824");
+        Check(MaxSubscriberBytes is >= 1 << 16 and <= 1 << 30, nameof(MaxSubscriberBytes), MaxSubscriberBytes, "65536 to 1073741824");
+        Check(MaxBufferedBytes is >= 1 << 16 and <= 1L << 36, nameof(MaxBufferedBytes), MaxBufferedBytes, "65536 to 68719476736");
         Check(AuthTimeout.TotalSeconds is >= 1 and <= 3_600, nameof(AuthTimeout), AuthTimeout, "00:00:01 to 01:00:00");
     }
 

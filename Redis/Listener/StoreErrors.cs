@@ -2,7 +2,7 @@ using OrleansKv.Coordination;
 
 namespace OrleansKv.Redis;
 
-/// <summary>The store's errors as Redis errors. Only <c>UNKNOWN</c> leaves open whether the command ran, and no client retries it.</summary>
+/// <summary>Errors of the store. Only <c>UNKNOWN</c> leaves open whether the command ran, and no client retries it.</summary>
 internal static class StoreErrors
 {
     /// <summary>For a failure that cannot have changed anything, pass <see cref="RequestError.NotDone"/>.</summary>
@@ -12,7 +12,7 @@ internal static class StoreErrors
     {
         KvErrorCode.StoreFull => $"OOM {error.Detail}",
         KvErrorCode.ReadOnly => $"READONLY {error.Detail}",
-        KvErrorCode.QuorumNotMet or KvErrorCode.DeadlineExceeded or KvErrorCode.Overloaded => TryAgain(error.Detail),
+        _ when IsTemporary(error) => TryAgain(error.Detail),
         _ => $"ERR {error.Detail}",
     };
 
@@ -20,7 +20,10 @@ internal static class StoreErrors
 
     public static string TryAgain(string reason) => $"TRYAGAIN The command changed nothing. {reason}";
 
-    private static bool IsUnknown(RequestError error) => error.Outcome is { } outcome
+    public static bool IsTemporary(RequestError error) =>
+        error.Code is KvErrorCode.QuorumNotMet or KvErrorCode.DeadlineExceeded or KvErrorCode.Overloaded;
+
+    public static bool IsUnknown(RequestError error) => error.Outcome is { } outcome
         ? outcome != FailureOutcome.NotDone
         : error.Code is KvErrorCode.QuorumNotMet or KvErrorCode.DeadlineExceeded or KvErrorCode.PartlyDone || error.Needed > 0;
 }

@@ -68,6 +68,17 @@ internal sealed class AccessLookup(
         return new AccessAnswer(AccessState.On, Keys.Find(text, Now));
     }
 
+    /// <summary>The answer of <see cref="CheckAsync"/> if that needs no other node; otherwise null. For use outside grains.</summary>
+    public AccessAnswer? CheckAtOnce(string? text)
+    {
+        var state = State;
+        if (!_hasRead && state != AccessState.Off) return null;
+        if (state != AccessState.On || text is null) return new AccessAnswer(state, null);
+        return KnownKey(text) is { } key ? new AccessAnswer(state, key) : null;
+    }
+
+    public AccessKey? KnownKey(string text) => Keys.Find(text, Now);
+
     /// <summary>Reads the keys from a quorum, once for all who ask meanwhile.</summary>
     public Task<RequestError?> ReadAsync()
     {

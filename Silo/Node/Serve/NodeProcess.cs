@@ -52,6 +52,7 @@ internal static class NodeProcess
             settings = ServeConfiguration.Read(builder.Configuration);
             Add(builder, settings);
             ServeSilo.Add(builder, settings, network, run, (code, reason) => End(error, code, reason));
+            if (settings.Redis.Port > 0) AddRedis(builder, settings);
             exporting = OtlpExport.Start(settings.Api.Meters, settings.Node.Name);
         }
         catch (Exception exception) when (exception is ArgumentException or InvalidOperationException or IOException)
@@ -97,6 +98,12 @@ internal static class NodeProcess
         FrontDoorApplication.UseDefaultUrl(builder);
         DoorHttps.Add(builder);
         NodeTuning.AddTo(builder);
+    }
+
+    private static void AddRedis(WebApplicationBuilder builder, ServeSettings settings)
+    {
+        if (settings.Redis.Tls) DoorHttps.AddCertificate(builder);
+        NodeRedis.Add(builder.Services, settings.Redis, settings.Api, settings.Coordination, settings.Store.Kind);
     }
 
     private static async Task<int> RunAsync(WebApplication app, ParentLink? parent, TimeSpan stopTimeout, TextWriter error, params CancellationToken[] stops)

@@ -3,6 +3,7 @@ using OrleansKv.Client.Api.Clustering;
 using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Hosting;
 using OrleansKv.Ring;
+using OrleansKv.Silo.Nodes;
 using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo.Serve;
@@ -33,6 +34,7 @@ internal static class ServeConfiguration
         Check(settings.Clustering);
         Check(settings.Store);
         settings.Api.Validate();
+        NodeRedis.Check(settings.Redis);
         NodeOptions(settings).Validate();
         return settings;
     }

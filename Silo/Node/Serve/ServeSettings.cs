@@ -8,6 +8,7 @@ using OrleansKv.Handoff;
 using OrleansKv.Hosting;
 using OrleansKv.Membership;
 using OrleansKv.Reaping;
+using OrleansKv.Redis;
 using OrleansKv.Replication;
 using OrleansKv.Ring;
 using OrleansKv.Security;
@@ -43,6 +44,9 @@ internal sealed record ServeSettings
 
     /// <summary>The node's own front door.</summary>
     public ApiOptions Api { get; init; } = new();
+
+    /// <summary>The node's Redis listener.</summary>
+    public RedisOptions Redis { get; init; } = new();
 
     /// <summary>How the ring is cut and balanced; the same on all nodes for good.</summary>
     public RingParameters Ring { get; init; } = new();

@@ -43,6 +43,7 @@ internal sealed class LocalNode : IRunningNode
             store.Use(silo, _directory);
             CoalescedTimers.AddTo(silo);
         });
+        node.Redis?.AddTo(builder.Services, options.Coordination, store.Kind);
         _host = builder.Build();
         Grains = _host.Services.GetRequiredService<IGrainFactory>();
         Coordinator = _host.Services.GetRequiredService<ICoordinatorGrain>();

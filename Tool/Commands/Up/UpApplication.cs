@@ -23,6 +23,8 @@ internal sealed class UpApplication(UpCluster cluster, WebApplication frontDoor,
     /// <summary>Then the nodes stop, and in the end there is nobody left to hand anything over to: what Orleans still does for that is broken off.</summary>
     private static readonly TimeSpan HandOverTime = TimeSpan.FromSeconds(3);
 
+    private static readonly TimeSpan DatabaseTime = TimeSpan.FromSeconds(15);
+
     /// <summary>The nodes' stores, for people.</summary>
     public string Store => store;
 
@@ -62,7 +64,7 @@ internal sealed class UpApplication(UpCluster cluster, WebApplication frontDoor,
         if (settings.Port != 0 && !NodePorts.IsFree(settings.Port)) throw Taken(settings.Port);
         await settings.Store.CheckUnusedAsync();
         var later = settings.Store.Check([.. options.Members.Select(static member => member.Node)]);
-        var cluster = new UpCluster(options, settings.Store, settings.HasFaults, later);
+        var cluster = new UpCluster(options, settings.Store, settings.HasFaults, later, settings.Redis.Port);
         var frontDoor = FrontDoor(settings, options.Coordination, cluster);
         map?.Invoke(frontDoor);
         var up = new UpApplication(cluster, frontDoor, settings.Store.Describe()) { Key = options.Access.AdminKey, KeyFile = UpKey.FileOf(settings.Store) };
@@ -75,6 +77,7 @@ internal sealed class UpApplication(UpCluster cluster, WebApplication frontDoor,
                     : $".NET's development certificate. Have this machine trust it: {DevelopmentCertificate.TrustCommand}";
             }
 
+            if (settings.Redis.Port > 0) cluster.UseRedis(new(settings.Redis with { Tls = settings.IsHttps }, frontDoor.Services));
             await cluster.StartAsync(cancellationToken);
             await frontDoor.StartAsync(cancellationToken);
             await up.WarmUpAsync(cancellationToken);
@@ -114,6 +117,15 @@ internal sealed class UpApplication(UpCluster cluster, WebApplication frontDoor,
         foreach (var node in Nodes) await TryAsync(() => coordinators.GetBucketAsync(node, cancellationToken).AsTask());
         var answers = frontDoor.Services.GetRequiredService<AccessAnswers>();
         await TryAsync(async () => NeedsKey = (await answers.FindAsync(null, cancellationToken)).State == AccessState.On);
+
+        // Until the nodes have created database 0, a write over HTTP would take its name for a plain bucket.
+        var first = cluster.Redis is [var redis, ..] ? $"{redis.Options.BucketPrefix}0" : null;
+        for (var waited = Stopwatch.StartNew(); first is not null && waited.Elapsed < DatabaseTime; await Task.Delay(50, cancellationToken))
+        {
+            BucketResult? found = null;
+            await TryAsync(async () => found = await coordinators.GetBucketAsync(first, cancellationToken));
+            if (found is null or { Properties.Consistency: Consistency.Linearizable }) break;
+        }
 
         static async Task TryAsync(Func<Task> ask)
         {

@@ -28,7 +28,8 @@ internal sealed partial class UpCluster
         {
             if (Has(name)) return false;
             if (_nodes.Length >= UpSettings.MaxNodes) throw new ArgumentException($"One process holds {UpSettings.MaxNodes} nodes at most.");
-            var node = new UpNode(name, NodePorts.Find(1)[0], member);
+            var redis = _nodes[0].Redis?.After(_nodes.Length);
+            var node = new UpNode(name, NodePorts.Find(1, _nodes[0].Redis?.Options.Port ?? 0)[0], member) { Redis = redis };
             await StartAsync(node, CancellationToken.None);
             node.IsEntry = true;
             _nodes = _nodes.Add(node);

@@ -33,7 +33,9 @@ internal sealed partial class UpCluster : IAsyncDisposable
     /// <param name="store">Where they keep their data.</param>
     /// <param name="hasFaults">Whether nodes can be paused, cut off and wiped.</param>
     /// <param name="later">Nodes beside those that the cluster began with.</param>
-    public UpCluster(KvNodeOptions options, StoreSettings store, bool hasFaults = false, ImmutableArray<RingMember> later = default)
+    /// <param name="redisPort">The first port that <see cref="UseRedis"/> will need.</param>
+    public UpCluster(
+        KvNodeOptions options, StoreSettings store, bool hasFaults = false, ImmutableArray<RingMember> later = default, int redisPort = 0)
     {
         _options = options;
         _store = store;
@@ -45,7 +47,7 @@ internal sealed partial class UpCluster : IAsyncDisposable
             else logger.NodeStartsAgain(name, reason, delay.Value.TotalSeconds);
         });
         var joining = later.IsDefault ? [] : later;
-        var ports = NodePorts.Find(options.Members.Length + joining.Length);
+        var ports = NodePorts.Find(options.Members.Length + joining.Length, redisPort);
         _nodes =
         [
             .. options.Members.Select((member, index) => new UpNode(member.Node, ports[index], null)),
@@ -65,12 +67,22 @@ internal sealed partial class UpCluster : IAsyncDisposable
 
     public ImmutableArray<string> Running => [.. _nodes.Where(static node => node.IsRunning).Select(node => node.Name)];
 
+    /// <summary>The Redis listeners of the running nodes.</summary>
+    public UpRedis[] Redis => [.. _nodes.Where(static node => node.IsRunning).Select(static node => node.Redis).OfType<UpRedis>()];
+
     /// <summary>Members of equal weight, <c>node-1</c> and so on, each in a zone of its own.</summary>
     public static ImmutableArray<RingMember> Members(int nodes) =>
         [.. Enumerable.Range(1, nodes).Select(i => new RingMember($"node-{i}", 1, $"zone-{i}"))];
 
     public static RunSeeds SeedsOf(IEnumerable<NodePorts> nodes, string run) =>
         new([.. nodes.Select(static ports => new Seed("127.0.0.1", ports.Silo))], run);
+
+    /// <summary>Gives each node a Redis listener, at ports in a row. Goes before the start.</summary>
+    /// <exception cref="IOException">A port is taken.</exception>
+    public void UseRedis(UpRedis first)
+    {
+        for (var i = 0; i < _nodes.Length; i++) (_nodes[i].Redis = first.After(i)).CheckPort();
+    }
 
     /// <summary>Starts every node that was not removed.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
@@ -168,6 +180,7 @@ internal sealed partial class UpCluster : IAsyncDisposable
 
     private async Task StartAsync(UpNode node, CancellationToken cancellationToken)
     {
+        node.Redis?.CheckPort();
         var seeds = SeedsOf(_nodes.Select(static each => each.Ports), _run);
         var running = node.Running = HasFaults
             ? await ChildNode.StartAsync(node, _options, _store, seeds, cancellationToken)

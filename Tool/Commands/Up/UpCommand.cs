@@ -11,6 +11,7 @@ internal static class UpCommand
     {
         var nodes = Symbols.Number("--nodes", $"How many nodes, 1 to {UpSettings.MaxNodes}.", 5, 1, UpSettings.MaxNodes);
         var port = Symbols.Number("--port", "The front door's port on loopback; 0 takes any free one.", 8080, 0, 65535);
+        var redis = Symbols.Number("--redis", "The first node's port for Redis clients; the others follow it. 0 is none.", 0, 0, 65535);
         var data = new Option<DirectoryInfo>("--data") { Description = "The directory for the nodes' data, each in one of its own; it is made when it is not there.", DefaultValueFactory = _ => new DirectoryInfo("data") };
         var store = new Option<StoreKind>("--store") { Description = "Where nodes keep their data: log, postgres (needs the connection string in KV_POSTGRES), or memory.", DefaultValueFactory = _ => StoreKind.Log };
         var fsync = new Option<string>("--fsync") { Description = $"When the log store syncs: {FsyncText.Forms}.", DefaultValueFactory = _ => "always" };
@@ -26,7 +27,7 @@ internal static class UpCommand
 
         var command = new Command("up", "Starts a cluster of several nodes and the HTTP front door, on loopback.")
         {
-            nodes, port, data, store, fsync, faults, https, keys, stopWithInput,
+            nodes, port, redis, data, store, fsync, faults, https, keys, stopWithInput,
         };
         command.SetAction((parsed, cancellationToken) =>
         {
@@ -41,6 +42,7 @@ internal static class UpCommand
                 HasFaults = parsed.GetValue(faults),
                 HasKeys = parsed.GetValue(keys),
                 IsHttps = parsed.GetValue(https),
+                Redis = new() { Port = parsed.GetValue(redis) },
                 StopsWithInput = parsed.GetValue(stopWithInput),
             };
             return RunAsync(settings, output, error, cancellationToken);
@@ -114,12 +116,19 @@ internal static class StartMessage
               nodes    {string.Join(", ", up.Nodes)}
               store    {up.Store}
               API      {up.Url}/v1/cluster   (documented in {up.Url}/openapi/v1.json)
-              page     {up.Url}/   (shows the cluster in a browser){https}
+              page     {up.Url}/   (shows the cluster in a browser){https}{RedisText(up.Cluster.Redis)}
               try      curl -i -X PUT {up.Url}/v1/buckets/demo/keys/hello -H 'Content-Type: text/plain' -d world
                        curl -i {up.Url}/v1/buckets/demo/keys/hello{key}
             Ctrl-C stops it.
             """;
     }
+
+    private static string RedisText(UpRedis[] nodes) => nodes is not [{ Options: var first }, ..] ? "" : $"""
+
+          redis    redis-cli -p {first.Port}{(first.Tls ? " --tls" : "")}   (any node serves any key: {PortsOf(nodes)})
+        """;
+
+    private static string PortsOf(UpRedis[] nodes) => string.Join(", ", nodes.Select(static node => node.Options.Port));
 
     private static string KeyText(UpApplication up) => $"""
 

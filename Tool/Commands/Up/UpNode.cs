@@ -14,6 +14,9 @@ internal sealed class UpNode(string name, NodePorts ports, RingMember? joining)
 
     public RingMember? Joining => joining;
 
+    /// <summary>Its Redis listener; null: none.</summary>
+    public UpRedis? Redis { get; set; }
+
     /// <summary>The node while it runs; null when it does not.</summary>
     public IRunningNode? Running { get; set; }
 
@@ -72,11 +75,16 @@ internal sealed record NodePorts(int Silo, int Gateway)
     /// <summary>Below those that systems take for outgoing connections: one of these could have a node's port while the node is away.</summary>
     private const int First = 15_000, End = 32_000;
 
-    public static NodePorts[] Find(int nodes)
+    /// <summary>Finds free ports. It leaves those from <paramref name="redisPort"/> on to the Redis listeners.</summary>
+    public static NodePorts[] Find(int nodes, int redisPort = 0)
     {
         var ports = new HashSet<int>();
         while (ports.Count < 2 * nodes)
-            if (Random.Shared.Next(First, End) is var port && IsFree(port)) ports.Add(port);
+        {
+            var port = Random.Shared.Next(First, End);
+            if (port - redisPort is < 0 or >= UpSettings.MaxNodes && IsFree(port)) ports.Add(port);
+        }
+
         return [.. ports.Chunk(2).Select(static pair => new NodePorts(pair[0], pair[1]))];
     }
 

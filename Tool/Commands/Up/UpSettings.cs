@@ -2,6 +2,8 @@ using OrleansKv.Access;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Hosting;
+using OrleansKv.Redis;
+using OrleansKv.Silo.Nodes;
 using OrleansKv.Silo.Serve;
 using OrleansKv.Storage.Files;
 
@@ -29,6 +31,9 @@ internal sealed record UpSettings(int Nodes, int Port, StoreSettings Store)
     /// <summary>The front door's settings; null: the defaults.</summary>
     public ApiOptions? Api { get; init; }
 
+    /// <summary>The Redis listeners, with the first node's port.</summary>
+    public RedisOptions Redis { get; init; } = new();
+
     /// <summary>Changes the nodes' settings.</summary>
     public Func<KvNodeOptions, KvNodeOptions>? Configure { get; init; }
 
@@ -53,12 +58,13 @@ internal static class UpVariables
         var section = variables.GetSection(ServeConfiguration.Section);
         var refused = section.AsEnumerable(makePathsRelative: true).Where(static setting => setting.Value is not null)
             .Select(static setting => $"Kv__{setting.Key.Replace(":", "__", StringComparison.Ordinal)}")
-            .Where(static name => !IsForNodes(name) && !IsIn("Api", name)).Order(StringComparer.Ordinal).ToList();
+            .Where(static name => !IsForNodes(name) && !IsIn("Api", name) && !IsOfRedis(name)).Order(StringComparer.Ordinal).ToList();
         if (refused.Count > 0)
         {
             throw new ArgumentException(
                 $"'{TypedCommand.Name} up' cannot use {string.Join(", ", refused)}. It takes variables of the sections Api, "
-                + $"{string.Join(", ", NodeSections)}. Unset the others, and use options such as --nodes, --data, --store and --keys, "
+                + $"{string.Join(", ", NodeSections)}, and Redis without Address and Tls. "
+                + "Unset the others, and use options such as --nodes, --data, --store and --keys, "
                 + $"or '{TypedCommand.Name} serve'.");
         }
 
@@ -68,8 +74,14 @@ internal static class UpVariables
         if (section["Api:MaxValueBytes"] is null) api = api with { MaxValueBytes = read.Coordination.MaxValueBytes };
         read.ApplyTo(new KvNodeOptions { Members = UpCluster.Members(settings.Nodes) }).Validate();
         api.Validate();
-        return settings with { Api = api, Configure = read.ApplyTo };
+        var redis = settings.Redis.Port > 0 ? read.Redis with { Port = settings.Redis.Port } : read.Redis;
+        NodeRedis.Check(redis);
+        return settings with { Api = api, Redis = redis, Configure = read.ApplyTo };
     }
+
+    /// <summary>The listeners stay on loopback, and <c>--https</c> gives them TLS.</summary>
+    private static bool IsOfRedis(string variable) =>
+        IsIn("Redis", variable) && variable.ToUpperInvariant() is not ("KV__REDIS__ADDRESS" or "KV__REDIS__TLS");
 
     private static bool IsIn(string section, string variable) =>
         variable.StartsWith($"Kv__{section}__", StringComparison.OrdinalIgnoreCase);

@@ -1,0 +1,109 @@
+using System.Text;
+using OrleansKv.Access;
+using OrleansKv.Client.Api.Access;
+
+namespace OrleansKv.Redis;
+
+/// <summary>The node's own copy of the access keys. It is not cached again, because the store checks no rights of Redis commands.</summary>
+internal interface INodeAccess : IAccessAnswers
+{
+    AccessState State { get; }
+}
+
+/// <summary>Takes each command through the <see cref="AccessGate"/>, and checks its rights on the database's bucket.</summary>
+internal sealed class Permissions(INodeAccess access, ClientLimits limits, Databases databases, RedisOptions options)
+{
+    private static readonly Reply NoAuth = Reply.Error("NOAUTH Authentication required.");
+    private static readonly Reply WrongPass = Reply.Error("WRONGPASS invalid username-password pair or user is disabled.");
+
+    private readonly AccessGate _gate = new(access, limits);
+
+    /// <summary>Also true where no key is needed.</summary>
+    public bool IsAuthenticated(Session session) => access.State != AccessState.On || access.KeyOf(session.KeyText) is not null;
+
+    public bool MayListen(Session session) =>
+        access.State != AccessState.On || (access.KeyOf(session.KeyText) is { } key && Has(key, AccessRights.Read, 0));
+
+    public bool MayList(Session session, int database) => session.Key is not { } key || Has(key, AccessRights.List, database);
+
+    /// <summary>Returns why the command may not run, or null.</summary>
+    public async ValueTask<Reply?> CheckAsync(Session session, CommandSpec spec, byte[][] command)
+    {
+        if (spec.Name is "auth" or "hello" or "quit" or "reset") return null;
+        // Pipelined commands go on after a refusal. So a passing condition must not refuse what decides where and how they run.
+        var setsState = spec.Name is "select" or "multi" or "exec" or "discard" or "unwatch" or "client|reply";
+        var rights = RightsOf(spec, command);
+        var isCounted = rights != AccessRights.None || (spec.Name == "info" && ServerInfo.AsksForKeyspace(command));
+        var (denial, key, budget) = await _gate.AdmitAsync(RequestOf(session, session.KeyText), isCounted, CancellationToken.None);
+        if (denial?.Kind == DenialKind.NoKey) (session.KeyText, session.Key, session.Parser.IsTrusted) = (null, null, false);
+        if (denial is not null) return denial.Kind == DenialKind.NotReady && setsState ? null : ReplyOf(denial, NoAuth);
+        session.Budget = budget;
+        if (budget is not null) session.Spend(command.Sum(static argument => argument.Length));
+        return key is null || Allows(key, spec, rights, session.Transaction.Database)
+            ? null
+            : Reply.Error($"NOPERM this user has no permissions to run the '{spec.Name}' command");
+    }
+
+    /// <summary>Returns why the key is not taken, or null. The user's name does not matter, since the key says who it is.</summary>
+    public async ValueTask<Reply?> AuthenticateAsync(Session session, byte[]? user, byte[] password)
+    {
+        var text = password.Length <= AccessKeyText.MaxLength ? Encoding.Latin1.GetString(password) : null;
+        var (denial, key, _) = await _gate.AdmitAsync(RequestOf(session, text), isCounted: true, CancellationToken.None);
+        if (denial is not null) return ReplyOf(denial, WrongPass);
+        if (key is null)
+        {
+            return user is not null ? (user.AsSpan().SequenceEqual("default"u8) ? null : WrongPass) : Reply.Error(
+                "ERR AUTH <password> called without any password configured for the default user. "
+                + "Are you sure your configuration is correct?");
+        }
+
+        (session.KeyText, session.Key, session.Parser.IsTrusted) = (text, key, true);
+        return null;
+    }
+
+    public void LogOut(Session session)
+    {
+        (session.KeyText, session.Key, session.Budget) = (null, null, null);
+        session.Parser.IsTrusted = IsAuthenticated(session);
+    }
+
+    private static ClientRequest RequestOf(Session session, string? text) => new(text, session.Remote?.Address, AccessNeed.Key, null);
+
+    private static AccessRights RightsOf(CommandSpec spec, byte[][] command)
+    {
+        if (spec.Kind != CommandKind.Server)
+        {
+            var needs = spec.Needs(command);
+            return (needs.HasFlag(CommandNeeds.Read) ? AccessRights.Read : 0) | (needs.HasFlag(CommandNeeds.Write) ? AccessRights.Write : 0)
+                | (needs.HasFlag(CommandNeeds.Delete) ? AccessRights.Delete : 0);
+        }
+
+        return spec.Name switch
+        {
+            "watch" or "subscribe" or "psubscribe" or "ssubscribe" => AccessRights.Read,
+            "publish" or "spublish" => AccessRights.Write,
+            "flushdb" or "flushall" => AccessRights.Administer | AccessRights.Delete,
+            _ when CommandGroups.IsKeyspace(spec) || CommandGroups.IsChannelQuery(spec) => AccessRights.List,
+            _ => AccessRights.None,
+        };
+    }
+
+    private bool Allows(AccessKey key, CommandSpec spec, AccessRights rights, int database) => spec.Name switch
+    {
+        "client|list" or "client|kill" or "client|no-evict" => key.Allows(AccessNeed.AdministerCluster, null),
+        "flushall" => Enumerable.Range(0, options.Databases).All(each => Has(key, rights, each)),
+        // All databases share the channels, so SELECT must not choose whose rights count.
+        _ when spec.Flags.Contains("pubsub") => Has(key, rights, 0),
+        _ => Has(key, rights, database),
+    };
+
+    private bool Has(AccessKey key, AccessRights rights, int database) => key.RightsOn(databases.BucketOf(database)).HasFlag(rights);
+
+    private static Reply ReplyOf(Denial denial, Reply noKey) => denial.Kind switch
+    {
+        DenialKind.NotReady => Reply.Error($"LOADING {denial.Detail}"),
+        DenialKind.RateLimited => Reply.Error(
+            StoreErrors.TryAgain($"You are over the rate limit; wait {Math.Ceiling(denial.RetryAfter.TotalMilliseconds)} ms.")),
+        _ => noKey,
+    };
+}

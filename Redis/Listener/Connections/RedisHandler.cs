@@ -1,0 +1,79 @@
+using Microsoft.AspNetCore.Connections;
+
+namespace OrleansKv.Redis;
+
+/// <summary>Serves a connection: reads its commands, and waits where they come faster than they finish.</summary>
+internal sealed class RedisHandler(Sessions sessions, Dispatcher dispatcher, Permissions permissions, TimeProvider time) : ConnectionHandler
+{
+    private const int MaxUntrustedOutput = 1 << 20;
+
+    private static readonly byte[] TooMany = Reply.Error("ERR max number of clients reached").Encode(isResp3: false);
+
+    public override Task OnConnectedAsync(ConnectionContext connection)
+    {
+        // Kestrel's logging scope would otherwise go along with every await of every command.
+        using var flow = ExecutionContext.SuppressFlow();
+        return Task.Run(() => ServeAsync(connection));
+    }
+
+    private async Task ServeAsync(ConnectionContext connection)
+    {
+        if (sessions.TryOpen(connection) is not { } session)
+        {
+            sessions.Note(connection.RemoteEndPoint, DropReason.Connections);
+            await connection.Transport.Output.WriteAsync(TooMany);
+            return;
+        }
+
+        try
+        {
+            await ReadAsync(session, connection);
+        }
+        catch (ProtocolException malformed)
+        {
+            sessions.Note(session.Remote, malformed.IsHttp ? DropReason.Http : DropReason.Protocol);
+            if (!malformed.IsHttp) session.Reply(new CommandException($"ERR Protocol error: {malformed.Message}").Reply);
+        }
+        catch (Exception exception) when (exception is IOException or OperationCanceledException)
+        {
+            // The connection broke. That is how many clients leave.
+        }
+        finally
+        {
+            session.Close();
+            session.Subscriptions?.Dispose();
+            await session.Keys.WhenIdle();
+            await session.Replies.CloseAsync();
+            sessions.Remove(session);
+        }
+    }
+
+    private async Task ReadAsync(Session session, ConnectionContext connection)
+    {
+        var input = connection.Transport.Input;
+        session.Parser.IsTrusted = permissions.IsAuthenticated(session);
+        while (!session.IsClosing)
+        {
+            var read = await input.ReadAsync();
+            session.ActiveAt = time.GetTimestamp();
+            foreach (var segment in read.Buffer)
+            {
+                var rest = segment;
+                while (!session.IsClosing && session.Parser.Read(ref rest) is { } command)
+                {
+                    await dispatcher.RunAsync(session, command);
+                    if (!session.Parser.IsTrusted && session.Replies.HeldBytes > MaxUntrustedOutput)
+                        sessions.Drop(session, DropReason.Output);
+                    await session.Keys.WhenRoom();
+                    if (session.Replies.WhenRoom() is not { IsCompleted: false } room) continue;
+                    session.Keys.Start();
+                    await room;
+                }
+            }
+
+            session.Keys.Start();
+            input.AdvanceTo(read.Buffer.End);
+            if (read.IsCompleted) return;
+        }
+    }
+}

@@ -1,0 +1,115 @@
+using System.Net;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using OrleansKv.Access;
+using OrleansKv.Client.Api.Access;
+
+namespace OrleansKv.Redis;
+
+/// <summary>The state of one connection. Its own commands change it, one at a time; other threads only look at it, or close it.</summary>
+internal sealed class Session
+{
+    private readonly ConnectionContext _connection;
+    private readonly ClientLimits _limits;
+    private volatile bool _isClosing;
+    private int _isAborted;
+
+    public Session(long id, ConnectionContext connection, IKeyStore store, ClientLimits limits, RedisOptions options, long now)
+    {
+        (Id, _connection, _limits) = (id, connection, limits);
+        (Remote, Local) = (connection.RemoteEndPoint as IPEndPoint, connection.LocalEndPoint);
+        Handle = connection.Features.Get<IConnectionSocketFeature>()?.Socket.SafeHandle.DangerousGetHandle() ?? -1;
+        OpenedAt = ActiveAt = TrustedAt = now;
+        Parser = new(options.MaxRequestBytes);
+        Replies = new(connection.Transport.Output, options);
+        Keys = new(store, Replies, options);
+        Transaction = new(this, options);
+    }
+
+    public long Id { get; }
+    public IPEndPoint? Remote { get; }
+    public EndPoint? Local { get; }
+    public nint Handle { get; }
+    public RequestParser Parser { get; }
+    public ReplyQueue Replies { get; }
+    public KeyQueues Keys { get; }
+    public Transaction Transaction { get; }
+    public Subscriptions? Subscriptions { get; set; }
+
+    public int Database { get; set; }
+    public bool IsResp3 { get; set; }
+    public string Name { get; set; } = "";
+    public string LibraryName { get; set; } = "";
+    public string LibraryVersion { get; set; } = "";
+    public string LastCommand { get; set; } = "NULL";
+
+    /// <summary>How many of the next replies CLIENT REPLY has turned off.</summary>
+    public long Muted { get; set; }
+
+    /// <summary>CLIENT NO-EVICT: where buffers take too much memory, others are closed first.</summary>
+    public bool IsSpared { get; set; }
+
+    /// <summary>The secret of the last successful AUTH. Each command checks it again.</summary>
+    public string? KeyText { get; set; }
+
+    /// <summary>Null where no key is needed.</summary>
+    public AccessKey? Key { get; set; }
+
+    public ClientBudget? Budget { get; set; }
+
+    public long OpenedAt { get; }
+    public long ActiveAt { get; set; }
+
+    /// <summary>When the sweep last saw it authenticated.</summary>
+    public long TrustedAt { get; set; }
+
+    /// <summary>When the sweep last saw that it reads its replies.</summary>
+    public (long Flushes, long At) Progress { get; set; } = (-1, 0);
+
+    public string User => Key?.Name ?? "default";
+    public bool IsSubscriber => Subscriptions is { Count: > 0 };
+    public bool IsClosing => _isClosing;
+    public long HeldBytes => Parser.HeldBytes + Transaction.HeldBytes + Keys.HeldBytes + Replies.HeldBytes;
+
+    public DatabaseKey KeyOf(byte[] name) => new(Database, KeyNames.ToKey(name));
+
+    public void Reply(Reply reply) => ReplyLater().Send(reply);
+
+    /// <summary>Takes the current command's place among the replies.</summary>
+    public LaterReply ReplyLater() => new(this, Replies.Reserve(), IsResp3, Muted > 0);
+
+    public void Spend(long bytes) => _limits.Spend(Budget, bytes);
+
+    /// <summary>Takes no more commands, and closes when those under way are answered.</summary>
+    public void Close()
+    {
+        _isClosing = true;
+        _connection.Transport.Input.CancelPendingRead();
+    }
+
+    /// <summary>Closes at once. False if it was aborted before.</summary>
+    public bool Abort()
+    {
+        _isClosing = true;
+        if (Interlocked.Exchange(ref _isAborted, 1) == 1) return false;
+        // The caller may be a grain, or hold a lock.
+        ThreadPool.UnsafeQueueUserWorkItem(static connection => connection.Abort(), _connection, preferLocal: false);
+        return true;
+    }
+}
+
+/// <summary>A command's place among the replies, with the connection's settings at that point.</summary>
+internal readonly struct LaterReply(Session session, ReplyQueue.Place place, bool isResp3, bool isMuted)
+{
+    public void Send(Reply reply) => Send(reply.Encode(isResp3));
+
+    public void Send(CommandResult result) =>
+        Send(result.Error is { } error ? StoreErrors.ReplyOf(error).Encode(isResp3) : result.Replies[0]);
+
+    private void Send(byte[] reply)
+    {
+        if (reply is [(byte)'-', ..]) RedisMeter.CountError(reply);
+        session.Spend(reply.Length);
+        session.Replies.Fill(place, isMuted ? [] : reply);
+    }
+}

@@ -1,0 +1,102 @@
+using System.Net;
+using Microsoft.AspNetCore.Connections;
+using OrleansKv.Client.Api.Access;
+
+namespace OrleansKv.Redis;
+
+/// <summary>The node's open connections, and the limits that time or their sum decide.</summary>
+internal sealed class Sessions(
+    IKeyStore store, ClientLimits limits, Permissions permissions, RedisOptions options, TimeProvider time, ILogger<Sessions> logger)
+{
+    /// <summary>How long a client may read nothing while it has to.</summary>
+    public static readonly TimeSpan Stall = TimeSpan.FromSeconds(10);
+
+    private readonly Lock _lock = new();
+    private readonly HashSet<Session> _open = [];
+    private bool _isStopping;
+
+    public long Accepted { get; private set; }
+
+    public long Rejected { get; private set; }
+
+    public Session[] All()
+    {
+        lock (_lock) return [.. _open];
+    }
+
+    /// <summary>Null if there are too many.</summary>
+    public Session? TryOpen(ConnectionContext connection)
+    {
+        lock (_lock)
+        {
+            if (_open.Count >= options.MaxConnections)
+            {
+                Rejected++;
+                return null;
+            }
+
+            var session = new Session(++Accepted, connection, store, limits, options, time.GetTimestamp());
+            _open.Add(session);
+            RedisMeter.CountConnections(1);
+            if (_isStopping) session.Close();
+            return session;
+        }
+    }
+
+    public void Remove(Session session)
+    {
+        lock (_lock) _open.Remove(session);
+        RedisMeter.CountConnections(-1);
+    }
+
+    public void CloseAll()
+    {
+        lock (_lock) _isStopping = true;
+        foreach (var session in All()) session.Close();
+    }
+
+    /// <summary>Hands a subscriber a message, without waiting for it.</summary>
+    public void Push(Session session, Reply message)
+    {
+        if (session.IsClosing) return;
+        if (session.IsSubscriber && !permissions.MayListen(session)) Drop(session, DropReason.Unauthenticated);
+        else if (session.Replies.HeldBytes > options.MaxSubscriberBytes) Drop(session, DropReason.Output);
+        else session.Replies.Add(message.Encode(session.IsResp3));
+    }
+
+    /// <summary>Closes the connections that are over a limit. Runs once a second.</summary>
+    public void Sweep()
+    {
+        var (all, now) = (All(), time.GetTimestamp());
+        foreach (var session in all)
+        {
+            if (permissions.IsAuthenticated(session)) session.TrustedAt = now;
+            var mustRead = session.Replies.IsFull || (session.IsClosing && session.Replies.IsSending);
+            if (!mustRead || session.Replies.Flushes != session.Progress.Flushes) session.Progress = (session.Replies.Flushes, now);
+
+            var isLate = time.GetElapsedTime(session.TrustedAt, now) > options.AuthTimeout;
+            if (isLate || (session.IsSubscriber && !permissions.MayListen(session))) Drop(session, DropReason.Unauthenticated);
+            else if (time.GetElapsedTime(session.Progress.At, now) > Stall) Drop(session, DropReason.Output);
+        }
+
+        var excess = all.Sum(static session => session.HeldBytes) - options.MaxBufferedBytes;
+        if (excess <= 0) return;
+        foreach (var session in all.OrderBy(static session => session.IsSpared).ThenByDescending(static session => session.HeldBytes))
+        {
+            if (excess <= 0 || session.HeldBytes == 0) continue;
+            excess -= session.HeldBytes;
+            Drop(session, DropReason.Memory);
+        }
+    }
+
+    public void Drop(Session session, string reason)
+    {
+        if (session.Abort()) Note(session.Remote, reason);
+    }
+
+    public void Note(EndPoint? client, string reason)
+    {
+        RedisMeter.Dropped.Add(1, reason);
+        logger.ClientDropped(client, reason);
+    }
+}

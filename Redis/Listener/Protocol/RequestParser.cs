@@ -1,0 +1,133 @@
+namespace OrleansKv.Redis;
+
+/// <summary>
+/// Reads commands from a connection's bytes, in pieces of any size. It reads no byte again, and takes memory as bytes arrive, not as
+/// lengths announce them. A command is an array of strings, so nothing nests.
+/// </summary>
+internal sealed class RequestParser(int maxRequestBytes)
+{
+    public const int MaxLineBytes = 64 * 1024;
+
+    /// <summary>What an argument takes in memory beside its bytes.</summary>
+    public const int ArgumentOverhead = 32;
+
+    private const int MaxUntrustedArguments = 10;
+    private const int MaxUntrustedBytes = 16 * 1024;
+
+    private MemoryStream? _partialLine;
+    private byte[][]? _arguments;
+    private int _count, _index;
+    private byte[]? _bulk;
+    private int _length, _filled;
+    private int _completeBytes;
+
+    /// <summary>False until the client has authenticated. It may send only small commands then.</summary>
+    public bool IsTrusted { get; set; } = true;
+
+    /// <summary>The memory that the unfinished command holds.</summary>
+    public long HeldBytes => _completeBytes + (_bulk?.Length ?? 0);
+
+    /// <summary>A command's size, as the limits count it.</summary>
+    public static int SizeOf(byte[][] command)
+    {
+        var size = 0;
+        foreach (var argument in command) size += argument.Length + ArgumentOverhead;
+        return size;
+    }
+
+    /// <summary>Takes the next command off the input. Returns null when it has used up the input without finishing one.</summary>
+    /// <exception cref="ProtocolException">The input is malformed, or over a limit. The parser is then of no more use.</exception>
+    public byte[][]? Read(ref ReadOnlyMemory<byte> input)
+    {
+        var rest = input.Span;
+        byte[][]? command = null;
+        while (command is null && !rest.IsEmpty)
+        {
+            if (_bulk is not null) command = FillBulk(ref rest);
+            else if (!TryReadLine(ref rest, out var line)) break;
+            else if (_arguments is not null) BeginBulk(line);
+            else if (line is [(byte)'*', ..]) BeginArray(line);
+            else command = InlineCommand.Split(line);
+        }
+
+        input = input[^rest.Length..];
+        if (command is not null && (Operands.Is(command[0], "post") || Operands.Is(command[0], "host:"))) throw ProtocolException.Http();
+        return command;
+    }
+
+    private bool TryReadLine(scoped ref ReadOnlySpan<byte> rest, out ReadOnlySpan<byte> line)
+    {
+        var end = rest.IndexOf((byte)'\n');
+        line = end < 0 ? rest : rest[..end];
+        rest = end < 0 ? [] : rest[(end + 1)..];
+        if ((_partialLine?.Length ?? 0) + line.Length > MaxLineBytes)
+        {
+            if (_arguments is not null) throw new ProtocolException("too big bulk count string");
+            var first = _partialLine?.GetBuffer()[0] ?? line[0];
+            throw new ProtocolException(first == '*' ? "too big mbulk count string" : "too big inline request");
+        }
+
+        if (end >= 0 && _partialLine is null) return true;
+        (_partialLine ??= new()).Write(line);
+        if (end < 0) return false;
+        line = _partialLine.GetBuffer().AsSpan(0, (int)_partialLine.Length);
+        _partialLine = null;
+        return true;
+    }
+
+    private void BeginArray(ReadOnlySpan<byte> line)
+    {
+        if (LengthIn(line) is not { } count || count > maxRequestBytes / ArgumentOverhead)
+            throw new ProtocolException("invalid multibulk length");
+        if (!IsTrusted && count > MaxUntrustedArguments) throw new ProtocolException("unauthenticated multibulk length");
+        if (count > 0) (_arguments, _count, _index) = (new byte[Math.Min(count, 256)][], (int)count, 0);
+    }
+
+    private void BeginBulk(ReadOnlySpan<byte> line)
+    {
+        if (line is not [(byte)'$', ..]) throw new ProtocolException($"expected '$', got '{(line.IsEmpty ? ' ' : (char)line[0])}'");
+        if (LengthIn(line) is not (>= 0 and var length) || length > maxRequestBytes - _completeBytes - ArgumentOverhead)
+            throw new ProtocolException("invalid bulk length");
+        if (!IsTrusted && length > MaxUntrustedBytes) throw new ProtocolException("unauthenticated bulk length");
+        (_bulk, _length, _filled) = (new byte[Math.Min(length, MaxUntrustedBytes)], (int)length, 0);
+    }
+
+    private byte[][]? FillBulk(ref ReadOnlySpan<byte> rest)
+    {
+        if (Math.Min(rest.Length, _length - _filled) is > 0 and var taken)
+        {
+            if (_filled + taken > _bulk!.Length) Array.Resize(ref _bulk, (int)Math.Min(_length, 4L * (_filled + taken)));
+            rest[..taken].CopyTo(_bulk.AsSpan(_filled));
+            _filled += taken;
+            rest = rest[taken..];
+        }
+
+        // Redis skips these two bytes unseen. But with a wrong length, a value would be stored cut short and its rest run as commands.
+        for (; _filled < _length + 2; _filled++, rest = rest[1..])
+        {
+            if (rest.IsEmpty) return null;
+            if (rest[0] != "\r\n"u8[_filled - _length]) throw new ProtocolException("invalid CRLF in request");
+        }
+
+        if (_index == _arguments!.Length) Array.Resize(ref _arguments, Math.Min(_count, 2 * _index));
+        _arguments[_index++] = _bulk!;
+        _bulk = null;
+        _completeBytes += _length + ArgumentOverhead;
+        if (_index < _count) return null;
+        var command = _arguments;
+        (_arguments, _completeBytes) = (null, 0);
+        return command;
+    }
+
+    private static long? LengthIn(ReadOnlySpan<byte> line) =>
+        line is [_, .. var digits, (byte)'\r'] && Operands.TryInteger(digits, out var length) ? length : null;
+}
+
+/// <summary>Input that closes its connection.</summary>
+internal sealed class ProtocolException(string message) : Exception(message)
+{
+    /// <summary>A web page can make a browser send HTTP to any port, with commands as its body. It gets no reply.</summary>
+    public bool IsHttp { get; private init; }
+
+    public static ProtocolException Http() => new("this is HTTP") { IsHttp = true };
+}

@@ -1,0 +1,57 @@
+using System.Diagnostics.Metrics;
+using System.Net;
+using System.Text;
+using OrleansKv.Client.Api;
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.Redis;
+
+/// <summary>The Redis listener's log messages; event ids 5110 to 5119.</summary>
+internal static partial class RedisLog
+{
+    [LoggerMessage(5110, LogLevel.Information, "Listening for Redis clients at {Address}.")]
+    public static partial void Listening(this ILogger logger, string address);
+
+    [LoggerMessage(5111, LogLevel.Warning, "The Redis client {Client} was disconnected: {Reason}. See docs/operate/redis.md")]
+    public static partial void ClientDropped(this ILogger logger, EndPoint? client, string reason);
+
+    [LoggerMessage(5112, LogLevel.Error, "A Redis command failed.")]
+    public static partial void CommandFailed(this ILogger logger, Exception exception);
+}
+
+/// <summary>Why the listener closes a connection.</summary>
+internal static class DropReason
+{
+    public const string Connections = "too_many_connections", Protocol = "protocol_error", Http = "http_request";
+    public const string Unauthenticated = "unauthenticated", Output = "unread_output", Memory = "buffer_memory";
+}
+
+internal static class RedisMeter
+{
+    private static readonly string[] Codes = ["tryagain", "unknown", "oom", "noauth", "wrongpass", "noperm", "crossslot", "other"];
+
+    public static readonly KnownCounter Dropped = new(
+        ApiMeter.Meter, "kv.redis.disconnected", "{connection}", "Redis connections that the node closed, by the reason.", "kv.reason",
+        DropReason.Connections, DropReason.Protocol, DropReason.Http, DropReason.Unauthenticated, DropReason.Output, DropReason.Memory);
+
+    public static readonly ObservableGauge<long> Connections = ApiMeter.Meter.CreateObservableGauge(
+        "kv.redis.connections", static () => Volatile.Read(ref _connections), "{connection}", "Open connections of Redis clients.");
+
+    public static readonly ObservableCounter<long> Commands = ApiMeter.Meter.CreateObservableCounter(
+        "kv.redis.commands", static () => Volatile.Read(ref _commands), "{command}", "Redis commands received.");
+
+    private static readonly KnownCounter Errors = new(
+        ApiMeter.Meter, "kv.redis.errors", "{command}", "Error replies to Redis commands, by their first word.", "kv.outcome", Codes);
+
+    private static long _connections, _commands;
+
+    public static void CountConnections(int change) => Interlocked.Add(ref _connections, change);
+
+    public static void CountCommand() => Interlocked.Increment(ref _commands);
+
+    public static void CountError(byte[] reply)
+    {
+        var end = reply.AsSpan().IndexOfAny(" \r"u8);
+        Errors.Add(1, Array.Find(Codes, code => Ascii.EqualsIgnoreCase(reply.AsSpan(1..end), code)) ?? Codes[^1]);
+    }
+}

@@ -1,0 +1,141 @@
+using OrleansKv.Client.Api.Coordinators;
+using static OrleansKv.Redis.Operands;
+
+namespace OrleansKv.Redis;
+
+/// <summary>The commands without a key.</summary>
+internal sealed class ServerCommands(
+    Permissions permissions, ClientCommands clients, ServerInfo info, KeyspaceCommands keyspace, Channels channels, Databases databases,
+    ICoordinators coordinators, RedisOptions options, TimeProvider time, ILogger<KeyStore> logger)
+{
+    private static readonly Reply Pong = Reply.Simple("PONG");
+
+    public async ValueTask<Reply> RunAsync(Session session, CommandSpec spec, byte[][] command)
+    {
+        try
+        {
+            // What these show, or tell others, must include the connection's earlier writes.
+            if (CommandGroups.IsKeyspace(spec) || CommandGroups.IsPublish(spec) || spec.Name is "wait" or "info")
+                await session.Keys.WhenIdle();
+            if (CommandGroups.IsKeyspace(spec)) return await keyspace.RunAsync(spec, command, session.Database, CancellationToken.None);
+            return spec.Name switch
+            {
+                "watch" => await session.Transaction.WatchAsync(command),
+                "auth" when command.Length > 3 => throw SyntaxError(),
+                "auth" => await permissions.AuthenticateAsync(session, command.Length == 3 ? command[1] : null, command[^1]) ?? Reply.Ok,
+                "hello" => await HelloAsync(session, command),
+                "info" => await info.InfoAsync(session, command),
+                "wait" => await WaitAsync(session, command),
+                _ when CommandGroups.IsPublish(spec) || CommandGroups.IsChannelQuery(spec) =>
+                    await channels.RunAsync(spec, command, CancellationToken.None),
+                _ => Run(session, spec.Name, command),
+            };
+        }
+        catch (CommandException refused)
+        {
+            return refused.Reply;
+        }
+        catch (Exception exception)
+        {
+            logger.CommandFailed(exception);
+            const string Reason = "The call to the cluster failed; the node's log says why.";
+            return Reply.Error(spec.IsWrite || CommandGroups.IsPublish(spec) ? StoreErrors.Unknown(Reason) : StoreErrors.TryAgain(Reason));
+        }
+    }
+
+    private Reply Run(Session session, string name, byte[][] command) => name switch
+    {
+        "ping" when command.Length > 2 => throw ArityError(name),
+        "ping" when !session.IsResp3 && session.IsSubscriber =>
+            Reply.Array(Reply.Bulk("pong"), command.Length == 2 ? Reply.Bulk(command[1]) : Reply.Bulk("")),
+        "ping" or "echo" => command.Length == 2 ? Reply.Bulk(command[1]) : Pong,
+        "multi" => session.Transaction.Begin(),
+        "discard" when !session.Transaction.IsOpen => Reply.Error("ERR DISCARD without MULTI"),
+        "discard" or "unwatch" => session.Transaction.Clear(),
+        "select" => Select(session, Integer(command[1])),
+        "quit" => Quit(session),
+        "reset" => Reset(session),
+        "time" => Time(),
+        "role" => Reply.Array(Reply.Bulk("master"), Reply.Integer(0), Reply.Array()),
+        "acl|whoami" => Reply.Bulk(session.User),
+        "config|get" => info.Config(command),
+        _ => name.Split('|') switch
+        {
+            ["cluster" or "readonly" or "readwrite" or "asking", ..] => Reply.Error("ERR This instance has cluster support disabled"),
+            [var parent, "help"] => CommandTable.Help(parent),
+            ["command", ..] => CommandTable.Describe(command),
+            ["client", var subcommand] => clients.Run(session, subcommand, command),
+            _ => throw new NotSupportedException($"The listener does not run '{name}'."),
+        },
+    };
+
+    private async Task<Reply> HelloAsync(Session session, byte[][] command)
+    {
+        var version = session.IsResp3 ? 3L : 2L;
+        if (command.Length > 1) version = Integer(command[1], "ERR Protocol version is not an integer or out of range");
+        if (version is not (2 or 3)) return Reply.Error("NOPROTO unsupported protocol version");
+        (byte[]? user, byte[]? password, var name) = (null, null, session.Name);
+        for (var i = 2; i < command.Length; i++)
+        {
+            if (Is(command[i], "auth") && i + 2 < command.Length) (user, password) = (command[++i], command[++i]);
+            else if (Is(command[i], "setname") && i + 1 < command.Length) name = ClientCommands.LabelOf(command[++i], "Client names");
+            else throw new CommandException($"ERR Syntax error in HELLO option '{Echo(command[i])}'");
+        }
+
+        if (password is not null && await permissions.AuthenticateAsync(session, user, password) is { } refusal) return refusal;
+        if (!permissions.IsAuthenticated(session))
+        {
+            return Reply.Error(
+                "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> option can be "
+                + "used to authenticate the client and select the RESP protocol version at the same time");
+        }
+
+        (session.Name, session.IsResp3) = (name, version == 3);
+        return Reply.Map(
+            Reply.Bulk("server"), Reply.Bulk("redis"),
+            Reply.Bulk("version"), Reply.Bulk(ServerInfo.RedisVersion),
+            Reply.Bulk("proto"), Reply.Integer(version),
+            Reply.Bulk("id"), Reply.Integer(session.Id),
+            Reply.Bulk("mode"), Reply.Bulk("standalone"),
+            Reply.Bulk("role"), Reply.Bulk("master"),
+            Reply.Bulk("modules"), Reply.Array());
+    }
+
+    /// <summary>Each acknowledged write is on a majority. That is all the node knows, so there is nothing to wait for.</summary>
+    private async Task<Reply> WaitAsync(Session session, byte[][] command)
+    {
+        Integer(command[1]);
+        if (Integer(command[2], "ERR timeout is not an integer or out of range") < 0) return Reply.Error("ERR timeout is negative");
+        var bucket = await coordinators.GetBucketAsync(databases.BucketOf(session.Database), CancellationToken.None);
+        return bucket.Error is { } error ? StoreErrors.ReplyOf(error.NotDone()) : Reply.Integer(bucket.Properties!.N / 2);
+    }
+
+    private Reply Select(Session session, long index)
+    {
+        if (index != (int)index) return Reply.Error($"ERR value is out of range, value must between {int.MinValue} and {int.MaxValue}");
+        if (index < 0 || index >= options.Databases) return Reply.Error("ERR DB index is out of range");
+        session.Database = (int)index;
+        return Reply.Ok;
+    }
+
+    private static Reply Quit(Session session)
+    {
+        session.Close();
+        return Reply.Ok;
+    }
+
+    private Reply Reset(Session session)
+    {
+        session.Transaction.Clear();
+        session.Subscriptions?.Dispose();
+        (session.Subscriptions, session.Database, session.IsResp3, session.Name, session.Muted) = (null, 0, false, "", 0);
+        permissions.LogOut(session);
+        return Reply.Simple("RESET");
+    }
+
+    private Reply Time()
+    {
+        var (seconds, ticks) = Math.DivRem((time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks, TimeSpan.TicksPerSecond);
+        return Reply.Array(Reply.Bulk(Digits(seconds)), Reply.Bulk(Digits(ticks / TimeSpan.TicksPerMicrosecond)));
+    }
+}

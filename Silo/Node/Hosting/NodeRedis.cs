@@ -1,0 +1,38 @@
+using OrleansKv.Access;
+using OrleansKv.Client.Api;
+using OrleansKv.Coordination;
+using OrleansKv.Redis;
+using OrleansKv.Silo.Up;
+
+namespace OrleansKv.Silo.Nodes;
+
+/// <summary>Joins the Redis listener to its node.</summary>
+internal static class NodeRedis
+{
+    /// <exception cref="ArgumentException">A setting cannot be used; the message names it.</exception>
+    public static void Check(RedisOptions redis)
+    {
+        redis.Validate();
+        if (RequestRules.CheckBucket($"{redis.BucketPrefix}{redis.Databases - 1}") is { } bad)
+            throw new ArgumentException($"Kv:Redis:BucketPrefix is '{redis.BucketPrefix}'. {bad.Detail}");
+    }
+
+    /// <summary>Goes after the silo.</summary>
+    public static void Add(IServiceCollection services, RedisOptions redis, ApiOptions api, CoordinationOptions node, StoreKind store)
+    {
+        var limits = new NodeLimits(
+            node.MaxValueBytes, node.MaxConcurrentRequests, node.MaxRequestBytesInFlight, node.RequestTimeout, store != StoreKind.Memory);
+        services.AddSingleton<INodeAccess, NodeAccess>().AddRedisListener(redis, api, limits);
+    }
+
+    private sealed class NodeAccess(AccessLookup lookup, IGrainFactory grains) : INodeAccess
+    {
+        public AccessState State => lookup.State;
+
+        public AccessKey? KeyOf(string? text) => text is null ? null : lookup.KnownKey(text);
+
+        public ValueTask<AccessAnswer> FindAsync(string? text, CancellationToken cancellationToken) => lookup.CheckAtOnce(text) is { } known
+            ? new(known)
+            : grains.GetGrain<IAccessGrain>(0).CheckAsync(text is null ? null : new(text));
+    }
+}
