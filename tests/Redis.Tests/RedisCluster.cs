@@ -3,7 +3,7 @@ using OrleansKv.Silo.Up;
 namespace OrleansKv.Redis;
 
 /// <summary>A cluster in this process, with a Redis port on each node. The tests of its collection share one of three nodes.</summary>
-public sealed class RedisCluster : IAsyncLifetime, IAsyncDisposable
+public sealed class RedisCluster : IAsyncLifetime
 {
     public const string Name = nameof(RedisCluster);
 

@@ -63,10 +63,10 @@ public sealed class RespClient(Socket socket, Stream stream) : IDisposable
     /// <summary>All that comes until the server closes or resets the connection.</summary>
     public async Task<string> ReadToEndAsync()
     {
-        var (text, buffer) = (new StringBuilder(), new char[4096]);
+        var text = new StringBuilder();
         try
         {
-            while (await _reader.ReadAsync(buffer, 0, buffer.Length).WaitAsync(Patience) is > 0 and var read) text.Append(buffer, 0, read);
+            while (await _reader.ReadLineAsync().WaitAsync(Patience) is { } line) text.Append(line).Append("\r\n");
         }
         catch (IOException)
         {

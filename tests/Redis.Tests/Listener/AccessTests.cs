@@ -1,0 +1,105 @@
+using OrleansKv.Access;
+
+namespace OrleansKv.Redis;
+
+public sealed class AccessTests(AccessTests.Secured secured) : IClassFixture<AccessTests.Secured>
+{
+    private const string NoAuth = "-NOAUTH Authentication required.";
+    private const AccessRights All = (AccessRights)31;
+
+    private readonly RedisCluster _cluster = secured.Cluster;
+
+    private IAccessGrain Keys => _cluster.Up.Cluster.EntryFrom(0)!.Grains.GetGrain<IAccessGrain>(0);
+
+    [Fact]
+    public async Task Without_a_key_only_AUTH_HELLO_QUIT_and_RESET_run()
+    {
+        using var client = await _cluster.ConnectAsync();
+        foreach (var row in CommandTable.All.Where(static row => row.Name is not ("auth" or "quit" or "reset")))
+        {
+            var reply = await client.CallAsync([.. row.Name.Split('|').Concat(Enumerable.Repeat("1", 9)).Take(Math.Abs(row.Arity))]);
+            Assert.Matches("^-.*(NOAUTH|not supported|unknown subcommand)", reply);
+        }
+
+        var key = _cluster.Up.Key;
+        Assert.Matches($"^-WRONGPASS .*; -WRONGPASS .*; {NoAuth}$", await client.RunAsync($"AUTH {key}x; HELLO 3 AUTH default x; PING"));
+        Assert.Equal($"+OK; +PONG; +RESET; {NoAuth}; +OK", await client.RunAsync($"AUTH {key}; PING; RESET; PING; AUTH any {key}"));
+        Assert.EndsWith("; :0; +RESET", await client.RunAsync($"RESET; HELLO 3 AUTH default {key}; EXISTS 0 1 2 3 4 5 6 7 8 9; RESET"));
+        await client.SendAsync("*11\r\n");
+        Assert.Equal("-ERR Protocol error: unauthenticated multibulk length\r\n", await client.ReadToEndAsync());
+    }
+
+    [Theory]
+    [InlineData("GET a; MGET a b; WATCH a; SUBSCRIBE a; PSUBSCRIBE a", AccessRights.Read)]
+    [InlineData("SET a 1; MSET a 1 b 2; PUBLISH c 1", AccessRights.Write)]
+    [InlineData("INCR n; SET a 1 GET", AccessRights.Read | AccessRights.Write)]
+    [InlineData("DEL a b", AccessRights.Delete)]
+    [InlineData("SCAN 0; KEYS *; DBSIZE; RANDOMKEY; PUBSUB CHANNELS", AccessRights.List)]
+    [InlineData("FLUSHDB", AccessRights.Administer | AccessRights.Delete)]
+    public async Task A_command_needs_exactly_its_rights(string commands, AccessRights rights)
+    {
+        using var allowed = await ConnectAsync(await AddAsync("redis-0", rights));
+        Assert.DoesNotMatch("(^|; )-", await allowed.RunAsync(commands));
+        foreach (var missing in Enum.GetValues<AccessRights>().Where(right => (rights & right) != 0))
+        {
+            using var refused = await ConnectAsync(await AddAsync("redis-*", All & ~missing));
+            Assert.All((await refused.RunAsync(commands)).Split("; "), static reply => Assert.StartsWith("-NOPERM", reply));
+        }
+    }
+
+    [Fact]
+    public async Task A_key_for_one_database_reaches_nothing_else()
+    {
+        using var client = await ConnectAsync(await AddAsync("redis-1", All));
+        Assert.Equal("+OK; +OK", await client.RunAsync("SELECT 1; SET a 1"));
+        var replies = await client.RunAsync("FLUSHALL; PUBLISH a b; SUBSCRIBE a; CLIENT LIST; CLIENT KILL ID 1");
+        Assert.All(replies.Split("; "), static reply => Assert.StartsWith("-NOPERM", reply));
+        Assert.Matches(@"QUEUED; -NOPERM .*; -EXECABORT", await client.RunAsync("MULTI; SELECT 0; GET a; EXEC"));
+        Assert.EndsWith("# Keyspace db1:keys=1 ", await client.RunAsync("INFO keyspace"));
+    }
+
+    [Fact]
+    public async Task A_withdrawn_key_stops_at_once_on_open_connections()
+    {
+        var key = await AddAsync("*", All);
+        using RespClient writer = await ConnectAsync(key), subscriber = await ConnectAsync(key), admin = await ConnectAsync(_cluster.Up.Key!);
+        await writer.RunAsync("MULTI; SET late 1");
+        await subscriber.RunAsync("SUBSCRIBE news");
+        Assert.Null((await Keys.WithdrawAsync(AccessKeyText.IdOf(key))).Refusal);
+
+        Assert.Matches($"^-EXECABORT .*; {NoAuth}$", await writer.RunAsync("EXEC; GET late"));
+        Assert.EndsWith("; $-1", await admin.RunAsync("PUBLISH news secret; GET late"));
+        Assert.Equal("", await subscriber.ReadToEndAsync());
+    }
+
+    [Fact]
+    public async Task A_key_expires_on_an_open_connection()
+    {
+        using var client = await ConnectAsync(await AddAsync("*", All, DateTimeOffset.UtcNow.AddSeconds(4)));
+        await Eventually.TrueAsync(async () => await client.RunAsync("PING") == NoAuth, "the key has expired");
+    }
+
+    private async Task<string> AddAsync(string buckets, AccessRights rights, DateTimeOffset? expiry = null)
+    {
+        var text = AccessKeyText.Create();
+        var id = AccessKeyText.IdOf(text);
+        Assert.Single((await Keys.AddAsync(new(id, id, AccessKeyText.HashOf(text), default, expiry, [new(buckets, rights)]))).Keys);
+        return text;
+    }
+
+    private async Task<RespClient> ConnectAsync(string key)
+    {
+        var client = await _cluster.ConnectAsync();
+        Assert.Equal("+OK", await client.RunAsync($"AUTH {key}"));
+        return client;
+    }
+
+    public sealed class Secured : IAsyncLifetime
+    {
+        public RedisCluster Cluster { get; private set; } = null!;
+
+        public async Task InitializeAsync() => Cluster = await RedisCluster.StartAsync(1, static up => up with { HasKeys = true });
+
+        public async Task DisposeAsync() => await Cluster.DisposeAsync();
+    }
+}

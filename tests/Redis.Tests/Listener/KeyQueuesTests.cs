@@ -1,0 +1,125 @@
+using System.IO.Pipelines;
+using System.Text;
+using System.Threading.Channels;
+using Microsoft.AspNetCore.Connections;
+using OrleansKv.Coordination;
+
+namespace OrleansKv.Redis;
+
+/// <summary>A connection in front of a store that answers when and what the test says.</summary>
+public sealed class KeyQueuesTests : IKeyStore
+{
+    private static readonly RequestError NoQuorum = new(KvErrorCode.QuorumNotMet, "Why.") { Outcome = FailureOutcome.Unknown };
+
+    private readonly Channel<(string Commands, TaskCompletionSource<CommandResult> Answer)> _calls =
+        Channel.CreateUnbounded<(string, TaskCompletionSource<CommandResult>)>();
+
+    private readonly Session _session;
+    private readonly StreamReader _replies;
+
+    public KeyQueuesTests()
+    {
+        var pipe = new Loop(new());
+        var connection = new DefaultConnectionContext { Transport = pipe };
+        _session = new(1, connection, this, new(new(), TimeProvider.System), new() { MaxPipelineDepth = 4 }, 0);
+        _replies = new(pipe.Input.AsStream());
+    }
+
+    public int MaxValueBytes => 4 << 20;
+
+    [Fact]
+    public async Task A_slow_key_holds_up_only_its_own_commands_which_then_go_together()
+    {
+        Send("INCR a");
+        var first = await NextAsync("INCR a");
+        Send("DECR a", "INCR b");
+        Assert.True(_session.Keys.WhenRoom().IsCompleted && _session.Replies.WhenRoom().IsCompleted);
+        Send("STRLEN a");
+        Task[] room = [_session.Keys.WhenRoom(), _session.Replies.WhenRoom()];
+        Assert.DoesNotContain(room, static wait => wait.IsCompleted);
+        (await NextAsync("INCR b")).SetResult(Done(3));
+        first.SetResult(Done(1));
+        (await NextAsync("DECR a; STRLEN a")).SetResult(Done(2, 4));
+        await ExpectAsync(":1", ":2", ":3", ":4");
+        await Task.WhenAll(room).WaitAsync(TimeSpan.FromSeconds(30));
+    }
+
+    [Fact]
+    public async Task A_batch_has_only_as_many_reads_as_fit_in_one_message()
+    {
+        Send([.. Enumerable.Repeat("GET a", 5)]);
+        await NextAsync("GET a; GET a; GET a; GET a");
+    }
+
+    [Fact]
+    public async Task A_batch_with_an_unknown_outcome_is_not_sent_again()
+    {
+        Send("INCR a", "GET a");
+        (await NextAsync("INCR a; GET a")).SetResult(new(NoQuorum, []));
+        await ExpectAsync("-UNKNOWN The command may have taken effect. Why.", "-TRYAGAIN The command changed nothing. Why.");
+    }
+
+    [Theory]
+    [InlineData(KvErrorCode.ReadOnly, "-READONLY Why.")]
+    [InlineData(KvErrorCode.StoreFull, "-OOM Why.")]
+    public async Task A_refused_write_does_not_fail_the_read_in_its_batch(KvErrorCode code, string reply)
+    {
+        var refused = new CommandResult(new RequestError(code, "Why.").NotDone(), []);
+        Send("INCR a", "STRLEN a");
+        (await NextAsync("INCR a; STRLEN a")).SetResult(refused);
+        (await NextAsync("INCR a")).SetResult(refused);
+        (await NextAsync("STRLEN a")).SetResult(Done(0));
+        await ExpectAsync(reply, ":0");
+    }
+
+    [Theory]
+    [InlineData("DEL", "-UNKNOWN The command may have taken effect. 1 of 2 keys are done. Why.")]
+    [InlineData("EXISTS", "-TRYAGAIN The command changed nothing. Why.")]
+    public async Task A_command_that_fails_for_one_of_its_keys_says_whether_others_changed(string name, string reply)
+    {
+        var command = CommandOf($"{name} a b");
+        await KeyByKey.StartAsync(_session, CommandTable.RowOf(command)!, command, new(1, 1, 1, default, false), 1);
+        _session.Keys.Start();
+        (await NextAsync($"{name} a")).SetResult(new(NoQuorum.NotDone(), []));
+        (await NextAsync($"{name} b")).SetResult(Done(1));
+        await ExpectAsync(reply);
+    }
+
+    ValueTask<CommandResult> IKeyStore.RunAsync(DatabaseKey key, CommandBatch batch)
+    {
+        var answer = new TaskCompletionSource<CommandResult>();
+        var commands = batch.Commands.Select(static command => string.Join(' ', command.Select(Encoding.ASCII.GetString)));
+        _calls.Writer.TryWrite((string.Join("; ", commands), answer));
+        return new(answer.Task);
+    }
+
+    private static CommandResult Done(params int[] replies) => new(null, [.. replies.Select(static n => Reply.Integer(n).Encode(false))]);
+
+    private static byte[][] CommandOf(string text) => Array.ConvertAll(text.Split(' '), Encoding.ASCII.GetBytes);
+
+    private void Send(params string[] commands)
+    {
+        foreach (var command in commands.Select(CommandOf))
+            _session.Keys.Add(_session.KeyOf(command[1]), new(new([command]), _session.ReplyLater().Send));
+        _session.Keys.Start();
+    }
+
+    private async Task<TaskCompletionSource<CommandResult>> NextAsync(string expected)
+    {
+        var (commands, answer) = await _calls.Reader.ReadAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(30));
+        Assert.Equal(expected, commands);
+        return answer;
+    }
+
+    private async Task ExpectAsync(params string[] replies)
+    {
+        foreach (var reply in replies) Assert.Equal(reply, await _replies.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(30)));
+    }
+
+    private sealed class Loop(Pipe pipe) : IDuplexPipe
+    {
+        public PipeReader Input => pipe.Reader;
+
+        public PipeWriter Output => pipe.Writer;
+    }
+}

@@ -1,0 +1,90 @@
+namespace OrleansKv.Redis;
+
+public sealed class LimitTests
+{
+    private const int Small = 65_536;
+
+    private static readonly string Value = new('v', 30_000);
+
+    [Fact]
+    public async Task Connections_are_limited_and_one_that_does_not_authenticate_loses_its_place()
+    {
+        await using var cluster = await RedisCluster.StartAsync(
+            1, static up => up with { HasKeys = true, Redis = new() { MaxConnections = 2, AuthTimeout = TimeSpan.FromSeconds(4) } });
+        using var known = await cluster.ConnectAsync();
+        Assert.Equal("+OK", await known.RunAsync($"AUTH {cluster.Up.Key}"));
+        using var stranger = await cluster.ConnectAsync();
+        Assert.StartsWith("-NOAUTH", await stranger.RunAsync("PING"));
+        using var third = await cluster.ConnectAsync();
+        Assert.Equal("-ERR max number of clients reached\r\n", await third.ReadToEndAsync());
+        Assert.Equal("", await stranger.ReadToEndAsync());
+        await AloneAsync(known);
+    }
+
+    [Fact]
+    public async Task The_rate_limit_refuses_commands_and_guesses_but_never_splits_a_transaction()
+    {
+        await using var cluster = await RedisCluster.StartAsync(
+            1, static up => up with { HasKeys = true, Api = new() { ClientRequestsPerSecond = 2 } });
+        using var client = await cluster.ConnectAsync();
+        Assert.Matches("^-WRONGPASS .* rate limit", await client.RunAsync(Repeat("AUTH guess", 50)));
+        var replies = await client.RunAsync($"AUTH {cluster.Up.Key}; {Repeat("GET a", 50)}; MULTI; {Repeat("INCR a", 50)}; EXEC");
+        Assert.Matches(@"^\+OK; \$-1; .*-TRYAGAIN .* rate limit.*; \+OK; .*-EXECABORT [^;]* previous errors", replies);
+    }
+
+    [Fact]
+    public async Task Pipelines_wait_where_the_node_would_refuse_requests()
+    {
+        await using var cluster = await RedisCluster.StartAsync(
+            1, static up => up with { Configure = static node => node with { Coordination = new() { MaxConcurrentRequests = 8 } } });
+        await Task.WhenAll(Enumerable.Range(0, 10).Select(async number =>
+        {
+            using var client = await cluster.ConnectAsync();
+            var keys = Enumerable.Range(0, 50).Select(i => $"{number}-{i}").ToArray();
+            Assert.Equal("+OK; :50", await client.RunAsync($"MSET {string.Join(" v ", keys)} v; DEL {string.Join(' ', keys)}"));
+        }));
+    }
+
+    [Fact]
+    public async Task Transactions_replies_and_unread_messages_are_limited()
+    {
+        await using var cluster = await StartAsync(new() { MaxRequestBytes = Small, MaxOutputBytes = Small, MaxSubscriberBytes = Small });
+        using RespClient client = await cluster.ConnectAsync(), subscriber = await cluster.ConnectAsync();
+        Assert.EndsWith("*2 +OK +OK", await client.RunAsync($"MULTI; {Repeat($"SET a {Value}", 2)}; EXEC"));
+        Assert.Matches("MaxRequestBytes.; -EXECABORT", await client.RunAsync($"MULTI; {Repeat($"SET a {Value}", 3)}; EXEC"));
+        Assert.Matches(@"^\*2 .*; -ERR .*MaxOutputBytes", await client.RunAsync("MGET a a; MGET a a a"));
+        Assert.Equal(Repeat($"$30000 {Value}", 300), await client.RunAsync(Repeat("GET a", 300)));
+
+        await subscriber.RunAsync("SUBSCRIBE c");
+        Assert.Equal(":1", await client.RunAsync($"PUBLISH c {Value}"));
+        await Eventually.TrueAsync(async () => (await client.RunAsync(Repeat($"PUBLISH c {Value}", 50)))[^1] == '0', "it is disconnected");
+    }
+
+    [Fact]
+    public async Task The_connection_with_the_largest_buffers_is_closed_when_all_have_too_much()
+    {
+        await using var cluster = await StartAsync(new() { MaxBufferedBytes = Small });
+        using RespClient small = await cluster.ConnectAsync(), large = await cluster.ConnectAsync();
+        await large.RunAsync($"MULTI; SET a {Value}{Value}");
+        await small.RunAsync($"MULTI; SET a {Value}");
+        Assert.Equal("", await large.ReadToEndAsync());
+        Assert.Equal("*1 +OK", await small.RunAsync("EXEC"));
+    }
+
+    [Fact, Trait("Part", "slow")]
+    public async Task A_client_that_never_reads_is_disconnected()
+    {
+        await using var cluster = await StartAsync(new() { MaxOutputBytes = Small });
+        using RespClient client = await cluster.ConnectAsync(), deaf = await cluster.ConnectAsync();
+        await deaf.RunAsync($"SET a {Value}");
+        await deaf.SendAsync(string.Concat(Enumerable.Repeat("GET a\r\n", 5_000)));
+        await AloneAsync(client);
+    }
+
+    private static Task<RedisCluster> StartAsync(RedisOptions options) => RedisCluster.StartAsync(1, up => up with { Redis = options });
+
+    private static string Repeat(string text, int count) => string.Join("; ", Enumerable.Repeat(text, count));
+
+    private static Task AloneAsync(RespClient client) => Eventually.TrueAsync(
+        async () => (await client.RunAsync("INFO clients")).Contains("connected_clients:1 ", StringComparison.Ordinal), "one is left");
+}
