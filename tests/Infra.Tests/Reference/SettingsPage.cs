@@ -18,8 +18,8 @@ internal static class SettingsPage
         Earlier rows override later ones. Write sizes in bytes, and durations as `[days.]hh:mm:ss[.fff]`: 250 ms is `00:00:00.250`.
         Number the entries of a list: `:0`, `:1` and so on. Bounds are inclusive. "Memory" is what the process may use.
 
-        `kv up` takes environment variables for `Kv:Api` and the tuning sections. It refuses those for the cluster's identity,
-        `Node`, `Clustering`, `Tls`, `Store` and `Access`.
+        `kv up` takes environment variables for `Kv:Api`, `Kv:Redis` and the tuning sections. It refuses those for the cluster's identity,
+        `Node`, `Clustering`, `Tls`, `Store`, `Access`, `Redis:Address` and `Redis:Tls`.
         """;
 
     private static readonly string[] Libraries =

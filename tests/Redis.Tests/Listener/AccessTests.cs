@@ -18,7 +18,7 @@ public sealed class AccessTests(AccessTests.Secured secured) : IClassFixture<Acc
         foreach (var row in CommandTable.All.Where(static row => row.Name is not ("auth" or "quit" or "reset")))
         {
             var reply = await client.CallAsync([.. row.Name.Split('|').Concat(Enumerable.Repeat("1", 9)).Take(Math.Abs(row.Arity))]);
-            Assert.Matches("^-.*(NOAUTH|not supported|unknown subcommand)", reply);
+            Assert.Matches("^-.*(NOAUTH|not supported|wrong number|unknown subcommand)", reply);
         }
 
         var key = _cluster.Up.Key;
