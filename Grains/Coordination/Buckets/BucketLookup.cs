@@ -229,7 +229,7 @@ internal sealed class BucketLookup(
     }
 
     /// <summary>Asks the nodes that can be reached: a cache must be able to start while a node is down.</summary>
-    private async Task<bool> HasKeysAsync(string bucket, DateTimeOffset deadline) =>
+    public async Task<bool> HasKeysAsync(string bucket, DateTimeOffset deadline) =>
         (await AskAsync(peers.Replicas.Ring.Nodes, ring => ring.HasKeysAsync(bucket), Waits.Half(peers, deadline)))
         .ContainsValue(true);
 

@@ -25,9 +25,7 @@ internal sealed class KeyspaceGrain(
     {
         if (buckets.StateOf(bucket) == BucketState.Linearizable) return null;
         if ((RequestRules.CheckBucket(bucket) ?? (await buckets.ReadAsync(bucket, Deadline)).Error) is { } unread) return unread.NotDone();
-        // A bucket cannot become plain again, so one that somebody has set up is left alone even without keys.
-        var isTaken = catalog.FindWritten(bucket) is not null || peers.Replication.CopyOf(bucket)?.LinkId is not null;
-        var error = isTaken ? null : await decisions.CreateAsync(bucket, decisions.OfDatabase, Deadline);
+        var error = IsSetUp(bucket) ? null : await decisions.CreateAsync(bucket, decisions.OfDatabase, Deadline);
         if (buckets.StateOf(bucket) == BucketState.Linearizable) return null;
         return error is { Code: not KvErrorCode.BucketInUse }
             ? error.NotDone() with { Detail = $"The bucket '{bucket}' of this database is not created yet. {error.Detail}" }
@@ -41,13 +39,13 @@ internal sealed class KeyspaceGrain(
         foreach (var (error, _) in await Task.WhenAll(found.Select(name => buckets.FindDecidedAsync(name, Deadline))))
             if (error is not null) return Failed(error);
         found.RemoveAll(name => buckets.StateOf(name) != BucketState.Linearizable);
-        var hasCopy = found.Exists(name => peers.Replication.CopyOf(name)?.LinkId is not null);
-        return hasCopy ? Failed(ReplicationTable.ReadOnly) : new(null, [.. found]);
+        return found.Exists(IsCopy) ? Failed(ReplicationTable.ReadOnly) : new(null, [.. found]);
     }
 
     public async ValueTask<KeyspaceStep> ScanAsync(string bucket, long? cursor, int count)
     {
-        if (ScanOf(bucket) is not { } scan) return Failed(NotLinearizable(bucket));
+        var (scan, instead) = await OpenAsync(bucket);
+        if (scan is null) return instead!;
         var (live, from, began) = (new List<FoundKey>(), cursor ?? links.NextRandom() % scan.End, peers.Time.GetTimestamp());
         // One key more shows whether this page is the last. Where expired keys fill the answers, the next ones are longer.
         for (var asked = count + 1; from < scan.End && live.Count <= count && HasTime(began); asked = QuorumScan.MaxKeys)
@@ -63,7 +61,8 @@ internal sealed class KeyspaceGrain(
 
     public async ValueTask<KeyspaceStep> CountAsync(string bucket, long cursor)
     {
-        if (ScanOf(bucket) is not { } scan) return Failed(NotLinearizable(bucket));
+        var (scan, instead) = await OpenAsync(bucket);
+        if (scan is null) return instead!;
         if (await scan.AskAsync(cursor, scan.End, int.MaxValue, ScanDetail.NoKeys) is not var (ranges, upTo)) return NoMajority;
         var (count, began) = (0L, peers.Time.GetTimestamp());
         foreach (var votes in ranges)
@@ -86,7 +85,9 @@ internal sealed class KeyspaceGrain(
     /// <summary>Not by a range tombstone: its cutoff depends on clocks, and the cluster remembers only a thousand.</summary>
     public async ValueTask<KeyspaceStep> DeleteAsync(string bucket, long cursor)
     {
-        if (ScanOf(bucket) is not { } scan) return Failed(NotLinearizable(bucket));
+        var (scan, instead) = await OpenAsync(bucket);
+        if (scan is null) return instead!;
+        if (IsCopy(bucket)) return Failed(ReplicationTable.ReadOnly);
         if (await scan.ListAsync(cursor, scan.End, QuorumScan.MaxKeys) is not var (keys, next)) return NoMajority;
         // Expired values go too: a proposer with a slower clock would show them.
         foreach (var some in keys.Chunk(KeysAtOnce))
@@ -107,6 +108,22 @@ internal sealed class KeyspaceGrain(
         .NotDone();
 
     private bool HasTime(long began) => peers.Time.GetElapsedTime(began) < peers.Options.RequestTimeout / 2;
+
+    /// <summary>A bucket cannot become plain again, so one that somebody has set up is left alone even without keys.</summary>
+    private bool IsSetUp(string bucket) => catalog.FindWritten(bucket) is not null || IsCopy(bucket);
+
+    private bool IsCopy(string bucket) => peers.Replication.CopyOf(bucket)?.LinkId is not null;
+
+    /// <summary>The bucket's scan, or else the step's result. A database that was never used is empty, and is not created.</summary>
+    private async ValueTask<(QuorumScan? Scan, KeyspaceStep? Instead)> OpenAsync(string bucket)
+    {
+        if (ScanOf(bucket) is { } known) return (known, null);
+        var hasKeys = await buckets.HasKeysAsync(bucket, Deadline);
+        // Afterwards: the keys may be the first ones of a database that was just created.
+        if ((await buckets.FindDecidedAsync(bucket, Deadline)).Error is { } error) return (null, Failed(error));
+        var instead = hasKeys || IsSetUp(bucket) ? Failed(NotLinearizable(bucket)) : new(null, []);
+        return (ScanOf(bucket), instead);
+    }
 
     private QuorumScan? ScanOf(string bucket) => catalog.FindWritten(bucket)?.Properties is { Consistency: Consistency.Linearizable } known
         ? new QuorumScan(peers, links, own, bucket, known.N)

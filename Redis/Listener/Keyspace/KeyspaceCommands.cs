@@ -21,18 +21,16 @@ internal sealed class KeyspaceCommands(Databases databases, IGrainFactory grains
     {
         try
         {
-            var scan = spec.Name == "scan" ? ScanArguments.Of(command) : null;
             if (spec.Name is "flushdb" or "flushall") CheckFlush(command);
-            if (spec.Name == "flushall") return await FlushAsync(databases.Buckets, cancellationToken);
-            if (await databases.EnsureAsync(database, cancellationToken) is { } error) return StoreErrors.ReplyOf(error);
             var bucket = databases.BucketOf(database);
             return await (spec.Name switch
             {
-                "scan" => ScanAsync(bucket, scan!, cancellationToken),
+                "scan" => ScanAsync(bucket, ScanArguments.Of(command), cancellationToken),
                 "keys" => KeysAsync(bucket, command[1], cancellationToken),
                 "dbsize" => CountAsync(bucket, cancellationToken),
                 "randomkey" => PickAsync(bucket, cancellationToken),
                 "flushdb" => FlushAsync([bucket], cancellationToken),
+                "flushall" => FlushAsync(Checked(await Keyspace.FindWritableAsync(databases.Buckets)).Names, cancellationToken),
                 _ => throw new ArgumentException($"'{spec.Name}' is not a command on a database.", nameof(spec)),
             });
         }
@@ -134,7 +132,7 @@ internal sealed class KeyspaceCommands(Databases databases, IGrainFactory grains
     private async Task<Reply> FlushAsync(ImmutableArray<string> buckets, CancellationToken cancellationToken)
     {
         var hasBegun = false;
-        foreach (var bucket in Checked(await Keyspace.FindWritableAsync(buckets)).Names)
+        foreach (var bucket in buckets)
         {
             var cursor = 0L;
             do

@@ -54,6 +54,7 @@ public sealed class KeyspaceTests(LinearizableCluster cluster) : IClassFixture<L
         await _kv.PutAsync(key, "v");
         _kv.ServiceOf<ReplicationTable>(Nodes[0]).Learn(new() { Copies = [new BucketCopy(key.Bucket, 1, "g") { LinkId = "link" }] });
         Assert.Equal(KvErrorCode.ReadOnly, (await At().FindWritableAsync([key.Bucket])).Error?.Code);
+        Assert.Equal(KvErrorCode.ReadOnly, (await At().DeleteAsync(key.Bucket, 0)).Error?.Code);
         await AssertHoldsAsync(key.Bucket, [key.Key]);
     }
 
