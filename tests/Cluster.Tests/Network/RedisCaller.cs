@@ -4,14 +4,13 @@ using System.Text;
 
 namespace OrleansKv.Cluster.Network;
 
-/// <summary>A Redis client that never repeats a command. It moves to the next node after an error, and now and then without one.</summary>
+/// <summary>A Redis client that never repeats a command. After an error or a close, it connects to the next node.</summary>
 internal sealed class RedisCaller(Server[] nodes, int node) : IDisposable
 {
     public const int Port = 6379;
     public const string Nil = "$-1";
 
     private StreamReader? _reader;
-    private int _watches;
 
     /// <summary>Whether a reply is an error that leaves the outcome open.</summary>
     public static bool IsUnknown(string reply) => reply[0] == '-' && reply.Split(' ')[0] is not ("-TRYAGAIN" or "-LOADING" or "-UNSENT");
@@ -20,8 +19,6 @@ internal sealed class RedisCaller(Server[] nodes, int node) : IDisposable
     public async Task<string> CallAsync(params string[] commands)
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        // No state of the connection is needed here. The move brings clients back to a node that has failed.
-        if (commands[0].StartsWith("WATCH", StringComparison.Ordinal) && ++_watches % 10 == 0) Dispose();
         var reply = "";
         try
         {

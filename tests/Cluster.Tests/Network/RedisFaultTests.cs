@@ -12,7 +12,7 @@ public sealed class RedisFaultTests(ITestOutputHelper output) : NetworkTest(outp
     private readonly ConcurrentQueue<(string Key, string Value, string Reply)> _claims = new();
     private readonly long[] _lastNumbers = new long[Counters];
     private readonly int[] _holders = new int[Locks];
-    private int _numbers, _holdings, _names;
+    private int _numbers, _holdings, _names, _refusals;
     private volatile bool _isOver;
 
     [NetworkFact]
@@ -41,7 +41,7 @@ public sealed class RedisFaultTests(ITestOutputHelper output) : NetworkTest(outp
                 killed.Start();
                 await AwaitServingAsync(killed);
                 Router.Cut([cut], [.. Nodes.Except([cut])]);
-                await ProgressAsync($"{cut.Name} was cut off");
+                await ProgressAsync($"{cut.Name} was cut off", refusals: 10);
                 Router.Heal();
                 // Two nodes now choose different proposers, and both reach a majority.
                 Router.Cut([cut], [killed]);
@@ -58,13 +58,13 @@ public sealed class RedisFaultTests(ITestOutputHelper output) : NetworkTest(outp
         foreach (var node in Nodes) node.Start();
         await CheckAsync();
 
-        async Task ProgressAsync(string fault)
+        async Task ProgressAsync(string fault, int refusals = 0)
         {
-            var (numbers, holdings) = (_numbers + 1_000, _holdings + 20);
+            var (numbers, holdings, refused) = (_numbers + 3_000, _holdings + 50, _refusals + refusals);
             await ProcessCluster.EventuallyAsync($"clients get numbers and locks after {fault}", async () =>
             {
                 await Task.WhenAll(clients.Where(static client => client.IsFaulted));
-                return _numbers >= numbers && _holdings >= holdings;
+                return _numbers >= numbers && _holdings >= holdings && _refusals >= refused;
             });
             Say($"{_numbers} numbers and {_holdings} locks after {fault}.");
         }
@@ -75,8 +75,12 @@ public sealed class RedisFaultTests(ITestOutputHelper output) : NetworkTest(outp
         using var redis = new RedisCaller(Nodes, number);
         for (var turn = 0; !_isOver; turn++)
         {
+            // This brings writes back to a node that has failed.
+            if (turn % 30 == number % 30) redis.Dispose();
             var (name, token, which) = ($"name{Interlocked.Increment(ref _names) / 10}", $"{number}-{turn}", number % Locks);
-            _claims.Enqueue((name, token, await redis.CallAsync($"SET {name} {token} NX")));
+            var claim = await redis.CallAsync($"SET {name} {token} NX");
+            _claims.Enqueue((name, token, claim));
+            if (claim.StartsWith("-TRYAGAIN", StringComparison.Ordinal)) Interlocked.Increment(ref _refusals);
 
             var holds = await redis.CallAsync($"SET lock{which} {token} NX") == "+OK";
             if (holds) Assert.True(Interlocked.Increment(ref _holders[which]) == 1, $"lock{which} has two holders.");
