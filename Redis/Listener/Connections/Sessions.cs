@@ -73,6 +73,7 @@ internal sealed class Sessions(
             if (permissions.IsAuthenticated(session)) session.TrustedAt = now;
             var mustRead = session.Replies.IsFull || (session.IsClosing && session.Replies.IsSending);
             if (!mustRead || session.Replies.Flushes != session.Progress.Flushes) session.Progress = (session.Replies.Flushes, now);
+            else session.Replies.WidenWindow();
 
             var isLate = time.GetElapsedTime(session.TrustedAt, now) > options.AuthTimeout;
             if (isLate || (session.IsSubscriber && !permissions.MayListen(session))) Drop(session, DropReason.Unauthenticated);

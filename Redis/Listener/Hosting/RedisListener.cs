@@ -20,6 +20,8 @@ internal sealed class RedisListener(
     RedisHandler handler, Sessions sessions, KeyStore store, INodeAccess access, RedisOptions options, ILoggerFactory logs,
     TimeProvider time, RenewedCertificate? certificate = null) : BackgroundService
 {
+    private const int SpareConnections = 1_000;
+
     private readonly IPEndPoint _endpoint = new(IPAddress.Parse(options.Address), options.Port);
     private readonly ILogger _logger = logs.CreateLogger<RedisListener>();
     private WebApplication? _host;
@@ -34,7 +36,7 @@ internal sealed class RedisListener(
         builder.Services.AddSingleton(logs).AddSingleton(handler);
         // The handler never blocks, so reads and sends need no hop to another thread.
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(server => server.Listen(_endpoint, Configure))
-            .UseSockets(static sockets => (sockets.UnsafePreferInlineScheduling, sockets.WaitForDataBeforeAllocatingBuffer) = (true, false));
+            .UseSockets(static tcp => (tcp.UnsafePreferInlineScheduling, tcp.WaitForDataBeforeAllocatingBuffer) = (true, false));
         try
         {
             _host = builder.Build();
@@ -98,6 +100,8 @@ internal sealed class RedisListener(
 
     private void Configure(ListenOptions listen)
     {
+        // The handler counts only those past their TLS handshake.
+        listen.KestrelServerOptions.Limits.MaxConcurrentConnections = options.MaxConnections + SpareConnections;
         listen.Protocols = HttpProtocols.Http1;
         listen.Use(next => connection => RunAsync(connection, next));
         if (options.Tls) listen.UseHttps(https => DoorHttps.Configure(https, certificate));

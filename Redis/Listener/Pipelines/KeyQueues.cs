@@ -7,7 +7,7 @@ internal readonly record struct DatabaseKey(int Database, string Key);
 /// <param name="Done">Gets the result, on any thread.</param>
 internal sealed record KeyWork(CommandBatch Batch, Action<CommandResult> Done)
 {
-    public long Bytes { get; } = Batch.Commands.Sum(static command => (long)RequestParser.SizeOf(command));
+    public long Bytes { get; } = Batch.Commands is [var only] ? RequestParser.SizeOf(only) : Batch.Commands.Sum(RequestParser.SizeOf);
 
     /// <summary>False if the reply may be as large as the value.</summary>
     public bool HasSmallReply { get; init; }

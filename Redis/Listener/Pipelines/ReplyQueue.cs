@@ -18,6 +18,9 @@ internal sealed class ReplyQueue(PipeWriter output, RedisOptions options) : IThr
     private long _readyBytes, _heldBytes, _takenBytes, _flushes;
     private bool _isSending, _isBroken;
 
+    /// <summary>Unread bytes at which commands wait. A client that only reads slowly gains nothing by more.</summary>
+    private int _window = Math.Min(16 << 20, options.MaxOutputBytes);
+
     /// <summary>The memory of all replies that are not sent yet.</summary>
     public long HeldBytes => Volatile.Read(ref _heldBytes);
 
@@ -26,7 +29,23 @@ internal sealed class ReplyQueue(PipeWriter output, RedisOptions options) : IThr
 
     public bool IsSending => Volatile.Read(ref _isSending);
 
-    public bool IsFull => Volatile.Read(ref _readyBytes) > options.MaxOutputBytes;
+    public bool IsFull => Volatile.Read(ref _readyBytes) > Volatile.Read(ref _window);
+
+    /// <summary>For a client that does not read, maybe because it is still writing its pipeline.</summary>
+    public void WidenWindow()
+    {
+        lock (_lock)
+        {
+            _window = options.MaxOutputBytes;
+            if (!IsFull) Signal.Set(ref _drained);
+        }
+    }
+
+    /// <summary>Counts the parts of an unfinished reply. A negative number gives them back.</summary>
+    public void Hold(long bytes)
+    {
+        lock (_lock) _heldBytes += bytes;
+    }
 
     /// <summary>Takes the next place in the order, for a reply that comes later.</summary>
     public Place Reserve()

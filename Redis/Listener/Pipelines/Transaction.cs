@@ -26,6 +26,9 @@ internal sealed class Transaction(Session session, RedisOptions options)
 
     public long HeldBytes { get; private set; }
 
+    /// <summary>The database that the next command will run in.</summary>
+    public int Database => IsOpen ? _database : session.Database;
+
     public Reply Begin()
     {
         if (IsOpen) return Reply.Error("ERR MULTI calls can not be nested");
@@ -62,13 +65,7 @@ internal sealed class Transaction(Session session, RedisOptions options)
         if (!TryKeep(session.Database, command.AsSpan(1))) return _refusal = CommandTable.CrossSlot;
         if (_stamp is not null) return Reply.Ok;
         var result = await session.Keys.RunAsync(_key!.Value, new([]));
-        if (result.Error is { } error)
-        {
-            // EXEC answers as if the key had changed, so the client's own loop tries again.
-            (_key, _refusal) = (null, _refusal ?? Reply.NullArray);
-            return StoreErrors.ReplyOf(error);
-        }
-
+        if (result.Error is { } error) return _refusal = StoreErrors.ReplyOf(error);
         _stamp = result.Stamp;
         return Reply.Ok;
     }
@@ -88,9 +85,6 @@ internal sealed class Transaction(Session session, RedisOptions options)
         HeldBytes += size;
         return Queued;
     }
-
-    /// <summary>The database that the next command will run in.</summary>
-    public int Database => IsOpen ? _database : session.Database;
 
     /// <summary>Runs EXEC. Returns its reply, or null if that is sent later.</summary>
     public async ValueTask<Reply?> ExecuteAsync(ServerCommands server)

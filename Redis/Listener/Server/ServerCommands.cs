@@ -3,10 +3,13 @@ using static OrleansKv.Redis.Operands;
 
 namespace OrleansKv.Redis;
 
+/// <summary>How many nodes the ring has now.</summary>
+internal delegate int RingSize();
+
 /// <summary>The commands without a key.</summary>
 internal sealed class ServerCommands(
     Permissions permissions, ClientCommands clients, ServerInfo info, KeyspaceCommands keyspace, Channels channels, Databases databases,
-    ICoordinators coordinators, RedisOptions options, TimeProvider time, ILogger<KeyStore> logger)
+    ICoordinators coordinators, RingSize ringSize, RedisOptions options, TimeProvider time, ILogger<KeyStore> logger)
 {
     private static readonly Reply Pong = Reply.Simple("PONG");
 
@@ -58,6 +61,8 @@ internal sealed class ServerCommands(
         "time" => Time(),
         "role" => Reply.Array(Reply.Bulk("master"), Reply.Integer(0), Reply.Array()),
         "acl|whoami" => Reply.Bulk(session.User),
+        // Test harnesses send it to get a server without functions, which this is.
+        "function|flush" => Reply.Ok,
         "config|get" => info.Config(command),
         _ => name.Split('|') switch
         {
@@ -107,7 +112,8 @@ internal sealed class ServerCommands(
         Integer(command[1]);
         if (Integer(command[2], "ERR timeout is not an integer or out of range") < 0) return Reply.Error("ERR timeout is negative");
         var bucket = await coordinators.GetBucketAsync(databases.BucketOf(session.Database), CancellationToken.None);
-        return bucket.Error is { } error ? StoreErrors.ReplyOf(error.NotDone()) : Reply.Integer(bucket.Properties!.N / 2);
+        if (bucket.Error is { } error) return StoreErrors.ReplyOf(error.NotDone());
+        return Reply.Integer(Math.Min(bucket.Properties!.N, ringSize()) / 2);
     }
 
     private Reply Select(Session session, long index)

@@ -39,7 +39,9 @@ internal sealed class ServerInfo(
             if (!permissions.MayList(session, database)) continue;
             var reply = await keyspace.RunAsync(CommandTable.RowOf(size)!, size, database, CancellationToken.None);
             if (reply.IsError) return reply;
-            if (Integer(reply.Encode(isResp3: false).AsSpan(1..^2)) is > 0 and var keys) counts.Add($"db{database}:keys={keys}");
+            // Parsers need a second field. In Redis too, this one is 0 where nothing was sampled.
+            if (Integer(reply.Encode(isResp3: false).AsSpan(1..^2)) is > 0 and var keys)
+                counts.Add($"db{database}:keys={keys},avg_ttl=0");
         }
 
         var wantsAll = command.Length == 1 || command.Any(static word => OneOf(word, "default", "all", "everything") is not null);

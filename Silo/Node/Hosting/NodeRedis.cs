@@ -2,6 +2,7 @@ using OrleansKv.Access;
 using OrleansKv.Client.Api;
 using OrleansKv.Coordination;
 using OrleansKv.Redis;
+using OrleansKv.Ring;
 using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo.Nodes;
@@ -22,6 +23,7 @@ internal static class NodeRedis
     {
         var limits = new NodeLimits(
             node.MaxValueBytes, node.MaxConcurrentRequests, node.MaxRequestBytesInFlight, node.RequestTimeout, store != StoreKind.Memory);
+        services.AddSingleton<RingSize>(static provider => () => provider.GetRequiredService<CurrentRing>().Snapshot.Ring.Members.Length);
         services.AddSingleton<INodeAccess, NodeAccess>().AddRedisListener(redis, api, limits);
     }
 

@@ -55,14 +55,15 @@ public sealed class AccessTests(AccessTests.Secured secured) : IClassFixture<Acc
         var replies = await client.RunAsync("FLUSHALL; PUBLISH a b; SUBSCRIBE a; CLIENT LIST; CLIENT KILL ID 1");
         Assert.All(replies.Split("; "), static reply => Assert.StartsWith("-NOPERM", reply));
         Assert.Matches(@"QUEUED; -NOPERM .*; -EXECABORT", await client.RunAsync("MULTI; SELECT 0; GET a; EXEC"));
-        Assert.EndsWith("# Keyspace db1:keys=1 ", await client.RunAsync("INFO keyspace"));
+        Assert.EndsWith("# Keyspace db1:keys=1,avg_ttl=0 ", await client.RunAsync("INFO keyspace"));
     }
 
     [Fact]
     public async Task A_withdrawn_key_stops_at_once_on_open_connections()
     {
         var key = await AddAsync("*", All);
-        using RespClient writer = await ConnectAsync(key), subscriber = await ConnectAsync(key), admin = await ConnectAsync(_cluster.Up.Key!);
+        using RespClient writer = await ConnectAsync(key), subscriber = await ConnectAsync(key);
+        using var admin = await ConnectAsync(_cluster.Up.Key!);
         await writer.RunAsync("MULTI; SET late 1");
         await subscriber.RunAsync("SUBSCRIBE news");
         Assert.Null((await Keys.WithdrawAsync(AccessKeyText.IdOf(key))).Refusal);

@@ -76,10 +76,10 @@ public sealed class ConnectionTests(RedisCluster cluster)
     public async Task A_long_pipeline_that_is_written_before_any_read_and_then_half_closed_is_answered_in_order()
     {
         using var client = await cluster.ConnectAsync();
-        var (numbers, filler) = (Enumerable.Range(0, 20_000), new string('x', 1_000));
+        var (numbers, filler) = (Enumerable.Range(0, 10_000), new string('x', 6_000));
         await client.SendAsync(string.Concat(numbers.Select(i => $"INCR {_key}{i % 4}\r\nECHO {filler}\r\n")));
         client.Socket.Shutdown(SocketShutdown.Send);
-        Assert.Equal(string.Concat(numbers.Select(i => $":{1 + (i / 4)}\r\n$1000\r\n{filler}\r\n")), await client.ReadToEndAsync());
+        Assert.Equal(string.Concat(numbers.Select(i => $":{1 + (i / 4)}\r\n$6000\r\n{filler}\r\n")), await client.ReadToEndAsync());
     }
 
     [Fact]
@@ -111,6 +111,21 @@ public sealed class ConnectionTests(RedisCluster cluster)
         var replies = await client.RunAsync(
             $"SET {name} {value}; SET {name} {value}v; MSET {name} a b {value}v; MSET {name} a {name}k b; STRLEN {name}; DEL {name}");
         Assert.Matches(@"^\+OK; -ERR .*; -ERR .*; -ERR the key .*; :1048576; :1$", replies);
+    }
+
+    [Fact]
+    public async Task Hot_keys_include_those_of_Redis_commands()
+    {
+        using var client = await cluster.ConnectAsync();
+        using var http = new HttpClient();
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                var hot = http.GetStringAsync($"{cluster.Url}/v1/cluster/hot?seconds=1");
+                while (!hot.IsCompleted) await client.CallAsync("GET", _key);
+                return (await hot).Contains(_key, StringComparison.Ordinal);
+            },
+            "the key is shown");
     }
 
     [Fact]

@@ -37,6 +37,7 @@ public sealed class HostingTests
         await using var cluster = await RedisCluster.StartAsync(1);
         Assert.Contains($"redis-cli -p {cluster.PortOf(0)}", StartMessage.For(cluster.Up));
         using RespClient idle = await cluster.ConnectAsync(), busy = await cluster.ConnectAsync();
+        Assert.Equal(":0", await idle.RunAsync("WAIT 1 0"));
         await busy.SendAsync($"MSET {string.Concat(Enumerable.Range(0, 3_000).Select(static i => $"{i} v "))}\r\n");
         await Eventually.TrueAsync(async () => await idle.RunAsync("EXISTS 0") == ":1", "it has begun");
         var stop = cluster.Up.Cluster.StopAsync(CancellationToken.None);

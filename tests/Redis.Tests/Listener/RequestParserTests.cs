@@ -61,7 +61,8 @@ public sealed class RequestParserTests
     {
         string[] samples =
         [
-            RespClient.Encode("SET", "key", "a\r\nb") + RespClient.Encode("GET", ""), "set \"a\\x41\\n\" 'b\\'c'\r\nPING\n", "*0\r\n*-1\r\n",
+            RespClient.Encode("SET", "key", "a\r\nb") + RespClient.Encode("GET", ""),
+            "set \"a\\x41\\n\" 'b\\'c'\r\nPING\n", "*0\r\n*-1\r\n",
         ];
         return Mutations.RunAsync(Array.ConvertAll(samples, Encoding.Latin1.GetBytes), static bytes =>
         {

@@ -2,12 +2,13 @@ using System.IO.Pipelines;
 using System.Text;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
+using OrleansKv.Access;
 using OrleansKv.Coordination;
 
 namespace OrleansKv.Redis;
 
 /// <summary>A connection in front of a store that answers when and what the test says.</summary>
-public sealed class KeyQueuesTests : IKeyStore
+public sealed class SessionTests : IKeyStore
 {
     private static readonly RequestError NoQuorum = new(KvErrorCode.QuorumNotMet, "Why.") { Outcome = FailureOutcome.Unknown };
 
@@ -17,7 +18,7 @@ public sealed class KeyQueuesTests : IKeyStore
     private readonly Session _session;
     private readonly StreamReader _replies;
 
-    public KeyQueuesTests()
+    public SessionTests()
     {
         var pipe = new Loop(new());
         var connection = new DefaultConnectionContext { Transport = pipe };
@@ -85,6 +86,29 @@ public sealed class KeyQueuesTests : IKeyStore
         await ExpectAsync(reply);
     }
 
+    [Fact]
+    public async Task A_transaction_does_not_run_after_its_WATCH_has_failed()
+    {
+        var (transaction, command) = (_session.Transaction, CommandOf("INCR a"));
+        var watch = transaction.WatchAsync(CommandOf("WATCH a"));
+        (await NextAsync("")).SetResult(new(NoQuorum, []));
+        Assert.StartsWith("-TRYAGAIN", $"{await watch}");
+        transaction.Begin();
+        transaction.Queue(CommandTable.RowOf(command)!, command);
+        Assert.StartsWith("-TRYAGAIN", $"{await transaction.ExecuteAsync(null!)}");
+        Assert.True(_session.Keys.WhenIdle().IsCompleted);
+    }
+
+    [Theory]
+    [InlineData("GET a", "^-LOADING ")]
+    [InlineData("SELECT 1", "^$")]
+    [InlineData("MULTI", "^$")]
+    public async Task A_node_that_is_not_ready_refuses_all_but_what_later_commands_depend_on(string text, string refusal)
+    {
+        var (permissions, command) = (new Permissions(new Unready(), new(new(), TimeProvider.System), null!, new()), CommandOf(text));
+        Assert.Matches(refusal, $"{await permissions.CheckAsync(_session, CommandTable.RowOf(command)!, command)}");
+    }
+
     ValueTask<CommandResult> IKeyStore.RunAsync(DatabaseKey key, CommandBatch batch)
     {
         var answer = new TaskCompletionSource<CommandResult>();
@@ -114,6 +138,15 @@ public sealed class KeyQueuesTests : IKeyStore
     private async Task ExpectAsync(params string[] replies)
     {
         foreach (var reply in replies) Assert.Equal(reply, await _replies.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(30)));
+    }
+
+    private sealed class Unready : INodeAccess
+    {
+        public AccessState State => AccessState.Unknown;
+
+        public AccessKey? KeyOf(string? text) => null;
+
+        public ValueTask<AccessAnswer> FindAsync(string? text, CancellationToken cancellationToken) => new(new AccessAnswer(State, null));
     }
 
     private sealed class Loop(Pipe pipe) : IDuplexPipe
