@@ -41,7 +41,7 @@ internal sealed record RedisOptions
     /// </summary>
     public long MaxBufferedBytes { get; init; } = 8 * ProcessMemory.Limit(128 << 20);
 
-    /// <summary>How long a connection may stay without a valid access key, where one is needed. 1 s to 1 h; default 30 s.</summary>
+    /// <summary>How long a connection may stay without a valid access key, where one is needed. 1 s to 1 hour; default 30 s.</summary>
     public TimeSpan AuthTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <exception cref="ArgumentException">A setting is out of its bounds; the message names it.</exception>

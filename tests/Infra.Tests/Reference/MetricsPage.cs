@@ -10,6 +10,7 @@ internal static class MetricsPage
     [
         ("Requests", "^kv_(request|read|replica|hedges|digest|merges|list)"),
         ("Front door and TLS", "^kv_(http|certificate)"),
+        ("Redis listener", "^kv_redis"),
         ("Membership and discovery", "^kv_(member|gossip|address|connections|clustering)"),
         ("Handoff, anti-entropy and tombstones", "^kv_(hints|handoff|antientropy|reminder|tombstones|reaped|deletions)"),
         ("Log store", "^kv_store"),
@@ -25,7 +26,8 @@ internal static class MetricsPage
             Nodes and front doors serve these at `/metrics`, in the Prometheus format. A histogram has the series `_bucket`, `_sum` and
             `_count`. No label holds a key, a bucket or a value. Where a label's values are listed, each series exists from the start, at 0.
 
-            Every series also has `otel_scope_name`, its meter. A node's `kv_operation` is `get`, `put`, `delete`, `touch` or `update`.
+            Every series also has `otel_scope_name`, its meter.
+            A node's `kv_operation` is `get`, `put`, `delete`, `touch`, `update` or `redis`.
             A request's `kv_outcome` is `ok`, also for a missing key, or one of those of `kv_request_failures_total`.
 
             "Process" is a selection of .NET's own metrics, with their main labels. The client library reports in your application,
