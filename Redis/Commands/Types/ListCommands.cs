@@ -87,6 +87,8 @@ internal static class ListCommands
                 return Reply.Error("ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... "
                     + "or use negative to start from the end of the list");
         }
+        // Redis 7.0 overflows on this rank, and then neither skips nor counts matches.
+        if (rank == long.MinValue) (rank, count) = (-1, count is null ? null : 0);
         var found = Places(key.List, args[2], rank < 0, Limit(depth)).Skip(Limit(rank) - 1).Select(index => Reply.Integer(index));
         return count is { } most ? Reply.Array(found.Take(Limit(most))) : found.FirstOrDefault(Reply.Null);
     }

@@ -16,7 +16,7 @@ internal sealed class Budget(long valueBytes)
     public const int BytesInStep = 32;
     public const int ReplyBytes = 64 << 20;
 
-    // Each command may use this much, whatever the ones before it used. So a transaction's plain writes do not fail after its reads.
+    // Each command may use this much, whatever the ones before it used. So cheap commands still run after a costly one.
     private const int OwnSteps = 1024;
     private const int OwnReplyBytes = 256;
 

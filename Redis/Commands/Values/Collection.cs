@@ -54,7 +54,7 @@ internal sealed class Collection
     /// <summary>-1 if no entry has the name.</summary>
     public int IndexOf(ReadOnlySpan<byte> name)
     {
-        if (Type == KeyType.List || _scans++ < ScansBeforeIndex)
+        if (Type == KeyType.List || (_scans++ < ScansBeforeIndex && _budget.Steps > Size))
         {
             for (var i = 0; i < Count; i++)
                 if (HasAt(i, name)) return i;

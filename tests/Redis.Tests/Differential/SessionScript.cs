@@ -1,0 +1,96 @@
+namespace OrleansKv.Redis.Differential;
+
+/// <summary>What a connection sends: commands on keys, transactions, and commands on the database, on channels and on itself.</summary>
+internal sealed class SessionScript(Random random, Comparison comparison)
+{
+    private static readonly CommandSpec[] Others = Rows(
+        "mget mset del unlink exists touch keys scan dbsize randomkey flushdb flushall select ping echo hello reset time unwatch exec "
+        + "discard auth asking readonly readwrite client|setname client|getname client|id client|no-evict acl|whoami publish spublish "
+        + "pubsub|numsub pubsub|shardnumsub");
+
+    // These describe the server, act on other connections, or never succeed here. The listener's own tests have them.
+    private static readonly CommandSpec[] Exempt = Rows(
+        "info role wait config config|get acl pubsub pubsub|channels pubsub|shardchannels pubsub|numpat client client|info client|list "
+        + "client|kill client|reply client|setinfo auth cluster asking readonly readwrite");
+
+    private readonly CommandGenerator _generator = new(random);
+    private int _turn;
+
+    /// <summary>The commands that must succeed in a run. A new row is among them until it is exempted.</summary>
+    public static IEnumerable<CommandSpec> Covered =>
+        CommandTable.All.Except(Exempt).Where(row => row.Refusal is null && row.Name.Split('|') is not (["command", ..] or [_, "help"]));
+
+    public IEnumerable<Step[]> Pipelines()
+    {
+        yield return [Hello(["HELLO", _generator.Pick("2", "3")]), new(["SELECT", _generator.Pick("0", "1")])];
+        for (var theme = 0; theme < 4; theme++)
+        {
+            _generator.ChangeTheme();
+            string[] keys = [AnyKey(), AnyKey()];
+            yield return [new(["DEL", keys[0]]), .. Many(40, () => random.Next(20) == 0 ? Other() : OnKey(_generator.Pick(keys)))];
+            yield return [.. Transaction(keys[0]), .. Transaction(keys[1])];
+            yield return [.. Many(20, () => OnKey(keys[0])), .. keys.SelectMany(Comparison.StateOf)];
+        }
+        var (prefix, channel) = (_generator.Pick("", "P", "S"), AnyKey());
+        yield return
+        [
+            new([prefix + "SUBSCRIBE", channel]), new(["PING"]), new(["GET", channel]),
+            new([prefix + "UNSUBSCRIBE", channel]), new([prefix + "UNSUBSCRIBE"]), new(["QUIT"]),
+        ];
+    }
+
+    private static CommandSpec[] Rows(string names) => [.. names.Split(' ').Select(name => CommandTable.All.Single(row => row.Name == name))];
+
+    private static Step[] Many(int count, Func<Step[]> make) => [.. Enumerable.Range(0, count).SelectMany(_ => make())];
+
+    private static Step Hello(string[] words)
+    {
+        return new(words, (theirs, ours) => theirs.Head == ours.Head && Fields(theirs).SequenceEqual(Fields(ours)));
+
+        static IEnumerable<string> Fields(Resp reply) =>
+            reply.Items.Chunk(2).Select(pair => pair[0].Raw + (pair[0].Text is "id" or "version" ? "" : pair[1].Raw));
+    }
+
+    private string AnyKey() => _generator.Pick(CommandGenerator.Keys);
+
+    private Step[] OnKey(string key) => Comparison.StepsFor(_generator.OnKey(key), key);
+
+    private Step[] Other()
+    {
+        var row = Others[_turn++ % Others.Length];
+        var words = _generator.Make(row, AnyKey);
+        Resp? keys = null;
+        return row.Name switch
+        {
+            "hello" => [Hello(words)],
+            // Each database in use costs a bucket.
+            "select" => [new(words), new(["SELECT", _generator.Pick("0", "1")])],
+            "keys" => [new(words, Comparison.InAnyOrder)],
+            "scan" when Comparison.Scanned(words, cursorAt: 1) is var scan => [scan with { Words = scan.ForRedis }],
+            "client|id" => [new(words, (_, ours) => ours.Head[0] == ':')],
+            "time" => [new(words, (theirs, ours) => Math.Abs(long.Parse(theirs.Items[0].Text) - long.Parse(ours.Items[0].Text)) < 600)],
+            "randomkey" =>
+            [
+                new(["KEYS", "*"], (theirs, ours) => Comparison.InAnyOrder(keys = theirs, ours)),
+                new(words, (theirs, ours) => theirs.IsNull ? theirs.Raw == ours.Raw : keys!.Items.Any(key => key.Raw == ours.Raw)),
+            ],
+            _ => [new(words)],
+        };
+    }
+
+    private Step[] Transaction(string key)
+    {
+        Step[] watch = random.Next(2) == 0 ? [] : [new(["WATCH", key]), .. Many(random.Next(3), () => OnKey(key))];
+        // With OVERFLOW FAIL, Redis may lengthen a string and tell no watcher.
+        if (random.Next(8) == 0 || watch.Any(step => step.Words.Contains("FAIL", StringComparer.OrdinalIgnoreCase)))
+            watch = [.. watch, new(["UNWATCH"])];
+        var body = Many(random.Next(6), () => random.Next(8) == 0 ? [new([_generator.Pick("PING", "UNWATCH", "NOPE")])] : OnKey(key));
+        Step[] misplaced = random.Next(10) == 0 ? [new(_generator.Pick<string[]>(["MULTI"], ["WATCH", key]))] : [];
+        var end = random.Next(8) == 0 ? new Step(["DISCARD"]) : new(["EXEC"], (theirs, ours) =>
+        {
+            foreach (var (step, their, our) in body.Zip(theirs.Items, ours.Items)) comparison.Check(step, their, our);
+            return theirs.Head == ours.Head;
+        });
+        return [.. watch, new(["MULTI"]), .. body.Select(step => step with { Agrees = null }), .. misplaced, end];
+    }
+}
