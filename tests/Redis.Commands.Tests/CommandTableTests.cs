@@ -35,7 +35,8 @@ public sealed class CommandTableTests
     [InlineData("Write, Delete", "HDEL k a", "LTRIM k 1 0", "EXPIRE k 0")]
     [InlineData("Read, Write, Delete", "LPOP k", "SDIFFSTORE k k k", "SORT k STORE k")]
     public void A_command_needs_the_rights_for_what_it_shows_and_does(string needs, params string[] lines) => Assert.All(
-        lines.Select(line => Resp.Bytes(line.Split(' '))), command => Assert.Equal(needs, $"{CommandTable.RowOf(command)!.Needs(command)}"));
+        lines.Select(line => Resp.Bytes(line.Split(' '))),
+        command => Assert.Equal(needs, $"{CommandTable.RowOf(command)!.Needs(command)}"));
 
     [Fact]
     public void COMMAND_shows_the_commands_that_run()

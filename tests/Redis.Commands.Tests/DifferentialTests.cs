@@ -25,10 +25,12 @@ public sealed class DifferentialTests(ReferenceServer server) : IClassFixture<Re
         {
             var number = generator.Pick(
                 generator.Float(), $"{BitConverter.Int64BitsToDouble(random.NextInt64())}", $"{random.NextInt64(1L << 51)}.25",
-                $"0x1.{random.NextInt64(1L << 52):x13}8{new string('0', 30)}{random.Next(2)}p{generator.Pick(0, 1023, -1030, -1074, -1075)}");
+                $"0x1.{random.NextInt64(1L << 52):x13}8{new string('0', 30)}{random.Next(2)}p"
+                + generator.Pick(0, 1023, -1030, -1074, -1075));
             string[][] commands =
             [
-                ["SET", "f", number], ["INCRBYFLOAT", "f", generator.Float()], ["DEL", "f"], ["ZINCRBY", "f", number, "m"], ["ZSCAN", "f", "0"],
+                ["SET", "f", number], ["INCRBYFLOAT", "f", generator.Float()],
+                ["DEL", "f"], ["ZINCRBY", "f", number, "m"], ["ZSCAN", "f", "0"],
             ];
             Run(comparison, "f", [.. commands.Select(words => new Step(words))], random);
         }
@@ -119,7 +121,8 @@ public sealed class DifferentialTests(ReferenceServer server) : IClassFixture<Re
             {
                 var size = generator.Pick(1, 1, 1, 2, 15);
                 count -= size;
-                Run(comparison, key, [.. Enumerable.Range(0, size).SelectMany(_ => Comparison.StepsFor(generator.OnKey(key), key))], random);
+                var steps = Enumerable.Range(0, size).SelectMany(_ => Comparison.StepsFor(generator.OnKey(key), key));
+                Run(comparison, key, [.. steps], random);
                 var type = CollectionFormat.NameOf(CollectionFormat.TypeOf(_value?.MediaType));
                 Run(comparison, key, [Comparison.ReadAll(type, key), new(["PEXPIRETIME", key])], random);
             }
@@ -139,6 +142,7 @@ public sealed class DifferentialTests(ReferenceServer server) : IClassFixture<Re
         if (isChanged && KeyCommands.OnlyRead(commands)) comparison.Fail("A read has changed the key.");
         // With OVERFLOW FAIL, Redis may lengthen a string and tell no watcher.
         var mayGrowUnseen = isChanged && steps.Any(step => step.Words.Contains("FAIL", StringComparer.OrdinalIgnoreCase));
-        if (isChanged != theirs[^1].IsNull && !mayGrowUnseen) comparison.Fail($"Changed by the last {steps.Length}: {isChanged}, unlike Redis.");
+        if (isChanged != theirs[^1].IsNull && !mayGrowUnseen)
+            comparison.Fail($"Changed by the last {steps.Length}: {isChanged}, unlike Redis.");
     }
 }

@@ -199,7 +199,8 @@ public sealed class KeyCommandsTests
         Assert.Null(_value);
     }
 
-    private static string Repeat(string format, int count) => string.Concat(Enumerable.Range(0, count).Select(i => string.Format(format, i)));
+    private static string Repeat(string format, int count) =>
+        string.Concat(Enumerable.Range(0, count).Select(i => string.Format(format, i)));
 
     private string[] Run(params string[] lines) =>
         Array.ConvertAll(RunRaw(lines), reply => string.Join(' ', Resp.Parse(reply).Leaves.Select(leaf => leaf.Text)));

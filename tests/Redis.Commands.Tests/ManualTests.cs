@@ -28,7 +28,7 @@ public sealed class ManualTests
             yield return hasKeys ? "| Command | Arguments | Keys | Rights |\n|---|---|---|---|" : "| Command | Arguments |\n|---|---|";
             foreach (var row in rows)
                 yield return $"| {Name(row)} | {(row.Syntax == "" ? "" : $"`{row.Syntax.Replace("|", "\\|")}` ")}|"
-                    + (hasKeys ? $" {Keys(row)} | {row.UsualNeeds().ToString().ToLowerInvariant()} |" : "");
+                    + (hasKeys ? $" {Keys(row)} | {Rights(row)} |" : "");
         }
         yield return "\n## Refused\n\n| Commands | Reason |\n|---|---|";
         foreach (var rows in RefusedRows.All.GroupBy(row => row.Refusal))
@@ -36,6 +36,9 @@ public sealed class ManualTests
     }
 
     private static string Name(CommandSpec row) => $"`{row.Name.Replace('|', ' ').ToUpperInvariant()}`";
+
+    private static string Rights(CommandSpec row) =>
+        row.Run is null && row.UsualNeeds() == CommandNeeds.Read ? "list" : row.UsualNeeds().ToString().ToLowerInvariant();
 
     private static string Keys(CommandSpec row) => row.Kind switch
     {

@@ -10,7 +10,7 @@ internal static class CommandDescriptions
     private static readonly string[] Categories =
     [
         "@keyspace", "@read", "@write", "@set", "@sortedset", "@list", "@hash", "@string", "@bitmap", "@pubsub", "@admin", "@fast", "@slow",
-        "@dangerous", "@connection", "@transaction",
+        "@dangerous", "@connection", "@transaction", "@scripting",
     ];
 
     private static readonly CommandSpec[] Rows = [.. CommandTable.Groups.SelectMany(group => group.Rows)];

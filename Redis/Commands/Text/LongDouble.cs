@@ -32,7 +32,8 @@ internal readonly record struct LongDouble(BinaryFloat? Finite)
         if (sum.Magnitude > MostMagnitude) throw NotFinite();
         var units = new BinaryFloat(sum.Mantissa * BigInteger.Pow(10, Decimals), sum.Exponent).InUnitsOf(0);
         var digits = BigInteger.Abs(units).ToString(CultureInfo.InvariantCulture).PadLeft(Decimals + 1, '0');
-        return Encoding.ASCII.GetBytes((units.Sign < 0 ? "-" : "") + digits.Insert(digits.Length - Decimals, ".").TrimEnd('0').TrimEnd('.'));
+        var text = digits.Insert(digits.Length - Decimals, ".").TrimEnd('0').TrimEnd('.');
+        return Encoding.ASCII.GetBytes(units.Sign < 0 ? "-" + text : text);
     }
 
     private static CommandException NotFinite() => new("ERR increment would produce NaN or Infinity");

@@ -61,6 +61,10 @@ internal sealed class ServerCommands(
         "time" => Time(),
         "role" => Reply.Array(Reply.Bulk("master"), Reply.Integer(0), Reply.Array()),
         "acl|whoami" => Reply.Bulk(session.User),
+        "function|flush" when command.Length > 3 =>
+            throw new CommandException($"ERR unknown subcommand or wrong number of arguments for '{Echo(command[1])}'. Try FUNCTION HELP."),
+        "function|flush" when command is [_, _, var mode] && OneOf(mode, "SYNC", "ASYNC") is null =>
+            Reply.Error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option"),
         // Test harnesses send it to get a server without functions, which this is.
         "function|flush" => Reply.Ok,
         "config|get" => info.Config(command),

@@ -21,7 +21,8 @@ internal sealed class CommandGenerator(Random random)
     private static readonly string[] Floats =
     [
         "inf", "-inf", "+Infinity", "nan", "-0", "0.1", "1.5", ".5", "5.", "1e3", "1E-5", "1e17", "1e308", "1e309", "1e-400",
-        "1e4932", "1e4933", "1e-4950", "1e-4960", "0x10", "0x1.8p1", "0x", "1e", "+1", "01", " 1", "1 ", " ", "77\0", "-", ".", "1.2.3", "1,5",
+        "1e4932", "1e4933", "1e-4950", "1e-4960", "0x10", "0x1.8p1", "0x", "1e", "+1", "01", " 1", "1 ", " ", "77\0",
+        "-", ".", "1.2.3", "1,5",
     ];
 
     private string _group = "string";
@@ -49,7 +50,8 @@ internal sealed class CommandGenerator(Random random)
             var words = Make(row, () => key);
             var command = Resp.Bytes(words);
             var found = CommandTable.Find(command, out var error);
-            var staysOnKey = found?.KeysOf(command).All(each => each.SequenceEqual(Resp.Bytes([key])[0])) ?? error != CommandTable.CrossSlot;
+            var staysOnKey = found?.KeysOf(command).All(each => each.SequenceEqual(Resp.Bytes([key])[0]))
+                ?? error != CommandTable.CrossSlot;
             if (staysOnKey && IsComparable(row.Name, words)) return words;
         }
     }

@@ -80,8 +80,8 @@ internal sealed class Comparison(int seed)
         if (!ours.IsError && ours.Head != "+QUEUED") _succeeded.Add(CommandTable.RowOf(Resp.Bytes(step.Words)));
     }
 
-    public void Fail(string difference) => Assert.Fail(
-        $"Seed {seed}\n{difference}\nLatest first:\n{string.Join('\n', _recent.Reverse().Select(words => JsonSerializer.Serialize(words)))}");
+    public void Fail(string difference) => Assert.Fail($"Seed {seed}\n{difference}\nLatest first:\n"
+        + string.Join('\n', _recent.Reverse().Select(words => JsonSerializer.Serialize(words))));
 
     /// <summary>COPY is left out, because a copy of a key to itself is always an error.</summary>
     public void AssertSucceeded(IEnumerable<CommandSpec> rows)

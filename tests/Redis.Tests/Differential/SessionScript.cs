@@ -6,12 +6,12 @@ internal sealed class SessionScript(Random random, Comparison comparison)
     private static readonly CommandSpec[] Others = Rows(
         "mget mset del unlink exists touch keys scan dbsize randomkey flushdb flushall select ping echo hello reset time unwatch exec "
         + "discard auth asking readonly readwrite client|setname client|getname client|id client|no-evict acl|whoami publish spublish "
-        + "pubsub|numsub pubsub|shardnumsub");
+        + "pubsub|numsub pubsub|shardnumsub function|flush");
 
     // These describe the server, act on other connections, or never succeed here. The listener's own tests have them.
     private static readonly CommandSpec[] Exempt = Rows(
         "info role wait config config|get acl pubsub pubsub|channels pubsub|shardchannels pubsub|numpat client client|info client|list "
-        + "client|kill client|reply client|setinfo auth cluster asking readonly readwrite");
+        + "client|kill client|reply client|setinfo auth function cluster asking readonly readwrite");
 
     private readonly CommandGenerator _generator = new(random);
     private int _turn;
@@ -39,7 +39,8 @@ internal sealed class SessionScript(Random random, Comparison comparison)
         ];
     }
 
-    private static CommandSpec[] Rows(string names) => [.. names.Split(' ').Select(name => CommandTable.All.Single(row => row.Name == name))];
+    private static CommandSpec[] Rows(string names) =>
+        [.. names.Split(' ').Select(name => CommandTable.All.Single(row => row.Name == name))];
 
     private static Step[] Many(int count, Func<Step[]> make) => [.. Enumerable.Range(0, count).SelectMany(_ => make())];
 
