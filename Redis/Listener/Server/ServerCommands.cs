@@ -83,15 +83,15 @@ internal sealed class ServerCommands(
         var version = session.IsResp3 ? 3L : 2L;
         if (command.Length > 1) version = Integer(command[1], "ERR Protocol version is not an integer or out of range");
         if (version is not (2 or 3)) return Reply.Error("NOPROTO unsupported protocol version");
-        (byte[]? user, byte[]? password, var name) = (null, null, session.Name);
+        // As in Redis 7.0, each option takes effect even if a later one fails.
         for (var i = 2; i < command.Length; i++)
         {
-            if (Is(command[i], "auth") && i + 2 < command.Length) (user, password) = (command[++i], command[++i]);
-            else if (Is(command[i], "setname") && i + 1 < command.Length) name = ClientCommands.LabelOf(command[++i], "Client names");
-            else throw new CommandException($"ERR Syntax error in HELLO option '{Echo(command[i])}'");
+            if (Is(command[i], "setname") && i + 1 < command.Length) session.Name = ClientCommands.LabelOf(command[++i], "Client names");
+            else if (!Is(command[i], "auth") || i + 2 >= command.Length)
+                throw new CommandException($"ERR Syntax error in HELLO option '{Echo(command[i])}'");
+            else if (await permissions.AuthenticateAsync(session, command[++i], command[++i]) is { } refusal) return refusal;
         }
 
-        if (password is not null && await permissions.AuthenticateAsync(session, user, password) is { } refusal) return refusal;
         if (!permissions.IsAuthenticated(session))
         {
             return Reply.Error(
@@ -99,7 +99,7 @@ internal sealed class ServerCommands(
                 + "used to authenticate the client and select the RESP protocol version at the same time");
         }
 
-        (session.Name, session.IsResp3) = (name, version == 3);
+        session.IsResp3 = version == 3;
         return Reply.Map(
             Reply.Bulk("server"), Reply.Bulk("redis"),
             Reply.Bulk("version"), Reply.Bulk(ServerInfo.RedisVersion),

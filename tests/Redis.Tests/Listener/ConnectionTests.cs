@@ -14,6 +14,7 @@ public sealed class ConnectionTests(RedisCluster cluster)
     [InlineData("PING; ECHO a; ROLE; WAIT 5 0; ACL WHOAMI", "+PONG; $1 a; *3 $6 master :0 *0; :1; $7 default")]
     [InlineData("CLIENT SETNAME a; CLIENT SETINFO lib-name b; CLIENT GETNAME; RESET; CLIENT GETNAME", "+OK; +OK; $1 a; +RESET; $-1")]
     [InlineData("CONFIG GET databas* none; HELLO 4", "*2 $9 databases $2 16; -NOPROTO unsupported protocol version")]
+    [InlineData("HELLO 3 SETNAME n AUTH a b c; CLIENT GETNAME", "-WRONGPASS invalid username-password pair or user is disabled.; $1 n")]
     [InlineData("SET @ a; SELECT 15; GET @; SELECT 16; RESET; GET @", "+OK; +OK; $-1; -ERR DB index is out of range; +RESET; $1 a")]
     [InlineData("MSET @a 1 @b 2 @a 3; MGET @b @c @a; EXISTS @a @a @c; DEL @a @a @b @c", "+OK; *3 $1 2 $-1 $1 3; :2; :2")]
     [InlineData("MSET @a 1 @b; GET @a", "-ERR wrong number of arguments for 'mset' command; $-1")]
