@@ -157,6 +157,12 @@ public sealed class MerkleTree
         bool IsNarrow(int n) => n > 0 && n <= replicas;
     }
 
+    /// <summary>The XOR of what stands for a bucket's keys. Any change of one alters it.</summary>
+    internal ulong ChecksumOf(string bucket) => _numbers.TryGetValue(bucket, out var number) ? _buckets[number].Checksum : 0;
+
+    /// <summary>What stands for a key in sums.</summary>
+    internal static ulong TermOf(ulong hash, uint digest) => KeyHash.Mix(hash ^ KeyHash.Mix(digest + 1UL));
+
     /// <summary>A bucket's keys in the order of their hashes, from a hash on. The tree may change between two parts.</summary>
     internal IEnumerable<List<KeyDigest>> ListParts(string bucket, ulong from)
     {
@@ -198,6 +204,7 @@ public sealed class MerkleTree
     private void Change(ulong hash, Entry entry, int keys)
     {
         _buckets[entry.Bucket].Keys += keys;
+        _buckets[entry.Bucket].Checksum ^= TermOf(hash, entry.Digest);
         Count += keys;
         Add(hash, entry, keys);
     }
@@ -207,7 +214,7 @@ public sealed class MerkleTree
     {
         if (_buckets[entry.Bucket].Replicas is not (> 0 and var replicas)) return;
         ref var leaf = ref (_leaves[replicas] ??= new ulong[Leaves])[LeafOf(hash)];
-        leaf = unchecked(leaf + ((ulong)sign * KeyHash.Mix(hash ^ KeyHash.Mix(entry.Digest + 1UL))));
+        leaf = unchecked(leaf + ((ulong)sign * TermOf(hash, entry.Digest)));
     }
 
     private readonly record struct Entry(uint Digest, int Bucket);
@@ -219,5 +226,7 @@ public sealed class MerkleTree
         public int Replicas { get; set; }
 
         public int Keys { get; set; }
+
+        public ulong Checksum { get; set; }
     }
 }

@@ -18,6 +18,9 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, ReplicaIndexes 
 
     private readonly Turns _turns = new();
 
+    /// <summary>By bucket, the checksum of records that were all tombstones. Repeated flushes need not walk them again.</summary>
+    private readonly Dictionary<string, ulong> _flushed = new(StringComparer.Ordinal);
+
     /// <summary>Scans the range, and returns the position before which it stopped. It may be called on any thread.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
     public async Task<(ScannedRange Held, long Next)> ScanAsync(ScanCall call, int maxKeys, Func<bool> isLate)
@@ -26,6 +29,9 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, ReplicaIndexes 
         var (from, end) = (Math.Max(call.From, ScanPosition.Of(range)), ScanPosition.Of(range + 1));
         var tree = await indexes.GetTreeAsync();
         if (!tree.Holds(call.Bucket)) return (new(range, [], 0, 0), end);
+        var maySkip = from == ScanPosition.Of(range) && call.Detail == ScanDetail.WithoutTombstones;
+        if (maySkip && _flushed.TryGetValue(call.Bucket, out var flushed) && flushed == tree.ChecksumOf(call.Bucket))
+            return (new(range, [], 0, flushed), end);
 
         var (keys, live, checksum, last, inTurn) = (new List<ScannedKey>(), (int?)0, 0UL, -1L, 0);
         foreach (var part in tree.ListParts(call.Bucket, ScanPosition.FirstHashOf(from)))
@@ -36,7 +42,7 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, ReplicaIndexes 
                 var ((hash, digest), state) = (part[i], states[i]);
                 var position = ScanPosition.Of(range, hash);
                 if (position > last && keys.Count >= maxKeys) return Before(position);
-                (last, checksum) = (position, checksum ^ KeyHash.Mix(hash ^ KeyHash.Mix(digest + 1UL)));
+                (last, checksum) = (position, checksum ^ MerkleTree.TermOf(hash, digest));
                 live = state == Liveness.Unsure ? null : state == Liveness.Live ? live + 1 : live;
                 if (call.Detail == ScanDetail.NoKeys || (call.Detail != ScanDetail.AllKeys && state == Liveness.Tombstone)) continue;
                 if (await NameOfAsync(hash) is { } key) keys.Add(new(key.Key, digest, state));
@@ -47,6 +53,7 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, ReplicaIndexes 
             inTurn = 0;
             await Task.Yield();
         }
+        if (maySkip && keys.Count == 0 && live == 0) _flushed[call.Bucket] = checksum;
         return Before(end);
 
         (ScannedRange, long) Before(long next) => (new(range, [.. keys], live, checksum), next);
