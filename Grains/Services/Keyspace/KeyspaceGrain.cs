@@ -5,6 +5,7 @@ using OrleansKv.Coordination;
 using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Replication;
+using OrleansKv.Ring;
 
 namespace OrleansKv.Redis;
 
@@ -25,7 +26,8 @@ internal sealed class KeyspaceGrain(
     {
         if (buckets.StateOf(bucket) == BucketState.Linearizable) return null;
         if ((RequestRules.CheckBucket(bucket) ?? (await buckets.ReadAsync(bucket, Deadline)).Error) is { } unread) return unread.NotDone();
-        var error = IsSetUp(bucket) ? null : await decisions.CreateAsync(bucket, decisions.OfDatabase, Deadline);
+        var error = IsSetUp(bucket) ? null
+            : await CheckReleasesAsync() ?? await decisions.CreateAsync(bucket, decisions.OfDatabase, Deadline);
         if (buckets.StateOf(bucket) == BucketState.Linearizable) return null;
         return error is { Code: not KvErrorCode.BucketInUse }
             ? error.NotDone() with { Detail = $"The bucket '{bucket}' of this database is not created yet. {error.Detail}" }
@@ -108,6 +110,16 @@ internal sealed class KeyspaceGrain(
         .NotDone();
 
     private bool HasTime(long began) => peers.Time.GetElapsedTime(began) < peers.Options.RequestTimeout / 2;
+
+    /// <summary>The creation would fail anyway. But it is retried often, and an older node logs an error for each unknown call.</summary>
+    private async Task<RequestError?> CheckReleasesAsync()
+    {
+        var nodes = await peers.AskAllAsync(
+            peers.MembersAndSpares, static (IRingAgreementGrain node) => node.IntroduceAsync(), peers.Options.ReplicaTimeout);
+        return nodes.FirstOrDefault(static node => !node.Value.KnowsConsensus).Key is { } old
+            ? new RequestError(KvErrorCode.QuorumNotMet, $"Node {old} runs an earlier release. Upgrade or remove it first.")
+            : null;
+    }
 
     /// <summary>A bucket cannot become plain again, so one that somebody has set up is left alone even without keys.</summary>
     private bool IsSetUp(string bucket) => catalog.FindWritten(bucket) is not null || IsCopy(bucket);
