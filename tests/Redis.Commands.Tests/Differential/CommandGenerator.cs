@@ -3,7 +3,8 @@ namespace OrleansKv.Redis.Differential;
 /// <summary>Makes commands from the syntax in the table, and damages some. So it also tests the syntax that the manual shows.</summary>
 internal sealed class CommandGenerator(Random random)
 {
-    public static readonly string[] Keys = ["k", "K", "", "a/b c", "\0\u00ff\r\n", "%41", "\u00c3\u00a9", ".."];
+    // No two texts here differ only after a zero byte: Redis' SORT ALPHA would leave their order to its hash table.
+    public static readonly string[] Keys = ["k", "K", "", "a/b c", "\u00ff\0\r\n", "%41", "\u00c3\u00a9", ".."];
     public static readonly CommandSpec[] KeyRows = [.. CommandTable.All.Where(row => row.Run is not null)];
 
     private static readonly Dictionary<CommandSpec, Parameter[]> Syntax =
