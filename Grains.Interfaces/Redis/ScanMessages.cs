@@ -14,7 +14,7 @@ internal sealed record ScanCall(
     [property: Id(0)] string Bucket,
     [property: Id(1)] int N,
     [property: Id(2)] long From,
-    [property: Id(3)] long[] Versions,
+    [property: Id(3)] ImmutableArray<long> Versions,
     [property: Id(4)] int MaxKeys,
     [property: Id(5)] ScanDetail Detail) : LinkMessage;
 
@@ -28,7 +28,7 @@ internal enum ScanDetail
 
 /// <summary>The ranges in which the node has a vote, and the position before which it stopped.</summary>
 [GenerateSerializer, Immutable, Alias("kv.ScanDone")]
-internal sealed record ScanDone([property: Id(0)] ScannedRange[] Ranges, [property: Id(1)] long Next) : LinkMessage
+internal sealed record ScanDone([property: Id(0)] ImmutableArray<ScannedRange> Ranges, [property: Id(1)] long Next) : LinkMessage
 {
     public override long Bytes() => Ranges.Sum(static range => range.Keys.Sum(static key => 16 + (3L * key.Name.Length)));
 }
@@ -40,7 +40,10 @@ internal sealed record ScanDone([property: Id(0)] ScannedRange[] Ranges, [proper
 /// <param name="Checksum">Of all records that it went through, tombstones included.</param>
 [GenerateSerializer, Immutable, Alias("kv.ScannedRange")]
 internal sealed record ScannedRange(
-    [property: Id(0)] int Range, [property: Id(1)] ScannedKey[] Keys, [property: Id(2)] int? Live, [property: Id(3)] ulong Checksum);
+    [property: Id(0)] int Range,
+    [property: Id(1)] ImmutableArray<ScannedKey> Keys,
+    [property: Id(2)] int? Live,
+    [property: Id(3)] ulong Checksum);
 
 [GenerateSerializer, Immutable, Alias("kv.ScannedKey")]
 internal readonly record struct ScannedKey([property: Id(0)] string Name, [property: Id(1)] uint Digest, [property: Id(2)] Liveness State);

@@ -1,4 +1,5 @@
 using System.Text;
+using OrleansKv.Replicas;
 
 namespace OrleansKv.Redis;
 
@@ -30,11 +31,15 @@ internal sealed class Channels
             return Reply.Array(command.Skip(2).SelectMany((channel, i) => new[] { Reply.Bulk(channel), Sum(i) }));
         if (Array.Exists(answers, static answer => answer.Names is null))
             return Reply.Error("ERR There are too many channels to list. Use a narrower or simpler pattern.");
-        var names = answers.SelectMany(static answer => answer.Names!).DistinctBy(Encoding.Latin1.GetString);
+        var names = answers.SelectMany(static answer => answer.Names!.Value).Select(static name => name.Value.ToArray())
+            .DistinctBy(Encoding.Latin1.GetString);
         return spec.Name == "pubsub|numpat" ? Reply.Integer(names.Count()) : Reply.Array(names.Select(static name => Reply.Bulk(name)));
 
         Reply Sum(int i) => Reply.Integer(answers.Sum(answer => answer.Counts.ElementAtOrDefault(i)));
     }
+
+    private static BroadcastDone Listed(byte[][]? names) =>
+        new([], names is null ? null : [.. names.Select(static name => new CallBatch([.. name]))]);
 
     private Reply? Refuse(CommandSpec spec, byte[][] command) => spec.Name switch
     {
@@ -56,8 +61,8 @@ internal sealed class Channels
             {
                 "publish" or "spublish" => new([_table.Publish(kind, command[1], command[2])], []),
                 "pubsub|numsub" or "pubsub|shardnumsub" => new([.. command.Skip(2).Select(channel => _table.CountOf(kind, channel))], []),
-                "pubsub|channels" or "pubsub|shardchannels" => new([], _table.List(kind, command.ElementAtOrDefault(2))),
-                "pubsub|numpat" => new([], _table.List(ChannelKind.Pattern, pattern: null)),
+                "pubsub|channels" or "pubsub|shardchannels" => Listed(_table.List(kind, command.ElementAtOrDefault(2))),
+                "pubsub|numpat" => Listed(_table.List(ChannelKind.Pattern, pattern: null)),
                 // From a node of a later release.
                 _ => BroadcastDone.Nothing,
             };
