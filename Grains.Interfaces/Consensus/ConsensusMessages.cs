@@ -224,7 +224,7 @@ internal sealed record RegisterAnswer(
     [property: Id(2)] long Number = 0,
     [property: Id(3)] ValueContent? Content = null,
     [property: Id(4)] HybridTimestamp Written = default,
-    [property: Id(5)] byte[][]? Replies = null)
+    [property: Id(5)] ByteStrings? Replies = null)
 {
-    public long Bytes() => Content?.Value.Length ?? Replies?.Sum(static reply => (long)reply.Length) ?? 0;
+    public long Bytes() => Content?.Value.Length ?? Replies?.Bytes() ?? 0;
 }

@@ -18,19 +18,19 @@ internal interface IBroadcast
 /// <summary>A command, with the sender's generation and the number of its earlier calls to this node that got no answer.</summary>
 [GenerateSerializer, Immutable, Alias("kv.BroadcastCall")]
 internal sealed record BroadcastCall(
-    [property: Id(0)] ImmutableArray<CallBatch> Command, [property: Id(1)] LinkSender From, [property: Id(2)] long Losses) : LinkMessage
+    [property: Id(0)] ByteStrings Command, [property: Id(1)] LinkSender From, [property: Id(2)] long Losses) : LinkMessage
 {
-    public override long Bytes() => Command.Sum(static argument => 8L + argument.Value.Length);
+    public override long Bytes() => Command.Bytes();
 }
 
 /// <summary>A node's part of the reply.</summary>
 /// <param name="Counts">Numbers of subscribers.</param>
-/// <param name="Names">Channels or patterns; null if there are too many.</param>
+/// <param name="Names">Channels or patterns; null if there are too many, or the command asks for none.</param>
 [GenerateSerializer, Immutable, Alias("kv.BroadcastDone")]
-internal sealed record BroadcastDone([property: Id(0)] ImmutableArray<long> Counts, [property: Id(1)] ImmutableArray<CallBatch>? Names)
+internal sealed record BroadcastDone([property: Id(0)] ImmutableArray<long> Counts, [property: Id(1)] ByteStrings? Names)
     : LinkMessage
 {
-    public static BroadcastDone Nothing { get; } = new([], []);
+    public static BroadcastDone Nothing { get; } = new([], ByteStrings.Of([]));
 
-    public override long Bytes() => (8L * Counts.Length) + (Names?.Sum(static name => 8L + name.Value.Length) ?? 0);
+    public override long Bytes() => (8L * Counts.Length) + (Names?.Bytes() ?? 0);
 }

@@ -13,7 +13,7 @@ internal interface IRedisGrain : IGrainWithIntegerKey
 }
 
 /// <summary>A node's service that reaches its <see cref="IRedisGrain"/> without a message.</summary>
-internal interface ICommandGrain
+internal interface ICommandRunner
 {
     ValueTask<CommandResult> RunAsync(ObjectKey key, CommandBatch batch, CancellationToken cancellationToken);
 }
@@ -24,25 +24,24 @@ internal interface ICommandGrain
 /// <param name="Watched">The stamp that the key must still have; null for any.</param>
 [GenerateSerializer, Immutable, Alias("kv.CommandBatch")]
 internal sealed record CommandBatch(
-    [property: Id(0)] byte[][][] Commands,
+    [property: Id(0)] ImmutableArray<ByteStrings> Commands,
     [property: Id(1)] bool IsResp3 = false,
     [property: Id(2)] long? Watched = null)
 {
-    public long Bytes()
-    {
-        var bytes = 0L;
-        foreach (var command in Commands)
-            foreach (var argument in command) bytes += argument.Length;
-        return bytes;
-    }
+    public static CommandBatch Of(byte[][][] commands, bool isResp3 = false, long? watched = null) =>
+        new([.. Array.ConvertAll(commands, ByteStrings.Of)], isResp3, watched);
+
+    public long Bytes() => Commands.Aggregate(0L, static (sum, command) => sum + command.Bytes());
+
+    public byte[][][] ToArrays() => [.. Commands.Select(static command => command.ToArrays())];
 }
 
 /// <summary>What a batch did.</summary>
 /// <param name="Error">Why it has no replies. The code is <see cref="KvErrorCode.PreconditionFailed"/> if a watched key changed.</param>
-/// <param name="Replies">The encoded reply to each command.</param>
+/// <param name="Replies">The encoded reply to each command; unset after an error.</param>
 /// <param name="Stamp">Of the key's state afterwards. Each write, delete and expiry changes it.</param>
 [GenerateSerializer, Immutable, Alias("kv.CommandResult")]
 internal sealed record CommandResult(
     [property: Id(0)] RequestError? Error,
-    [property: Id(1)] byte[][] Replies,
+    [property: Id(1)] ByteStrings Replies = default,
     [property: Id(2)] long Stamp = 0);

@@ -10,12 +10,12 @@ public sealed partial class CoordinatorGrain : IRedisGrain
         _runner.MeasureAsync(
             KvOperation.Redis, this, (key, batch), Math.Min(batch.Bytes(), _peers.Options.MaxValueBytes),
             static (self, request) => self.RunCommandsAsync(request.key, request.batch),
-            static (_, error) => new CommandResult(error, []), static result => result.Error, cancellationToken);
+            static (_, error) => new CommandResult(error), static result => result.Error, cancellationToken);
 
     private async Task<CommandResult> RunCommandsAsync(ObjectKey key, CommandBatch batch)
     {
         var (refusal, target) = await _runner.PrepareAsync(key, r: null, w: null, timeout: null, sloppy: null);
         if (target is { IsLinearizable: true }) return await _linearizable.RunCommandsAsync(target, batch);
-        return new CommandResult(refusal ?? RequestRules.Invalid($"The bucket {key.Bucket} is not linearizable.").NotDone(), []);
+        return new CommandResult(refusal ?? RequestRules.Invalid($"The bucket {key.Bucket} is not linearizable.").NotDone());
     }
 }

@@ -9,7 +9,7 @@ namespace OrleansKv.Coordination;
 /// The node's coordinators for callers in its process, such as its front door: reads, writes and deletes go to them without a message.
 /// Calls take them in turn. All other calls are messages. Access keys are checked alike on both ways.
 /// </summary>
-internal sealed class OwnCoordinators(IGrainFactory grains, IAccessCheck access) : ICoordinatorGrain, ICommandGrain
+internal sealed class OwnCoordinators(IGrainFactory grains, IAccessCheck access) : ICoordinatorGrain, ICommandRunner
 {
     /// <summary>
     /// One for every two processors: coordinators do less than half of a node's work. With fewer of them, more of the answers to a

@@ -146,7 +146,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<QuorumReader>().AddSingleton<QuorumWriter>();
         services.AddSingleton<OwnCoordinators>();
         services.AddSingleton<ICoordinatorGrain>(static provider => provider.GetRequiredService<OwnCoordinators>());
-        services.AddSingleton<Redis.ICommandGrain>(static provider => provider.GetRequiredService<OwnCoordinators>());
+        services.AddSingleton<Redis.ICommandRunner>(static provider => provider.GetRequiredService<OwnCoordinators>());
         services.AddSingleton<BucketLookup>().AddSingleton<BucketDecisions>();
         services.AddSingleton<ConsensusCalls>().AddSingleton<AnswerPages>().AddSingleton<Registers>().AddSingleton<LinearizableRequests>();
         services.AddSingleton<RequestRunner>();

@@ -72,11 +72,11 @@ internal sealed class LinearizableRequests(Registers registers, CurrentRing ring
 
     public async Task<CommandResult> RunCommandsAsync(DataTarget target, CommandBatch batch)
     {
-        var action = KeyCommands.OnlyRead(batch.Commands) ? RegisterAction.Read : RegisterAction.Commands;
+        var action = KeyCommands.OnlyRead(batch.ToArrays()) ? RegisterAction.Read : RegisterAction.Commands;
         var (error, answer, _) = await registers.RunAsync(target, new RegisterOperation(action) { Commands = batch });
         if (answer?.Replies is { } replies) return new CommandResult(null, replies, answer.Number);
         // A proposer that does not know the action takes it for a read.
-        return new CommandResult(error ?? RequestRules.Invalid("A node does not know Redis commands. Upgrade all nodes.").NotDone(), []);
+        return new CommandResult(error ?? RequestRules.Invalid("A node does not know Redis commands. Upgrade all nodes.").NotDone());
     }
 
     private static long MillisecondsOf(TimeSpan? ttl) => (long)(ttl?.TotalMilliseconds ?? 0);

@@ -125,9 +125,9 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
             ? null
             : new StoredValue(ImmutableCollectionsMarshal.AsArray(_content.Value)!, _content.ContentType, _content.ExpiresAt);
         var (after, isChanged, replies) =
-            KeyCommands.Run(before, batch.Commands, CommandContext with { Now = now, IsResp3 = batch.IsResp3 });
+            KeyCommands.Run(before, batch.ToArrays(), CommandContext with { Now = now, IsResp3 = batch.IsResp3 });
         if (isChanged) Set(after is null ? RegisterRecords.Nothing : ContentOf(after), revision, now);
-        return new RegisterAnswer(AnswerKind.Done, Notes.Revision, Stamp, Replies: replies);
+        return new RegisterAnswer(AnswerKind.Done, Notes.Revision, Stamp, Replies: ByteStrings.Of(replies));
 
         static ValueContent ContentOf(StoredValue value) =>
             ValueChecksum.Create(ImmutableCollectionsMarshal.AsImmutableArray(value.Bytes), value.MediaType, value.ExpiresAt);

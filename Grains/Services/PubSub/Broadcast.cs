@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
-using System.Runtime.InteropServices;
 using OrleansKv.Coordination;
-using OrleansKv.Replicas;
 
 namespace OrleansKv.Redis;
 
@@ -32,7 +30,7 @@ internal sealed class Broadcast(Peers peers, NodeLinks links) : IBroadcast
         {
             if (stamp.CompareTo(_latest.GetValueOrDefault(node)) < 0) return Nothing;
             _latest[node] = stamp;
-            return _receiver([.. call.Command.Select(static word => ImmutableCollectionsMarshal.AsArray(word.Value)!)]);
+            return _receiver(call.Command.ToArrays());
         }
     }
 
@@ -40,8 +38,7 @@ internal sealed class Broadcast(Peers peers, NodeLinks links) : IBroadcast
     {
         var link = links.To(node);
         if (!await link.ProveAsync()) return BroadcastDone.Nothing;
-        var words = command.Select(static word => new CallBatch(ImmutableCollectionsMarshal.AsImmutableArray(word)));
-        var call = new BroadcastCall([.. words], link.Self, _losses.GetValueOrDefault(node));
+        var call = new BroadcastCall(ByteStrings.Of(command), link.Self, _losses.GetValueOrDefault(node));
         if (await link.CallAsync(call, peers.Options.RequestTimeout) is BroadcastDone done) return done;
         _losses.AddOrUpdate(node, 1, static (_, losses) => losses + 1);
         return BroadcastDone.Nothing;

@@ -59,7 +59,8 @@ internal sealed class Dispatcher(
     private static void Queue(Session session, CommandSpec spec, byte[][] command, byte[] key)
     {
         var isSmall = !spec.Needs(command).HasFlag(CommandNeeds.Read) || spec.Name is "incr" or "incrby" or "decr" or "decrby" or "hincrby";
-        session.Keys.Add(session.KeyOf(key), new(new([command], session.IsResp3), session.ReplyLater().Send) { HasSmallReply = isSmall });
+        var batch = CommandBatch.Of([command], session.IsResp3);
+        session.Keys.Add(session.KeyOf(key), new(batch, session.ReplyLater().Send) { HasSmallReply = isSmall });
     }
 
     private async Task SubscribeAsync(Session session, byte[][] command)

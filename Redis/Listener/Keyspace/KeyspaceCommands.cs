@@ -5,7 +5,7 @@ using OrleansKv.Coordination;
 namespace OrleansKv.Redis;
 
 /// <summary>SCAN, KEYS, DBSIZE, RANDOMKEY, FLUSHDB and FLUSHALL. The caller has checked the rights.</summary>
-internal sealed class KeyspaceCommands(Databases databases, IGrainFactory grains, ICommandGrain commands, RedisOptions options)
+internal sealed class KeyspaceCommands(Databases databases, IGrainFactory grains, ICommandRunner commands, RedisOptions options)
 {
     private const int MaxKeysBytes = 64 << 20;
     private const int KeyOverhead = 32;
@@ -73,7 +73,7 @@ internal sealed class KeyspaceCommands(Databases databases, IGrainFactory grains
         foreach (var some in keys.Chunk(TypesAtOnce))
         {
             var reads = some.Select(
-                key => commands.RunAsync((bucket, KeyNames.ToKey(key)), new([[name, key]]), cancellationToken).AsTask());
+                key => commands.RunAsync((bucket, KeyNames.ToKey(key)), CommandBatch.Of([[name, key]]), cancellationToken).AsTask());
             foreach (var (key, result) in some.Zip(await Task.WhenAll(reads)))
             {
                 if (result.Error is { } error) throw Failure(error);

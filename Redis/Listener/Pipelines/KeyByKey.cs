@@ -32,7 +32,8 @@ internal sealed class KeyByKey(CommandSpec spec, int count, LaterReply reply, Re
 
             var index = i;
             byte[][] part = [command[0], .. command.AsSpan(1 + (i * step), step)];
-            var work = new KeyWork(new([part], session.IsResp3), result => all.Add(index, result)) { HasSmallReply = spec.Name != "mget" };
+            var batch = CommandBatch.Of([part], session.IsResp3);
+            var work = new KeyWork(batch, result => all.Add(index, result)) { HasSmallReply = spec.Name != "mget" };
             session.Keys.Add(session.KeyOf(part[1]), work);
         }
     }

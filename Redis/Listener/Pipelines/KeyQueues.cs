@@ -7,7 +7,8 @@ internal readonly record struct DatabaseKey(int Database, string Key);
 /// <param name="Done">Gets the result, on any thread.</param>
 internal sealed record KeyWork(CommandBatch Batch, Action<CommandResult> Done)
 {
-    public long Bytes { get; } = Batch.Commands is [var only] ? RequestParser.SizeOf(only) : Batch.Commands.Sum(RequestParser.SizeOf);
+    public long Bytes { get; } =
+        Batch.Commands.Aggregate(Batch.Bytes(), static (sum, command) => sum + (RequestParser.ArgumentOverhead * command.Items.Length));
 
     /// <summary>False if the reply may be as large as the value.</summary>
     public bool HasSmallReply { get; init; }
@@ -103,12 +104,13 @@ internal sealed class KeyQueues(IKeyStore store, ReplyQueue replies, RedisOption
     {
         var result = await store.RunAsync(key, new([.. taken.Select(static work => work.Batch.Commands[0])], taken[0].Batch.IsResp3));
         if (result.Error is { } error && !StoreErrors.IsUnknown(error) && !StoreErrors.IsTemporary(error)) return false;
-        for (var i = 0; i < taken.Count; i++) Finish(taken[i], result.Error is null ? new(null, [result.Replies[i]]) : result);
+        for (var i = 0; i < taken.Count; i++)
+            Finish(taken[i], result.Error is null ? new(null, ByteStrings.Of([result.Replies[i]])) : result);
         return true;
     }
 
     private static void Finish(KeyWork work, CommandResult result) =>
-        work.Done(result.Error is { } error && KeyCommands.OnlyRead(work.Batch.Commands) ? new(error.NotDone(), []) : result);
+        work.Done(result.Error is { } error && KeyCommands.OnlyRead(work.Batch.ToArrays()) ? new(error.NotDone()) : result);
 
     private bool TryTake(List<KeyWork> taken, out DatabaseKey key)
     {

@@ -18,16 +18,16 @@ internal sealed record NodeLimits(int MaxValueBytes, int MaxRequests, long MaxBy
 
 /// <summary>The way of all connections to the node's coordinator. Redis clients expect to wait under load, not to be refused.</summary>
 internal sealed class KeyStore(
-    ICommandGrain commands, Databases databases, HotKeys hot, NodeLimits limits, TimeProvider time, ILogger<KeyStore> logger)
+    ICommandRunner commands, Databases databases, HotKeys hot, NodeLimits limits, TimeProvider time, ILogger<KeyStore> logger)
     : IKeyStore, IDisposable
 {
     /// <summary>The rest of the node's room is for HTTP, and for what other nodes forward.</summary>
     private const int Share = 8;
 
-    private static readonly CommandResult Stopped = new(new RequestError(KvErrorCode.Overloaded, "The node has stopped.").NotDone(), []);
+    private static readonly CommandResult Stopped = new(new RequestError(KvErrorCode.Overloaded, "The node has stopped.").NotDone());
 
     private static readonly CommandResult Failed = new(
-        new(KvErrorCode.QuorumNotMet, "The call to the store failed; the node's log says why.") { Outcome = FailureOutcome.Unknown }, []);
+        new(KvErrorCode.QuorumNotMet, "The call to the store failed; the node's log says why.") { Outcome = FailureOutcome.Unknown });
 
     private readonly ConcurrencyLimiter _room = new(new() { PermitLimit = PermitsOf(limits), QueueLimit = int.MaxValue });
     private readonly CancellationTokenSource _stopped = new();
@@ -38,7 +38,7 @@ internal sealed class KeyStore(
     {
         try
         {
-            if (await databases.EnsureAsync(key.Database, _stopped.Token) is { } missing) return new(missing.NotDone(), []);
+            if (await databases.EnsureAsync(key.Database, _stopped.Token) is { } missing) return new(missing.NotDone());
             var stored = new ObjectKey(databases.BucketOf(key.Database), key.Key);
             for (var i = 0; hot.IsCounting && i < batch.Commands.Length; i++) hot.Note(stored);
             var weight = 1 + (batch.Bytes() * limits.MaxRequests / limits.MaxBytesInFlight);

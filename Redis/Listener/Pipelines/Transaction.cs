@@ -92,17 +92,18 @@ internal sealed class Transaction(Session session, RedisOptions options)
         if (_queued is not { } queued) return Reply.Error("ERR EXEC without MULTI");
         var (key, refusal) = (_key, _refusal);
         var onKey = queued.Where(static each => each.Spec.Kind != CommandKind.Server).Select(static each => each.Command);
-        var batch = new CommandBatch([.. onKey], session.IsResp3, _stamp);
+        var batch = CommandBatch.Of([.. onKey], session.IsResp3, _stamp);
         Clear();
         if (refusal is not null) return refusal;
         if (key is not null && batch.Commands.Length == queued.Count)
         {
             var later = session.ReplyLater();
-            session.Keys.Add(key.Value, new(batch, done => later.Send(FailureOf(done) ?? Reply.Array(done.Replies.Select(Reply.Encoded)))));
+            session.Keys.Add(
+                key.Value, new(batch, done => later.Send(FailureOf(done) ?? Reply.Array(done.Replies.ToArrays().Select(Reply.Encoded)))));
             return null;
         }
 
-        var result = key is null ? new(null, []) : await session.Keys.RunAsync(key.Value, batch);
+        var result = key is null ? new(Error: null) : await session.Keys.RunAsync(key.Value, batch);
         if (FailureOf(result) is { } failure) return failure;
         var (replies, next, bytes) = (new List<Reply>(), 0, 0L);
         var tooLarge = Reply.Error($"ERR the command ran, but the replies exceed {options.MaxOutputBytes} bytes (Kv:Redis:MaxOutputBytes)");

@@ -1,5 +1,4 @@
 using System.Text;
-using OrleansKv.Replicas;
 
 namespace OrleansKv.Redis;
 
@@ -31,7 +30,7 @@ internal sealed class Channels
             return Reply.Array(command.Skip(2).SelectMany((channel, i) => new[] { Reply.Bulk(channel), Sum(i) }));
         if (Array.Exists(answers, static answer => answer.Names is null))
             return Reply.Error("ERR There are too many channels to list. Use a narrower or simpler pattern.");
-        var names = answers.SelectMany(static answer => answer.Names!.Value).Select(static name => name.Value.ToArray())
+        var names = answers.SelectMany(static answer => answer.Names!.Value.ToArrays())
             .DistinctBy(Encoding.Latin1.GetString);
         return spec.Name == "pubsub|numpat" ? Reply.Integer(names.Count()) : Reply.Array(names.Select(static name => Reply.Bulk(name)));
 
@@ -39,7 +38,7 @@ internal sealed class Channels
     }
 
     private static BroadcastDone Listed(byte[][]? names) =>
-        new([], names is null ? null : [.. names.Select(static name => new CallBatch([.. name]))]);
+        new([], names is null ? null : ByteStrings.Of(names));
 
     private Reply? Refuse(CommandSpec spec, byte[][] command) => spec.Name switch
     {
@@ -59,8 +58,8 @@ internal sealed class Channels
         {
             return name switch
             {
-                "publish" or "spublish" => new([_table.Publish(kind, command[1], command[2])], []),
-                "pubsub|numsub" or "pubsub|shardnumsub" => new([.. command.Skip(2).Select(channel => _table.CountOf(kind, channel))], []),
+                "publish" or "spublish" => new([_table.Publish(kind, command[1], command[2])], null),
+                "pubsub|numsub" or "pubsub|shardnumsub" => new([.. command.Skip(2).Select(channel => _table.CountOf(kind, channel))], null),
                 "pubsub|channels" or "pubsub|shardchannels" => Listed(_table.List(kind, command.ElementAtOrDefault(2))),
                 "pubsub|numpat" => Listed(_table.List(ChannelKind.Pattern, pattern: null)),
                 // From a node of a later release.

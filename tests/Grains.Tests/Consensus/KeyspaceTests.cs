@@ -106,7 +106,7 @@ public sealed class KeyspaceTests(LinearizableCluster cluster) : IClassFixture<L
             return Task.FromResult(BroadcastDone.Nothing);
         });
         foreach (var (number, generation, losses) in new (byte, int, long)[] { (1, 7, 0), (3, 7, 1), (2, 7, 0), (4, 7, 1), (5, 8, 0) })
-            await broadcast.ServeAsync(new BroadcastCall([new([number])], new("other", generation), losses));
+            await broadcast.ServeAsync(new BroadcastCall(ByteStrings.Of([[number]]), new("other", generation), losses));
         Assert.Equal([1, 3, 4, 5], received);
     }
 

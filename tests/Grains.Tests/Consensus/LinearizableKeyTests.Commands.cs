@@ -1,5 +1,4 @@
 using System.Text;
-using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Redis;
 using OrleansKv.Replicas;
@@ -82,11 +81,11 @@ public sealed partial class LinearizableKeyTests
     }
 
     internal static CommandBatch Batch(params string[] lines) =>
-        new([.. lines.Select(static line => line.Split(' ').Select(Encoding.UTF8.GetBytes).ToArray())]);
+        CommandBatch.Of([.. lines.Select(static line => line.Split(' ').Select(Encoding.UTF8.GetBytes).ToArray())]);
 
     private static string TextOf(CommandResult result) =>
-        result.Error?.Detail ?? string.Concat(result.Replies.Select(Encoding.UTF8.GetString));
+        result.Error?.Detail ?? string.Concat(result.Replies.ToArrays().Select(Encoding.UTF8.GetString));
 
     private Task<CommandResult> RunAsync(string node, ObjectKey key, CommandBatch batch) =>
-        _kv.ServiceOf<ICommandGrain>(node).RunAsync(key, batch, default).AsTask();
+        _kv.ServiceOf<ICommandRunner>(node).RunAsync(key, batch, default).AsTask();
 }

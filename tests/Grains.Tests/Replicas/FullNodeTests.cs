@@ -58,7 +58,7 @@ public sealed class FullNodeTests(FullNodeTests.Nodes nodes) : IClassFixture<Ful
         Assert.Null(await RunAsync(old, "INCR old"));
 
         async Task<RequestError?> RunAsync(ObjectKey key, string line) =>
-            (await _kv.ServiceOf<ICommandGrain>("Silo_0").RunAsync(key, LinearizableKeyTests.Batch(line), default)).Error;
+            (await _kv.ServiceOf<ICommandRunner>("Silo_0").RunAsync(key, LinearizableKeyTests.Batch(line), default)).Error;
     }
 
     [Fact]

@@ -56,7 +56,7 @@ public sealed class SessionTests : IKeyStore
     public async Task A_batch_with_an_unknown_outcome_is_not_sent_again()
     {
         Send("INCR a", "GET a");
-        (await NextAsync("INCR a; GET a")).SetResult(new(NoQuorum, []));
+        (await NextAsync("INCR a; GET a")).SetResult(new(NoQuorum));
         await ExpectAsync("-UNKNOWN The command may have taken effect. Why.", "-TRYAGAIN The command changed nothing. Why.");
     }
 
@@ -65,7 +65,7 @@ public sealed class SessionTests : IKeyStore
     [InlineData(KvErrorCode.StoreFull, "-OOM Why.")]
     public async Task A_refused_write_does_not_fail_the_read_in_its_batch(KvErrorCode code, string reply)
     {
-        var refused = new CommandResult(new RequestError(code, "Why.").NotDone(), []);
+        var refused = new CommandResult(new RequestError(code, "Why.").NotDone());
         Send("INCR a", "STRLEN a");
         (await NextAsync("INCR a; STRLEN a")).SetResult(refused);
         (await NextAsync("INCR a")).SetResult(refused);
@@ -81,7 +81,7 @@ public sealed class SessionTests : IKeyStore
         var command = CommandOf($"{name} a b");
         await KeyByKey.StartAsync(_session, CommandTable.RowOf(command)!, command, new(1, 1, 1, default, false), 1);
         _session.Keys.Start();
-        (await NextAsync($"{name} a")).SetResult(new(NoQuorum.NotDone(), []));
+        (await NextAsync($"{name} a")).SetResult(new(NoQuorum.NotDone()));
         (await NextAsync($"{name} b")).SetResult(Done(1));
         await ExpectAsync(reply);
     }
@@ -91,7 +91,7 @@ public sealed class SessionTests : IKeyStore
     {
         var (transaction, command) = (_session.Transaction, CommandOf("INCR a"));
         var watch = transaction.WatchAsync(CommandOf("WATCH a"));
-        (await NextAsync("")).SetResult(new(NoQuorum, []));
+        (await NextAsync("")).SetResult(new(NoQuorum));
         Assert.StartsWith("-TRYAGAIN", $"{await watch}");
         transaction.Begin();
         transaction.Queue(CommandTable.RowOf(command)!, command);
@@ -112,19 +112,20 @@ public sealed class SessionTests : IKeyStore
     ValueTask<CommandResult> IKeyStore.RunAsync(DatabaseKey key, CommandBatch batch)
     {
         var answer = new TaskCompletionSource<CommandResult>();
-        var commands = batch.Commands.Select(static command => string.Join(' ', command.Select(Encoding.ASCII.GetString)));
+        var commands = batch.ToArrays().Select(static command => string.Join(' ', command.Select(Encoding.ASCII.GetString)));
         _calls.Writer.TryWrite((string.Join("; ", commands), answer));
         return new(answer.Task);
     }
 
-    private static CommandResult Done(params int[] replies) => new(null, [.. replies.Select(static n => Reply.Integer(n).Encode(false))]);
+    private static CommandResult Done(params int[] replies) =>
+        new(null, ByteStrings.Of([.. replies.Select(static n => Reply.Integer(n).Encode(false))]));
 
     private static byte[][] CommandOf(string text) => Array.ConvertAll(text.Split(' '), Encoding.ASCII.GetBytes);
 
     private void Send(params string[] commands)
     {
         foreach (var command in commands.Select(CommandOf))
-            _session.Keys.Add(_session.KeyOf(command[1]), new(new([command]), _session.ReplyLater().Send));
+            _session.Keys.Add(_session.KeyOf(command[1]), new(CommandBatch.Of([command]), _session.ReplyLater().Send));
         _session.Keys.Start();
     }
 

@@ -126,7 +126,7 @@ internal sealed class RegisterSender(SimulatedWorld world)
             CallKind.Touch => $"PEXPIRE k {ttl}",
             _ => $"SET k {request.Value}{(request.IfAbsent ? " NX" : "")}{(ttl is null ? "" : $" PX {ttl}")}",
         };
-        var batch = new CommandBatch([[.. line.Split(' ').Select(Encoding.UTF8.GetBytes)]], Watched: request.IfRevision);
+        var batch = CommandBatch.Of([[.. line.Split(' ').Select(Encoding.UTF8.GetBytes)]], watched: request.IfRevision);
         var (error, replies, stamp) = await node.Service<IGrainFactory>().GetGrain<IRedisGrain>(0).RunAsync(call.Key, batch, default);
         if (error is not null) return new Reply(error, null, null);
         return (request.Kind, Encoding.UTF8.GetString(replies[0]).Split("\r\n")) switch
