@@ -6,6 +6,7 @@ using OrleansKv.Backup;
 using OrleansKv.Changes;
 using OrleansKv.Coordination;
 using OrleansKv.Listing;
+using OrleansKv.Redis;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
@@ -40,6 +41,8 @@ public sealed class MessageSizeTests
         new ChangePage(null, [new Change("key", false, [Content])], null, false),
         new JournalReply(JournalStatus.Ok, Entries: new CallBatch(Content.Value)),
         new HeldState(new(ReadStatus.Found, Set), default, 0),
+        CommandBatch.Of([[[.. Content.Value]]]),
+        new CommandResult(null, ByteStrings.Of([[.. Content.Value]])),
     ];
 
     public static TheoryData<string> Kinds => [.. Messages.Select(static message => message.GetType().Name)];
@@ -68,6 +71,8 @@ public sealed class MessageSizeTests
         BackupRecords records => records.Value,
         CallBatch batch => batch.Value,
         LinkBatch { Messages: [{ Message: ReadDone done }] } => ValueIn(done.Reply),
+        CommandBatch batch => [.. batch.Commands[0][0]],
+        CommandResult result => [.. result.Replies[0]],
         BulkRequest bulk => bulk.Puts[0].Value,
         BulkMint mint => mint.Content.Value,
         BulkMinted minted => minted.Set!.Value,
