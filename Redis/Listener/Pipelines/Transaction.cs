@@ -62,10 +62,14 @@ internal sealed class Transaction(Session session, RedisOptions options)
     public async ValueTask<Reply> WatchAsync(byte[][] command)
     {
         if (IsOpen) return Reply.Error("ERR WATCH inside MULTI is not allowed");
+        // Clients put a connection back in their pool after a failed WATCH, without UNWATCH. Its next user must be able to start afresh.
+        if (_stamp is null) _key = null;
         if (!TryKeep(session.Database, command.AsSpan(1))) return _refusal = CommandTable.CrossSlot;
         if (_stamp is not null) return Reply.Ok;
         var result = await session.Keys.RunAsync(_key!.Value, new([]));
         if (result.Error is { } error) return _refusal = StoreErrors.ReplyOf(error);
+        // Other failures stay: a correct pipeline may have read this key between the WATCH that failed and this one.
+        if (_refusal == CommandTable.CrossSlot) _refusal = null;
         _stamp = result.Stamp;
         return Reply.Ok;
     }

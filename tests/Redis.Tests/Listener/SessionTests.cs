@@ -99,6 +99,21 @@ public sealed class SessionTests : IKeyStore
         Assert.True(_session.Keys.WhenIdle().IsCompleted);
     }
 
+    [Fact]
+    public async Task A_failed_WATCH_does_not_tie_the_connection_to_its_key()
+    {
+        var transaction = _session.Transaction;
+        var failed = transaction.WatchAsync(CommandOf("WATCH a"));
+        (await NextAsync("")).SetResult(new(NoQuorum));
+        await failed;
+        var next = transaction.WatchAsync(CommandOf("WATCH b"));
+        Assert.False(next.IsCompleted);
+        (await NextAsync("")).SetResult(Done());
+        Assert.Equal(Reply.Ok, await next);
+        transaction.Begin();
+        Assert.StartsWith("-TRYAGAIN", $"{await transaction.ExecuteAsync(null!)}");
+    }
+
     [Theory]
     [InlineData("GET a", "^-LOADING ")]
     [InlineData("SELECT 1", "^$")]
