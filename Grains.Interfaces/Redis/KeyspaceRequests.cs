@@ -13,7 +13,11 @@ internal interface IKeyspaceGrain : IGrainWithIntegerKey
     [Alias("Create")]
     ValueTask<RequestError?> CreateAsync(string bucket);
 
-    /// <summary>Picks the linearizable ones of some buckets. Fails if one of those is a read-only copy.</summary>
+    /// <summary>Picks the linearizable ones of some buckets.</summary>
+    [Alias("Find")]
+    ValueTask<KeyspaceStep> FindAsync(ImmutableArray<string> names);
+
+    /// <summary>The same, but it fails if one of those is a read-only copy.</summary>
     [Alias("FindWritable")]
     ValueTask<KeyspaceStep> FindWritableAsync(ImmutableArray<string> names);
 
@@ -35,9 +39,11 @@ internal interface IKeyspaceGrain : IGrainWithIntegerKey
 /// <param name="Names">What it listed.</param>
 /// <param name="Next">The cursor of the next step; 0 after the last one.</param>
 /// <param name="Count">How many keys it counted, or tried to delete.</param>
+/// <param name="Expiring">How many of the counted keys have an expiry.</param>
 [GenerateSerializer, Immutable, Alias("kv.KeyspaceStep")]
 internal sealed record KeyspaceStep(
     [property: Id(0)] RequestError? Error,
     [property: Id(1)] ImmutableArray<string> Names,
     [property: Id(2)] long Next = 0,
-    [property: Id(3)] long Count = 0);
+    [property: Id(3)] long Count = 0,
+    [property: Id(4)] long Expiring = 0);

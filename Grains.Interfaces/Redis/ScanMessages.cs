@@ -38,12 +38,14 @@ internal sealed record ScanDone([property: Id(0)] ImmutableArray<ScannedRange> R
 /// <param name="Keys">The keys that were asked for.</param>
 /// <param name="Live">How many keys have values; null if the replica cannot tell.</param>
 /// <param name="Checksum">Of all records that it went through, tombstones included.</param>
+/// <param name="Expiring">How many of the values have an expiry.</param>
 [GenerateSerializer, Immutable, Alias("kv.ScannedRange")]
 internal sealed record ScannedRange(
     [property: Id(0)] int Range,
     [property: Id(1)] ImmutableArray<ScannedKey> Keys,
     [property: Id(2)] int? Live,
-    [property: Id(3)] ulong Checksum);
+    [property: Id(3)] ulong Checksum,
+    [property: Id(4)] int Expiring = 0);
 
 [GenerateSerializer, Immutable, Alias("kv.ScannedKey")]
 internal readonly record struct ScannedKey([property: Id(0)] string Name, [property: Id(1)] uint Digest, [property: Id(2)] Liveness State);
@@ -53,9 +55,14 @@ internal enum Liveness
 {
     /// <summary>Only consensus can tell.</summary>
     Unsure,
+
+    /// <summary>A value without an expiry.</summary>
     Live,
 
     /// <summary>The value has expired, or a deletion covers it, but consensus has not made it a tombstone yet.</summary>
     Ended,
     Tombstone,
+
+    /// <summary>A value whose expiry is still to come.</summary>
+    Expiring,
 }

@@ -44,6 +44,17 @@ public sealed class KeyCommandsTests
     }
 
     [Fact]
+    public void The_latest_expiry_is_rounded_to_seconds_without_overflow() =>
+        Assert.Equal(["OK", "9223372036854776"], Run($"SET k v PXAT {long.MaxValue}", "EXPIRETIME k"));
+
+    [Theory, InlineData("SET k abc"), InlineData("HSET k a 1 b 2"), InlineData("ZADD k 1 a")]
+    public void MEMORY_USAGE_is_the_size_of_the_stored_value(string write)
+    {
+        string[] sizes = [Run(write, "MEMORY USAGE k")[1], .. Run("MEMORY USAGE k SAMPLES 1")];
+        Assert.All(sizes, size => Assert.Equal($"{_value!.Bytes.Length}", size));
+    }
+
+    [Fact]
     public void A_set_of_integers_is_shown_in_ascending_order() =>
         Assert.Equal(["3", "-1 9 10", "0 -1 9 10", "-1 9 10"], Run("SADD k 10 -1 9", "SMEMBERS k", "SSCAN k 0", "SPOP k 3"));
 

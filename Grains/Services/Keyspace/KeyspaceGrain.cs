@@ -34,14 +34,20 @@ internal sealed class KeyspaceGrain(
             : NotLinearizable(bucket);
     }
 
-    public async ValueTask<KeyspaceStep> FindWritableAsync(ImmutableArray<string> names)
+    public async ValueTask<KeyspaceStep> FindAsync(ImmutableArray<string> names)
     {
         // Every node takes part in making a bucket linearizable, so only one with a new store has to ask.
         var found = names.Where(name => !catalog.IsAll || buckets.StateOf(name) != BucketState.Plain).ToList();
         foreach (var (error, _) in await Task.WhenAll(found.Select(name => buckets.FindDecidedAsync(name, Deadline))))
             if (error is not null) return Failed(error);
         found.RemoveAll(name => buckets.StateOf(name) != BucketState.Linearizable);
-        return found.Exists(IsCopy) ? Failed(ReplicationTable.ReadOnly) : new(null, [.. found]);
+        return new(null, [.. found]);
+    }
+
+    public async ValueTask<KeyspaceStep> FindWritableAsync(ImmutableArray<string> names)
+    {
+        var found = await FindAsync(names);
+        return found.Names.Any(IsCopy) ? Failed(ReplicationTable.ReadOnly) : found;
     }
 
     public async ValueTask<KeyspaceStep> ScanAsync(string bucket, long? cursor, int count)
@@ -66,22 +72,23 @@ internal sealed class KeyspaceGrain(
         var (scan, instead) = await OpenAsync(bucket);
         if (scan is null) return instead!;
         if (await scan.AskAsync(cursor, scan.End, int.MaxValue, ScanDetail.NoKeys) is not var (ranges, upTo)) return NoMajority;
-        var (count, began) = (0L, peers.Time.GetTimestamp());
+        var (count, expiring, began) = (0L, 0L, peers.Time.GetTimestamp());
         foreach (var votes in ranges)
         {
             var end = ScanPosition.Of(votes.Range + 1);
-            if (end <= upTo && votes.Live is { } live) (count, cursor) = (count + live, end);
+            if (end <= upTo && votes.Count is { } held) (count, expiring, cursor) = (count + held.Live, expiring + held.Expiring, end);
             // The replicas differ, so their keys are compared.
             while (cursor < end)
             {
                 if (await ListLiveAsync(scan, cursor, end, QuorumScan.MaxKeys) is not var (keys, next)) return NoMajority;
                 (count, cursor) = (count + keys.Count, next);
+                expiring += keys.Count(static key => key.State == Liveness.Expiring);
                 if (!HasTime(began)) return Step();
             }
         }
         return Step();
 
-        KeyspaceStep Step() => new(null, [], cursor < scan.End ? cursor : 0, count);
+        KeyspaceStep Step() => new(null, [], cursor < scan.End ? cursor : 0, count, expiring);
     }
 
     /// <summary>Not by a range tombstone: its cutoff depends on clocks, and the cluster remembers only a thousand.</summary>
@@ -151,9 +158,9 @@ internal sealed class KeyspaceGrain(
             foreach (var (i, (error, read, _)) in some.Zip(await Task.WhenAll(reads)))
             {
                 if (error is not null) return null;
-                if (read!.Content is not null) keys[i] = keys[i] with { State = Liveness.Live };
+                if (read!.Content is { } content) keys[i] = keys[i] with { State = ReplicaScan.StateOfLive(content) };
             }
         }
-        return (keys.FindAll(static key => key.State == Liveness.Live), next);
+        return (keys.FindAll(static key => key.State is Liveness.Live or Liveness.Expiring), next);
     }
 }

@@ -9,7 +9,7 @@ internal sealed record RangeVotes(List<ScannedRange> Answers, int Homes, int Maj
     public int Range => Answers[0].Range;
 
     /// <summary>The number of values, if a majority holds the same records.</summary>
-    public int? Live => Agreed?.Live;
+    public (int Live, int Expiring)? Count => Agreed is { Live: { } live } held ? (live, held.Expiring) : null;
 
     /// <summary>
     /// Whether a key that nobody named may have a value. One replica may have missed the write, and another hold a delete that was never

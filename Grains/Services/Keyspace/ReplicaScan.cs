@@ -21,6 +21,8 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, ReplicaIndexes 
     /// <summary>By bucket, the checksum of records that were all tombstones. Repeated flushes need not walk them again.</summary>
     private readonly Dictionary<string, ulong> _flushed = new(StringComparer.Ordinal);
 
+    public static Liveness StateOfLive(ValueContent content) => content.ExpiresAt is null ? Liveness.Live : Liveness.Expiring;
+
     /// <summary>Scans the range, and returns the position before which it stopped. It may be called on any thread.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
     public async Task<(ScannedRange Held, long Next)> ScanAsync(ScanCall call, int maxKeys, Func<bool> isLate)
@@ -33,7 +35,7 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, ReplicaIndexes 
         if (maySkip && _flushed.TryGetValue(call.Bucket, out var flushed) && flushed == tree.ChecksumOf(call.Bucket))
             return (new(range, [], 0, flushed), end);
 
-        var (keys, live, checksum, last, inTurn) = (new List<ScannedKey>(), (int?)0, 0UL, -1L, 0);
+        var (keys, live, expiring, checksum, last, inTurn) = (new List<ScannedKey>(), (int?)0, 0, 0UL, -1L, 0);
         foreach (var part in tree.ListParts(call.Bucket, ScanPosition.FirstHashOf(from)))
         {
             var states = await StatesOfAsync(call.Bucket, part);
@@ -43,7 +45,8 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, ReplicaIndexes 
                 var position = ScanPosition.Of(range, hash);
                 if (position > last && keys.Count >= maxKeys) return Before(position);
                 (last, checksum) = (position, checksum ^ MerkleTree.TermOf(hash, digest));
-                live = state == Liveness.Unsure ? null : state == Liveness.Live ? live + 1 : live;
+                live = state == Liveness.Unsure ? null : state is Liveness.Live or Liveness.Expiring ? live + 1 : live;
+                if (state == Liveness.Expiring) expiring++;
                 if (call.Detail == ScanDetail.NoKeys || (call.Detail != ScanDetail.AllKeys && state == Liveness.Tombstone)) continue;
                 if (await NameOfAsync(hash) is { } key) keys.Add(new(key.Key, digest, state));
             }
@@ -56,7 +59,7 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, ReplicaIndexes 
         if (maySkip && keys.Count == 0 && live == 0) _flushed[call.Bucket] = checksum;
         return Before(end);
 
-        (ScannedRange, long) Before(long next) => (new(range, [.. keys], live, checksum), next);
+        (ScannedRange, long) Before(long next) => (new(range, [.. keys], live, checksum, expiring), next);
     }
 
     private async ValueTask<Liveness[]> StatesOfAsync(string bucket, List<KeyDigest> part)
@@ -70,7 +73,7 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, ReplicaIndexes 
             states[i] = ending.EndOf(part[i]) switch
             {
                 { IsTombstone: true } => Liveness.Tombstone,
-                { } end when !isBeingDeleted => end.At <= now ? Liveness.Ended : Liveness.Live,
+                { } end when !isBeingDeleted => end.At <= now ? Liveness.Ended : Liveness.Expiring,
                 _ => isBeingDeleted || RecordDigest.MayEnd(part[i].Digest) ? Liveness.Unsure : Liveness.Live,
             };
         }
@@ -90,7 +93,7 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, ReplicaIndexes 
         ending.Note(key, digest, set);
         if (record.Content.IsTombstone) return Liveness.Tombstone;
         var isCovered = peers.Deletions.CutoffOf(key) is > 0 and var cutoff && record.Written.UnixMilliseconds <= cutoff;
-        return isCovered || record.Content.HasExpired(peers.Time.GetUtcNow()) ? Liveness.Ended : Liveness.Live;
+        return isCovered || record.Content.HasExpired(peers.Time.GetUtcNow()) ? Liveness.Ended : StateOfLive(record.Content);
     }
 
     /// <summary>Null for a key that was just reaped, or dropped as damaged. Damage takes the replica's vote.</summary>

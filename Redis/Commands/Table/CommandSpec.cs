@@ -47,7 +47,7 @@ internal sealed class CommandSpec
         KeySpecs = keys is null ? [] : Array.ConvertAll(keys.Split(", "), KeySpec.Parse);
         Kind = run is null ? CommandKind.Server : CommandKind.OneKey;
         IsWrite = Flags.Contains("write");
-        HasOneKeyPlace = KeySpecs is [{ Index: 1, Last: 0, IsCounted: false }];
+        HasOneKeyPlace = KeySpecs is [{ Index: > 0, Last: 0, IsCounted: false }];
         _needs = UsualNeeds();
     }
 
@@ -68,7 +68,7 @@ internal sealed class CommandSpec
     public bool Accepts(int arguments) => Arity < 0 ? arguments >= -Arity : arguments == Arity;
 
     /// <summary>With repeats. A command on keys that <see cref="CommandTable.Find"/> accepts has at least one.</summary>
-    public byte[][] KeysOf(byte[][] command) => HasOneKeyPlace && Run is not null ? [command[1]] : AllKeysOf(command);
+    public byte[][] KeysOf(byte[][] command) => HasOneKeyPlace && Run is not null ? [command[KeySpecs[0].Index]] : AllKeysOf(command);
 
     public CommandNeeds Needs(byte[][] command) => Name switch
     {

@@ -56,6 +56,7 @@ internal static class KeyRows
             new("expire", -3, "write fast @keyspace", "key seconds [NX|XX|GT|LT]", "1 RW update", GenericCommands.Expire),
             new("expireat", -3, "write fast @keyspace", "key unix-seconds [NX|XX|GT|LT]", "1 RW update", GenericCommands.ExpireAt),
             new("expiretime", 2, "readonly fast @keyspace", "key", "1 RO access", GenericCommands.ExpireTime),
+            new("memory|usage", -3, "readonly", "key [SAMPLES count]", "2 RO", GenericCommands.Size),
             new("persist", 2, "write fast @keyspace", "key", "1 RW update", GenericCommands.Persist),
             new("pexpire", -3, "write fast @keyspace", "key ms [NX|XX|GT|LT]", "1 RW update", GenericCommands.PExpire),
             new("pexpireat", -3, "write fast @keyspace", "key unix-ms [NX|XX|GT|LT]", "1 RW update", GenericCommands.PExpireAt),

@@ -18,9 +18,10 @@ internal static class RefusedRows
         .. Because("OrleansKv does not track keys for client-side caching",
             "client|caching client|getredir client|tracking client|trackinginfo"),
         .. Because("OrleansKv is managed and monitored through its own settings, commands and metrics",
-            "client|pause client|unpause config|resetstat config|rewrite config|set latency lolwut monitor shutdown slowlog"),
+            "client|pause client|unpause config|resetstat config|rewrite latency lolwut "
+            + "memory|doctor memory|malloc-stats memory|purge memory|stats monitor shutdown slowlog"),
         .. Because("OrleansKv does not use Redis' encodings or its dump format",
-            "debug dump memory migrate object restore restore-asking"),
+            "debug dump migrate object restore restore-asking"),
         .. Because("OrleansKv runs no Lua scripts or functions",
             "eval eval_ro evalsha evalsha_ro fcall fcall_ro script "
             + "function|delete function|dump function|help function|kill function|list function|load function|restore function|stats"),

@@ -11,6 +11,14 @@ internal static class GenericCommands
 
     public static Reply Exists(WorkingKey key, byte[][] args) => Reply.Integer(key.Exists ? args.Length - 1 : 0);
 
+    /// <summary>MEMORY USAGE. The size is exact, so SAMPLES is only checked.</summary>
+    public static Reply Size(WorkingKey key, byte[][] args)
+    {
+        foreach (var option in args.Skip(3).Chunk(2))
+            if (option is not [var name, var count] || !Is(name, "SAMPLES") || Integer(count) < 0) throw SyntaxError();
+        return key.Exists ? Reply.Integer(key.Size) : Reply.Null;
+    }
+
     public static Reply Delete(WorkingKey key, byte[][] args)
     {
         var existed = key.Exists;
@@ -55,7 +63,7 @@ internal static class GenericCommands
     public static CommandException InvalidTime(byte[][] args) => new($"ERR invalid expire time in '{NameOf(args)}' command");
 
     private static Reply GetExpiry(WorkingKey key, int unit, long origin) =>
-        Reply.Integer(key.ExpiresAt is { } at ? (at - origin + unit / 2) / unit : key.Exists ? -1 : -2);
+        Reply.Integer(key.ExpiresAt is { } at ? (long)(((Int128)at - origin + unit / 2) / unit) : key.Exists ? -1 : -2);
 
     private static Reply SetExpiry(WorkingKey key, byte[][] args, int unit, long origin)
     {

@@ -28,6 +28,9 @@ internal sealed class WorkingKey(StoredValue? stored, CommandContext context)
 
     public long? ExpiresAt => _state.ExpiresAt;
 
+    /// <summary>The bytes that count toward the limit of a value.</summary>
+    public long Size => _state.Items?.Size ?? _state.Length;
+
     /// <summary>Empty if the key is missing.</summary>
     public ReadOnlyMemory<byte> String =>
         Type is KeyType.None or KeyType.String ? _state.Bytes.AsMemory(0, _state.Length) : throw WrongType();
@@ -46,7 +49,7 @@ internal sealed class WorkingKey(StoredValue? stored, CommandContext context)
         _before = _state;
         _overwritten?.Clear();
         Budget.BeginCommand();
-        var size = _state.Items?.Size ?? _state.Length;
+        var size = Size;
         try
         {
             var reply = command(this, args);

@@ -17,7 +17,7 @@ internal static class RedisServices
         services.AddPubSub();
         services.AddSingleton<KeyStore>().AddSingleton<IKeyStore>(static provider => provider.GetRequiredService<KeyStore>());
         services.AddSingleton<Permissions>().AddSingleton<Sessions>().AddSingleton<Dispatcher>().AddSingleton<RedisHandler>();
-        services.AddSingleton<ServerCommands>().AddSingleton<ClientCommands>().AddSingleton<ServerInfo>();
+        services.AddSingleton<ServerCommands>().AddSingleton<ClientCommands>().AddSingleton<ServerInfo>().AddSingleton<ServerConfig>();
         services.AddHostedService<RedisListener>();
     }
 }

@@ -27,7 +27,7 @@ internal sealed class KeyspaceCommands(Databases databases, IGrainFactory grains
             {
                 "scan" => ScanAsync(bucket, ScanArguments.Of(command), cancellationToken),
                 "keys" => KeysAsync(bucket, command[1], cancellationToken),
-                "dbsize" => CountAsync(bucket, cancellationToken),
+                "dbsize" => SizeAsync(database, cancellationToken),
                 "randomkey" => PickAsync(bucket, cancellationToken),
                 "flushdb" => FlushAsync([bucket], cancellationToken),
                 "flushall" => FlushAsync(Checked(await Keyspace.FindWritableAsync(databases.Buckets)).Names, cancellationToken),
@@ -38,6 +38,16 @@ internal sealed class KeyspaceCommands(Databases databases, IGrainFactory grains
         {
             return exception.Reply;
         }
+    }
+
+    /// <summary>Counts the keys of the wanted databases that exist.</summary>
+    /// <exception cref="CommandException">Too few replicas answered.</exception>
+    public async Task<KeyCount[]> CountAllAsync(Func<int, bool> isWanted)
+    {
+        var counts = new List<KeyCount>();
+        foreach (var bucket in Checked(await Keyspace.FindAsync([.. databases.Buckets.Where((_, database) => isWanted(database))])).Names)
+            counts.Add(await CountAsync(databases.Buckets.IndexOf(bucket), CancellationToken.None));
+        return [.. counts];
     }
 
     private static void CheckFlush(byte[][] command)
@@ -89,7 +99,7 @@ internal sealed class KeyspaceCommands(Databases databases, IGrainFactory grains
         do
         {
             cancellationToken.ThrowIfCancellationRequested();
-            (_, var names, cursor, _) = Checked(await Keyspace.ScanAsync(bucket, cursor, ScanArguments.MaxCount));
+            (_, var names, cursor, _, _) = Checked(await Keyspace.ScanAsync(bucket, cursor, ScanArguments.MaxCount));
             foreach (var key in Matching(names, pattern))
             {
                 if ((bytes += key.Length + KeyOverhead) > most) return Reply.Error($"ERR The keys take more than {most} bytes. Use SCAN.");
@@ -100,17 +110,20 @@ internal sealed class KeyspaceCommands(Databases databases, IGrainFactory grains
         return ArrayOf(keys);
     }
 
-    private async Task<Reply> CountAsync(string bucket, CancellationToken cancellationToken)
+    private async Task<Reply> SizeAsync(int database, CancellationToken cancellationToken) =>
+        Reply.Integer((await CountAsync(database, cancellationToken)).Keys);
+
+    private async Task<KeyCount> CountAsync(int database, CancellationToken cancellationToken)
     {
-        var (total, cursor) = (0L, 0L);
+        var (keys, expiring, cursor) = (0L, 0L, 0L);
         do
         {
             cancellationToken.ThrowIfCancellationRequested();
-            (_, _, cursor, var count) = Checked(await Keyspace.CountAsync(bucket, cursor));
-            total += count;
+            var step = Checked(await Keyspace.CountAsync(databases.BucketOf(database), cursor));
+            (keys, expiring, cursor) = (keys + step.Count, expiring + step.Expiring, step.Next);
         }
         while (cursor != 0);
-        return Reply.Integer(total);
+        return new(database, keys, expiring);
     }
 
     private async Task<Reply> PickAsync(string bucket, CancellationToken cancellationToken)
@@ -138,7 +151,7 @@ internal sealed class KeyspaceCommands(Databases databases, IGrainFactory grains
             do
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                (var error, _, cursor, var count) = await Keyspace.DeleteAsync(bucket, cursor);
+                (var error, _, cursor, var count, _) = await Keyspace.DeleteAsync(bucket, cursor);
                 hasBegun |= count > 0;
                 if (error is null) continue;
                 return hasBegun ? Reply.Error(StoreErrors.Unknown($"Some keys may be left. {error.Detail}")) : StoreErrors.ReplyOf(error);

@@ -9,7 +9,7 @@ internal delegate int RingSize();
 /// <summary>The commands without a key.</summary>
 internal sealed class ServerCommands(
     Permissions permissions, ClientCommands clients, ServerInfo info, KeyspaceCommands keyspace, Channels channels, Databases databases,
-    ICoordinators coordinators, RingSize ringSize, RedisOptions options, TimeProvider time, ILogger<KeyStore> logger)
+    ServerConfig config, ICoordinators coordinators, RingSize ringSize, RedisOptions options, TimeProvider time, ILogger<KeyStore> logger)
 {
     private static readonly Reply Pong = Reply.Simple("PONG");
 
@@ -67,7 +67,8 @@ internal sealed class ServerCommands(
             Reply.Error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option"),
         // Test harnesses send it to get a server without functions, which this is.
         "function|flush" => Reply.Ok,
-        "config|get" => info.Config(command),
+        "config|get" => config.Get(command),
+        "config|set" => config.Set(command),
         _ => name.Split('|') switch
         {
             ["cluster" or "readonly" or "readwrite" or "asking", ..] => Reply.Error("ERR This instance has cluster support disabled"),

@@ -47,6 +47,8 @@ internal sealed class Comparison(int seed)
             "set" => [new(words), new(["PEXPIRETIME", key])],
             "ttl" or "pttl" => [Timed(words, name == "ttl" ? 1000 : 1)],
             "smembers" or "sinter" or "sunion" or "sdiff" => [new(words, InAnyOrder)],
+            // Each server has sizes of its own.
+            "memory" => [new(words, (theirs, ours) => theirs.Head[0] == ours.Head[0])],
             "sscan" => [Scanned(words, cursorAt: 2)],
             "hrandfield" => Sampled(words, "hash", key),
             "zrandmember" => Sampled(words, "zset", key),

@@ -11,7 +11,7 @@ internal sealed class SessionScript(Random random, Comparison comparison)
     // These describe the server, act on other connections, or never succeed here. The listener's own tests have them.
     private static readonly CommandSpec[] Exempt = Rows(
         "info role wait config config|get acl pubsub pubsub|channels pubsub|shardchannels pubsub|numpat client client|info client|list "
-        + "client|kill client|reply client|setinfo auth function cluster asking readonly readwrite");
+        + "client|kill client|reply client|setinfo config|set auth function memory cluster asking readonly readwrite");
 
     private readonly CommandGenerator _generator = new(random);
     private int _turn;

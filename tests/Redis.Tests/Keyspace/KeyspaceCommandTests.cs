@@ -57,6 +57,13 @@ public sealed class KeyspaceCommandTests(RedisCluster cluster) : IAsyncLifetime
     }
 
     [Fact]
+    public async Task INFO_counts_the_keys_and_those_with_an_expiry()
+    {
+        await _at[0].RunAsync($"SET a 1 EX 3600; SET b 1 EX 3600; PERSIST b; SET c 1 PXAT {long.MaxValue}; SELECT 1; SADD d 1");
+        Assert.EndsWith("Keyspace db0:keys=3,expires=2,avg_ttl=0 db1:keys=1,expires=0,avg_ttl=0 ", await _at[1].RunAsync("INFO keyspace"));
+    }
+
+    [Fact]
     public async Task A_flush_takes_every_earlier_write_and_no_later_one()
     {
         for (var round = 0; round < 30; round++)

@@ -55,7 +55,10 @@ public sealed class AccessTests(AccessTests.Secured secured) : IClassFixture<Acc
         var replies = await client.RunAsync("FLUSHALL; PUBLISH a b; SUBSCRIBE a; CLIENT LIST; CLIENT KILL ID 1");
         Assert.All(replies.Split("; "), static reply => Assert.StartsWith("-NOPERM", reply));
         Assert.Matches(@"QUEUED; -NOPERM .*; -EXECABORT", await client.RunAsync("MULTI; SELECT 0; GET a; EXEC"));
-        Assert.EndsWith("# Keyspace db1:keys=1,avg_ttl=0 ", await client.RunAsync("INFO keyspace"));
+        Assert.EndsWith("# Keyspace db1:keys=1,expires=0,avg_ttl=0 ", await client.RunAsync("INFO keyspace"));
+        using var other = await ConnectAsync(await AddAsync("redis-0", All));
+        await Eventually.TrueAsync(async () => (await client.RunAsync("INFO")).Contains("db1:keys=1"), "a plain INFO has the count");
+        Assert.DoesNotContain("db1:", await other.RunAsync("INFO; INFO keyspace"));
     }
 
     [Fact]

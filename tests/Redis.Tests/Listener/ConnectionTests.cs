@@ -27,6 +27,8 @@ public sealed class ConnectionTests(RedisCluster cluster)
     [InlineData("MULTI; DBSIZE; EXEC", $"+OK; +QUEUED; {CrossSlot}")]
     [InlineData("WATCH @a; MULTI; INCR @b; EXEC; GET @b", $"+OK; +OK; +QUEUED; {CrossSlot}; $-1")]
     [InlineData("WATCH @a @b; MULTI; INCR @a; EXEC; GET @a", $"{CrossSlot}; +OK; +QUEUED; {CrossSlot}; $-1")]
+    [InlineData("WATCH @a @b; WATCH @c; MULTI; INCR @c; EXEC", $"{CrossSlot}; +OK; +OK; +QUEUED; *1 :1")]
+    [InlineData("WATCH @a; WATCH @b; WATCH @a; MULTI; EXEC", $"+OK; {CrossSlot}; +OK; +OK; {CrossSlot}")]
     [InlineData("INCR @; WATCH @; GET @; MULTI; INCR @; EXEC", ":1; +OK; $1 1; +OK; +QUEUED; *1 :2")]
     [InlineData("WATCH @; INCR @; WATCH @; MULTI; PING; EXEC", "+OK; :1; +OK; +OK; +QUEUED; *-1")]
     [InlineData("WATCH @; INCR @; DEL @; MULTI; INCR @; EXEC", "+OK; :1; :1; +OK; +QUEUED; *-1")]
@@ -36,6 +38,23 @@ public sealed class ConnectionTests(RedisCluster cluster)
     {
         using var client = await cluster.ConnectAsync();
         Assert.Equal(replies, await client.RunAsync(commands.Replace("@", _key, StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData("save '' MAXMEMORY-POLICY NoEviction", "+OK")]
+    [InlineData("list-max-ziplist-size -2 zset-max-listpack-value ''", "+OK")]
+    [InlineData("list-max-ziplist-size many", "-ERR CONFIG SET failed")]
+    [InlineData("timeout 0 maxmemory 1", "-ERR 'config|set' is not supported for 'maxmemory'")]
+    [InlineData("notify-keyspace-events KEA", "-ERR 'config|set' is not supported")]
+    [InlineData("requirepass ''", "-ERR 'config|set' is not supported")]
+    [InlineData("timeout 0 save", "-ERR syntax error")]
+    public async Task CONFIG_SET_accepts_only_what_needs_no_change(string arguments, string reply)
+    {
+        using var client = await cluster.ConnectAsync();
+        var before = await client.RunAsync("CONFIG GET *");
+        await client.SendAsync($"CONFIG SET {arguments}\r\n");
+        Assert.StartsWith(reply, await client.ReadAsync());
+        Assert.Equal(before, await client.RunAsync("CONFIG GET *"));
     }
 
     [Fact]

@@ -1,0 +1,58 @@
+using System.Text;
+using static OrleansKv.Redis.Operands;
+
+namespace OrleansKv.Redis;
+
+/// <summary>CONFIG GET and CONFIG SET. Neither changes a setting.</summary>
+internal sealed class ServerConfig(NodeLimits limits, RedisOptions options)
+{
+    /// <summary>These tune how Redis lays collections out in memory, and promise nothing about the data. Test suites set them.</summary>
+    private static readonly string[] EncodingHints =
+    [
+        "hash-max-listpack-entries", "hash-max-listpack-value", "hash-max-ziplist-entries", "hash-max-ziplist-value",
+        "zset-max-listpack-entries", "zset-max-listpack-value", "zset-max-ziplist-entries", "zset-max-ziplist-value",
+        "list-max-listpack-size", "list-max-ziplist-size", "list-compress-depth", "set-max-intset-entries",
+    ];
+
+    private readonly (string Name, object Value)[] _settings =
+    [
+        ("appendfsync", "always"), ("appendonly", limits.IsDurable ? "yes" : "no"), ("bind", options.Address),
+        ("client-query-buffer-limit", options.MaxRequestBytes), ("cluster-enabled", "no"), ("databases", options.Databases),
+        ("maxclients", options.MaxConnections), ("maxmemory", 0), ("maxmemory-clients", options.MaxBufferedBytes),
+        ("maxmemory-policy", "noeviction"), ("notify-keyspace-events", ""), ("port", options.Tls ? 0 : options.Port),
+        ("proto-max-bulk-len", limits.MaxValueBytes), ("replica-read-only", "yes"), ("replicaof", ""), ("save", ""),
+        ("slave-read-only", "yes"), ("slaveof", ""), ("timeout", 0), ("tls-port", options.Tls ? options.Port : 0),
+    ];
+
+    public Reply Get(byte[][] command)
+    {
+        var patterns = Array.ConvertAll(command[2..], static pattern => Encoding.Latin1.GetBytes(Echo(pattern, 1_024).ToLowerInvariant()));
+        var found = new List<Reply>();
+        foreach (var (name, value) in _settings)
+        {
+            var bytes = Encoding.ASCII.GetBytes(name);
+            if (Array.FindIndex(patterns, pattern => Glob.Matches(pattern, bytes)) is not (>= 0 and var index)) continue;
+            found.AddRange(Reply.Bulk(Is(command[2 + index], name) ? command[2 + index] : bytes), Reply.Bulk($"{value}"));
+        }
+
+        return Reply.Map(found);
+    }
+
+    /// <summary>Accepts a value that is already in force, and encoding hints.</summary>
+    public Reply Set(byte[][] command)
+    {
+        if (command.Length % 2 != 0) throw SyntaxError();
+        for (var i = 2; i < command.Length; i += 2) Check(command[i], command[i + 1]);
+        return Reply.Ok;
+    }
+
+    private void Check(byte[] name, byte[] value)
+    {
+        if (_settings.Any(setting => Is(name, setting.Name) && Is(value, $"{setting.Value}"))) return;
+        var hint = OneOf(name, EncodingHints) ?? throw new CommandException(
+            $"ERR 'config|set' is not supported for '{Echo(name)}': OrleansKv is configured through its own settings");
+        // CONFIG GET has no value for a hint, so a client that restores the old one sends none.
+        if (value.Length > 0)
+            Integer(value, $"ERR CONFIG SET failed (possibly related to argument '{hint}') - argument couldn't be parsed into an integer");
+    }
+}
