@@ -63,6 +63,14 @@ internal sealed class ClientLimits(ApiOptions options, TimeProvider time)
         Take(ref budget.BytesUntil, cost, time.GetTimestamp(), long.MaxValue);
     }
 
+    /// <summary>Counts further requests that came with an admitted one. The client's next ones wait for them.</summary>
+    public void SpendRequests(ClientBudget budget, int count)
+    {
+        if (count <= 0 || options.ClientRequestsPerSecond == 0) return;
+        var cost = count * (time.TimestampFrequency / options.ClientRequestsPerSecond);
+        Take(ref budget.RequestsUntil, cost, time.GetTimestamp(), long.MaxValue);
+    }
+
     /// <summary>What a client has not used within a second it may use at once.</summary>
     private TimeSpan? Take(ref long until, long cost, long now, long most)
     {

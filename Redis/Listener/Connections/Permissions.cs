@@ -39,6 +39,7 @@ internal sealed class Permissions(INodeAccess access, ClientLimits limits, Datab
         if (denial is not null) return denial.Kind == DenialKind.NotReady && setsState ? null : ReplyOf(denial, NoAuth);
         session.Budget = budget;
         if (budget is not null) session.Spend(command.Sum(static argument => argument.Length));
+        if (budget is not null && spec.Kind == CommandKind.EachKey) limits.SpendRequests(budget, spec.KeysOf(command).Length - 1);
         return key is null || Allows(key, spec, rights, session.Transaction.Database)
             ? null
             : Reply.Error($"NOPERM this user has no permissions to run the '{spec.Name}' command");

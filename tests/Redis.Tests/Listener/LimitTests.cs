@@ -33,6 +33,15 @@ public sealed class LimitTests
     }
 
     [Fact]
+    public async Task The_rate_limit_counts_each_key_of_a_command()
+    {
+        await using var cluster = await RedisCluster.StartAsync(1, static up => up with { Api = new() { ClientRequestsPerSecond = 5 } });
+        using var client = await cluster.ConnectAsync();
+        var replies = await client.RunAsync($"MSET a 1 b 2 c 3; EXISTS {string.Join(' ', Enumerable.Repeat('a', 500))}; GET a");
+        Assert.Matches(@"^\+OK; :500; -TRYAGAIN .* rate limit", replies);
+    }
+
+    [Fact]
     public async Task Pipelines_wait_where_the_node_would_refuse_requests()
     {
         await using var cluster = await RedisCluster.StartAsync(
