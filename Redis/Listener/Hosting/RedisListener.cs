@@ -57,8 +57,14 @@ internal sealed class RedisListener(
         await base.StartAsync(cancellationToken);
     }
 
-    /// <summary>Answers the commands under way, unless the token is cancelled.</summary>
     public override async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await DrainAsync(cancellationToken);
+        await base.StopAsync(cancellationToken);
+    }
+
+    /// <summary>Closes the port. Answers the commands under way, unless the token is cancelled.</summary>
+    public async Task DrainAsync(CancellationToken cancellationToken)
     {
         if (Interlocked.Exchange(ref _server, null) is not { } server) return;
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -69,8 +75,6 @@ internal sealed class RedisListener(
             sessions.CloseAll();
             await stopping;
         }
-
-        await base.StopAsync(cancellationToken);
     }
 
     public override void Dispose()

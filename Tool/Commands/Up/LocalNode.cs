@@ -6,6 +6,7 @@ using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Hosting;
 using OrleansKv.Pacing;
+using OrleansKv.Redis;
 using OrleansKv.Ring;
 using OrleansKv.Silo.Nodes;
 using OrleansKv.Silo.Seeds;
@@ -69,6 +70,8 @@ internal sealed class LocalNode : IRunningNode
 
     public CurrentRing Ring { get; }
 
+    public RedisListener? Listener { get; private set; }
+
     public static async Task<IRunningNode> StartAsync(
         UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds, MemoryLinks links, ProcessLoad load,
         CancellationToken cancellationToken)
@@ -90,6 +93,7 @@ internal sealed class LocalNode : IRunningNode
         // Its store has failed, or it was removed from the cluster: it has logged that.
         var lifetime = started._host.Services.GetRequiredService<IHostApplicationLifetime>();
         lifetime.ApplicationStopping.Register(() => started._ending.TrySetResult(new NodeEnding("It has asked for its end.", ComesBack: false)));
+        started.Listener = started.Services.GetServices<IHostedService>().OfType<RedisListener>().SingleOrDefault();
         return started;
     }
 

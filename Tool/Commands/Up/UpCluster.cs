@@ -139,6 +139,10 @@ internal sealed partial class UpCluster : IAsyncDisposable
     /// <summary>True when there is a node of that name.</summary>
     public bool Has(string name) => _nodes.Any(node => node.Name == name);
 
+    /// <summary>Stops the listeners in this process. Their last commands need the other nodes, so it goes before the stop.</summary>
+    public Task StopRedisAsync(CancellationToken cancellationToken) => Task.WhenAll(
+        _nodes.Select(node => (node.Running as LocalNode)?.Listener?.DrainAsync(cancellationToken) ?? Task.CompletedTask));
+
     public async Task StopAsync(CancellationToken cancellationToken)
     {
         await _stopping.CancelAsync();

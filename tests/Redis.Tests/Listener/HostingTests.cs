@@ -45,6 +45,18 @@ public sealed class HostingTests
         await stop;
     }
 
+    [Fact, Trait("Part", "slow")]
+    public async Task All_listeners_of_a_process_stop_before_its_first_node_does()
+    {
+        await using var cluster = await RedisCluster.StartAsync(2);
+        using var client = await cluster.ConnectAsync(1);
+        await client.SendAsync(string.Concat(Enumerable.Repeat("INCR a\r\nWAIT 0 0\r\n", 20_000)));
+        await client.ReadAsync();
+        var replies = client.ReadToEndAsync();
+        await cluster.DisposeAsync();
+        Assert.All((await replies).Split("\r\n")[..^1], static reply => Assert.True(reply[0] == ':', reply));
+    }
+
     [Theory, Trait("Part", "slow")]
     [InlineData(false)]
     [InlineData(true)]
