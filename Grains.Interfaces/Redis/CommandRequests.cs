@@ -28,10 +28,17 @@ internal sealed record CommandBatch(
     [property: Id(1)] bool IsResp3 = false,
     [property: Id(2)] long? Watched = null)
 {
+    /// <summary>Room for the replies and the new value. A batch that needs more changes nothing, and gets no replies.</summary>
+    [Id(3)]
+    public long? MaxBytes { get; init; }
+
     public static CommandBatch Of(byte[][][] commands, bool isResp3 = false, long? watched = null) =>
         new([.. Array.ConvertAll(commands, ByteStrings.Of)], isResp3, watched);
 
     public long Bytes() => Commands.Aggregate(0L, static (sum, command) => sum + command.Bytes());
+
+    /// <summary>The least that it needs, if <see cref="MaxBytes"/> kept it from running. That comes in place of the stamp.</summary>
+    public long? NeedIn(CommandResult result) => result is { Error: null, Replies.Items: [] } && Commands is not [] ? result.Stamp : null;
 
     public byte[][][] ToArrays() => [.. Commands.Select(static command => command.ToArrays())];
 }

@@ -121,13 +121,19 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
     private RegisterAnswer Run(CommandBatch batch, long revision, long now)
     {
         if (batch.Watched is { } watched && watched != Stamp) return new RegisterAnswer(AnswerKind.ConditionFailed);
+        // Each command may copy the value, and that work would be thrown away.
+        if (batch.Commands.Length > 1 && _content.Value.Length > batch.MaxBytes) return Needs(_content.Value.Length);
         var before = _content.IsTombstone
             ? null
             : new StoredValue(ImmutableCollectionsMarshal.AsArray(_content.Value)!, _content.ContentType, _content.ExpiresAt);
         var (after, isChanged, replies) =
             KeyCommands.Run(before, batch.ToArrays(), CommandContext with { Now = now, IsResp3 = batch.IsResp3 });
+        var bytes = replies.Sum(static reply => (long)reply.Length) + (isChanged ? after?.Bytes.Length ?? 0 : 0);
+        if (bytes > batch.MaxBytes) return Needs(bytes);
         if (isChanged) Set(after is null ? RegisterRecords.Nothing : ContentOf(after), revision, now);
         return new RegisterAnswer(AnswerKind.Done, Notes.Revision, Stamp, Replies: ByteStrings.Of(replies));
+
+        RegisterAnswer Needs(long room) => new(AnswerKind.Done, Notes.Revision, room, Replies: ByteStrings.Of([]));
 
         static ValueContent ContentOf(StoredValue value) =>
             ValueChecksum.Create(ImmutableCollectionsMarshal.AsImmutableArray(value.Bytes), value.MediaType, value.ExpiresAt);

@@ -55,7 +55,8 @@ internal sealed class RedisHandler(Sessions sessions, Dispatcher dispatcher, Per
         while (!session.IsClosing)
         {
             var read = await input.ReadAsync();
-            session.ActiveAt = time.GetTimestamp();
+            session.Keys.ArrivedAt = session.ActiveAt = time.GetTimestamp();
+            var held = session.HeldBytes;
             foreach (var segment in read.Buffer)
             {
                 var rest = segment;
@@ -71,6 +72,7 @@ internal sealed class RedisHandler(Sessions sessions, Dispatcher dispatcher, Per
                 }
             }
 
+            session.Grew(session.HeldBytes - held);
             session.Keys.Start();
             input.AdvanceTo(read.Buffer.End);
             if (read.IsCompleted) return;

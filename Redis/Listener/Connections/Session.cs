@@ -11,6 +11,7 @@ internal sealed class Session
 {
     private readonly ConnectionContext _connection;
     private readonly ClientLimits _limits;
+    private readonly CancellationTokenSource _aborted = new();
     private volatile bool _isClosing;
     private int _isAborted;
 
@@ -22,7 +23,7 @@ internal sealed class Session
         OpenedAt = ActiveAt = TrustedAt = now;
         Parser = new(options.MaxRequestBytes);
         Replies = new(connection.Transport.Output, options);
-        Keys = new(store, Replies, options);
+        Keys = new(store, Replies, options, _aborted.Token);
         Transaction = new(this, options);
     }
 
@@ -35,6 +36,9 @@ internal sealed class Session
     public KeyQueues Keys { get; }
     public Transaction Transaction { get; }
     public Subscriptions? Subscriptions { get; set; }
+
+    /// <summary>Is told by how many bytes the connection's buffers have grown. Call it under no lock.</summary>
+    public Action<long> Grew { get; init; } = static _ => { };
 
     public int Database { get; set; }
     public bool IsResp3 { get; set; }
@@ -69,6 +73,7 @@ internal sealed class Session
     public string User => Key?.Name ?? "default";
     public bool IsSubscriber => Subscriptions is { Count: > 0 };
     public bool IsClosing => _isClosing;
+    public bool IsAborted => _aborted.IsCancellationRequested;
     public long HeldBytes => Parser.HeldBytes + Transaction.HeldBytes + Keys.HeldBytes + Replies.HeldBytes;
 
     public DatabaseKey KeyOf(byte[] name) => new(Database, KeyNames.ToKey(name));
@@ -87,12 +92,13 @@ internal sealed class Session
         _connection.Transport.Input.CancelPendingRead();
     }
 
-    /// <summary>Closes at once. False if it was aborted before.</summary>
+    /// <summary>Closes at once, and drops the commands that wait. False if it was aborted before.</summary>
     public bool Abort()
     {
         _isClosing = true;
         if (Interlocked.Exchange(ref _isAborted, 1) == 1) return false;
         // The caller may be a grain, or hold a lock.
+        _ = _aborted.CancelAsync();
         ThreadPool.UnsafeQueueUserWorkItem(static connection => connection.Abort(), _connection, preferLocal: false);
         return true;
     }
@@ -111,5 +117,6 @@ internal readonly struct LaterReply(Session session, ReplyQueue.Place place, boo
         if (reply is [(byte)'-', ..]) RedisMeter.CountError(reply);
         session.Spend(reply.Length);
         session.Replies.Fill(place, isMuted ? [] : reply);
+        session.Grew(reply.Length);
     }
 }

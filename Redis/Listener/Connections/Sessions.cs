@@ -11,9 +11,10 @@ internal sealed class Sessions(
     /// <summary>How long a client may read nothing while it has to.</summary>
     public static readonly TimeSpan Stall = TimeSpan.FromSeconds(10);
 
-    private readonly Lock _lock = new();
+    private readonly Lock _lock = new(), _evicting = new();
     private readonly HashSet<Session> _open = [];
     private bool _isStopping;
+    private long _growth;
 
     public long Accepted { get; private set; }
 
@@ -35,7 +36,7 @@ internal sealed class Sessions(
                 return null;
             }
 
-            var session = new Session(++Accepted, connection, store, limits, options, time.GetTimestamp());
+            var session = new Session(++Accepted, connection, store, limits, options, time.GetTimestamp()) { Grew = NoteGrowth };
             _open.Add(session);
             RedisMeter.CountConnections(1);
             if (_isStopping) session.Close();
@@ -80,14 +81,7 @@ internal sealed class Sessions(
             else if (time.GetElapsedTime(session.Progress.At, now) > Stall) Drop(session, DropReason.Output);
         }
 
-        var excess = all.Sum(static session => session.HeldBytes) - options.MaxBufferedBytes;
-        if (excess <= 0) return;
-        foreach (var session in all.OrderBy(static session => session.IsSpared).ThenByDescending(static session => session.HeldBytes))
-        {
-            if (excess <= 0 || session.HeldBytes == 0) continue;
-            excess -= session.HeldBytes;
-            Drop(session, DropReason.Memory);
-        }
+        Evict();
     }
 
     public void Drop(Session session, string reason)
@@ -99,5 +93,29 @@ internal sealed class Sessions(
     {
         RedisMeter.Dropped.Add(1, reason);
         logger.ClientDropped(client, reason);
+    }
+
+    /// <summary>Clients can fill the heap in less time than there is between two sweeps.</summary>
+    private void NoteGrowth(long bytes)
+    {
+        if (bytes > 0 && Interlocked.Add(ref _growth, bytes) > options.MaxBufferedBytes / 8) Evict();
+    }
+
+    private void Evict()
+    {
+        Volatile.Write(ref _growth, 0);
+        lock (_evicting)
+        {
+            // Nobody else is to pay for buffers that are being released.
+            var held = All().Where(static each => !each.IsAborted).Select(static each => (Session: each, Bytes: each.HeldBytes)).ToList();
+            var excess = held.Sum(static each => each.Bytes) - options.MaxBufferedBytes;
+            if (excess <= 0) return;
+            foreach (var (session, bytes) in held.OrderBy(static each => each.Session.IsSpared).ThenByDescending(static each => each.Bytes))
+            {
+                if (excess <= 0 || bytes == 0) continue;
+                excess -= bytes;
+                Drop(session, DropReason.Memory);
+            }
+        }
     }
 }

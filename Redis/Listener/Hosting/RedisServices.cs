@@ -11,7 +11,7 @@ internal static class RedisServices
     public static void AddRedisListener(this IServiceCollection services, RedisOptions options, ApiOptions api, NodeLimits limits)
     {
         RuntimeHelpers.RunClassConstructor(typeof(RedisMeter).TypeHandle);
-        services.AddSharedByProtocols(api).AddSingleton(options).AddSingleton(limits);
+        services.AddSharedByProtocols(api).AddSingleton(options).AddSingleton(limits).AddSingleton<Outages>();
         services.LogSparingly<Sessions>().LogSparingly<KeyStore>();
         services.AddKeyspace();
         services.AddPubSub();

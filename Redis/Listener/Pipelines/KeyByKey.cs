@@ -3,7 +3,7 @@ using System.Text;
 namespace OrleansKv.Redis;
 
 /// <summary>One MGET, MSET, DEL, UNLINK, EXISTS or TOUCH: runs a command for each key, and makes one reply of theirs.</summary>
-internal sealed class KeyByKey(CommandSpec spec, int count, LaterReply reply, ReplyQueue output, int maxReplyBytes)
+internal sealed class KeyByKey(CommandSpec spec, int count, LaterReply reply, Session session, int maxReplyBytes)
 {
     private readonly Lock _lock = new();
     private readonly Reply[] _values = new Reply[spec.Name == "mget" ? count : 0];
@@ -19,7 +19,7 @@ internal sealed class KeyByKey(CommandSpec spec, int count, LaterReply reply, Re
         var step = spec.Name == "mset" ? 2 : 1;
         if (step == 2) CheckPairs(command, limits);
         var count = (command.Length - 1) / step;
-        var all = new KeyByKey(spec, count, session.ReplyLater(), session.Replies, maxReplyBytes);
+        var all = new KeyByKey(spec, count, session.ReplyLater(), session, maxReplyBytes);
         for (var i = 0; i < count; i++)
         {
             await session.Keys.WhenRoom();
@@ -64,6 +64,7 @@ internal sealed class KeyByKey(CommandSpec spec, int count, LaterReply reply, Re
             }
         }
 
+        if (result.Error is null) session.Grew(result.Replies[0].Length);
         Finish(1);
     }
 
@@ -79,7 +80,7 @@ internal sealed class KeyByKey(CommandSpec spec, int count, LaterReply reply, Re
         _mayHaveChanged |= spec.IsWrite;
         if (part[0] == ':') _sum += Operands.Integer(part.AsSpan(1..^2));
         if (_values.Length == 0) return;
-        output.Hold(part.Length);
+        session.Replies.Hold(part.Length);
         if ((_bytes += part.Length) <= maxReplyBytes) _values[index] = Reply.Encoded(part["*1\r\n".Length..]);
         else _error = $"ERR the reply would exceed {maxReplyBytes} bytes (Kv:Redis:MaxOutputBytes); ask for fewer keys";
     }
@@ -87,7 +88,7 @@ internal sealed class KeyByKey(CommandSpec spec, int count, LaterReply reply, Re
     private void Finish(int keys)
     {
         if (Interlocked.Add(ref _finished, keys) < count) return;
-        output.Hold(-_bytes);
+        session.Replies.Hold(-_bytes);
         if (_error is null) reply.Send(spec.Name switch { "mget" => Reply.Array(_values), "mset" => Reply.Ok, _ => Reply.Integer(_sum) });
         else reply.Send(Reply.Error(_mayHaveChanged ? StoreErrors.Unknown($"{_succeeded} of {count} keys are done. {_reason}") : _error));
     }

@@ -13,6 +13,8 @@ internal sealed record KeyWork(CommandBatch Batch, Action<CommandResult> Done)
     /// <summary>False if the reply may be as large as the value.</summary>
     public bool HasSmallReply { get; init; }
 
+    public long ArrivedAt { get; set; }
+
     public bool IsSingle => Batch is { Commands.Length: 1, Watched: null };
 }
 
@@ -20,7 +22,7 @@ internal sealed record KeyWork(CommandBatch Batch, Action<CommandResult> Done)
 /// Runs one connection's commands: concurrently where their keys differ, and in order for one key. Commands that wait for the same key go
 /// to the store together.
 /// </summary>
-internal sealed class KeyQueues(IKeyStore store, ReplyQueue replies, RedisOptions options)
+internal sealed class KeyQueues(IKeyStore store, ReplyQueue replies, RedisOptions options, CancellationToken aborted)
 {
     private const int MaxWorkers = 128;
     private const int MaxBatchCommands = 128;
@@ -29,6 +31,7 @@ internal sealed class KeyQueues(IKeyStore store, ReplyQueue replies, RedisOption
     private const int MaxWaitingBytes = 8 << 20;
 
     private readonly Lock _lock = new();
+    private readonly StoreCaller _caller = new(replies, aborted);
     private readonly Dictionary<DatabaseKey, Queue<KeyWork>> _waiting = [];
 
     /// <summary>The keys that have work, and no worker.</summary>
@@ -38,6 +41,9 @@ internal sealed class KeyQueues(IKeyStore store, ReplyQueue replies, RedisOption
     private long _bytes;
 
     public long HeldBytes => Volatile.Read(ref _bytes);
+
+    /// <summary>When the commands that are being added were read from the socket.</summary>
+    public long ArrivedAt { get; set; }
 
     /// <summary>Queues work until <see cref="Start"/>, so that commands which arrived together can go together.</summary>
     public void Add(DatabaseKey key, KeyWork work)
@@ -50,6 +56,7 @@ internal sealed class KeyQueues(IKeyStore store, ReplyQueue replies, RedisOption
                 _ready.Enqueue(key);
             }
 
+            work.ArrivedAt = ArrivedAt;
             queue.Enqueue(work);
             _count++;
             _bytes += work.Bytes;
@@ -92,9 +99,9 @@ internal sealed class KeyQueues(IKeyStore store, ReplyQueue replies, RedisOption
         var taken = new List<KeyWork>(1);
         while (TryTake(taken, out var key))
         {
-            await replies.WhenNotFull();
+            await _caller.Replies.WhenNotFull();
             if (taken.Count == 1 || !await TryTogetherAsync(key, taken))
-                foreach (var work in taken) Finish(work, await store.RunAsync(key, work.Batch));
+                foreach (var work in taken) Finish(work, await store.RunAsync(key, work.Batch, work.ArrivedAt, _caller));
             Release(key, taken);
         }
     }
@@ -102,7 +109,8 @@ internal sealed class KeyQueues(IKeyStore store, ReplyQueue replies, RedisOption
     /// <summary>False if the store has refused the batch for a reason that some of its commands may not share.</summary>
     private async Task<bool> TryTogetherAsync(DatabaseKey key, List<KeyWork> taken)
     {
-        var result = await store.RunAsync(key, new([.. taken.Select(static work => work.Batch.Commands[0])], taken[0].Batch.IsResp3));
+        var batch = new CommandBatch([.. taken.Select(static work => work.Batch.Commands[0])], taken[0].Batch.IsResp3);
+        var result = await store.RunAsync(key, batch, taken[^1].ArrivedAt, _caller);
         if (result.Error is { } error && !StoreErrors.IsUnknown(error) && !StoreErrors.IsTemporary(error)) return false;
         for (var i = 0; i < taken.Count; i++)
             Finish(taken[i], result.Error is null ? new(null, ByteStrings.Of([result.Replies[i]])) : result);

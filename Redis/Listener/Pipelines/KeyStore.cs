@@ -1,4 +1,3 @@
-using System.Threading.RateLimiting;
 using OrleansKv.Client.Api.Access.Hot;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
@@ -10,7 +9,18 @@ internal interface IKeyStore
 {
     int MaxValueBytes { get; }
 
-    ValueTask<CommandResult> RunAsync(DatabaseKey key, CommandBatch batch);
+    /// <summary>Takes the timestamp of the last command's arrival.</summary>
+    ValueTask<CommandResult> RunAsync(DatabaseKey key, CommandBatch batch, long arrivedAt, StoreCaller caller);
+}
+
+/// <summary>The connection that a batch comes from.</summary>
+internal sealed record StoreCaller(ReplyQueue Replies, CancellationToken Aborted)
+{
+    public SemaphoreSlim Turn { get; } = new(1);
+
+    /// <summary>A client may leave without waiting for its writes.</summary>
+    public bool Wants(CommandBatch batch) =>
+        !Aborted.IsCancellationRequested && !(Replies.IsBroken && batch.Commands is not [] && KeyCommands.OnlyRead(batch.ToArrays()));
 }
 
 /// <summary>The node's limits of client requests, and whether its store has a disk.</summary>
@@ -18,40 +28,48 @@ internal sealed record NodeLimits(int MaxValueBytes, int MaxRequests, long MaxBy
 
 /// <summary>The way of all connections to the node's coordinator. Redis clients expect to wait under load, not to be refused.</summary>
 internal sealed class KeyStore(
-    ICommandRunner commands, Databases databases, HotKeys hot, NodeLimits limits, TimeProvider time, ILogger<KeyStore> logger)
-    : IKeyStore, IDisposable
+    ICommandRunner commands, Databases databases, HotKeys hot, Outages outages, NodeLimits limits, TimeProvider time,
+    ILogger<KeyStore> logger) : IKeyStore, IDisposable
 {
-    /// <summary>The rest of the node's room is for HTTP, and for what other nodes forward.</summary>
-    private const int Share = 8;
-
-    private static readonly CommandResult Stopped = new(new RequestError(KvErrorCode.Overloaded, "The node has stopped.").NotDone());
+    private static readonly CommandResult Closed = new(new RequestError(KvErrorCode.Overloaded, "The connection is closed.").NotDone());
 
     private static readonly CommandResult Failed = new(
         new(KvErrorCode.QuorumNotMet, "The call to the store failed; the node's log says why.") { Outcome = FailureOutcome.Unknown });
 
-    private readonly ConcurrencyLimiter _room = new(new() { PermitLimit = PermitsOf(limits), QueueLimit = int.MaxValue });
+    private readonly StoreRoom _room = new(limits, time);
     private readonly CancellationTokenSource _stopped = new();
 
     public int MaxValueBytes => limits.MaxValueBytes;
 
-    public async ValueTask<CommandResult> RunAsync(DatabaseKey key, CommandBatch batch)
+    public async ValueTask<CommandResult> RunAsync(DatabaseKey key, CommandBatch batch, long arrivedAt, StoreCaller caller)
     {
         try
         {
-            if (await databases.EnsureAsync(key.Database, _stopped.Token) is { } missing) return new(missing.NotDone());
             var stored = new ObjectKey(databases.BucketOf(key.Database), key.Key);
+            if (outages.Since(arrivedAt, stored) is { } known) return known;
+            if (await databases.EnsureAsync(key.Database, _stopped.Token) is { } missing)
+                return outages.Note(stored, new(missing.NotDone()));
             for (var i = 0; hot.IsCounting && i < batch.Commands.Length; i++) hot.Note(stored);
-            var weight = 1 + (batch.Bytes() * limits.MaxRequests / limits.MaxBytesInFlight);
-            using var lease = await _room.AcquireAsync((int)Math.Min(weight, PermitsOf(limits)));
-            for (var pause = TimeSpan.FromMilliseconds(5); !_stopped.IsCancellationRequested; pause *= 2)
+            var (needed, pause) = (batch.Bytes(), TimeSpan.FromMilliseconds(5));
+            for (var reserved = Math.Max(needed, _room.NeedOf(stored)); needed <= _room.MaxBytes;)
             {
-                var result = await commands.RunAsync(stored, batch, CancellationToken.None).AsTask().WaitAsync(_stopped.Token);
+                using var lease = await _room.ReserveAsync(reserved, caller);
+                if (!lease.IsAcquired || !caller.Wants(batch)) return Closed;
+                if (outages.Since(arrivedAt, stored) is { } shared) return shared;
+                var bounded = batch with { MaxBytes = _room.AllowanceOf(reserved) };
+                var result = await commands.RunAsync(stored, bounded, CancellationToken.None).AsTask().WaitAsync(_stopped.Token);
                 var isRefused = result.Error is { Code: KvErrorCode.Overloaded, Outcome: FailureOutcome.NotDone };
-                if (!isRefused || 2 * pause > limits.RequestTimeout) return result;
-                await Task.Delay(pause, time);
+                if (bounded.NeedIn(result) is { } need) (needed, reserved) = (need, _room.NoteNeed(stored, need));
+                else if (isRefused && (pause *= 2) <= limits.RequestTimeout) await Task.Delay(pause / 2, time);
+                else return outages.Note(stored, result);
             }
 
-            return Stopped;
+            var reason = $"the command or its reply exceeds {_room.MaxBytes} bytes (4 times Kv:Coordination:MaxRequestBytesInFlight)";
+            return new(new RequestError(KvErrorCode.InvalidArgument, reason).NotDone());
+        }
+        catch (OperationCanceledException cancelled) when (caller.Aborted == cancelled.CancellationToken)
+        {
+            return Closed;
         }
         catch (Exception exception)
         {
@@ -66,6 +84,4 @@ internal sealed class KeyStore(
         _stopped.Cancel();
         _room.Dispose();
     }
-
-    private static int PermitsOf(NodeLimits limits) => Math.Max(1, limits.MaxRequests / Share);
 }

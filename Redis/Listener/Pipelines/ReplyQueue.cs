@@ -29,6 +29,8 @@ internal sealed class ReplyQueue(PipeWriter output, RedisOptions options) : IThr
 
     public bool IsSending => Volatile.Read(ref _isSending);
 
+    public bool IsBroken => Volatile.Read(ref _isBroken);
+
     public bool IsFull => Volatile.Read(ref _readyBytes) > Volatile.Read(ref _window);
 
     /// <summary>For a client that does not read, maybe because it is still writing its pipeline.</summary>

@@ -24,6 +24,8 @@ internal static class NodeRedis
         var limits = new NodeLimits(
             node.MaxValueBytes, node.MaxConcurrentRequests, node.MaxRequestBytesInFlight, node.RequestTimeout, store != StoreKind.Memory);
         services.AddSingleton<RingSize>(static provider => () => provider.GetRequiredService<CurrentRing>().Snapshot.Ring.Members.Length);
+        services.AddSingleton<RangeOfKey>(static provider =>
+            key => KeySpace.RangeOf(key.Bucket, key.Key, provider.GetRequiredService<CurrentRing>().Snapshot.KeyRanges));
         services.AddSingleton<INodeAccess, NodeAccess>().AddRedisListener(redis, api, limits);
     }
 

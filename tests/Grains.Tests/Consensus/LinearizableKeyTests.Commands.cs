@@ -59,6 +59,16 @@ public sealed partial class LinearizableKeyTests
     }
 
     [Fact]
+    public async Task Commands_run_only_if_their_replies_and_new_value_fit_their_room()
+    {
+        var (key, homes) = await cluster.NewKeyAsync();
+        var batch = Batch("APPEND key abc");
+
+        Assert.Equal(7, batch.NeedIn(await RunAsync(homes[1], key, batch with { MaxBytes = 6 })));
+        Assert.Equal(":3\r\n", TextOf(await RunAsync(homes[1], key, batch with { MaxBytes = 7 })));
+    }
+
+    [Fact]
     public async Task An_expiry_beyond_the_calendar_is_kept_exactly()
     {
         var (key, homes) = await cluster.NewKeyAsync();

@@ -124,7 +124,7 @@ public sealed class SessionTests : IKeyStore
         Assert.Matches(refusal, $"{await permissions.CheckAsync(_session, CommandTable.RowOf(command)!, command)}");
     }
 
-    ValueTask<CommandResult> IKeyStore.RunAsync(DatabaseKey key, CommandBatch batch)
+    ValueTask<CommandResult> IKeyStore.RunAsync(DatabaseKey key, CommandBatch batch, long arrivedAt, StoreCaller caller)
     {
         var answer = new TaskCompletionSource<CommandResult>();
         var commands = batch.ToArrays().Select(static command => string.Join(' ', command.Select(Encoding.ASCII.GetString)));
