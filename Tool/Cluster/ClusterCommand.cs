@@ -13,7 +13,8 @@ internal static class ClusterCommand
 {
     private const int LastPort = 65_000;
     private const string NodeName = @"^(?!(postgres|front-door|supervisor|initdb)\z)[A-Za-z0-9][A-Za-z0-9-]{0,63}\z";
-    private const string OwnSettings = "(?i)^Kv__(Members|Node__(Name|.*Port)|Store__(Directory|Fsync)|Clustering__.*|Api__Meters__[012])$";
+    private const string OwnSettings =
+        "(?i)^Kv__(Members|Redis__Port|Node__(Name|.*Port)|Store__(Directory|Fsync)|Clustering__.*|Api__Meters__[012])$";
 
     public static Command Create(TextWriter output, TextWriter error)
     {
@@ -28,6 +29,7 @@ internal static class ClusterCommand
             Text("--fsync", "When the log stores sync: always (default), never, or interval:250ms."),
             Text("--silo-port", "The first port between nodes; default 11111."),
             Text("--gateway-port", "The first port for Orleans clients; default 30000."),
+            Text("--redis", "The first port for Redis clients; without it, they are not served."),
             Text("--postgres", "Nodes find each other in the database of this connection string, not through seeds."),
             Text("--postgres-port", "Nodes find each other in a PostgreSQL of the cluster's own, at this port."),
             new Option<bool>("--no-postgres") { Description = "Moves a cluster that has used PostgreSQL to seeds, with its data." },
@@ -88,7 +90,8 @@ internal static class ClusterCommand
         var (silo, frontDoor) = starts ? (ProgramIn("KV_SILO"), ProgramIn("KV_CLIENT_API")) : (null, null);
         var settings = new ClusterSettings(
             Number("--nodes", UpSettings.MaxNodes) ?? 5, Number("--port") ?? Door.UsualPort, Number("--silo-port") ?? 11_111,
-            Number("--gateway-port") ?? 30_000, Value("--postgres") ?? "", Value("--fsync") ?? "always", silo ?? Programs.Node);
+            Number("--gateway-port") ?? 30_000, Value("--postgres") ?? "", Value("--fsync") ?? "always", silo ?? Programs.Node,
+            Number("--redis") ?? 0);
         var (postgresPort, noPostgres, detach) = (Number("--postgres-port"), Flag("--no-postgres"), Flag("--detach"));
         if (noPostgres && action != "up") throw Wrong("unknown option '--no-postgres'.");
         if (noPostgres && (settings.Postgres != "" || postgresPort is not null))

@@ -5,7 +5,8 @@ using static OrleansKv.Tool.ShellFiles;
 namespace OrleansKv.Tool;
 
 /// <summary>Options of <c>up</c>. <c>Postgres</c> is a connection string, or empty for seeds. <c>Silo</c> is a program.</summary>
-internal sealed record ClusterSettings(int Nodes, int Port, int SiloPort, int GatewayPort, string Postgres, string Fsync, string Silo);
+internal sealed record ClusterSettings(
+    int Nodes, int Port, int SiloPort, int GatewayPort, string Postgres, string Fsync, string Silo, int RedisPort = 0);
 
 /// <summary>
 /// The configuration of a cluster. up.options and up.variables keep the options and variables of <c>up</c>. nodes.list has a line for each
@@ -47,13 +48,13 @@ internal sealed class ClusterDirectory(string data)
     /// <summary>Null before the first successful start, and for an earlier release.</summary>
     public async Task<ClusterSettings?> LoadAsync() => await ReadAsync($"{data}/up.options") is { Count: > 0 } kept
         ? new(int.Parse(kept["nodes"]), int.Parse(kept["port"]), int.Parse(kept["silo_port"]), int.Parse(kept["gateway_port"]),
-            kept["postgres"], kept["fsync"], kept["KV_SILO"])
+            kept["postgres"], kept["fsync"], kept["KV_SILO"], int.Parse(kept.GetValueOrDefault("redis_port", "0")))
         : null;
 
     public void Save(ClusterSettings settings) => Write(
         $"{data}/up.options", $"nodes={settings.Nodes}", $"port={settings.Port}", $"silo_port={settings.SiloPort}",
         $"gateway_port={settings.GatewayPort}", $"postgres={Quote(settings.Postgres)}", $"fsync={Quote(settings.Fsync)}",
-        $"KV_SILO={Quote(settings.Silo)}");
+        $"KV_SILO={Quote(settings.Silo)}", $"redis_port={settings.RedisPort}");
 
     /// <summary>Configures all processes anew. Keeps the variables for those that start later, from another shell.</summary>
     public void WriteAll(ClusterSettings settings, string frontDoor)
@@ -76,6 +77,7 @@ internal sealed class ClusterDirectory(string data)
             "Kv__Api__Meters__0=OrleansKv", "Kv__Api__Meters__1=System.Runtime", "Kv__Api__Meters__2=Microsoft.Orleans",
             // Each node counts on its share of the cores: threads that get in each other's way cost a sixth of the throughput.
             $"DOTNET_PROCESSOR_COUNT={(Environment.ProcessorCount + settings.Nodes - 1) / settings.Nodes}", .. more,
+            .. settings.RedisPort > 0 ? new[] { $"Kv__Redis__Port={settings.RedisPort + place - 1}" } : [],
         ]);
 
     /// <summary>Tells all processes how to find the others at their next start. Every node is a seed, as any may be removed.</summary>

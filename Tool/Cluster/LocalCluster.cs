@@ -56,6 +56,7 @@ internal sealed class LocalCluster(string data, TextWriter output, TextWriter er
                   http://127.0.0.1:{settings.Port + 1} and so on   the nodes
                 {TypedCommand.Name} cluster status tells how they are, add|remove|kill|restart|freeze|thaw NAME changes that;
                 """ + " what ends by itself is started again.");
+            if (settings.RedisPort > 0) output.WriteLine($"The nodes serve Redis clients at port {settings.RedisPort} and so on.");
             if (settings.Postgres != "")
                 output.WriteLine("They find each other in PostgreSQL. After a stop, up --no-postgres moves them to seeds, with their data.");
             isDetached = detach;
