@@ -114,7 +114,7 @@ public sealed class UpgradeTests
         // These releases know no seeds.
         var cluster = new DatabaseCluster { Released = before };
         await cluster.InitializeAsync();
-        var loads = new List<Load>();
+        var (loads, redisPort) = (new List<Load>(), TestPorts.Free(ProcessCluster.Nodes + 1));
         try
         {
             cluster.Released = after;
@@ -125,6 +125,9 @@ public sealed class UpgradeTests
                 var load = Load.Start([.. others.Select(cluster.UrlOf)]);
                 loads.Add(load);
                 await load.AwaitAsync(300);
+                // An earlier release does not start with this setting.
+                if (after is null && process > 0)
+                    await File.AppendAllLinesAsync($"{cluster.Data}/node-{process}.env", [$"Kv__Redis__Port={redisPort + process}"]);
                 await cluster.DoAsync("restart", process == 0 ? "front-door" : $"node-{process}");
                 await load.AwaitAsync(300);
                 var lost = await load.StopAndFindLostAsync(cluster.UrlOf(process));
@@ -132,6 +135,7 @@ public sealed class UpgradeTests
                 Assert.Empty(lost);
                 if (after is null && process > 0) await TryNewFeaturesAsync(cluster, process);
                 if (after is null && process > 0) await TryExpiryAsync(cluster, process);
+                if (after is null && process > 0) await TryRedisAsync(redisPort + process, process);
             }
 
             foreach (var load in loads) Assert.Empty(await load.StopAndFindLostAsync(cluster.FrontDoor));
@@ -169,6 +173,14 @@ public sealed class UpgradeTests
         Assert.Contains(node == 1 ? "\"1h\"" : "earlier release", await made.Content.ReadAsStringAsync());
         Assert.Equal(node == 1 ? HttpStatusCode.OK : HttpStatusCode.ServiceUnavailable, made.StatusCode);
     }
+
+    /// <inheritdoc cref="TryNewFeaturesAsync"/>
+    private static Task TryRedisAsync(int port, int node) => ProcessCluster.EventuallyAsync($"node-{node} decides on a command", async () =>
+    {
+        var reply = await RedisPortTests.CallAsync(port, "INCR upgraded");
+        Assert.Matches(node == 1 ? "^(:1$|-TRYAGAIN)" : "^-TRYAGAIN", reply);
+        return node == 1 ? reply == ":1" : reply.Contains("earlier release", StringComparison.Ordinal);
+    });
 
     /// <summary>Builds the programs of a release from the repository's history. Returns where they are.</summary>
     private static async Task<string> BuildAsync(string release)
