@@ -13,6 +13,8 @@ internal sealed class BlockList
 
     public int Count { get; private set; }
 
+    public IReadOnlyList<List<int>> Blocks => _blocks;
+
     public int this[int index] => Seek(index)[index - _start];
 
     public void Add(int item)

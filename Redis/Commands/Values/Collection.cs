@@ -145,14 +145,31 @@ internal sealed class Collection
     public byte[] Encode()
     {
         var bytes = new byte[Size];
-        bytes[0] = CollectionFormat.Version;
-        for (int i = 0, at = 1; i < Count; i++)
+        var firstWritten = _written.Count == 0 ? int.MaxValue : _written.Keys.Min();
+        // Unchanged neighbors are copied as one run. The first run starts with the version.
+        int at = 0, start = 0, end = 1;
+        foreach (var block in _ids.Blocks)
         {
-            EntryOf(_ids[i], out var encoded);
-            encoded.CopyTo(bytes.AsSpan(at));
-            at += encoded.Length;
+            foreach (var id in block)
+            {
+                var written = id < firstWritten ? null : _written.GetValueOrDefault(id);
+                if (id != end || written is not null)
+                {
+                    Append(_stored.AsSpan(start..end));
+                    Append(written);
+                    start = end = written is null ? id : 0;
+                }
+                if (written is null) end = CollectionFormat.EndOf(Type, _stored, id);
+            }
         }
+        Append(_stored.AsSpan(start..end));
         return bytes;
+
+        void Append(ReadOnlySpan<byte> part)
+        {
+            part.CopyTo(bytes.AsSpan(at));
+            at += part.Length;
+        }
     }
 
     private int RankOf(Entry entry) => Search(0, index => this[index].CompareTo(entry) >= 0);

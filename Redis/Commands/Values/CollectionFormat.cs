@@ -58,11 +58,12 @@ internal static class CollectionFormat
         if (bytes is not [Version, _, ..]) throw Damaged();
         var offsets = new BlockList();
         var previous = default(Entry);
-        for (var at = 1; at < bytes.Length;)
+        for (var at = 1; at < bytes.Length; at = EndOf(type, bytes, at))
         {
             offsets.Add(at);
-            var entry = Read(type, bytes, ref at);
             if (type != KeyType.ZSet) continue;
+            var end = at;
+            var entry = Read(type, bytes, ref end);
             if (double.IsNaN(entry.Score) || (offsets.Count > 1 && previous.CompareTo(entry) >= 0)) throw Damaged();
             previous = entry;
         }
@@ -75,6 +76,15 @@ internal static class CollectionFormat
         var name = Take(bytes, ReadLength(bytes, ref at), ref at);
         var length = type == KeyType.Hash ? ReadLength(bytes, ref at) : type == KeyType.ZSet ? sizeof(double) : 0;
         return new(name, Take(bytes, length, ref at));
+    }
+
+    /// <summary>Where the entry at an offset ends. This is cheaper than reading it.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static int EndOf(KeyType type, byte[] bytes, int at)
+    {
+        Skip(bytes, ReadLength(bytes, ref at), ref at);
+        if (type is KeyType.Hash or KeyType.ZSet) Skip(bytes, type == KeyType.Hash ? ReadLength(bytes, ref at) : sizeof(double), ref at);
+        return at;
     }
 
     public static byte[] Encode(KeyType type, Entry entry)
@@ -112,10 +122,12 @@ internal static class CollectionFormat
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ReadOnlyMemory<byte> Take(byte[] bytes, long length, ref int at)
     {
-        if (length > bytes.Length - at) throw Damaged();
-        at += (int)length;
+        Skip(bytes, length, ref at);
         return new(bytes, at - (int)length, (int)length);
     }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static void Skip(byte[] bytes, long length, ref int at) => at += length <= bytes.Length - at ? (int)length : throw Damaged();
 
     private static CommandException Damaged() =>
         new("ERR the value has the media type of a collection, but not a format that this node can read; SET or DEL replaces it");
