@@ -51,6 +51,10 @@ internal sealed record ConsensusRequest(
     public override long Bytes() => Proposal?.Bytes() ?? Operation?.Bytes() ?? 0;
 }
 
+/// <summary>A silo is about to stop, and wants no more operations to propose. It still votes.</summary>
+[GenerateSerializer, Immutable, Alias("kv.ResignCall")]
+internal sealed record ResignCall([property: Id(0)] LinkSender From) : LinkMessage;
+
 /// <summary>A register's state under a ballot: the client's value, and the notes that only proposers read.</summary>
 [GenerateSerializer, Immutable, Alias("kv.Proposal")]
 internal sealed record Proposal(

@@ -22,7 +22,7 @@ internal sealed class LinkGrain(NodeLinks links, ConsensusCalls consensus, NodeS
         var link = links.To(batch.From.Node);
         foreach (var (id, message) in batch.Messages)
         {
-            if (message is ReadCall or MergeCall or MintCall or ConsensusRequest or ScanCall or BroadcastCall)
+            if (message is ReadCall or MergeCall or MintCall or ConsensusRequest or ScanCall or BroadcastCall or ResignCall)
                 _ = ServeAsync(link, id, message);
             else
                 link.Complete(id, message);
@@ -57,6 +57,7 @@ internal sealed class LinkGrain(NodeLinks links, ConsensusCalls consensus, NodeS
                 MintCall mint => await MintAsync(link, id, mint),
                 ScanCall keys => await scan.ServeAsync(keys),
                 BroadcastCall command => await broadcast.ServeAsync(command),
+                ResignCall resigned => consensus.NoteResigned(resigned.From),
                 _ => await consensus.ServeAsync((ConsensusRequest)call),
             });
         }

@@ -77,6 +77,16 @@ internal sealed class Server : IDisposable
         _process = null;
     }
 
+    public async Task StopAsync()
+    {
+        ShouldServe = false;
+        Shell.Run($"kill -TERM {_process!.Id}");
+        await ProcessCluster.EventuallyAsync($"{Name} has stopped", () => Task.FromResult(_process.HasExited));
+        Assert.Equal(0, ExitCode);
+        Shell.End(_process);
+        _process = null;
+    }
+
     public void Restart()
     {
         Kill();
