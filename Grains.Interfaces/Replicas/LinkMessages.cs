@@ -14,6 +14,10 @@ internal interface ILinkGrain : IGrainWithStringKey
     /// <summary>Shows that messages pass in both directions.</summary>
     [Alias("Ping"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
     ValueTask PingAsync(LinkSender from);
+
+    /// <summary>Has other nodes take over as proposers. A node calls its own before an orderly stop.</summary>
+    [Alias("Resign"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
+    ValueTask ResignAsync();
 }
 
 /// <summary>A node, and the generation of its silo.</summary>

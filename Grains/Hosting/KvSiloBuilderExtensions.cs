@@ -149,7 +149,8 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<Redis.ICommandRunner>(static provider => provider.GetRequiredService<OwnCoordinators>());
         services.AddSingleton<BucketLookup>().AddSingleton<BucketDecisions>();
         services.AddSingleton<ConsensusCalls>().AddSingleton<AnswerPages>().AddSingleton<Registers>().AddSingleton<LinearizableRequests>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>, Resignation>();
+        services.AddSingleton<Resignation>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<Resignation>());
         services.AddSingleton<RequestRunner>();
         services.AddSingleton(options.DataTypes.For(options.Coordination, options.Versioning));
         services.AddSingleton(provider => new ValueMerges(

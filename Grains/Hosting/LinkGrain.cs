@@ -11,8 +11,8 @@ namespace OrleansKv.Replicas;
 
 /// <summary>The end of other nodes' links on this node. It hands each call to its replica, and each reply to its caller.</summary>
 [Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
-internal sealed class LinkGrain(NodeLinks links, ConsensusCalls consensus, NodeScan scan, Broadcast broadcast, Peers peers)
-    : Grain, ILinkGrain
+internal sealed class LinkGrain(
+    NodeLinks links, ConsensusCalls consensus, NodeScan scan, Broadcast broadcast, Resignation resignation, Peers peers) : Grain, ILinkGrain
 {
     private static readonly TimeSpan AddressPoll = TimeSpan.FromMilliseconds(20);
 
@@ -33,6 +33,8 @@ internal sealed class LinkGrain(NodeLinks links, ConsensusCalls consensus, NodeS
     {
         if (!await KnowsAsync(from)) throw new IOException($"Node {peers.Node} has no address of {from.Node} yet.");
     }
+
+    public ValueTask ResignAsync() => resignation.RunAsync();
 
     /// <summary>Replies go to the sender's address. A node that has just started may call before this one has heard that.</summary>
     private async ValueTask<bool> KnowsAsync(LinkSender from)

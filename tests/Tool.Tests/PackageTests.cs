@@ -27,8 +27,8 @@ public sealed class PackageTests(BuiltPackages packages)
         "Microsoft.Extensions.Configuration.Binder")]
     [InlineData("OrleansKv.Aspire", "OrleansKv.AspNetCore", "OpenTelemetry.Api.ProviderBuilderExtensions")]
     [InlineData("OrleansKv.Aspire.Hosting", "Aspire.Hosting")]
-    [InlineData("OrleansKv.Grains", "OrleansKv.Grains.Interfaces", "Microsoft.Orleans.Reminders", "Microsoft.Orleans.Sdk", "Microsoft.Orleans.Server", "Npgsql",
-        "OrleansKv.Redis.Commands")]
+    [InlineData("OrleansKv.Grains", "OrleansKv.Grains.Interfaces", "Microsoft.Orleans.Reminders", "Microsoft.Orleans.Sdk",
+        "Microsoft.Orleans.Server", "Npgsql", "OrleansKv.Redis.Commands")]
     [InlineData("OrleansKv.Redis.Commands")]
     [InlineData("OrleansKv.OpenTelemetry", "OpenTelemetry.Api")]
     [InlineData("OrleansKv.Grains.Interfaces", "OrleansKv.Abstractions", "Microsoft.Orleans.Connections.Security", "Microsoft.Orleans.Sdk")]

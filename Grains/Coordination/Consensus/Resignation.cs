@@ -1,4 +1,5 @@
 using OrleansKv.Coordination;
+using OrleansKv.Replicas;
 
 namespace OrleansKv.Consensus;
 
@@ -11,18 +12,21 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
     private static readonly TimeSpan Quiet = TimeSpan.FromMilliseconds(20);
 
     public void Participate(ISiloLifecycle lifecycle) =>
-        lifecycle.Subscribe(nameof(Resignation), ServiceLifecycleStage.Active + 1, static _ => Task.CompletedTask, ResignAsync);
+        lifecycle.Subscribe(nameof(Resignation), ServiceLifecycleStage.Active + 1, static _ => Task.CompletedTask, killed =>
+            killed.IsCancellationRequested || consensus.Proposals is { Pieces: 0, Ended: 0 }
+                ? Task.CompletedTask
+                : peers.Grains.GetGrain<ILinkGrain>(peers.Node).ResignAsync().AsTask());
 
-    private async Task ResignAsync(CancellationToken killed)
+    /// <summary>For the turns of a grain.</summary>
+    public async ValueTask RunAsync()
     {
         var proposals = consensus.Proposals;
-        if (killed.IsCancellationRequested || proposals is { Pieces: 0, Ended: 0 }) return;
         var (began, wait) = (peers.Time.GetTimestamp(), peers.Options.ReplicaTimeout);
         await TellAllAsync();
         for (var ended = -1L; (proposals.Pieces > 0 || proposals.Ended != ended) && peers.Time.GetElapsedTime(began) < 2 * wait;)
         {
             ended = proposals.Ended;
-            await Task.Delay(Quiet, peers.Time, CancellationToken.None);
+            await Task.Delay(Quiet, peers.Time);
         }
         // These calls follow the last replies on their links, so those have arrived by then.
         await TellAllAsync();

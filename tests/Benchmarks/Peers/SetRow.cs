@@ -28,7 +28,8 @@ internal static class SetRow
 
         PeersTable.PrintHead($"{redis.Name}'s");
         foreach (var (peer, depth) in cases)
-            PeersTable.Print(depth == 1 ? Name : $"{Name}, pipelines of {depth}", peer.Name, results[(peer, depth)], results[(redis, depth)]);
+            PeersTable.Print(
+                depth == 1 ? Name : $"{Name}, pipelines of {depth}", peer.Name, results[(peer, depth)], results[(redis, depth)]);
         Console.WriteLine();
         var single = results[(kv, 1)];
         return Target.Judge($"{Name}, of {redis.Name}'s rate", PeersTable.Ratio(single, results[(redis, 1)]), 0.6, isLeast: true)

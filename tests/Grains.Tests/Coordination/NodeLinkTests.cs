@@ -102,6 +102,8 @@ public sealed class NodeLinkTests
             return ValueTask.CompletedTask;
         }
 
+        public ValueTask ResignAsync() => throw new NotSupportedException();
+
         public ValueTask PingAsync(LinkSender from) => new(Ping.Task);
     }
 }
