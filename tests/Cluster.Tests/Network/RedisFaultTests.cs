@@ -17,7 +17,6 @@ public sealed class RedisFaultTests(ITestOutputHelper output) : NetworkTest(outp
 
     [NetworkFact]
     [Trait("Part", "slow")]
-    [Trait("Part", "real")]
     public Task Fifty_clients_get_no_number_twice_share_no_lock_and_lose_nothing_when_nodes_are_killed_and_cut_off() =>
         RunAsync("aaa", rounds: 1);
 
