@@ -22,7 +22,9 @@ internal sealed class LinkGrain(
         var link = links.To(batch.From.Node);
         foreach (var (id, message) in batch.Messages)
         {
-            if (message is ReadCall or MergeCall or MintCall or ConsensusRequest or ScanCall or BroadcastCall or ResignCall)
+            if (message is ConsensusRequest request)
+                _ = consensus.ServeAsync(link, id, request);
+            else if (message is ReadCall or MergeCall or MintCall or ScanCall or BroadcastCall or ResignCall)
                 _ = ServeAsync(link, id, message);
             else
                 link.Complete(id, message);
@@ -59,8 +61,7 @@ internal sealed class LinkGrain(
                 MintCall mint => await MintAsync(link, id, mint),
                 ScanCall keys => await scan.ServeAsync(keys),
                 BroadcastCall command => await broadcast.ServeAsync(command),
-                ResignCall resigned => consensus.NoteResigned(resigned.From),
-                _ => await consensus.ServeAsync((ConsensusRequest)call),
+                _ => consensus.NoteResigned(((ResignCall)call).From),
             });
         }
         catch (Exception exception)

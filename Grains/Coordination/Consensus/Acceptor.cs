@@ -16,7 +16,8 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
     private static readonly TimeSpan LongestRaise = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<string, Marks> _buckets = new(StringComparer.Ordinal);
-    private readonly HashSet<Task> _writes = [];
+    private readonly List<Task> _writes = [];
+    private int _sweepAt;
 
     /// <summary>Set once. The replica is made after its observers.</summary>
     public Replica Replica { get; set; } = null!;
@@ -29,7 +30,7 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
     public long FloorOf(string bucket) => MarksOf(bucket).Floor.Ballot;
 
     /// <summary>Completes when the votes that have begun are stored, or have failed.</summary>
-    public Task FlushAsync() => Task.WhenAll(_writes);
+    public Task FlushAsync() => Task.WhenAll(_writes.FindAll(static write => !write.IsCompleted));
 
     /// <summary>Why the replica cannot vote now; null if it can.</summary>
     public ConsensusReply? Abstain(ConsensusRequest request) =>
@@ -53,7 +54,7 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
         }
         var reply = request.Step switch
         {
-            ConsensusStep.Accept => ReplyOf(await TrackAsync(Replica.AcceptAsync(request.Key, RegisterRecords.SetOf(request.Proposal!)))),
+            ConsensusStep.Accept => ReplyOf(await Track(Replica.AcceptAsync(request.Key, RegisterRecords.SetOf(request.Proposal!)))),
             ConsensusStep.Query => await ReadAsync(request.Key) is { } held
                 ? new ConsensusReply(ConsensusStatus.Ok, held.Ballot) { Accepted = held.Ballot > request.Known ? held : null }
                 : ConsensusReply.Ok,
@@ -117,7 +118,7 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
         mark.Ballot = Math.Max(mark.Ballot, ballot);
         if (mark.Raising is not { IsCompleted: false }) mark.RaisingSince = node.Time.GetTimestamp();
         if (mark.Raising is not { IsCompleted: false } || mark.RaisingTo < ballot)
-            (mark.Raising, mark.RaisingTo) = (TrackAsync(StoreAsync()), ballot);
+            (mark.Raising, mark.RaisingTo) = (Track(StoreAsync()), ballot);
         return mark.Raising;
 
         async Task<WriteStatus> StoreAsync()
@@ -130,17 +131,16 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
         }
     }
 
-    private async Task<WriteStatus> TrackAsync(Task<WriteStatus> write)
+    /// <summary>Finished writes are dropped when the list has doubled. That costs less than a continuation for each.</summary>
+    private Task<WriteStatus> Track(Task<WriteStatus> write)
     {
+        if (_writes.Count >= _sweepAt)
+        {
+            _writes.RemoveAll(static each => each.IsCompleted);
+            _sweepAt = 2 * _writes.Count;
+        }
         _writes.Add(write);
-        try
-        {
-            return await write;
-        }
-        finally
-        {
-            _writes.Remove(write);
-        }
+        return write;
     }
 
     private Marks MarksOf(string bucket)

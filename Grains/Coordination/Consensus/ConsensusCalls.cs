@@ -44,36 +44,46 @@ internal sealed class ConsensusCalls(Peers peers, NodeLinks links, ILogger<Conse
     }
 
     /// <summary>Never fails: trouble is a status.</summary>
-    public ValueTask<ConsensusReply> CallAsync(string node, ConsensusRequest request, TimeSpan wait)
+    public Task<ConsensusReply> CallAsync(string node, ConsensusRequest request, TimeSpan wait)
     {
-        if (node != peers.Node) return SendAsync(links.To(node), request, wait);
-        var serving = ServeAsync(request);
-        return serving.IsCompleted ? serving : WaitAsync(serving.AsTask(), wait);
+        var done = new TaskCompletionSource<ConsensusReply>();
+        Call(node, request, wait, reply => done.SetResult(ReplyOf(reply)));
+        return done.Task;
     }
 
-    private static async ValueTask<ConsensusReply> SendAsync(NodeLink link, ConsensusRequest request, TimeSpan wait) =>
-        link.IsUp() ? await link.CallAsync(request, wait) as ConsensusReply ?? Silent : Down;
-
-    private async ValueTask<ConsensusReply> WaitAsync(Task<ConsensusReply> serving, TimeSpan wait) =>
-        await Waits.EndsWithinAsync(serving, wait, peers.Time) ? await serving : Silent;
-
-    public async ValueTask<ConsensusReply> ServeAsync(ConsensusRequest request)
+    /// <summary>The same with a callback, as in <see cref="NodeLink.Expect"/>. An await would take a turn for each reply.</summary>
+    public void Call(string node, ConsensusRequest request, TimeSpan wait, Action<LinkMessage> onReply)
     {
-        if (request.Step == ConsensusStep.Propose) Proposals.Begin(0);
+        var link = links.To(node);
+        if (link.IsOwn) _ = ServeAsync(link, link.Expect(wait, onReply), request);
+        else if (link.IsUp()) link.Post(link.Expect(wait, onReply), request);
+        else onReply(Down);
+    }
+
+    public static ConsensusReply ReplyOf(LinkMessage message) => message as ConsensusReply ?? Silent;
+
+    /// <summary>Takes a step in the replica's turns, and replies from there.</summary>
+    public async Task ServeAsync(NodeLink caller, long id, ConsensusRequest request)
+    {
+        var isProposal = request.Step == ConsensusStep.Propose;
+        if (isProposal) Proposals.Begin(0);
+        ConsensusReply reply;
         try
         {
             await peers.OpenOwnAsync(request.Range);
-            return await _ranges[request.Range].ServeAsync(request);
+            var range = _ranges[request.Range];
+            await range.Turns;
+            reply = await range.ServeAsync(request);
+            if (request.Step == ConsensusStep.Prepare) reply = reply with { Copy = peers.Replication.CopyOf(request.Key.Bucket) };
         }
         catch (Exception exception)
         {
             logger.StepFailed(request.Step, request.Range, exception.Reason());
             // Only a proposer may have done something that its caller must allow for.
-            return request.Step == ConsensusStep.Propose ? Silent : new ConsensusReply(ConsensusStatus.StoreFailed);
+            reply = isProposal ? Silent : new ConsensusReply(ConsensusStatus.StoreFailed);
         }
-        finally
-        {
-            if (request.Step == ConsensusStep.Propose) Proposals.End();
-        }
+        if (caller.IsOwn) caller.Complete(id, reply);
+        else caller.Post(id, reply);
+        if (isProposal) Proposals.End();
     }
 }

@@ -72,7 +72,7 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
         private bool MayTakeOver(string node) => links.IsUp(node) && !links.HasResigned(node)
             && _refusals?.GetValueOrDefault(node) is null or ConsensusStatus.Ok or ConsensusStatus.Conflict;
 
-        private ValueTask<ConsensusReply> AskAsync(string node, int range, long ringVersion, long now)
+        private Task<ConsensusReply> AskAsync(string node, int range, long ringVersion, long now)
         {
             var (left, patience) = (Left, 2 * peers.Options.ReplicaTimeout);
             // Later revisions must be higher than a restored one.

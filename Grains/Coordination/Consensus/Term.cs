@@ -66,13 +66,13 @@ internal sealed class Term
     public async Task<ConsensusStatus> PrepareAsync()
     {
         var own = (await AskAsync(0, _prepare)).Status;
-        if (own == ConsensusStatus.Ok) return await MustWinAsync(_prepare);
+        if (own == ConsensusStatus.Ok) return await Begin(_prepare).Task;
         IsOver = true;
         return own == ConsensusStatus.Silent ? ConsensusStatus.NoQuorum : own;
     }
 
     public Task<ConsensusStatus> AcceptAsync(ObjectKey key, Proposal proposal) =>
-        MustWinAsync(_prepare with { Step = ConsensusStep.Accept, Key = key, Ballot = proposal.Ballot, Proposal = proposal });
+        Begin(_prepare with { Step = ConsensusStep.Accept, Key = key, Ballot = proposal.Ballot, Proposal = proposal }).Task;
 
     public Task<ConsensusStatus> ConfirmAsync() => Begin(Step(ConsensusStep.Confirm, _prepare.Key)).Task;
 
@@ -119,31 +119,37 @@ internal sealed class Term
 
     private ConsensusRequest Step(ConsensusStep step, ObjectKey key) => _prepare with { Step = step, Key = key };
 
-    private async Task<ConsensusStatus> MustWinAsync(ConsensusRequest request)
-    {
-        var status = await Begin(request).Task;
-        if (status != ConsensusStatus.Ok) IsOver = true;
-        return status;
-    }
-
     /// <summary>The own acceptor is asked first, in this turn: see <see cref="Quorums"/>.</summary>
     private Round Begin(ConsensusRequest request)
     {
         ConsensusMetrics.RoundBegan(request.Step);
-        var round = new Round(_quorums, request.Known);
+        var round = new Round(this, _quorums, request);
         if (request.Step == ConsensusStep.Prepare) round.Count(0, ConsensusReply.Ok);
-        for (var i = round.Yes == 0 ? 0 : 1; i < _quorums.Nodes.Length && !round.HasFailed; i++) _ = CountAsync(i);
+        for (var i = round.Yes == 0 ? 0 : 1; i < _quorums.Nodes.Length && !round.HasFailed; i++) Ask(round, i);
         return round;
-
-        async Task CountAsync(int acceptor) => round.Count(acceptor, await AskAsync(acceptor, request));
     }
 
-    private async ValueTask<ConsensusReply> AskAsync(int acceptor, ConsensusRequest request)
+    private void Ask(Round round, int acceptor) =>
+        _range.Links.Call(_quorums.Nodes[acceptor], round.Request, _peers.Options.ReplicaTimeout, message =>
+        {
+            var reply = ConsensusCalls.ReplyOf(message);
+            if (round.Needs(reply)) _ = CountAsync(round, acceptor, reply);
+        });
+
+    private async Task CountAsync(Round round, int acceptor, ConsensusReply reply)
     {
-        var (node, wait) = (_quorums.Nodes[acceptor], _peers.Options.ReplicaTimeout);
-        var reply = await _range.Links.CallAsync(node, request, wait);
+        await _range.Turns;
+        round.Count(acceptor, Note(acceptor, reply));
+    }
+
+    private async ValueTask<ConsensusReply> AskAsync(int acceptor, ConsensusRequest request) =>
+        Note(acceptor, await _range.Links.CallAsync(_quorums.Nodes[acceptor], request, _peers.Options.ReplicaTimeout));
+
+    /// <summary>Learns what a reply says of the bucket, the ring and later terms. Returns the reply that counts.</summary>
+    private ConsensusReply Note(int acceptor, ConsensusReply reply)
+    {
         if (reply.Copy is { } copy) _peers.Replication.Learn(new() { Copies = [copy] });
-        if (reply.Status == ConsensusStatus.StaleRing && acceptor > 0) _ = _peers.Sync?.WithAsync(node);
+        if (reply.Status == ConsensusStatus.StaleRing && acceptor > 0) _ = _peers.Sync?.WithAsync(_quorums.Nodes[acceptor]);
         if (CasPaxos.TermOf(reply.Ballot) <= Ballot) return reply;
         // Repair may bring a record of a later term before its promise.
         (IsOver, Rival) = (true, Math.Max(Rival, reply.Ballot));
@@ -151,11 +157,13 @@ internal sealed class Term
     }
 
     /// <summary>Counts the replies to one step. Its task completes when the quorum is met or lost.</summary>
-    private sealed class Round(Quorums quorums, long known) : TaskCompletionSource<ConsensusStatus>
+    private sealed class Round(Term term, Quorums quorums, ConsensusRequest request) : TaskCompletionSource<ConsensusStatus>
     {
         private int _no;
         private ConsensusStatus _reason = ConsensusStatus.NoQuorum;
         private TaskCompletionSource? _all;
+
+        public ConsensusRequest Request => request;
 
         public int Yes { get; private set; }
 
@@ -169,12 +177,16 @@ internal sealed class Term
 
         public Task AllReplied => (Yes | _no) == quorums.All ? Task : (_all ??= new TaskCompletionSource()).Task;
 
+        /// <summary>On any thread. A bare yes to a round that is decided changes nothing, and is not worth a turn.</summary>
+        public bool Needs(ConsensusReply reply) =>
+            !(Task.IsCompleted && reply.Status == ConsensusStatus.Ok && request.Step is ConsensusStep.Accept or ConsensusStep.Confirm);
+
         public void Count(int acceptor, ConsensusReply reply)
         {
             if (reply.Status == ConsensusStatus.Ok)
             {
                 Yes |= 1 << acceptor;
-                if (reply.Ballot == known) Same |= 1 << acceptor;
+                if (reply.Ballot == request.Known) Same |= 1 << acceptor;
                 Highest = CasPaxos.Highest(Highest, reply.Accepted);
             }
             else
@@ -183,8 +195,15 @@ internal sealed class Term
                 if (reply.Status < _reason) _reason = reply.Status;
             }
             if (quorums.IsQuorum(Yes)) TrySetResult(ConsensusStatus.Ok);
-            else if (HasFailed) TrySetResult(_reason);
+            else if (HasFailed) Fail();
             if ((Yes | _no) == quorums.All) _all?.TrySetResult();
+        }
+
+        private void Fail()
+        {
+            // Before the proposer goes on: the own record of a proposal that was not chosen must not pass for the key's state.
+            if (request.Step is ConsensusStep.Prepare or ConsensusStep.Accept) term.IsOver = true;
+            TrySetResult(_reason);
         }
     }
 }

@@ -35,6 +35,9 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
     /// <summary>When the last reply came, or the last ping ended.</summary>
     private TimeSpan? _knownAt;
 
+    /// <summary>The link of a node to itself sends nothing. It only times calls out, which saves each a timer.</summary>
+    public bool IsOwn { get; } = node == peers.Node;
+
     public bool IsGathering => Volatile.Read(ref _open) is not null;
 
     public LinkSender Self => new(peers.Node, peers.Nodes.AddressOf(peers.Node)?.Generation ?? 0);
@@ -83,29 +86,36 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
     /// <summary>Returns the reply, or a <see cref="CallFailed"/>.</summary>
     public Task<LinkMessage> CallAsync(LinkMessage request, TimeSpan wait, Action<MintDone>? onEarly = null)
     {
-        var call = new Call(Interlocked.Increment(ref _lastId), Now, wait, onEarly);
+        var reply = new TaskCompletionSource<LinkMessage>();
+        Post(Expect(wait, reply.SetResult, onEarly), request);
+        return reply.Task;
+    }
+
+    /// <summary>Returns the id for a call. The action runs once, in the turn of any grain, and must not throw.</summary>
+    public long Expect(TimeSpan wait, Action<LinkMessage> onReply, Action<MintDone>? onEarly = null)
+    {
+        var call = new Call(Interlocked.Increment(ref _lastId), Now, wait, onReply, onEarly);
         bool wasWatching;
         lock (_lock)
         {
             _calls.Add(call.Id, call);
             (wasWatching, _isWatching) = (_isWatching, true);
         }
-        Post(call.Id, request);
         if (!wasWatching) _ = WatchAsync();
-        return call.Task;
+        return call.Id;
     }
 
     public void Complete(long id, LinkMessage reply)
     {
         var early = reply is MintDone { IsEarly: true } minted ? minted : null;
-        Call? call;
+        Call call;
         lock (_lock)
         {
             if (!(early is null ? _calls.Remove(id, out call) : _calls.TryGetValue(id, out call))) return;
             (_knownAt, _failure) = (Now, null);
         }
-        if (early is null) call!.SetResult(reply);
-        else call!.OnEarly!(early);
+        if (early is null) call.OnReply(reply);
+        else call.OnEarly!(early);
     }
 
     public void Post(long id, LinkMessage message)
@@ -148,20 +158,20 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
         {
             await Task.Delay(Tick, peers.Time);
             var (now, before) = (Now, silo);
-            var isReplaced = !Equals(silo = peers.Nodes.AddressOf(node), before);
+            var isReplaced = !IsOwn && !Equals(silo = peers.Nodes.AddressOf(node), before);
             List<Call> ended;
             CallFailed? failure;
             bool isSlow;
             lock (_lock)
             {
-                isSlow = _calls.Values.Any(call => now - call.Sent >= PingInterval);
+                isSlow = !IsOwn && _calls.Values.Any(call => now - call.Sent >= PingInterval);
                 failure = isReplaced ? new CallFailed("The node's process has ended.") : _failure;
                 ended = [.. _calls.Values.Where(call => call.EndsWith(failure) || now - call.Sent >= call.Wait)];
                 foreach (var call in ended) _calls.Remove(call.Id);
                 isWatching = _isWatching = _calls.Count > 0;
             }
             if (isSlow) _ = PingAsync();
-            foreach (var call in ended) call.SetResult(failure ?? CallFailed.TimedOut);
+            foreach (var call in ended) call.OnReply(failure ?? CallFailed.TimedOut);
         }
     }
 
@@ -199,17 +209,9 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
         asking.SetResult();
     }
 
-    private sealed class Call(long id, TimeSpan sent, TimeSpan wait, Action<MintDone>? onEarly) : TaskCompletionSource<LinkMessage>
+    private readonly record struct Call(long Id, TimeSpan Sent, TimeSpan Wait, Action<LinkMessage> OnReply, Action<MintDone>? OnEarly)
     {
-        public long Id => id;
-
-        public TimeSpan Sent => sent;
-
-        public TimeSpan Wait => wait;
-
-        public Action<MintDone>? OnEarly => onEarly;
-
         /// <summary>A mint outlasts mere silence: its late reply names the duplicate that must be removed.</summary>
-        public bool EndsWith(CallFailed? failure) => failure is not null && (onEarly is null || failure != CallFailed.TimedOut);
+        public bool EndsWith(CallFailed? failure) => failure is not null && (OnEarly is null || failure != CallFailed.TimedOut);
     }
 }

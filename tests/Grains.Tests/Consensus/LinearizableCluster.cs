@@ -62,7 +62,7 @@ public sealed class LinearizableCluster : IAsyncLifetime
         node, new(ConsensusStep.Propose, RangeOf(key), 1, 3, key) { Operation = operation with { Deadline = long.MaxValue } });
 
     internal Task<ConsensusReply> SendAsync(string node, ConsensusRequest request) =>
-        Kv.ServiceOf<ConsensusCalls>(node).CallAsync(node, request, TimeSpan.FromSeconds(30)).AsTask();
+        Kv.ServiceOf<ConsensusCalls>(node).CallAsync(node, request, TimeSpan.FromSeconds(30));
 
     private Task WriteAsync(string node, ObjectKey key)
     {

@@ -73,7 +73,7 @@ internal static class CopyScenarios
             Proposal = RegisterRecords.ProposalOf(record),
         };
         await stage.ReapAsync();
-        await node.Process.Run(() => node.Service<ConsensusCalls>().CallAsync(node.Name, accept, TimeSpan.FromSeconds(1)).AsTask());
+        await node.Process.Run(() => node.Service<ConsensusCalls>().CallAsync(node.Name, accept, TimeSpan.FromSeconds(1)));
         await node.Process.Run(() => replica.RepairAsync([repair]).AsTask());
         stage.A.Kill();
         await stage.DoAsync(node, Read);
