@@ -216,6 +216,9 @@ internal enum AnswerKind
 
     /// <summary>The bucket is no copy any more.</summary>
     Fenced,
+
+    /// <summary>Commands did not run, because they need more than their room. The answer's number is the bytes that they need.</summary>
+    NeedsRoom,
 }
 
 /// <summary>

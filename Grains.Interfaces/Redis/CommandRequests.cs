@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 
@@ -37,10 +38,7 @@ internal sealed record CommandBatch(
 
     public long Bytes() => Commands.Aggregate(0L, static (sum, command) => sum + command.Bytes());
 
-    /// <summary>The least that it needs, if <see cref="MaxBytes"/> kept it from running. That comes in place of the stamp.</summary>
-    public long? NeedIn(CommandResult result) => result is { Error: null, Replies.Items: [] } && Commands is not [] ? result.Stamp : null;
-
-    public byte[][][] ToArrays() => [.. Commands.Select(static command => command.ToArrays())];
+    public byte[][][] ToArrays() => Array.ConvertAll(ImmutableCollectionsMarshal.AsArray(Commands)!, static command => command.Items);
 }
 
 /// <summary>What a batch did.</summary>
@@ -51,4 +49,9 @@ internal sealed record CommandBatch(
 internal sealed record CommandResult(
     [property: Id(0)] RequestError? Error,
     [property: Id(1)] ByteStrings Replies = default,
-    [property: Id(2)] long Stamp = 0);
+    [property: Id(2)] long Stamp = 0)
+{
+    /// <summary>The least that the batch needs, if <see cref="CommandBatch.MaxBytes"/> kept it from running.</summary>
+    [Id(3)]
+    public long? NeededBytes { get; init; }
+}

@@ -1,3 +1,4 @@
+using OrleansKv.Consensus;
 using OrleansKv.Redis;
 using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
@@ -15,7 +16,15 @@ public sealed partial class CoordinatorGrain : IRedisGrain
     private async Task<CommandResult> RunCommandsAsync(ObjectKey key, CommandBatch batch)
     {
         var (refusal, target) = await _runner.PrepareAsync(key, r: null, w: null, timeout: null, sloppy: null);
-        if (target is { IsLinearizable: true }) return await _linearizable.RunCommandsAsync(target, batch);
-        return new CommandResult(refusal ?? RequestRules.Invalid($"The bucket {key.Bucket} is not linearizable.").NotDone());
+        if (target is not { IsLinearizable: true })
+            return new CommandResult(refusal ?? RequestRules.Invalid($"The bucket {key.Bucket} is not linearizable.").NotDone());
+        var (error, answer, _) = await _linearizable.RunCommandsAsync(target, batch);
+        return answer switch
+        {
+            { Replies: { } replies } => new(null, replies, answer.Number),
+            { Kind: AnswerKind.NeedsRoom } => new(Error: null) { NeededBytes = answer.Number },
+            // A proposer that does not know the action takes it for a read.
+            _ => new(error ?? RequestRules.Invalid("A node does not know Redis commands. Upgrade all nodes.").NotDone()),
+        };
     }
 }

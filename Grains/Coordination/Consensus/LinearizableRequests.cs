@@ -70,14 +70,8 @@ internal sealed class LinearizableRequests(Registers registers, CurrentRing ring
     public async Task<DataResult> DeleteCounterAsync(DataTarget target, string? id) =>
         CounterOf(await RunAsync(target, new(RegisterAction.Delete), id, isRepeat: false), null);
 
-    public async Task<CommandResult> RunCommandsAsync(DataTarget target, CommandBatch batch)
-    {
-        var action = KeyCommands.OnlyRead(batch.ToArrays()) ? RegisterAction.Read : RegisterAction.Commands;
-        var (error, answer, _) = await registers.RunAsync(target, new RegisterOperation(action) { Commands = batch });
-        if (answer?.Replies is { } replies) return new CommandResult(null, replies, answer.Number);
-        // A proposer that does not know the action takes it for a read.
-        return new CommandResult(error ?? RequestRules.Invalid("A node does not know Redis commands. Upgrade all nodes.").NotDone());
-    }
+    public Task<RegisterResult> RunCommandsAsync(DataTarget target, CommandBatch batch) => registers.RunAsync(
+        target, new(KeyCommands.OnlyRead(batch.ToArrays()) ? RegisterAction.Read : RegisterAction.Commands) { Commands = batch });
 
     private static long MillisecondsOf(TimeSpan? ttl) => (long)(ttl?.TotalMilliseconds ?? 0);
 

@@ -133,7 +133,7 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
         if (isChanged) Set(after is null ? RegisterRecords.Nothing : ContentOf(after), revision, now);
         return new RegisterAnswer(AnswerKind.Done, Notes.Revision, Stamp, Replies: ByteStrings.Of(replies));
 
-        RegisterAnswer Needs(long room) => new(AnswerKind.Done, Notes.Revision, room, Replies: ByteStrings.Of([]));
+        static RegisterAnswer Needs(long room) => new(AnswerKind.NeedsRoom, Number: room);
 
         static ValueContent ContentOf(StoredValue value) =>
             ValueChecksum.Create(ImmutableCollectionsMarshal.AsImmutableArray(value.Bytes), value.MediaType, value.ExpiresAt);

@@ -30,7 +30,7 @@ internal sealed class Broadcast(Peers peers, NodeLinks links) : IBroadcast
         {
             if (stamp.CompareTo(_latest.GetValueOrDefault(node)) < 0) return Nothing;
             _latest[node] = stamp;
-            return _receiver(call.Command.ToArrays());
+            return _receiver(call.Command.Items);
         }
     }
 

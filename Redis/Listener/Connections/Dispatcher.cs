@@ -7,8 +7,6 @@ internal sealed class Dispatcher(
     Permissions permissions, ServerCommands server, ServerInfo info, Sessions sessions, Channels channels, NodeLimits limits,
     RedisOptions options)
 {
-    private const int MaxKeyBytes = 1_024;
-
     /// <summary>Returns when the next command may begin. A command on a key is only queued by then.</summary>
     public async ValueTask RunAsync(Session session, byte[][] command)
     {
@@ -71,10 +69,11 @@ internal sealed class Dispatcher(
     }
 
     /// <summary>The store checks this too, but then the other keys of an MSET would be written.</summary>
-    private static void Check(byte[] key)
+    private void Check(byte[] key)
     {
-        if (key.Length > MaxKeyBytes || (!Ascii.IsValid(key) && Encoding.UTF8.GetByteCount(KeyNames.ToKey(key)) > MaxKeyBytes))
-            throw new CommandException($"ERR the key exceeds {MaxKeyBytes} bytes; a byte that is not UTF-8 counts as 3");
+        var most = limits.MaxKeyBytes;
+        if (key.Length > most || (!Ascii.IsValid(key) && Encoding.UTF8.GetByteCount(KeyNames.ToKey(key)) > most))
+            throw new CommandException($"ERR the key exceeds {most} bytes; a byte that is not UTF-8 counts as 3");
     }
 }
 

@@ -110,7 +110,7 @@ internal readonly struct LaterReply(Session session, ReplyQueue.Place place, boo
     public void Send(Reply reply) => Send(reply.Encode(isResp3));
 
     public void Send(CommandResult result) =>
-        Send(result.Error is { } error ? StoreErrors.ReplyOf(error).Encode(isResp3) : result.Replies[0]);
+        Send(result.Error is { } error ? StoreErrors.ReplyOf(error).Encode(isResp3) : result.Replies.Items[0]);
 
     private void Send(byte[] reply)
     {

@@ -87,7 +87,7 @@ internal sealed class KeyspaceCommands(Databases databases, IGrainFactory grains
             foreach (var (key, result) in some.Zip(await Task.WhenAll(reads)))
             {
                 if (result.Error is { } error) throw Failure(error);
-                if (Ascii.EqualsIgnoreCase(result.Replies[0], wanted)) found.Add(key);
+                if (Ascii.EqualsIgnoreCase(result.Replies.Items[0], wanted)) found.Add(key);
             }
         }
         return found;

@@ -60,11 +60,11 @@ internal sealed class KeyByKey(CommandSpec spec, int count, LaterReply reply, Se
             }
             else
             {
-                Add(index, result.Replies[0]);
+                Add(index, result.Replies.Items[0]);
             }
         }
 
-        if (result.Error is null) session.Grew(result.Replies[0].Length);
+        if (result.Error is null) session.Grew(result.Replies.Items[0].Length);
         Finish(1);
     }
 

@@ -113,7 +113,7 @@ internal sealed class KeyQueues(IKeyStore store, ReplyQueue replies, RedisOption
         var result = await store.RunAsync(key, batch, taken[^1].ArrivedAt, _caller);
         if (result.Error is { } error && !StoreErrors.IsUnknown(error) && !StoreErrors.IsTemporary(error)) return false;
         for (var i = 0; i < taken.Count; i++)
-            Finish(taken[i], result.Error is null ? new(null, ByteStrings.Of([result.Replies[i]])) : result);
+            Finish(taken[i], result.Error is null ? new(null, ByteStrings.Of([result.Replies.Items[i]])) : result);
         return true;
     }
 

@@ -24,7 +24,8 @@ internal sealed record StoreCaller(ReplyQueue Replies, CancellationToken Aborted
 }
 
 /// <summary>The node's limits of client requests, and whether its store has a disk.</summary>
-internal sealed record NodeLimits(int MaxValueBytes, int MaxRequests, long MaxBytesInFlight, TimeSpan RequestTimeout, bool IsDurable);
+internal sealed record NodeLimits(
+    int MaxKeyBytes, int MaxValueBytes, int MaxRequests, long MaxBytesInFlight, TimeSpan RequestTimeout, bool IsDurable);
 
 /// <summary>The way of all connections to the node's coordinator. Redis clients expect to wait under load, not to be refused.</summary>
 internal sealed class KeyStore(
@@ -59,7 +60,7 @@ internal sealed class KeyStore(
                 var bounded = batch with { MaxBytes = _room.AllowanceOf(reserved) };
                 var result = await commands.RunAsync(stored, bounded, CancellationToken.None).AsTask().WaitAsync(_stopped.Token);
                 var isRefused = result.Error is { Code: KvErrorCode.Overloaded, Outcome: FailureOutcome.NotDone };
-                if (bounded.NeedIn(result) is { } need) (needed, reserved) = (need, _room.NoteNeed(stored, need));
+                if (result.NeededBytes is { } need) (needed, reserved) = (need, _room.NoteNeed(stored, need));
                 else if (isRefused && (pause *= 2) <= limits.RequestTimeout) await Task.Delay(pause / 2, time);
                 else return outages.Note(stored, result);
             }

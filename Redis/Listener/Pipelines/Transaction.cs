@@ -103,7 +103,7 @@ internal sealed class Transaction(Session session, RedisOptions options)
         {
             var later = session.ReplyLater();
             session.Keys.Add(
-                key.Value, new(batch, done => later.Send(FailureOf(done) ?? Reply.Array(done.Replies.ToArrays().Select(Reply.Encoded)))));
+                key.Value, new(batch, done => later.Send(FailureOf(done) ?? Reply.Array(done.Replies.Items.Select(Reply.Encoded)))));
             return null;
         }
 
@@ -114,7 +114,7 @@ internal sealed class Transaction(Session session, RedisOptions options)
         foreach (var (spec, command) in queued)
         {
             var hasKey = spec.Kind != CommandKind.Server;
-            var reply = hasKey ? result.Replies[next++] : (await server.RunAsync(session, spec, command)).Encode(session.IsResp3);
+            var reply = hasKey ? result.Replies.Items[next++] : (await server.RunAsync(session, spec, command)).Encode(session.IsResp3);
             replies.Add(hasKey || (bytes += reply.Length) <= options.MaxOutputBytes ? Reply.Encoded(reply) : tooLarge);
         }
 

@@ -30,7 +30,7 @@ internal sealed class Channels
             return Reply.Array(command.Skip(2).SelectMany((channel, i) => new[] { Reply.Bulk(channel), Sum(i) }));
         if (Array.Exists(answers, static answer => answer.Names is null))
             return Reply.Error("ERR There are too many channels to list. Use a narrower or simpler pattern.");
-        var names = answers.SelectMany(static answer => answer.Names!.Value.ToArrays())
+        var names = answers.SelectMany(static answer => answer.Names!.Value.Items)
             .DistinctBy(Encoding.Latin1.GetString);
         return spec.Name == "pubsub|numpat" ? Reply.Integer(names.Count()) : Reply.Array(names.Select(static name => Reply.Bulk(name)));
 

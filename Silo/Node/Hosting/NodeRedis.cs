@@ -22,7 +22,8 @@ internal static class NodeRedis
     public static void Add(IServiceCollection services, RedisOptions redis, ApiOptions api, CoordinationOptions node, StoreKind store)
     {
         var limits = new NodeLimits(
-            node.MaxValueBytes, node.MaxConcurrentRequests, node.MaxRequestBytesInFlight, node.RequestTimeout, store != StoreKind.Memory);
+            RequestRules.MaxKeyBytes, node.MaxValueBytes, node.MaxConcurrentRequests, node.MaxRequestBytesInFlight, node.RequestTimeout,
+            store != StoreKind.Memory);
         services.AddSingleton<RingSize>(static provider => () => provider.GetRequiredService<CurrentRing>().Snapshot.Ring.Members.Length);
         services.AddSingleton<RangeOfKey>(static provider =>
             key => KeySpace.RangeOf(key.Bucket, key.Key, provider.GetRequiredService<CurrentRing>().Snapshot.KeyRanges));

@@ -64,7 +64,7 @@ public sealed partial class LinearizableKeyTests
         var (key, homes) = await cluster.NewKeyAsync();
         var batch = Batch("APPEND key abc");
 
-        Assert.Equal(7, batch.NeedIn(await RunAsync(homes[1], key, batch with { MaxBytes = 6 })));
+        Assert.Equal(7, (await RunAsync(homes[1], key, batch with { MaxBytes = 6 })).NeededBytes);
         Assert.Equal(":3\r\n", TextOf(await RunAsync(homes[1], key, batch with { MaxBytes = 7 })));
     }
 
@@ -94,7 +94,7 @@ public sealed partial class LinearizableKeyTests
         CommandBatch.Of([.. lines.Select(static line => line.Split(' ').Select(Encoding.UTF8.GetBytes).ToArray())]);
 
     private static string TextOf(CommandResult result) =>
-        result.Error?.Detail ?? string.Concat(result.Replies.ToArrays().Select(Encoding.UTF8.GetString));
+        result.Error?.Detail ?? string.Concat(result.Replies.Items.Select(Encoding.UTF8.GetString));
 
     private Task<CommandResult> RunAsync(string node, ObjectKey key, CommandBatch batch) =>
         _kv.ServiceOf<ICommandRunner>(node).RunAsync(key, batch, default).AsTask();
