@@ -1,3 +1,5 @@
+using OrleansKv.Consensus;
+using OrleansKv.Storage;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
@@ -24,6 +26,10 @@ internal sealed partial class Replica
                 journal.Begin(id.Range, key, held: null, set, CommitCause.Removal)?.End(isStored: true);
         }
     }
+
+    /// <summary>Whether an accept can do without the stored record. The change feed compares the two.</summary>
+    private bool ReplacesUnread(ObjectKey key, VersionSet record) =>
+        node.Journal?.Follows(key.Bucket) != true && (store as IBallotBounds)?.HoldsLower(key, RegisterRecords.BallotOf(record)) == true;
 
     /// <summary>The one step by which anything reaches the store. Later writes of the key build on the set from this turn on.</summary>
     private async ValueTask CommitAsync(

@@ -180,7 +180,7 @@ internal sealed partial class Replica(
         var flight = Enter(key);
         try
         {
-            var held = flight.Newest ?? await LoadAsync(key, flight);
+            var held = flight.Newest ?? (ReplacesUnread(key, record) ? VersionSet.Empty : await LoadAsync(key, flight));
             if (flight.IsNewKey && !node.Memory.Admits(key, mayUseReserve: true)) return WriteStatus.MemoryFull;
             var highest = RegisterRecords.BallotOf(held) >= RegisterRecords.BallotOf(record) ? held : record;
             await CommitAsync(key, flight, highest, standIn: null, cause);

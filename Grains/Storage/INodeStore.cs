@@ -139,6 +139,13 @@ internal interface IKeyNames
     ObjectKey? NameOf(ulong hash);
 }
 
+/// <summary>Lets an acceptor replace a record without reading it. A store offers it where its index can tell.</summary>
+internal interface IBallotBounds
+{
+    /// <summary>True only if the key's last completed write left a record with a lower ballot. False where that takes a read.</summary>
+    bool HoldsLower(ObjectKey key, long ballot);
+}
+
 /// <summary>A key that a range holds.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="Digest">The digest of its version set: equal sets of a key have equal ones on every node.</param>

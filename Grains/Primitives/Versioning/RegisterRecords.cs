@@ -12,6 +12,9 @@ internal static class RegisterRecords
     /// <summary>The linearizable bucket that decides which other buckets are. Clients cannot name it.</summary>
     public const string Decisions = "$decisions";
 
+    /// <summary>The value and the notes.</summary>
+    public const int Siblings = 2;
+
     /// <summary>Promises, floors and answer pages of the bucket B are in this prefix + B, which has the same replicas.</summary>
     private const string SidePrefix = "$paxos:";
 

@@ -7,7 +7,7 @@ namespace OrleansKv.Storage.Log;
 /// <summary>One key range of a log store.</summary>
 internal sealed class LogRangeStore(
     RangeIndex index, SegmentLog log, GroupCommit<PendingRecord> commits, DotEpochs epochs, int maxRecordBytes, ILogger logger)
-    : IRangeStore, IKeyNames
+    : IRangeStore, IKeyNames, IBallotBounds
 {
     public RangeIndex Index => index;
 
@@ -26,6 +26,8 @@ internal sealed class LogRangeStore(
 
     public uint? FindDigest(ObjectKey key) =>
         index.TryFind(key, out var place) && !place.IsDamaged && !Removal.Is(key, place) ? place.Digest : null;
+
+    public bool HoldsLower(ObjectKey key, long ballot) => index.HoldsLower(key, ballot);
 
     public ObjectKey? NameOf(ulong hash) => index.NameOf(hash);
 

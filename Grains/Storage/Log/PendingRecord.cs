@@ -67,7 +67,7 @@ internal sealed class PendingRecord : QueuedWrite
     internal void Apply()
     {
         if (_range is null || _place is not { } place) return;
-        if (_copied is { } copied) _range.Move(_key, copied, place);
+        if (_copied is { } copied) _range.Move(_key, copied, place, _buffer.AsSpan(0, Length));
         else _range.Apply(_key, place, _set);
     }
 

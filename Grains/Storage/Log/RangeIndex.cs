@@ -13,6 +13,7 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
 {
     private readonly Lock _lock = new();
     private readonly KeyPlaces _places = new();
+    private readonly BallotCeilings _ballots = new();
 
     /// <summary>Removed keys among those of the index: the log may have older records of them.</summary>
     private int _removed;
@@ -51,6 +52,16 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
         }
     }
 
+    /// <inheritdoc cref="IBallotBounds.HoldsLower"/>
+    public bool HoldsLower(ObjectKey key, long ballot)
+    {
+        lock (_lock)
+        {
+            return _places.TryFind(key, out var place) && !place.IsDamaged && !Removal.Is(key, place)
+                && _ballots.IsBelow(key.Bucket, place, ballot);
+        }
+    }
+
     public ObjectKey? NameOf(ulong hash)
     {
         lock (_lock) return _places.NameOf(hash);
@@ -62,6 +73,7 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
         lock (_lock)
         {
             if (key.Bucket != _lastBucket) _lastBucket = buckets.GetOrAdd(key.Bucket, key.Bucket);
+            _ballots.NoteWrite(_lastBucket, place, set);
             ref var known = ref _places.FindOrAdd(key with { Bucket = _lastBucket }, out var isKnown);
             if (isKnown)
             {
@@ -104,10 +116,11 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
     }
 
     /// <summary>Makes a copy what reads see, unless the key has been written since. Damage found meanwhile at the old place matters no more.</summary>
-    public void Move(ObjectKey key, RecordPlace from, RecordPlace to)
+    public void Move(ObjectKey key, RecordPlace from, RecordPlace to, ReadOnlySpan<byte> record)
     {
         lock (_lock)
         {
+            _ballots.NoteCopy(key.Bucket, from, to, record);
             if (_places.TryFind(key, out var known) && known.Position == from.Position) Replace(key, known, to);
         }
     }

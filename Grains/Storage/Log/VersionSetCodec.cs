@@ -67,6 +67,10 @@ internal static class VersionSetCodec
         return bytes.IsEmpty;
     }
 
+    /// <summary>The number of siblings, without reading them; 0 where the bytes are no set.</summary>
+    internal static ulong CountSiblings(ReadOnlySpan<byte> bytes) =>
+        Varint.TryReadBytes(ref bytes, out _) && Varint.TryRead(ref bytes, out var count) ? count : 0;
+
     /// <summary>What <see cref="LiveValues.MayEnd"/> says of the set that <see cref="Write"/> wrote, without reading all of it.</summary>
     internal static bool MayEnd(ReadOnlySpan<byte> bytes)
     {

@@ -65,7 +65,7 @@ internal sealed class ObservedNodeStore : INodeStore
 
     private sealed class ObservedRange(
         IRangeStore range, SimulatedWorld world, TimeProvider clock, string node, int life, ILookup<ObjectKey, StoredSet> unfinished)
-        : IRangeStore, IDotCounter
+        : IRangeStore, IDotCounter, IBallotBounds
     {
         private readonly HashSet<Dot> _new = [];
 
@@ -93,6 +93,8 @@ internal sealed class ObservedNodeStore : INodeStore
             if (set is not null && world.NextReadTime(set.ValueBytes()) is var time && time > TimeSpan.Zero) await clock.DelayAsync(time);
             return set;
         }
+
+        public bool HoldsLower(ObjectKey key, long ballot) => range is IBallotBounds bounds && bounds.HoldsLower(key, ballot);
 
         public uint? FindDigest(ObjectKey key) => range.FindDigest(key);
 
