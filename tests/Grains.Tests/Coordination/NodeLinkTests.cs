@@ -75,6 +75,21 @@ public sealed class NodeLinkTests
         Assert.True(_link.IsUp());
     }
 
+    [Fact]
+    public void A_call_to_the_own_node_times_out_once_and_needs_no_ping()
+    {
+        _other.Ping.SetException(new IOException("refused"));
+        var (own, replies) = (_nodes.Links.To(_nodes.Services.Node), new List<LinkMessage>());
+        var id = _nodes.Work.BeginAsync(() => Task.FromResult(own.Expect(TimeSpan.FromSeconds(1), replies.Add)));
+        Pass(900);
+        Assert.Empty(replies);
+
+        Pass(200);
+        own.Complete(id.Finished(), Stored);
+
+        Assert.Equal(CallFailed.TimedOut, Assert.Single(replies));
+    }
+
     private Task<LinkMessage> Call(int bytes = 0, Action<MintDone>? onEarly = null)
     {
         var merge = new MergeCall("b", ConflictPolicy.Siblings, new BulkMerge(default, new CallBatch([.. new byte[bytes]])));
