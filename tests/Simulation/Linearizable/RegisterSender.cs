@@ -129,7 +129,7 @@ internal sealed class RegisterSender(SimulatedWorld world)
         var batch = CommandBatch.Of([[.. line.Split(' ').Select(Encoding.UTF8.GetBytes)]], watched: request.IfRevision);
         var (error, replies, stamp) = await node.Service<IGrainFactory>().GetGrain<IRedisGrain>(0).RunAsync(call.Key, batch, default);
         if (error is not null) return new Reply(error, null, null);
-        return (request.Kind, Encoding.UTF8.GetString(replies[0]).Split("\r\n")) switch
+        return (request.Kind, Encoding.UTF8.GetString(replies.Items[0]).Split("\r\n")) switch
         {
             (CallKind.Put, ["$-1", _]) => new Reply(new(KvErrorCode.PreconditionFailed, "The key exists."), null, null),
             (CallKind.Increment, [[':', .. var sum], _]) => new Reply(null, stamp, sum),
