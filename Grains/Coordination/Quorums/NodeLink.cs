@@ -51,8 +51,8 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
         if (!peers.Nodes.IsActive(node)) return false;
         lock (_lock)
         {
-            // After an idle time, gossip knows better.
-            if (!_isPinging && !(Now - _knownAt < 2 * peers.Options.ReplicaTimeout))
+            // After an idle time, gossip knows better. Calls under way get a ping first: to end them leaves their outcome unknown.
+            if (!_isPinging && _calls.Count == 0 && !(Now - _knownAt < 2 * peers.Options.ReplicaTimeout))
                 _failure = peers.Nodes.IsSilent(node) ? CallFailed.TimedOut : null;
             if (_failure is null) return true;
         }

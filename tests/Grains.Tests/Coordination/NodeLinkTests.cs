@@ -76,6 +76,21 @@ public sealed class NodeLinkTests
     }
 
     [Fact]
+    public void Gossip_judges_an_idle_link_but_ends_no_call_under_way()
+    {
+        var (call, nodes) = (Call(), _nodes.Services.Nodes);
+        foreach (var node in nodes.Names) nodes.NoteCall(node, nodes.AddressOf(node), isAnswered: false, new(0, default, []));
+        _link.IsUp();
+        Pass(100);
+
+        _link.Complete(_other.Batches[0].Messages[0].Id, Stored);
+
+        Assert.Equal(Stored, call.Finished());
+        Pass(2_100);
+        Assert.False(_link.IsUp());
+    }
+
+    [Fact]
     public void A_call_to_the_own_node_times_out_once_and_needs_no_ping()
     {
         _other.Ping.SetException(new IOException("refused"));
