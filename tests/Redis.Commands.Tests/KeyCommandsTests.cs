@@ -100,7 +100,7 @@ public sealed class KeyCommandsTests
             foreach (var (command, reply) in commands.Zip(batch.Replies))
             {
                 var one = KeyCommands.Run(_value, [command], context);
-                Assert.Equal(reply, one.Replies.Items[0]);
+                Assert.Equal(reply, one.Replies[0]);
                 Assert.False(one.Value?.Bytes.Length > context.MaxValueBytes);
                 if (reply[0] != '-') _value = one.Value;
                 if (Resp.Parse(reply).Text.StartsWith(TooLarge)) refusals++;

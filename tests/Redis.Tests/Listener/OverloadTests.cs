@@ -10,7 +10,7 @@ public sealed class OverloadTests
     [Fact]
     public async Task Connections_take_turns_with_large_batches_which_hold_up_no_small_one()
     {
-        using var room = new StoreRoom(new(1 << 20, 4_096, 8 << 20, default, false), _time);
+        using var room = new StoreRoom(new(1_024, 1 << 20, 4_096, 8 << 20, default, false), _time);
         StoreCaller greedy = new(new(null!, new()), default), modest = new(new(null!, new()), default);
         var flood = Enumerable.Range(0, 3).Select(_ => room.ReserveAsync(16 << 20, greedy).AsTask()).ToList();
 

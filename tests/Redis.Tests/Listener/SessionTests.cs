@@ -79,7 +79,7 @@ public sealed class SessionTests : IKeyStore
     public async Task A_command_that_fails_for_one_of_its_keys_says_whether_others_changed(string name, string reply)
     {
         var command = CommandOf($"{name} a b");
-        await KeyByKey.StartAsync(_session, CommandTable.RowOf(command)!, command, new(1, 1, 1, default, false), 1);
+        await KeyByKey.StartAsync(_session, CommandTable.RowOf(command)!, command, new(1_024, 1, 1, 1, default, false), 1);
         _session.Keys.Start();
         (await NextAsync($"{name} a")).SetResult(new(NoQuorum.NotDone()));
         (await NextAsync($"{name} b")).SetResult(Done(1));
