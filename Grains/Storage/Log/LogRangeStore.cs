@@ -24,8 +24,7 @@ internal sealed class LogRangeStore(
         return true;
     }
 
-    public uint? FindDigest(ObjectKey key) =>
-        index.TryFind(key, out var place) && !place.IsDamaged && !Removal.Is(key, place) ? place.Digest : null;
+    public uint? FindDigest(ObjectKey key) => index.TryFindHeld(key, out var place) ? place.Digest : null;
 
     public bool HoldsLower(ObjectKey key, long ballot) => index.HoldsLower(key, ballot);
 

@@ -52,14 +52,13 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
         }
     }
 
+    /// <summary>The place of a key's newest record, unless that is damaged or a removal.</summary>
+    public bool TryFindHeld(ObjectKey key, out RecordPlace place) => TryFind(key, out place) && !place.IsDamaged && !Removal.Is(key, place);
+
     /// <inheritdoc cref="IBallotBounds.HoldsLower"/>
     public bool HoldsLower(ObjectKey key, long ballot)
     {
-        lock (_lock)
-        {
-            return _places.TryFind(key, out var place) && !place.IsDamaged && !Removal.Is(key, place)
-                && _ballots.IsBelow(key.Bucket, place, ballot);
-        }
+        lock (_lock) return TryFindHeld(key, out var place) && _ballots.IsBelow(key.Bucket, place, ballot);
     }
 
     public ObjectKey? NameOf(ulong hash)
