@@ -175,7 +175,7 @@ public sealed class MessageContract
             if (!field.IsInitOnly)
                 Report(where, "can be changed once made");
             // Nobody but its message can change a private array; and of all that holds bytes, Orleans writes and reads arrays alone in one piece.
-            if (!IsBytes(field.FieldType) || member != field || !field.IsPrivate)
+            if (!IsBytes(field) || member != field || !field.IsPrivate)
                 CheckType(where, field.FieldType);
         }
 
@@ -194,10 +194,12 @@ public sealed class MessageContract
     /// <summary>The type itself, or what a task, a collection or something nullable is made of.</summary>
     private static IEnumerable<Type> ItemsOf(Type type) => type.IsGenericType ? type.GetGenericArguments().SelectMany(ItemsOf) : [type];
 
-    private static bool IsBytes(Type type) => type == typeof(byte[]) || type == typeof(byte[][]);
+    /// <summary>ByteStrings is the one exception: it hands its arrays out, and relies on its callers not to change them.</summary>
+    private static bool IsBytes(FieldInfo field) =>
+        field.FieldType == typeof(byte[]) || (field.FieldType == typeof(byte[][]) && field.DeclaringType == typeof(Redis.ByteStrings));
 
     private static bool HasBytes(Type type, HashSet<Type> visited) =>
-        IsBytes(type) || (!IsFrameworks(type) && visited.Add(type)
+        type == typeof(byte[]) || type == typeof(byte[][]) || (!IsFrameworks(type) && visited.Add(type)
             && type.GetFields(Declared).SelectMany(static field => ItemsOf(field.FieldType)).Concat(ChoicesOf(type))
                 .Any(item => HasBytes(item, visited)));
 
