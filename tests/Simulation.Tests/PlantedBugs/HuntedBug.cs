@@ -52,7 +52,7 @@ internal sealed record HuntedBug(string Name, int MaxSeeds, ImmutableArray<strin
         new(PlantedBug.LostResumeMark, 14, ["complete-before-reads", "convergence-without-reads", "convergence", "liveness",
             "handed-over-before-removed"], RingChanges: true),
         new(PlantedBug.OneSideOwns, 60, ["complete-before-reads", "strict-quorum-reads", "strict-quorum-reads-after-disk-loss", "no-acknowledged-write-lost", "acknowledged-by-enough"], RingChanges: true),
-        new(PlantedBug.LostDiskTakenForNew, 240, ["strict-quorum-reads-after-disk-loss"], Faults: ["crash", "cut-two-way", "loss", "restart", "wiped-disk"]),
+        new(PlantedBug.LostDiskTakenForNew, 170, ["strict-quorum-reads-after-disk-loss"], Faults: ["crash", "cut-two-way", "loss", "restart", "wiped-disk"]),
         new(PlantedBug.HintReplayOverwrites, 6, ["no-false-merge", "last-write-wins", "no-acknowledged-write-lost", "strict-quorum-reads", "no-false-siblings"]),
         new(PlantedBug.WriteTagNamesAll, 14, ["no-false-merge", "no-acknowledged-write-lost"]),
         new(PlantedBug.SiblingContextCoversAll, 7, ["no-false-merge", "no-acknowledged-write-lost"]),
