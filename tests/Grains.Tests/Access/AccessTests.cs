@@ -106,6 +106,10 @@ public sealed class AccessTests
     {
         await using var kv = await StartAsync(TimeSpan.FromHours(1));
         kv.EntersByNode = "Silo_1";
+        // Each node reads the keys soon after its start. A check that joined that read would not use up the look.
+        await Eventually.TrueAsync(
+            () => Task.FromResult(Enumerable.Range(0, 2).All(i => !kv.ServiceOf<AccessLookup>($"Silo_{i}").IsStale)),
+            "all nodes have read the keys");
         var (root, made, late) = (New("root", Admin), New("made", Admin), New("late", Admin));
         Assert.Null((await AccessOf(kv).AddAsync(root.Key)).Refusal);
         Assert.Null((await AccessOf(kv).CheckAsync(null)).Key);
