@@ -41,6 +41,7 @@ public sealed partial class ClusterCostTests(ProcessCluster cluster)
     }
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task A_client_that_knows_the_ring_saves_a_call_between_silos_with_every_request()
     {
         await cluster.AwaitWholeAsync();
