@@ -9,8 +9,9 @@ if [ ! -f "$sources/is-built" ]; then
   mkdir -p "$sources"
   git archive "$1" | tar -x -C "$sources"
   for project in Client.Api Silo; do
-    # No server of the compiler stays: it would hold the caller's pipes open.
-    (cd "$sources" && timeout 600 dotnet build "$project" -c Release --nologo -v quiet --disable-build-servers) >&2
+    # Into a file: the compiler's server outlives the build, and would hold the caller's pipes open.
+    (cd "$sources" && timeout 600 dotnet build "$project" -c Release --nologo -v quiet) </dev/null >"$sources/build.log" 2>&1 \
+      || { cat "$sources/build.log" >&2; exit 1; }
   done
   touch "$sources/is-built"
 fi
