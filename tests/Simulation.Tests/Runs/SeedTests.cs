@@ -33,10 +33,11 @@ public sealed class SeedTests(FixedSeeds fixedSeeds, ITestOutputHelper output)
     }
 
     [Fact]
-    public void Fixed_seeds_keep_every_promise_while_the_ring_changes()
+    public async Task Fixed_seeds_keep_every_promise_while_the_ring_changes()
     {
         var faults = System.Collections.Immutable.ImmutableSortedSet.Create(StringComparer.Ordinal, ChangedRing.FaultName, "delay");
-        var results = Enumerable.Range(1, 6).Select(seed => WorldThread.Start(() => SimulationRun.Execute(new SimulationOptions { Seed = (ulong)seed, Faults = faults })).GetAwaiter().GetResult()).ToList();
+        var results = await Task.WhenAll(Enumerable.Range(1, 6).Select(seed =>
+            WorldThread.Start(() => SimulationRun.Execute(new SimulationOptions { Seed = (ulong)seed, Faults = faults }))));
         AssertKept(results);
         Assert.True(results.Sum(static result => result.Faults.GetValueOrDefault(ChangedRing.FaultName)) > 6);
     }
