@@ -139,7 +139,9 @@ internal sealed class ServerCommands(
     {
         session.Transaction.Clear();
         session.Subscriptions?.Dispose();
-        (session.Subscriptions, session.Database, session.IsResp3, session.Name, session.Muted) = (null, 0, false, "", 0);
+        (session.Subscriptions, session.Database, session.IsResp3, session.Name) = (null, 0, false, "");
+        // As in Redis, this ends CLIENT REPLY OFF, but a SKIP still applies to its own reply.
+        if (session.Muted == long.MaxValue) session.Muted = 0;
         permissions.LogOut(session);
         return Reply.Simple("RESET");
     }

@@ -115,6 +115,7 @@ public sealed class ConnectionTests(RedisCluster cluster)
     [InlineData("GET @\r\n*x\r\n", "$-1\r\n-ERR Protocol error: invalid multibulk length\r\n")]
     [InlineData("GET @\r\nQUIT\r\n", "$-1\r\n+OK\r\n")]
     [InlineData("CLIENT REPLY SKIP\nGET @\nPING\nCLIENT REPLY OFF\nPING\nCLIENT REPLY ON\nQUIT\n", "+PONG\r\n+OK\r\n+OK\r\n")]
+    [InlineData("CLIENT REPLY SKIP\nRESET\nPING\nCLIENT REPLY OFF\nRESET\nQUIT\n", "+PONG\r\n+RESET\r\n+OK\r\n")]
     public async Task Nothing_runs_after_what_closes_the_connection(string input, string replies)
     {
         using RespClient client = await cluster.ConnectAsync(), other = await cluster.ConnectAsync();
