@@ -11,7 +11,7 @@ if [ ! -f "$sources/is-built" ]; then
   for project in Client.Api Silo; do
     # Into a file: the compiler's server outlives the build, and would hold the caller's pipes open.
     (cd "$sources" && timeout 600 dotnet build "$project" -c Release --nologo -v quiet) </dev/null >"$sources/build.log" 2>&1 \
-      || { cat "$sources/build.log" >&2; exit 1; }
+      || { echo "kv: the build of $1 ended with $? (124 is a time-out)." >&2; cat "$sources/build.log" >&2; exit 1; }
   done
   touch "$sources/is-built"
 fi
