@@ -136,7 +136,7 @@ internal sealed class EntryNames(string prefix)
 /// Logs failures that the application does not see: the first one, and from then on once a minute how many there were. Event ids 6100 to
 /// 6199.
 /// </summary>
-internal sealed partial class CacheFailures(ILogger logger, TimeProvider time)
+internal sealed class CacheFailures(ILogger logger, TimeProvider time)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
 
@@ -154,9 +154,6 @@ internal sealed partial class CacheFailures(ILogger logger, TimeProvider time)
                 return;
             (count, _count, _logged) = (_count, 0, time.GetTimestamp());
         }
-        Failed(logger, operation, count, exception);
+        CacheLog.Failed(logger, operation, count, exception);
     }
-
-    [LoggerMessage(6100, LogLevel.Warning, "The application goes on without its cache: {Operation} failed. Such calls since the last message: {Count}")]
-    private static partial void Failed(ILogger logger, string operation, int count, Exception exception);
 }

@@ -5,7 +5,7 @@ using OrleansKv.Client.Buckets;
 namespace OrleansKv.Caching.Hybrid;
 
 /// <summary>Follows the cache's bucket, and evicts local copies. An eviction writes nothing, so there can be no loop.</summary>
-internal sealed partial class CacheWatch(IKvClient client, LocalCopies copies, KvCacheOptions options, ILogger logger, TimeProvider time)
+internal sealed class CacheWatch(IKvClient client, LocalCopies copies, KvCacheOptions options, ILogger logger, TimeProvider time)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
@@ -27,7 +27,7 @@ internal sealed partial class CacheWatch(IKvClient client, LocalCopies copies, K
                 {
                     // Nobody knows what has changed before the first cursor.
                     if (!isFollowing) copies.EvictAll();
-                    if (failures > 1) Resumed(logger, failures);
+                    if (failures > 1) CacheLog.Resumed(logger, failures);
                     (isFollowing, failures) = (true, 0);
                     _tried.TrySetResult();
                     foreach (var change in page.Changes) copies.EvictName(change.Key);
@@ -38,7 +38,7 @@ internal sealed partial class CacheWatch(IKvClient client, LocalCopies copies, K
                 _tried.TrySetResult();
                 if (isFollowing) copies.EvictAll();
                 // An expired cursor, or a node that has yet to hear of the feed, fails once.
-                if (++failures == 2 && !stop.IsCancellationRequested) Failed(logger, options.Bucket, exception);
+                if (++failures == 2 && !stop.IsCancellationRequested) CacheLog.WatchFailed(logger, options.Bucket, exception);
             }
             await Task.Delay(failures > 1 ? Pause : Pause / 4, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -53,10 +53,4 @@ internal sealed partial class CacheWatch(IKvClient client, LocalCopies copies, K
         if (await client.GetBucketAsync(options.Bucket, stop) is { Changes: false } found)
             await client.PutBucketAsync(options.Bucket, found with { Changes = true }, stop);
     }
-
-    [LoggerMessage(6101, LogLevel.Warning, "Local copies may be stale: the cache cannot follow the bucket '{Bucket}'. It keeps trying.")]
-    private static partial void Failed(ILogger logger, string bucket, Exception exception);
-
-    [LoggerMessage(6102, LogLevel.Information, "The cache follows its bucket after {Failures} failed attempts.")]
-    private static partial void Resumed(ILogger logger, int failures);
 }
