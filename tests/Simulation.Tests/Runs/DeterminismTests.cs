@@ -13,10 +13,10 @@ public sealed class DeterminismTests(FixedSeeds fixedSeeds)
     public async Task A_seed_gives_the_same_trace_again()
     {
         // One job alone, where the first time there were as many as processors.
-        var again = await FixedSeeds.RunAsync(first: 1, count: 3, jobs: 1);
+        var again = await FixedSeeds.RunAsync(first: 1, Seeds, jobs: 1);
 
-        Assert.Equal(Hashes(fixedSeeds.Results).Take(3), Hashes(again));
-        Assert.Equal(Seeds, Hashes(fixedSeeds.Results).Values.Distinct().Count());
+        Assert.Equal(Hashes(fixedSeeds.Results), Hashes(again));
+        Assert.Equal(Seeds, Hashes(again).Values.Distinct().Count());
     }
 
     [Fact]
