@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using OrleansKv.Simulation.Reports;
 using OrleansKv.Simulation.Runs;
 
@@ -14,11 +15,12 @@ public sealed class FixedSeeds : IAsyncLifetime
 
     public Task DisposeAsync() => Task.CompletedTask;
 
-    internal static async Task<SortedDictionary<ulong, SimulationResult>> RunAsync(ulong first, int count, int jobs)
+    internal static async Task<SortedDictionary<ulong, SimulationResult>> RunAsync(
+        ulong first, int count, int jobs, ImmutableSortedSet<string>? faults = null)
     {
         var results = new SortedDictionary<ulong, SimulationResult>();
         await new SimulationBatch(static options => SimulationRun.Execute(options), jobs).RunAsync(
-            Enumerable.Range(0, count).Select(i => new SimulationOptions { Seed = first + (ulong)i }),
+            Enumerable.Range(0, count).Select(i => new SimulationOptions { Seed = first + (ulong)i, Faults = faults }),
             result => results.Add(result.Options.Seed, result),
             CancellationToken.None);
         return results;

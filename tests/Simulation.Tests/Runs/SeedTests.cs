@@ -36,8 +36,7 @@ public sealed class SeedTests(FixedSeeds fixedSeeds, ITestOutputHelper output)
     public async Task Fixed_seeds_keep_every_promise_while_the_ring_changes()
     {
         var faults = System.Collections.Immutable.ImmutableSortedSet.Create(StringComparer.Ordinal, ChangedRing.FaultName, "delay");
-        var results = await Task.WhenAll(Enumerable.Range(1, 6).Select(seed =>
-            WorldThread.Start(() => SimulationRun.Execute(new SimulationOptions { Seed = (ulong)seed, Faults = faults }))));
+        var results = (await FixedSeeds.RunAsync(first: 1, count: 6, Environment.ProcessorCount, faults)).Values;
         AssertKept(results);
         Assert.True(results.Sum(static result => result.Faults.GetValueOrDefault(ChangedRing.FaultName)) > 6);
     }
