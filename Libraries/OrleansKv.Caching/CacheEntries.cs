@@ -133,8 +133,7 @@ internal sealed class EntryNames(string prefix)
 }
 
 /// <summary>
-/// Logs failures that the application does not see: the first one, and from then on once a minute how many there were. Event ids 6100 to
-/// 6199.
+/// Logs failures that the application does not see: the first one, and from then on once a minute how many there were.
 /// </summary>
 internal sealed class CacheFailures(ILogger logger, TimeProvider time)
 {

@@ -2,7 +2,9 @@ using Microsoft.Extensions.Logging;
 
 namespace OrleansKv.Caching;
 
-/// <summary>All log messages of the package. The generator emits several classes in varying order, so builds would differ.</summary>
+/// <summary>
+/// All log messages of the package: event ids 6100 to 6199. The generator emits several classes in varying order, so builds would differ.
+/// </summary>
 internal static partial class CacheLog
 {
     [LoggerMessage(
