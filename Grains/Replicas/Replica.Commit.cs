@@ -7,6 +7,12 @@ namespace OrleansKv.Replicas;
 /// <summary>The commit step, and a replica's side of the change feed.</summary>
 internal sealed partial class Replica
 {
+    /// <summary>
+    /// Rises before an exchange copies records from here, or a proposer relies on what is here. Reaping that overlaps with that is
+    /// repeated. It begins with another number in each activation.
+    /// </summary>
+    public long Lookups { get; set; } = node.Time.GetUtcNow().UtcTicks;
+
     /// <summary>Reads a key. It may be called on any thread.</summary>
     public async ValueTask<ReadReply> ReadAsync(ObjectKey key, long ringVersion)
     {

@@ -26,6 +26,7 @@ internal sealed class ReplicaExchange(
     {
         try
         {
+            replica.Lookups++;
             var names = await indexes.GetNamesAsync();
             var reply = await reaped.RemoveFromAsync(await replica.Reads.ReadAllAsync(
                 keys.Length, i => indexes.TryName(names, keys[i], out var key) ? key : null, withValues: true, maxBytes, atOnce: 1));
