@@ -4,6 +4,7 @@ using OrleansKv.Benchmarks.Http;
 using OrleansKv.Benchmarks.Peers;
 using OrleansKv.Benchmarks.Ring;
 using OrleansKv.Benchmarks.Size;
+using OrleansKv.Benchmarks.Soak;
 using OrleansKv.Benchmarks.Store;
 
 Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
@@ -23,6 +24,7 @@ Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
     ["store"] = StoreBenchmark.RunAsync,
     ["types"] = args => AloneAsync(args, TypesBenchmark.RunAsync),
     ["ring"] = args => AloneAsync(args, RingTable.RunAsync),
+    ["expiry"] = ExpiryBenchmark.RunAsync,
 };
 
 if (args.Length > 0 && benchmarks.TryGetValue(args[0], out var benchmark)) return await benchmark(args[1..]);
