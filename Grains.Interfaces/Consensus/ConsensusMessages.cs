@@ -1,3 +1,4 @@
+using OrleansKv.AntiEntropy;
 using OrleansKv.Redis;
 using OrleansKv.Replicas;
 using OrleansKv.Replication;
@@ -37,7 +38,7 @@ internal sealed record ConsensusRequest(
     [property: Id(4)] ObjectKey Key,
     [property: Id(5)] long Ballot = 0) : LinkMessage
 {
-    /// <summary>In a query: the ballot that the proposer holds. Only a later record is sent.</summary>
+    /// <summary>In a query: the ballot that the proposer holds. Only a later record is sent. In a list: the first hash.</summary>
     [Id(6)]
     public long Known { get; init; }
 
@@ -108,7 +109,7 @@ internal sealed record ConsensusReply([property: Id(0)] ConsensusStatus Status, 
     [Id(2)]
     public Proposal? Accepted { get; init; }
 
-    /// <summary>A page of names; an empty one is the last.</summary>
+    /// <summary>The page of names that earlier releases send for a list. Without it, their proposers query each key.</summary>
     [Id(3)]
     public ImmutableArray<string>? Names { get; init; }
 
@@ -124,7 +125,11 @@ internal sealed record ConsensusReply([property: Id(0)] ConsensusStatus Status, 
     [Id(6)]
     public BucketCopy? Copy { get; init; }
 
-    public override long Bytes() => Accepted?.Bytes() ?? Answer?.Bytes() ?? Names?.Sum(static name => name.Length) ?? 0;
+    /// <summary>A page of keys in the order of their hashes; an empty one is the last.</summary>
+    [Id(7)]
+    public ImmutableArray<KeyDigest>? Keys { get; init; }
+
+    public override long Bytes() => Accepted?.Bytes() ?? Answer?.Bytes() ?? (Keys?.Length ?? 0) * (sizeof(ulong) + sizeof(uint));
 }
 
 [GenerateSerializer, Alias("kv.RegisterAction")]

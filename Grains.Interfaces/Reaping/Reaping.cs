@@ -35,7 +35,18 @@ public sealed record ReapStatus(
     [property: Id(2)] int Confirmed,
     [property: Id(3)] long Reaped,
     [property: Id(4)] TimeSpan? LastRound,
-    [property: Id(5)] string? WaitsFor);
+    [property: Id(5)] string? WaitsFor)
+{
+    /// <summary>The node's clock. Null from a release without <see cref="IReapPageGrain"/>.</summary>
+    [Id(6)]
+    internal DateTimeOffset? Time { get; init; }
+
+    [Id(7)]
+    internal bool IsMemoryShort { get; init; }
+
+    [Id(8)]
+    internal bool IsRestoring { get; init; }
+}
 
 /// <summary>A vnode's part in forgetting keys that were deleted or have expired. Key: <c>range@node</c>, see <see cref="KeyRangeId"/>.</summary>
 [Alias("kv.IReplicaReapGrain")]

@@ -25,7 +25,7 @@ namespace OrleansKv.Replicas;
 public sealed class KeyRangeGrain(
     INodeStore store, CurrentRing ring, HybridLogicalClock clock, TimeProvider time, VersioningOptions options, StoreFailure failure,
     HintTable hints, RangeCompleteness completeness, OwnReplicas replicas, ILogger<KeyRangeGrain> logger)
-    : Grain, IKeyRangeGrain, IReplicaExchangeGrain, IReplicaReapGrain, IReplicaHandOverGrain, IReplicaListGrain
+    : Grain, IKeyRangeGrain, IReplicaExchangeGrain, IReplicaReapGrain, IReplicaHandOverGrain, IReplicaListGrain, IReapPageGrain
 {
     private Replica _replica = null!;
     private BatchReceiver _batches = null!;
@@ -33,6 +33,7 @@ public sealed class KeyRangeGrain(
     private ReplicaExchange _exchange = null!;
     private ReplicaHandOver _handOver = null!;
     private ReplicaReaping _reaping = null!;
+    private ReapingByName _reapingByName = null!;
     private ReplicaListing _listing = null!;
 
     internal ReplicaIndexes Indexes { get; private set; } = null!;
@@ -55,17 +56,18 @@ public sealed class KeyRangeGrain(
         var merging = new ReplicaMerging(
             cell => Indexes.GetCellsAsync(cell, _replica.Reads.ReadSoundAsync), Get<DeletionJournal>().AwaitsSweep, Get<ValueMerges>(),
             Get<DataTypeOptions>(), time, logger);
-        var (acceptor, links) = (new Acceptor(node, Indexes.FindOrderAsync), Get<ConsensusCalls>());
+        var (acceptor, links) = (new Acceptor(node, Indexes), Get<ConsensusCalls>());
         acceptor.Replica = _replica = new Replica(id, range, node, merging, buckets.HasType, observers: [Indexes, hints, acceptor], logger);
         _batches = new BatchReceiver(replicas, Get<Peers>());
         _check = new(_replica, Indexes, ring, buckets, Get<QuorumReader>(), Get<AntiEntropyOptions>().CallTimeout, time, logger);
         var reaped = new ReapedRegisters(_replica, completeness, buckets, Get<Peers>(), logger);
         _exchange = new ReplicaExchange(_replica, Indexes, _check, acceptor, reaped, Get<ForegroundLatency>());
         _handOver = new ReplicaHandOver(_replica, Indexes, _check, hints, ring);
-        var registers = new RegisterReaping(acceptor, buckets, Get<Registers>(), Get<Peers>(), Get<DataTypeOptions>());
-        _reaping = new ReplicaReaping(_replica, Indexes, _check, registers, Get<Peers>(), logger);
+        _reaping = new ReplicaReaping(_replica, Indexes, _check, acceptor, Get<DataTypeOptions>());
+        _reapingByName = new ReapingByName(_replica, Indexes, _check, _reaping, buckets.StateOf, time, logger);
+        services.GetService<RangeReapers>()?[id.Range] = new RangeReaper(_replica, Indexes, _check, _reaping, Get<Peers>());
         _listing = new ReplicaListing(id, _replica.Reads, Indexes, completeness, buckets, node.Memory, node.Deletions, logger);
-        links.Add(id.Range, new RangeConsensus(acceptor, Indexes.FindOrderAsync, Get<Peers>(), links, Get<AnswerPages>()));
+        links.Add(id.Range, new RangeConsensus(acceptor, Indexes, Get<Peers>(), links, Get<AnswerPages>()));
         services.GetService<NodeScan>()?.Add(id.Range, new ReplicaScan(id.Range, _replica.Reads, Indexes, Get<Peers>()));
         replicas.Add(id.Range, _replica);
 
@@ -126,14 +128,19 @@ public sealed class KeyRangeGrain(
 
     /// <inheritdoc/>
     public ValueTask<EndedKeysReply> ListEndedAsync(long ringVersion, DateTimeOffset endedBefore, int maxKeys) =>
-        _reaping.ListEndedAsync(ringVersion, endedBefore, maxKeys);
+        _reapingByName.ListEndedAsync(ringVersion, endedBefore, maxKeys);
 
     /// <inheritdoc/>
     public ValueTask<HeldKeysReply> GetHeldAsync(long ringVersion, ImmutableArray<EndedKey> keys) =>
-        _reaping.GetHeldAsync(ringVersion, keys);
+        _reapingByName.GetHeldAsync(ringVersion, keys);
 
     /// <inheritdoc/>
-    public ValueTask<int> ReapAsync(long ringVersion, ImmutableArray<EndedKey> keys) => _reaping.ReapAsync(ringVersion, keys);
+    public ValueTask<int> ReapAsync(long ringVersion, ImmutableArray<EndedKey> keys) => _reapingByName.ReapAsync(ringVersion, keys);
+
+    ValueTask<PageReply> IReapPageGrain.ConfirmAsync(long ringVersion, ImmutableArray<KeyDigest> keys) =>
+        _reaping.ConfirmAsync(ringVersion, keys);
+
+    ValueTask<ImmutableArray<ulong>> IReapPageGrain.RemoveAsync(PageRemoval removal) => _reaping.RemoveAsync(removal);
 
     /// <inheritdoc/>
     public ValueTask<HeldNames> ListKeysAsync(HeldNamesRequest request) => _listing.ListAsync(request, withCells: false);

@@ -96,7 +96,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton(options.AntiEntropy);
         services.AddSingleton(options.Gossip);
         services.AddSingleton(options.Handoff);
-        services.AddSingleton(options.Reaping);
+        services.AddSingleton(options.Reaping).AddSingleton<RangeReapers>().AddSingleton<RestoreActivity>();
         services.AddSingleton(provider => new HybridLogicalClock(provider.GetRequiredService<TimeProvider>(), options.Versioning.MaxClockDrift));
         services.TryAddSingleton<INodeStore>(static provider => new MemoryNodeStore(new Actor(
             NodeOf(provider), StoreEpoch.Create(provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<Random>()))));

@@ -11,6 +11,9 @@ internal enum CommitCause
 
     /// <summary>The key is reaped or handed over. Its state in the cluster stays the same.</summary>
     Removal,
+
+    /// <summary>A value has expired. Nothing is written.</summary>
+    Expiry,
 }
 
 /// <summary>

@@ -39,6 +39,8 @@ internal sealed class NodeMemory(CoordinationOptions options, IHeap heap, TimePr
     private volatile MemoryLevel _level;
     private long _collectedAt = time.GetTimestamp();
     private int _newKeys;
+    private long _addedBytes;
+    private long _freedBytes;
 
     public MemoryLevel Level => _level;
 
@@ -49,6 +51,12 @@ internal sealed class NodeMemory(CoordinationOptions options, IHeap heap, TimePr
 
     /// <summary>True when what can be rebuilt should not be kept.</summary>
     public bool IsShort => heap.SurvivedBytes > LimitBytes / 4 * 3;
+
+    /// <summary>Like <see cref="IsShort"/>, without counting garbage.</summary>
+    public bool IsNearlyFull => heap.LiveBytes > LimitBytes / 4 * 3;
+
+    /// <summary>An estimate of the memory that all new keys have asked for since the start.</summary>
+    public long AddedBytes => Volatile.Read(ref _addedBytes);
 
     private long ReserveEnd => LimitBytes + ((heap.LimitBytes - LimitBytes) / 3);
 
@@ -63,10 +71,14 @@ internal sealed class NodeMemory(CoordinationOptions options, IHeap heap, TimePr
     /// <summary>Whether a replica may add a key that it does not hold. The cluster's own records always fit.</summary>
     public bool Admits(ObjectKey key, bool mayUseReserve)
     {
+        Interlocked.Add(ref _addedBytes, BytesOf(key));
         if (Interlocked.Increment(ref _newKeys) % KeysPerCheck == 0) Check();
         return _level <= (mayUseReserve ? MemoryLevel.Full : MemoryLevel.Normal)
             || key.Bucket == SyncedWrites.Buckets || RegisterRecords.IsInternal(key.Bucket);
     }
+
+    /// <summary>Notes a reaped key. After many, a full node checks at once whether it has room.</summary>
+    public void Freed(ObjectKey key) => Interlocked.Add(ref _freedBytes, BytesOf(key));
 
     /// <summary>Sets the level by the last full collection, and starts another if that could change the level.</summary>
     public void Check()
@@ -80,12 +92,18 @@ internal sealed class NodeMemory(CoordinationOptions options, IHeap heap, TimePr
 
             var pause = time.GetElapsedTime(_collectedAt);
             var mayRise = LevelAt(survived) > _level && survived - live >= GrowthToCollect * heap.LimitBytes && pause >= LeastPause;
-            var mayFall = _level != MemoryLevel.Normal && pause >= PauseWhileFull;
-            if (!mayRise && !mayFall) return;
+            var hasFreed = Volatile.Read(ref _freedBytes) >= GrowthToCollect * heap.LimitBytes;
+            var mayFall = _level != MemoryLevel.Normal && pause >= (hasFreed ? LeastPause : PauseWhileFull);
+            // An idle process collects nothing by itself, and would keep the memory of reaped keys.
+            var mayShrink = Volatile.Read(ref _freedBytes) >= Math.Max(survived / 16, 1 << 20) && pause >= PauseWhileFull * 3;
+            if (!mayRise && !mayFall && !mayShrink) return;
+            Volatile.Write(ref _freedBytes, 0);
             _collectedAt = time.GetTimestamp();
             heap.Collect();
         }
     }
+
+    private static long BytesOf(ObjectKey key) => 128 + (sizeof(char) * key.Key.Length);
 
     private MemoryLevel LevelAt(long bytes) =>
         bytes >= ReserveEnd * (_level == MemoryLevel.Exhausted ? Hysteresis : 1) ? MemoryLevel.Exhausted

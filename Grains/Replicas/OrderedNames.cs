@@ -45,6 +45,7 @@ internal sealed class OrderedNames(bool areCells = false)
         if (digest is not { } now)
         {
             if (_digests.Remove(name)) _names.Remove(name);
+            if (_digests.Count < _digests.Capacity / 4) _digests.ShrinkIfSparse();
         }
         else
         {

@@ -8,8 +8,7 @@ namespace OrleansKv.Replicas;
 internal sealed partial class Replica
 {
     /// <summary>
-    /// Rises before an exchange copies records from here, or a proposer relies on what is here. Reaping that overlaps with that is
-    /// repeated. It begins with another number in each activation.
+    /// Rises before an exchange fetches records from here, so that reaping notices. It begins with another number in each activation.
     /// </summary>
     public long Lookups { get; set; } = node.Time.GetUtcNow().UtcTicks;
 

@@ -21,14 +21,13 @@ internal sealed partial class Replica
         return await search;
     }
 
-    /// <summary>The keys that are stored or being written. It may be called on any thread.</summary>
+    /// <summary>A scan of the keys that are stored or being written. It may be called on any thread.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
-    public async Task<List<ObjectKey>> ListAsync()
+    public async Task<IEnumerable<ObjectKey>> ListAsync()
     {
         await _turns;
         List<ObjectKey> keys = [.. InFlight];
-        keys.AddRange((await store.ListAsync()).Select(static stored => stored.Key));
-        return keys;
+        return keys.Concat((await store.ScanAsync()).Select(static stored => stored.Key));
     }
 
     /// <summary>Removes the deleted versions of a key from the store. It may be called on any thread.</summary>

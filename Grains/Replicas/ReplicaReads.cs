@@ -12,6 +12,9 @@ internal sealed class ReplicaReads(
     KeyRangeId id, IRangeStore store, CurrentRing ring, RangeCompleteness completeness, ICommitObserver[] observers, StoreFailure failure,
     Func<string, BucketState> stateOf, DeletionTable deletions, ILogger logger)
 {
+    /// <summary>Registers that are being reaped here, and are gone on all other replicas. Nothing may copy them any more.</summary>
+    public HashSet<ObjectKey> LastCopies { get; } = [];
+
     /// <summary>
     /// True for a coordinator that goes by an older layout of the range: the replicas that it asks may have no quorum in common with those
     /// that requests by the newer one ask. One that goes by a newer one knows better than this replica, as long as the node is in the ring
@@ -83,7 +86,7 @@ internal sealed class ReplicaReads(
     {
         try
         {
-            return await ReadRecordAsync(key) is { } set && set.Verify() ? set : null;
+            return !LastCopies.Contains(key) && await ReadRecordAsync(key) is { } set && set.Verify() ? set : null;
         }
         catch (RecordDamagedException)
         {

@@ -108,6 +108,10 @@ public interface IRangeStore
     /// <summary>The keys that the range holds, without those that read as damaged, in no order: all whose writes completed before the call, and neither all nor none of later ones.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
     ValueTask<IReadOnlyList<StoredKey>> ListAsync();
+
+    /// <summary>The same keys. A store that can yields them bit by bit, and need not show those that are removed meanwhile.</summary>
+    /// <exception cref="IOException">The store cannot be read.</exception>
+    internal async ValueTask<IEnumerable<StoredKey>> ScanAsync() => await ListAsync();
 }
 
 /// <summary>Records that must be durable no later than the writes which follow them. They share those writes' sync.</summary>

@@ -45,8 +45,8 @@ internal sealed class MemoryRangeStore(int range, Actor actor) : IRangeStore
         var digest = RecordCodec.DigestOf(range, key, set);
         lock (_sets)
         {
-            if (set.IsNothing) _sets.Remove(key);
-            else _sets[key] = (set, digest);
+            if (!set.IsNothing) _sets[key] = (set, digest);
+            else if (_sets.Remove(key) && _sets.Count < _sets.Capacity / 4) _sets.ShrinkIfSparse();
         }
         return ValueTask.FromResult(digest);
     }

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using OrleansKv.AntiEntropy;
-using OrleansKv.Listing;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.Consensus;
@@ -9,9 +8,9 @@ namespace OrleansKv.Consensus;
 /// A replica's votes for linearizable buckets. Promises and floors are records of the range, so they move and are rebuilt with it. Used
 /// in the replica's turns only.
 /// </summary>
-internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedNames?>> namesOf) : ICommitObserver
+internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserver
 {
-    private const int NamesPerPage = 256;
+    private const int KeysPerPage = 256;
 
     private static readonly TimeSpan LongestRaise = TimeSpan.FromSeconds(2);
 
@@ -22,8 +21,11 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
     /// <summary>Set once. The replica is made after its observers.</summary>
     public Replica Replica { get; set; } = null!;
 
-    /// <summary>Changes when the replica forgets a record.</summary>
+    /// <summary>Changes when the replica forgets a record that others may still hold.</summary>
     public long Removals { get; private set; }
+
+    /// <summary>Counts the pages that reaping has compared with this replica. A key is reaped after two.</summary>
+    public long Confirmations { get; set; }
 
     public NodeMemory Memory => node.Memory;
 
@@ -58,7 +60,7 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
             ConsensusStep.Query => await ReadAsync(request.Key) is { } held
                 ? new ConsensusReply(ConsensusStatus.Ok, held.Ballot) { Accepted = held.Ballot > request.Known ? held : null }
                 : ConsensusReply.Ok,
-            ConsensusStep.List => await ListAsync(request.Key),
+            ConsensusStep.List => await ListAsync(request.Key.Bucket, (ulong)request.Known),
             _ => ConsensusReply.Ok,
         };
         // The store may have found damage meanwhile.
@@ -72,7 +74,7 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
     /// <summary>Repair brings promises and floors too, and a hand-over removes them.</summary>
     public void OnCommitted(in Commit commit)
     {
-        if (commit.Set.IsNothing && _buckets.ContainsKey(commit.Key.Bucket)) Removals++;
+        if (commit.Set.IsNothing && !Replica.Reads.LastCopies.Remove(commit.Key) && _buckets.ContainsKey(commit.Key.Bucket)) Removals++;
         if (!RegisterRecords.IsSide(commit.Key.Bucket)) return;
         var marks = MarksOf(commit.Key.Bucket);
         if ((commit.Key == marks.Promise.Key ? marks.Promise : commit.Key == marks.Floor.Key ? marks.Floor : null) is not { } mark) return;
@@ -103,13 +105,13 @@ internal sealed class Acceptor(ReplicaNode node, Func<string, ValueTask<OrderedN
 
     private async ValueTask<Proposal?> ReadAsync(ObjectKey key) => RegisterRecords.ProposalOf(await Replica.ReadOrDiscardAsync(key));
 
-    private async ValueTask<ConsensusReply> ListAsync(ObjectKey after)
+    private async ValueTask<ConsensusReply> ListAsync(string bucket, ulong from)
     {
-        var page = (await namesOf(after.Bucket))?.Page("", after.Key, NamesPerPage, int.MaxValue, out _) ?? [];
+        var page = await keys.PageAsync(bucket, from, KeysPerPage);
         // A store does not list its damaged keys, which would then pass for missing.
         return node.Store.Losses.Count > 0
             ? new ConsensusReply(ConsensusStatus.NoVote)
-            : ConsensusReply.Ok with { Names = [.. page.Select(static held => held.Name)] };
+            : ConsensusReply.Ok with { Keys = page };
     }
 
     /// <summary>The ballot binds from this turn on. It is durable only after all accepts that were allowed before it.</summary>

@@ -83,8 +83,8 @@ internal sealed class Term
     {
         var query = Step(ConsensusStep.Query, key);
         // Before the read: the scan relies on what the own replica held at its time.
-        var scan = CurrentScan();
-        var lacking = key.Bucket == _prepare.Key.Bucket ? scan.Lacking(key.Key) : 0;
+        var (scan, confirmations) = (CurrentScan(), _range.Acceptor.Confirmations);
+        var lacking = key.Bucket == _prepare.Key.Bucket ? scan.Lacking(key) : 0;
         var own = await AskAsync(0, query);
         if (scan != CurrentScan() || _range.Acceptor.Replica.InFlight.Contains(key)) lacking = 0;
         if (own.Status != ConsensusStatus.Ok)
@@ -101,6 +101,9 @@ internal sealed class Term
         if (await round.Task is not ConsensusStatus.Ok and var failure) return new Found(failure);
         if (!_moves && round.Same == round.Yes && onlyReads(own.Accepted))
             await Waits.EndsWithinAsync(round.AllReplied, _peers.Options.ReplicaTimeout / 2, _peers.Time);
+        // A later state may have reached all replicas and been reaped between two answers. The earlier one would then pass for the last.
+        if (round.IsMissingSomewhere && (own.Accepted ?? round.Highest) is not null && _range.Acceptor.Confirmations > confirmations + 1)
+            return new Found(ConsensusStatus.Conflict);
         return new Found(ConsensusStatus.Ok, CasPaxos.Highest(own.Accepted, round.Highest), IsEverywhere(round.Same), IsConfirmed: true);
     }
 
@@ -110,8 +113,7 @@ internal sealed class Term
         if (_scan is not null && _removals == _range.Acceptor.Removals) return _scan;
         _removals = _range.Acceptor.Removals;
         return _scan = new NameScan(
-            _quorums, (acceptor, after) => AskAsync(acceptor, Step(ConsensusStep.List, _prepare.Key with { Key = after })),
-            () => _range.NamesOf(_prepare.Key.Bucket));
+            _quorums, (acceptor, from) => AskAsync(acceptor, _prepare with { Step = ConsensusStep.List, Known = (long)from }), _range.Keys);
     }
 
     /// <summary>While the range moves, a former replica may still hand over a half-accepted write.</summary>
@@ -172,6 +174,8 @@ internal sealed class Term
 
         public Proposal? Highest { get; private set; }
 
+        public bool IsMissingSomewhere { get; private set; }
+
         /// <summary>After a conflict, a retry is faster than a wait for the other acceptors.</summary>
         public bool HasFailed => _reason == ConsensusStatus.Conflict || !quorums.IsQuorum(~_no);
 
@@ -187,6 +191,7 @@ internal sealed class Term
             {
                 Yes |= 1 << acceptor;
                 if (reply.Ballot == request.Known) Same |= 1 << acceptor;
+                IsMissingSomewhere |= reply.Ballot == 0;
                 Highest = CasPaxos.Highest(Highest, reply.Accepted);
             }
             else

@@ -44,10 +44,11 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
         // Without a revision, as after reaping, so that a backup can be restored.
         if (cutoff > 0 && !_content.IsTombstone && _written.UnixMilliseconds <= cutoff)
             Set(RegisterRecords.Nothing, revision: 0, now.ToUnixTimeMilliseconds());
+        if (!_content.HasExpired(now)) return;
         // No client has written, so a later record of a backup may still replace it.
         var restoredFrom = Notes.RestoredFrom;
-        if (_content.HasExpired(now)) Set(RegisterRecords.Nothing, Notes.Revision, _content.ExpiresAt!.Value);
-        Notes.RestoredFrom = restoredFrom;
+        Set(RegisterRecords.Nothing, Notes.Revision, _content.ExpiresAt!.Value);
+        (Notes.RestoredFrom, _written) = (restoredFrom, RegisterRecords.AsExpiry(_written));
     }
 
     /// <summary>Applies an operation, unless it was applied before.</summary>
@@ -65,7 +66,7 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
         var answer = Change(operation, revision, now);
         Notes.Answers.Add(new PastAnswer(operation.Id, fingerprint, answer.Kind, answer.Revision, answer.Number, now / 1000));
         // Reaping counts from this time, and would take the answer along.
-        if (_content.IsTombstone) _written = TimeOf(now);
+        if (_content.IsTombstone) _written = WithMarkOf(_written, TimeOf(now));
         Changes++;
         return answer;
     }
@@ -77,6 +78,9 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
     }
 
     private static HybridTimestamp TimeOf(long milliseconds) => new(milliseconds << HybridTimestamp.LogicalBits);
+
+    private static HybridTimestamp WithMarkOf(HybridTimestamp other, HybridTimestamp time) =>
+        RegisterRecords.IsExpiry(other) ? RegisterRecords.AsExpiry(time) : time;
 
     /// <summary>Without the time to live, which may be the bucket's and change between two attempts.</summary>
     private static uint FingerprintOf(RegisterOperation operation)
@@ -160,7 +164,7 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
         if (record.Ballot <= held) return new RegisterAnswer(AnswerKind.Done, Notes.Revision);
         var notes = RegisterNotes.Read(record.Notes);
         var answer = Set(record.Content, notes.Revision, record.Written.UnixMilliseconds);
-        (Notes.RestoredFrom, Notes.Answers) = (record.Ballot, notes.Answers);
+        (Notes.RestoredFrom, Notes.Answers, _written) = (record.Ballot, notes.Answers, WithMarkOf(record.Written, _written));
         return answer;
     }
 
@@ -176,7 +180,7 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
             : Notes.Revision == 0 || _written.UnixMilliseconds <= since;
         if (!isNewer || written <= cutoff) return new RegisterAnswer(AnswerKind.Done, Notes.Revision);
         var answer = Set(record.Content, record.Ballot, written);
-        Notes.RestoredFrom = record.Ballot;
+        (Notes.RestoredFrom, _written) = (record.Ballot, WithMarkOf(record.Written, _written));
         return answer;
     }
 

@@ -45,6 +45,11 @@ internal static class RegisterRecords
     /// <summary>A record that is only a ballot. It has an empty value, so that it is never reaped.</summary>
     public static VersionSet MarkOf(long ballot) => SetOf(new Proposal(ballot, default, ValueChecksum.Create([], null), Nothing));
 
+    /// <summary>Whether a tombstone stands for an expiry. A register's time has no logical part, so its lowest bit says that.</summary>
+    public static bool IsExpiry(HybridTimestamp written) => (written.Value & 1) != 0;
+
+    public static HybridTimestamp AsExpiry(HybridTimestamp written) => new(written.Value | 1);
+
     public static bool IsSide(string bucket) => bucket.StartsWith(SidePrefix, StringComparison.Ordinal);
 
     /// <summary>True for the buckets of consensus itself.</summary>

@@ -89,7 +89,8 @@ public static class VersionSets
         var version = new VersionedValue(dot, written, content);
         var siblings = policy == ConflictPolicy.LastWriteWins ? [version] : Replace(set.Siblings, context, version);
         var touchedAt = timestamp.UnixMilliseconds;
-        var seen = known.WithAllUpTo(dot, written, touchedAt);
+        // With only its own dot, a value shows that it replaced nothing. Once it has expired, reaping need not wait for late messages.
+        var seen = known.IsEmpty && content.ExpiresAt is not null ? known.With(dot, written) : known.WithAllUpTo(dot, written, touchedAt);
         var pruned = ContextPruning.Prune(seen, set, siblings, options);
         return new VersionSet(pruned, siblings);
     }

@@ -21,6 +21,7 @@ internal sealed class StoreSweep(
     /// <summary>Values are read whole, so batches grow only while they cost less than this.</summary>
     private const int BatchBytes = 1 << 20;
     private const int LeastBatch = 8;
+    private const int NamesAtOnce = 2_048;
 
     private readonly BackgroundPace _pace = new(BytesPerSecond, MaxSlowdown, foreground, peers.Time);
     private readonly HashSet<string> _failedBuckets = [];
@@ -48,14 +49,16 @@ internal sealed class StoreSweep(
         {
             _percent = 100 * done / ranges.Count;
             var replica = await peers.OpenOwnAsync(range);
-            var keys = await replica.ListAsync();
-            await _pace.SpendAsync((long)keys.Count * BytesPerName, cancellationToken);
-            keys.RemoveAll(key => !byBucket[DeletionTable.OwnerOf(key)].Any(each => DeletionTable.Covers(each, key)));
-            for (var (next, batch) = (0, LeastBatch); next < keys.Count;)
+            foreach (var keys in (await replica.ListAsync()).Chunk(NamesAtOnce).Select(static names => names.ToList()))
             {
-                var cost = (await Task.WhenAll(keys.Skip(next).Take(batch).Select(key => SweepAsync(replica, key)))).Sum();
-                (next, batch) = (next + batch, cost < BatchBytes ? 2 * batch : Math.Max(LeastBatch, batch / 2));
-                await _pace.SpendAsync(cost, cancellationToken);
+                await _pace.SpendAsync((long)keys.Count * BytesPerName, cancellationToken);
+                keys.RemoveAll(key => !byBucket[DeletionTable.OwnerOf(key)].Any(each => DeletionTable.Covers(each, key)));
+                for (var (next, batch) = (0, LeastBatch); next < keys.Count;)
+                {
+                    var cost = (await Task.WhenAll(keys.Skip(next).Take(batch).Select(key => SweepAsync(replica, key)))).Sum();
+                    (next, batch) = (next + batch, cost < BatchBytes ? 2 * batch : Math.Max(LeastBatch, batch / 2));
+                    await _pace.SpendAsync(cost, cancellationToken);
+                }
             }
         }
         store.Shrink();

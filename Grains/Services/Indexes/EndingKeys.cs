@@ -1,4 +1,6 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Consensus;
+using OrleansKv.DataTypes;
 using OrleansKv.Replicas;
 using OrleansKv.Storage;
 using OrleansKv.Versioning;
@@ -6,19 +8,22 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Reaping;
 
 /// <summary>
-/// The keys of a range that hold nothing but tombstones and values that expire, with when the last of these ends. The digests tell which keys these are; when
-/// they end is known of those written since, and of the others when they have been read. Used from the turns of one activation only.
+/// The keys of a range that hold nothing but tombstones and values that expire. The digests tell which keys these are. When they end is
+/// known of those written since, and of the others once they have been read. Used in the replica's turns only.
 /// </summary>
 /// <param name="names">The store's names. With a copy of each, deleting keys could take more memory than a full node has left.</param>
-internal sealed class EndingKeys(IKeyNames? names = null)
+internal sealed class EndingKeys(IKeyNames? names = null) : IKeyNames
 {
     private const long Unknown = long.MaxValue;
 
     private readonly Dictionary<ulong, Ending> _keys = [];
     private readonly Dictionary<ulong, ObjectKey> _ownNames = [];
+    private ushort _pass;
 
     /// <summary>Keys that wait for their end or have reached it.</summary>
     public int Count => _keys.Count;
+
+    public ObjectKey? NameOf(ulong hash) => names is not null ? names.NameOf(hash) : _ownNames.TryGetValue(hash, out var key) ? key : null;
 
     /// <summary>Takes note of what the store holds of a key.</summary>
     /// <param name="key">The key.</param>
@@ -30,7 +35,7 @@ internal sealed class EndingKeys(IKeyNames? names = null)
         if (digest is { } held && RecordDigest.MayEnd(held))
         {
             _keys.GrowGently();
-            _keys[hash] = new Ending(held, IsTombstone(set), set?.EndsAt()?.UtcTicks ?? Unknown);
+            _keys[hash] = new Ending(held, set is null ? default : Ending.TraitsOf(key, set), _pass, set?.EndsAt()?.UtcTicks ?? Unknown);
             if (names is null) _ownNames[hash] = key;
         }
         else if (_keys.Remove(hash))
@@ -44,34 +49,107 @@ internal sealed class EndingKeys(IKeyNames? names = null)
     /// <summary>When a record ends; null if it never does, or it takes a read to know.</summary>
     public (DateTimeOffset At, bool IsTombstone)? EndOf(KeyDigest held) =>
         _keys.TryGetValue(held.Key, out var ending) && ending.Digest == held.Digest && ending.Ticks < DateTimeOffset.MaxValue.UtcTicks
-            ? (new DateTimeOffset(ending.Ticks, TimeSpan.Zero), ending.IsTombstone)
+            ? (new DateTimeOffset(ending.Ticks, TimeSpan.Zero), ending.Is(EndingTraits.Tombstone))
             : null;
 
-    /// <summary>Some keys that ended before an instant. Reads those of which it is not known, as many as are asked for, and may so return fewer.</summary>
+    /// <summary>Reads some of the keys whose end is not known. True if there may be more.</summary>
     /// <remarks><paramref name="read"/>: reads a key; null when it is damaged.</remarks>
     /// <exception cref="IOException">The store cannot be read.</exception>
-    public async ValueTask<List<(ObjectKey Key, uint Digest)>> ListAsync(
-        Func<ObjectKey, ValueTask<VersionSet?>> read, DateTimeOffset endedBefore, int maxKeys, Func<string, bool>? isHeld = null)
+    public async ValueTask<bool> ReadUnknownAsync(Func<ObjectKey, ValueTask<VersionSet?>> read, int maxKeys)
     {
-        foreach (var (hash, key, ending) in Where(static ticks => ticks == Unknown).Take(maxKeys).ToList())
+        var unknown = List(static ending => ending.Ticks == Unknown, maxKeys);
+        foreach (var (hash, key, ending) in unknown)
         {
             var set = await read(key);
             // Written, or gone, while it was read: that has been noted. What is damaged is repaired first.
-            if (_keys.TryGetValue(hash, out var now) && now == ending)
-                _keys[hash] = new Ending(ending.Digest, IsTombstone(set), (set?.EndsAt() ?? DateTimeOffset.MaxValue).UtcTicks);
+            if (!_keys.TryGetValue(hash, out var now) || now != ending) continue;
+            if (set?.MayEnd() == true) Note(key, ending.Digest, set);
+            else _keys[hash] = ending with { Ticks = DateTimeOffset.MaxValue.UtcTicks };
         }
 
-        var ended = Where(ticks => ticks < endedBefore.UtcTicks).Where(each => isHeld?.Invoke(each.Key.Bucket) != true);
-        return [.. ended.Take(maxKeys).Select(static each => (each.Key, each.Ending.Digest))];
+        return unknown.Count == maxKeys;
     }
 
-    private static bool IsTombstone(VersionSet? set) => set?.Siblings.All(static sibling => sibling.Content.IsTombstone) == true;
+    public int CountWhere(Func<Ending, bool> isWanted) => _keys.Values.Count(isWanted);
 
-    private IEnumerable<(ulong Hash, ObjectKey Key, Ending Ending)> Where(Func<long, bool> endsAt)
+    public List<EndingKey> List(Func<Ending, bool> isWanted, int maxKeys)
     {
+        List<EndingKey> found = [];
         foreach (var (hash, ending) in _keys)
-            if (endsAt(ending.Ticks) && (names is null ? _ownNames[hash] : names.NameOf(hash)) is { } key) yield return (hash, key, ending);
+        {
+            if (isWanted(ending) && NameOf(hash) is { } key) found.Add(new EndingKey(hash, key, ending));
+            if (found.Count == maxKeys) break;
+        }
+
+        return found;
     }
 
-    private readonly record struct Ending(uint Digest, bool IsTombstone, long Ticks);
+    /// <summary>Yields each wanted key once. Keys may change between two pages; those wait for the next pass. One pass at a time.</summary>
+    public IEnumerable<List<EndingKey>> Pages(Func<Ending, bool> isWanted, int maxKeys)
+    {
+        _pass++;
+        while (List(ending => ending.Pass != _pass && isWanted(ending), maxKeys) is { Count: > 0 } page)
+        {
+            foreach (var (hash, _, ending) in page) _keys[hash] = ending with { Pass = _pass };
+            yield return page;
+        }
+    }
+
+    /// <summary>Sets <see cref="Ending.ConfirmedAt"/>, unless the key has changed.</summary>
+    public void SetConfirmed(KeyDigest key, TimeSpan at)
+    {
+        if (_keys.TryGetValue(key.Key, out var ending) && ending.Digest == key.Digest) _keys[key.Key] = ending with { ConfirmedAt = at };
+    }
+}
+
+/// <summary>How and when a key ends.</summary>
+/// <param name="Digest">The digest of its version set.</param>
+/// <param name="Traits">How it ends.</param>
+/// <param name="Pass">The last pass of <see cref="EndingKeys.Pages"/> that has dealt with it.</param>
+/// <param name="Ticks">When it ends, in UTC.</param>
+internal readonly record struct Ending(uint Digest, EndingTraits Traits, ushort Pass, long Ticks)
+{
+    public static readonly TimeSpan Unconfirmed = TimeSpan.MinValue;
+
+    /// <summary>When all nodes agreed on it, by this node's monotonic clock.</summary>
+    public TimeSpan ConfirmedAt { get; init; } = Unconfirmed;
+
+    public bool Is(EndingTraits any) => (Traits & any) != 0;
+
+    public static EndingTraits TraitsOf(ObjectKey key, VersionSet set)
+    {
+        var traits = set.Siblings.All(static each => each.Content.IsTombstone) ? EndingTraits.Tombstone : default;
+        if (set.IsRegister())
+        {
+            var isDeleted = traits == EndingTraits.Tombstone && !RegisterRecords.IsExpiry(set.Siblings[0].Written);
+            return traits | EndingTraits.Register | (isDeleted ? EndingTraits.Deleted : default);
+        }
+
+        // A removed cell is stored as a value that expires.
+        if (set.Siblings.Any(static each => each.Content.IsTombstone)
+            || (CellNames.IsBucket(key.Bucket) && !set.Siblings.All(static each => CellExpiry.IsIn(each.Content))))
+            return traits | EndingTraits.Deleted;
+        return set.Context.Vector.IsEmpty && set.Context.Dots.Length == set.Siblings.Length ? EndingTraits.ReplacedNothing : default;
+    }
+}
+
+[Flags]
+internal enum EndingTraits : byte
+{
+    /// <summary>It holds no value, not even an expired one.</summary>
+    Tombstone = 1,
+
+    /// <summary>A client has deleted it, so it gets the grace period.</summary>
+    Deleted = 2,
+
+    /// <summary>It is linearizable. The range's floor keeps late messages from bringing an older value back.</summary>
+    Register = 4,
+
+    /// <summary>Its context has only its own versions, so there is no older value that could come back.</summary>
+    ReplacedNothing = 8,
+}
+
+internal readonly record struct EndingKey(ulong Hash, ObjectKey Name, Ending Ending)
+{
+    public KeyDigest Held => new(Hash, Ending.Digest);
 }

@@ -11,7 +11,7 @@ namespace OrleansKv.Replicas;
 /// The indexes of a replica: its Merkle tree, the names and order of its keys, and the keys that end. Each is built from the store when
 /// it is first needed, and then follows the commits. Used in the replica's turns only.
 /// </summary>
-internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICommitObserver
+internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICommitObserver, IHeldKeys
 {
     /// <summary>A list of keys is gone through in pieces, so that requests to the replica do not wait for all of it.</summary>
     private const int KeysPerTurn = 4_096;
@@ -54,6 +54,7 @@ internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICo
         if (_meanwhile is not null) _meanwhile[key] = held;
         if (_tree is not null) Change(_tree, key, held);
         if (_names is not null && held is not null) _names[KeyHash.Of(key)] = key;
+        else _names?.Remove(KeyHash.Of(key));
         if (_ordered.Count > 0 && _ordered.TryGetValue(key.Bucket, out var order)) order.Note(key.Key, held, set);
         _ending?.Note(key, held, set);
     }
@@ -78,7 +79,7 @@ internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICo
     }
 
     /// <summary>
-    /// The names of keys by their hashes: of all that were there when the names were listed and of all written since, removed ones among them.
+    /// The names of keys by their hashes: of all that were there when the names were listed and of all written since.
     /// The tree has hashes alone: names would be most of its memory where the store has none in memory.
     /// </summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
@@ -113,10 +114,34 @@ internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICo
         return order;
     }
 
-    /// <summary>The same; null if the bucket has none, which saves listing the range.</summary>
+    /// <summary>The order of the first keys with a prefix after a name. It costs a scan, but no memory for the other keys.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
-    public async ValueTask<OrderedNames?> FindOrderAsync(string bucket) =>
-        (await GetTreeAsync()).Holds(bucket) ? await GetOrderAsync(bucket) : null;
+    public async ValueTask<OrderedNames> SelectAsync(string bucket, string prefix, string? after, int count)
+    {
+        var lastFirst = Comparer<string>.Create(static (left, right) => string.CompareOrdinal(right, left));
+        var (selected, scanned) = (new PriorityQueue<uint, string>(lastFirst), 0);
+        foreach (var (key, digest) in await store.ScanAsync())
+        {
+            if (++scanned % KeysPerTurn == 0) await Task.Yield();
+            if (key.Bucket != bucket || !key.Key.StartsWith(prefix, StringComparison.Ordinal) || string.CompareOrdinal(key.Key, after) <= 0)
+                continue;
+            if (selected.Count < count) selected.Enqueue(digest, key.Key);
+            else selected.EnqueueDequeue(digest, key.Key);
+        }
+
+        var order = new OrderedNames();
+        foreach (var (digest, name) in selected.UnorderedItems) order.Note(name, digest);
+        return order;
+    }
+
+    public async ValueTask<ImmutableArray<KeyDigest>> PageAsync(string bucket, ulong from, int maxKeys) =>
+        [.. (await GetTreeAsync()).ListParts(bucket, from).SelectMany(static part => part).Take(maxKeys)];
+
+    public async ValueTask<List<ulong>> FindDifferingAsync(ImmutableArray<KeyDigest> keys)
+    {
+        var tree = await GetTreeAsync();
+        return [.. keys.Where(key => !tree.TryFind(key.Key, out var digest) || digest != key.Digest).Select(static key => key.Key)];
+    }
 
     /// <summary>The order of a bucket of cells, in which it is known when those of one value expire.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
@@ -141,6 +166,10 @@ internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICo
         while (_ending is null) await ListAloneAsync(FindEndingAsync);
         return _ending;
     }
+
+    /// <summary>The names of those keys, at least.</summary>
+    /// <exception cref="IOException">The store cannot be read.</exception>
+    public async ValueTask<IKeyNames> GetEndingNamesAsync() => store as IKeyNames ?? await GetEndingKeysAsync();
 
     /// <summary>Holds the tree against the store, and makes it anew where keys differ; returns how many do.</summary>
     /// <param name="beingWritten">The keys of writes that may be durable by now, and are not noted yet: these do not count.</param>
@@ -227,7 +256,7 @@ internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICo
         try
         {
             var noted = 0;
-            foreach (var (key, digest) in await store.ListAsync())
+            foreach (var (key, digest) in await store.ScanAsync())
             {
                 note(key, digest);
                 if (++noted % KeysPerTurn == 0) await Task.Yield();

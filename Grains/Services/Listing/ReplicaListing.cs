@@ -98,9 +98,15 @@ internal sealed class ReplicaListing(
             ? deletions.Apply(cell, set)
             : set;
 
-    private ValueTask<OrderedNames> OrderAsync(HeldNamesRequest request) => CellNames.IsBucket(request.Bucket) && !request.IsGrouped
-        ? indexes.GetCellsAsync((request.Bucket, request.Prefix), reads.ReadSoundAsync)
-        : indexes.GetOrderAsync(request.Bucket);
+    private ValueTask<OrderedNames> OrderAsync(HeldNamesRequest request)
+    {
+        var (bucket, areCells) = (request.Bucket, CellNames.IsBucket(request.Bucket));
+        if (areCells && !request.IsGrouped) return indexes.GetCellsAsync((bucket, request.Prefix), reads.ReadSoundAsync);
+        if (areCells || !memory.IsShort) return indexes.GetOrderAsync(bucket);
+        indexes.DropOrder(bucket);
+        // One key more shows whether the page is the last.
+        return indexes.SelectAsync(bucket, request.Prefix, request.After, int.CreateSaturating(request.MaxKeys + 1L));
+    }
 
     private static HeldNames Without(ExchangeStatus status) => new(status, [], false, 0);
 }

@@ -2,36 +2,41 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
-using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
 using OrleansKv.Pinning;
+using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Telemetry;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Reaping;
 
 /// <summary>
-/// Forgets keys that were deleted or have expired, of the ranges of which its node is the first home replica; pinned to the node. A key goes when its grace is over and, twice and some time
-/// apart, all home replicas have said that they hold the same version set, and every other node of the ring that it holds nothing: then no older version is left that could come back.
-/// While a node is down nothing is forgotten.
+/// Runs a node's rounds of reaping, which remove deleted and expired keys; pinned to the node. A round covers the ranges of which the node
+/// is the first home replica. The faster keys are written, the sooner it comes.
 /// </summary>
 [Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 public sealed class ReapGrain(
     ReapingOptions options, CurrentRing ring, INodeStore store, ILogger<ReapGrain> logger, IServiceProvider services) : Grain, IReapGrain
 {
+    /// <summary>A round comes early when the node's new keys take so much memory.</summary>
+    internal const int BytesPerRound = 2 << 20;
+
+    private const int RangesAtOnce = 8;
+
+    /// <summary>Rounds fail for so long before that is trouble. A restart or a ring change fails one or two.</summary>
+    private static readonly TimeSpan LongFailure = TimeSpan.FromSeconds(30);
+
     private readonly Peers _peers = services.GetRequiredService<Peers>();
-
-    /// <summary>
-    /// Since when all nodes have confirmed, in each round, that they hold nothing else of a key. What was on its way between two nodes at
-    /// the first confirmation has arrived by the last one, so that it shows there.
-    /// </summary>
-    private Dictionary<EndedKey, TimeSpan> _confirmed = [];
-
-    /// <summary>How many keys of a range to look at, where that is more than usual.</summary>
-    private readonly Dictionary<int, int> _limits = [];
+    private readonly NodeMemory _memory = services.GetRequiredService<NodeMemory>();
+    private readonly RangeReapers _reapers = services.GetRequiredService<RangeReapers>();
+    private readonly RestoreActivity _restore = services.GetRequiredService<RestoreActivity>();
+    private TimeSpan _dueAt;
+    private long _addedBytes;
+    private long _ringVersion;
+    private TimeSpan? _allUpSince;
+    private TimeSpan? _failingSince;
+    private int _confirmed;
     private long _pending;
     private long _reaped;
     private long? _endedAt;
@@ -39,10 +44,15 @@ public sealed class ReapGrain(
 
     private string Node => this.GetPrimaryKeyString();
 
+    private TimeSpan Now => _peers.Time.GetElapsedTime(0);
+
+    private TimeSpan Tick => options.Interval < ReapRound.ShortWait ? options.Interval : ReapRound.ShortWait;
+
     /// <inheritdoc/>
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        this.RegisterGrainTimer(TickAsync, new GrainTimerCreationOptions(options.Interval, options.Interval) { Interleave = true });
+        _dueAt = Now + options.Interval;
+        this.RegisterGrainTimer(TickAsync, new GrainTimerCreationOptions(Tick, Tick) { Interleave = true });
         return Task.CompletedTask;
     }
 
@@ -53,7 +63,12 @@ public sealed class ReapGrain(
     public ValueTask<ReapStatus> GetStatusAsync()
     {
         TimeSpan? age = _endedAt is { } at ? _peers.Time.GetElapsedTime(at) : null;
-        return ValueTask.FromResult(new ReapStatus(Node, _pending, _confirmed.Count, _reaped, age, _waitsFor));
+        return ValueTask.FromResult(new ReapStatus(Node, _pending, _confirmed, _reaped, age, _waitsFor)
+        {
+            Time = _peers.Time.GetUtcNow(),
+            IsMemoryShort = _memory.IsNearlyFull,
+            IsRestoring = _restore.WasActiveWithin(options.ConfirmedFor),
+        });
     }
 
     /// <inheritdoc/>
@@ -62,133 +77,87 @@ public sealed class ReapGrain(
 
     private async Task TickAsync(CancellationToken cancellationToken)
     {
+        if (Now < _dueAt && _memory.AddedBytes - _addedBytes < BytesPerRound && !_memory.IsNearlyFull) return;
+        _addedBytes = _memory.AddedBytes;
+        var hasUnread = false;
         try
         {
-            _waitsFor = await RunRoundAsync(ring.Snapshot);
-            _endedAt = _peers.Time.GetTimestamp();
+            hasUnread = await RunRoundAsync(cancellationToken);
+            (_endedAt, _failingSince) = (_peers.Time.GetTimestamp(), null);
             ReapMetrics.Tombstones.Record(_pending, KvMetrics.Of(Node));
         }
         catch (Exception exception)
         {
-            // Whatever it was, nothing was forgotten that was not confirmed, and the next round begins anew.
+            // Whatever it was, nothing was removed that was not confirmed.
             _waitsFor = exception is TimeoutException ? "a node did not answer in time" : exception.Reason();
-            logger.RoundFailed(_waitsFor);
+            if (Now - (_failingSince ??= Now) >= LongFailure) logger.RoundFailed(_waitsFor);
         }
+
+        // The wait counts from the end, so that with the defaults the next round brings the second confirmations.
+        _dueAt = hasUnread ? Now : Now + options.Interval;
     }
 
-    /// <summary>Goes through the ranges; returns why nothing can be forgotten, or null.</summary>
-    private async Task<string?> RunRoundAsync(RingSnapshot snapshot)
+    /// <summary>Returns whether some keys are still to be read.</summary>
+    private async Task<bool> RunRoundAsync(CancellationToken cancellationToken)
     {
-        var ended = await FindEndedAsync(snapshot);
-        // Whatever is not confirmed in this round begins anew, but for the ranges that it does not reach because a node does not answer.
-        var earlier = _confirmed;
-        _confirmed = ended.SelectMany(static range => range.Keys).Where(earlier.ContainsKey).ToDictionary(static key => key, key => earlier[key]);
-        if (ended.Count == 0) return null;
-        var away = snapshot.Ring.Members.FirstOrDefault(member => !_peers.IsReachable(member.Node));
-        if (away is not null)
+        var (round, obstacle) = await BeginRoundAsync(ring.Snapshot);
+        var ranges = new Queue<int>((await GetRangesAsync()).Where(range => round.Ring.LayoutOf(range).ReadList[0] == Node));
+        var (tallies, failures) = (new List<ReapTally>(), new List<Task>());
+        await Task.WhenAll(Enumerable.Range(0, RangesAtOnce).Select(async _ =>
         {
-            _confirmed.Clear();
-            return $"node {away.Node} is down: it may hold older versions";
-        }
-
-        // Of each node, the ranges that it holds something of.
-        var holders = await Task.WhenAll(snapshot.Ring.Members.Select(async member =>
-            (member.Node, Ranges: (await WaitAsync(GrainFactory.GetGrain<IReapGrain>(member.Node).GetRangesAsync())).ToHashSet())));
-        var now = _peers.Time.GetElapsedTime(0);
-        // Links to other clusters must have caught up well after the key was first confirmed.
-        var backlogs = _peers.Replication.Backlogs(_peers.Time.GetUtcNow());
-        foreach (var (range, keys) in ended)
-        {
-            var ripe = ImmutableArray.CreateBuilder<EndedKey>();
-            var nodes = holders.Where(holder => holder.Ranges.Contains(range)).Select(static holder => holder.Node);
-            var confirmed = await ConfirmAsync(snapshot, range, keys, nodes);
-            foreach (var key in keys) _confirmed.Remove(key);
-            foreach (var key in confirmed)
+            while (!cancellationToken.IsCancellationRequested && ranges.TryDequeue(out var range))
             {
-                var since = earlier.GetValueOrDefault(key, now);
-                var backlog = backlogs.GetValueOrDefault(CellNames.OwnerOf(key.Key.Bucket));
-                if (now - since - backlog >= options.ConfirmedFor) ripe.Add(key);
-                else if (_confirmed.Count < options.MaxConfirmed) _confirmed.Add(key, since);
+                // One range that fails holds up no other.
+                var reaping = ReapAsync(range);
+                await reaping.ConfigureAwait(Turns.InTurn);
+                if (!reaping.IsCompletedSuccessfully) failures.Add(reaping);
             }
-
-            if (ripe.Count > 0) await ReapAsync(snapshot, range, ripe.ToImmutable());
-        }
-
-        return null;
-    }
-
-    /// <summary>The keys that ended before their grace, by range.</summary>
-    private async Task<List<(int Range, ImmutableArray<EndedKey> Keys)>> FindEndedAsync(RingSnapshot snapshot)
-    {
-        var before = _peers.Time.GetUtcNow() - options.Grace;
-        var pending = 0L;
-        var ended = new List<(int Range, ImmutableArray<EndedKey> Keys)>();
-        foreach (var range in await GetRangesAsync())
-        {
-            if (snapshot.Moves(range) || snapshot.Ring.HomeReplicas(range, 1)[0] != Node) continue;
-            var limit = _limits.GetValueOrDefault(range, options.MaxKeysPerRange);
-            var reply = await WaitAsync(Replica(range, Node).ListEndedAsync(snapshot.VersionOf(range), before, limit));
-            // Where keys end faster than they are forgotten, such as the elements of a queue, they would pile up for ever.
-            if (reply.Keys.Length >= limit && limit < options.MaxConfirmed) _limits[range] = Math.Min(2 * limit, options.MaxConfirmed);
-            pending += reply.Pending;
-            if (!reply.Keys.IsEmpty) ended.Add((range, reply.Keys));
-        }
-
-        _pending = pending;
-        return ended;
-    }
-
-    /// <summary>The keys of which every home replica holds just that, and every other node nothing.</summary>
-    private async Task<IEnumerable<EndedKey>> ConfirmAsync(
-        RingSnapshot snapshot, int range, ImmutableArray<EndedKey> keys, IEnumerable<string> nodes)
-    {
-        var holders = await Task.WhenAll(nodes.Select(async node =>
-        {
-            var reply = await WaitAsync(Replica(range, node).GetHeldAsync(snapshot.VersionOf(range), keys));
-            return reply.Status == ExchangeStatus.Ok
-                ? (Node: node, Held: reply.Keys)
-                : throw new ExchangeFailedException($"node {node} cannot say what it holds of range {range}: {reply.Status}");
         }));
-        return keys.Where((key, i) =>
+        await Task.WhenAll(failures);
+        (_pending, _confirmed) = (tallies.Sum(static tally => (long)tally.Pending), tallies.Sum(static tally => tally.Confirmed));
+        _waitsFor = _pending > 0 ? obstacle : null;
+        return tallies.Exists(static tally => tally.HasUnread);
+
+        async Task ReapAsync(int range)
         {
-            var homes = snapshot.Ring.HomeReplicas(range, key.N).ToArray();
-            return holders.Count(holder => homes.Contains(holder.Node)) == homes.Length
-                && holders.All(holder => holder.Held[i] == (homes.Contains(holder.Node) ? new HeldKey(true, key.Digest) : default));
-        });
+            await _peers.OpenOwnAsync(range);
+            var tally = await _reapers[range].RunAsync(round);
+            tallies.Add(tally);
+            if (tally.Reaped == 0) return;
+            _reaped += tally.Reaped;
+            ReapMetrics.ReapedKeys.Add(tally.Reaped);
+            logger.Reaped(range, tally.Reaped);
+        }
     }
 
-    private async Task ReapAsync(RingSnapshot snapshot, int range, ImmutableArray<EndedKey> keys)
+    /// <summary>Asks all nodes. Also returns why some keys cannot go, or null.</summary>
+    private async Task<(ReapRound Round, string? Obstacle)> BeginRoundAsync(RingSnapshot snapshot)
     {
-        var forgotten = 0;
-        var kept = 0;
-        foreach (var group in keys.GroupBy(static key => key.N))
-        {
-            ImmutableArray<EndedKey> some = [.. group];
-            var removed = await Task.WhenAll(snapshot.Ring.HomeReplicas(range, group.Key).ToArray().Select(node => TryReapAsync(snapshot.VersionOf(range), range, node, some)));
-            forgotten += removed.Min();
-            kept += removed.Sum(count => some.Length - count);
-        }
+        var (began, now, nodes) = (Now, _peers.Time.GetUtcNow(), snapshot.Nodes.ToList());
+        var answers = await _peers.AskAllAsync<IReapGrain, (ReapStatus Status, ImmutableArray<int> Ranges)>(
+            nodes.Where(_peers.IsReachable), static async node => (await node.GetStatusAsync(), await node.GetRangesAsync()),
+            options.CallTimeout);
+        var statuses = answers.Values.Select(static answer => answer.Status).ToList();
+        var obstacle = statuses.Find(static status => status.Time is null) is { } old ? $"node {old.Node} runs an earlier release"
+            : statuses.Exists(static status => status.IsRestoring) ? "a restore may still bring older versions"
+            : null;
+        if (obstacle is not null) answers.Clear();
+        else if (nodes.Find(node => !answers.ContainsKey(node)) is { } away) obstacle = $"node {away} is down: it may hold older versions";
+        _allUpSince = obstacle is not null ? null : snapshot.Version == _ringVersion ? _allUpSince ?? began : began;
+        _ringVersion = snapshot.Version;
 
-        // Copies that were kept are spread again by the exchanges of the range, and forgotten later.
-        _reaped += forgotten;
-        ReapMetrics.ReapedKeys.Add(forgotten);
-        logger.Reaped(range, forgotten, kept);
+        var backlogs = _peers.Replication.Backlogs(now);
+        // A late batch from the source gets a new ballot, so the floor does not refuse it.
+        foreach (var copy in _peers.Replication.State.Copies.Where(static copy => copy.LinkId is not null))
+            backlogs.TryAdd(copy.Bucket, TimeSpan.Zero);
+        var time = statuses.Min(static status => status.Time) ?? now;
+        var ranges = answers.ToDictionary(static answer => answer.Key, static answer => answer.Value.Ranges.ToHashSet());
+        var round = new ReapRound(options, snapshot, began, time, ranges)
+        {
+            AllUpSince = _allUpSince,
+            IsMemoryShort = statuses.Exists(static status => status.IsMemoryShort),
+            Backlogs = backlogs,
+        };
+        return (round, obstacle ?? (snapshot.IsMoving ? "some ranges are moving" : null));
     }
-
-    private async Task<int> TryReapAsync(long ringVersion, int range, string node, ImmutableArray<EndedKey> keys)
-    {
-        try
-        {
-            return await WaitAsync(Replica(range, node).ReapAsync(ringVersion, keys));
-        }
-        catch (Exception exception)
-        {
-            logger.NotReaped(range, node, exception.Reason());
-            return 0;
-        }
-    }
-
-    private IReplicaReapGrain Replica(int range, string node) => GrainFactory.Replica<IReplicaReapGrain>(range, node);
-
-    private Task<T> WaitAsync<T>(ValueTask<T> call) => call.AsTask().WaitAsync(options.CallTimeout, _peers.Time);
 }

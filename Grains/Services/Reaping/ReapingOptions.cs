@@ -6,8 +6,8 @@ namespace OrleansKv.Reaping;
 public sealed record ReapingOptions
 {
     /// <summary>
-    /// The least time that a deleted or expired key is kept. Must exceed <c>Handoff:MaxAge</c> and the clock skew between nodes. 1 s to 365
-    /// days; default 1 day.
+    /// The least time that a deleted key is kept. Expired keys get none. Must exceed <c>Handoff:MaxAge</c> and the clock skew between
+    /// nodes. 1 s to 365 days; default 1 day.
     /// </summary>
     public TimeSpan Grace { get; init; } = TimeSpan.FromDays(1);
 
@@ -17,15 +17,15 @@ public sealed record ReapingOptions
     /// </summary>
     public TimeSpan ConfirmedFor { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>How often a node looks for keys to forget. 100 ms to 1 day; default 1 minute.</summary>
+    /// <summary>
+    /// The longest time between rounds. They come every 2 s while many keys are added or memory is short. 100 ms to 1 day; default 1 min.
+    /// </summary>
     public TimeSpan Interval { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>
-    /// Keys of a range that one round checks. Doubles after each full round, up to <see cref="MaxConfirmed"/>. 1 to 100,000; default 1,000.
-    /// </summary>
+    /// <summary>Keys of a range in one message. A round sends as many messages as it needs. 1 to 100,000; default 1,000.</summary>
     public int MaxKeysPerRange { get; init; } = 1_000;
 
-    /// <summary>Keys per node that may wait for their second confirmation. 1 to 1,000,000; default 20,000.</summary>
+    /// <summary>Has no effect: any number of keys may wait for their second confirmation. 1 to 1,000,000; default 20,000.</summary>
     public int MaxConfirmed { get; init; } = 20_000;
 
     /// <summary>Timeout of each call. 1 ms to 10 s; default 5 s.</summary>

@@ -1,62 +1,82 @@
 using OrleansKv.AntiEntropy;
-using OrleansKv.Coordination;
+using OrleansKv.Consensus;
 using OrleansKv.DataTypes;
 using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
 
 namespace OrleansKv.Reaping;
 
-/// <summary>A replica's side of forgetting keys that were deleted or have expired.</summary>
+/// <summary>Every replica's side of reaping: it confirms and removes pages of dead keys. Used in the replica's turns only.</summary>
 internal sealed class ReplicaReaping(
-    Replica replica, ReplicaIndexes indexes, ReplicaCheck check, RegisterReaping registers, Peers peers, ILogger logger)
+    Replica replica, ReplicaIndexes indexes, ReplicaCheck check, Acceptor acceptor, DataTypeOptions options)
 {
+    /// <summary>Removals share the store's queue with the writes of clients, so few wait there at once.</summary>
+    private const int KeysAtOnce = 128;
+
+    public async ValueTask<PageReply> ConfirmAsync(long ringVersion, ImmutableArray<KeyDigest> keys)
+    {
+        var (status, tree) = await check.PrepareAsync(ringVersion);
+        if (status != ExchangeStatus.Ok) return new PageReply(status, [], [], 0);
+        acceptor.Confirmations++;
+        var written = replica.InFlight.Select(KeyHash.Of).ToHashSet();
+        List<ulong> missing = [], differing = [];
+        foreach (var (hash, digest) in keys)
+        {
+            var isHeld = tree!.TryFind(hash, out var held);
+            if (written.Contains(hash) || (isHeld && held != digest)) differing.Add(hash);
+            else if (!isHeld) missing.Add(hash);
+        }
+
+        return new PageReply(status, [.. missing], [.. differing], replica.Lookups);
+    }
+
     /// <summary>
-    /// The keys of a bucket whose link is further behind are not listed: they would take the places of other buckets' keys.
+    /// See <see cref="IReapPageGrain.RemoveAsync"/>. An exchange may copy a register to a replica that has just removed it. The last copy
+    /// must then stay: otherwise a read finds nothing, and a proposer with a slower clock shows the expired value later.
     /// </summary>
-    private static readonly TimeSpan LongBacklog = TimeSpan.FromSeconds(30);
-
-    public async ValueTask<EndedKeysReply> ListEndedAsync(long ringVersion, DateTimeOffset endedBefore, int maxKeys)
+    /// <exception cref="IOException">The store cannot be read.</exception>
+    public async ValueTask<ImmutableArray<ulong>> RemoveAsync(PageRemoval removal, bool isLastCopy = false)
     {
-        try
+        var areRegisters = removal.Floor > 0;
+        if (WasCopied() || (await check.PrepareAsync(removal.RingVersion)).Status != ExchangeStatus.Ok) return [];
+        if (areRegisters && !await acceptor.RaiseFloorAsync(removal.Bucket, removal.Floor)) return [];
+        var (names, removed) = (await indexes.GetEndingNamesAsync(), ImmutableArray.CreateBuilder<ulong>());
+        foreach (var some in removal.Keys.Chunk(KeysAtOnce))
         {
-            var (status, tree) = await check.PrepareAsync(ringVersion);
-            if (status != ExchangeStatus.Ok) return new EndedKeysReply(status, [], 0);
-            var ending = await indexes.GetEndingKeysAsync();
-            var backlogs = peers.Replication.Backlogs(peers.Time.GetUtcNow());
-            var ended = await ending.ListAsync(
-                replica.Reads.ReadSoundAsync, endedBefore, maxKeys,
-                bucket => backlogs.GetValueOrDefault(CellNames.OwnerOf(bucket)) > LongBacklog);
-            // A bucket that came while these were read is not known yet: its keys have time.
-            var keys = ended.Select(each => new EndedKey(each.Key, each.Digest, tree!.ReplicasOf(each.Key.Bucket))).Where(static key => key.N > 0);
-            return new EndedKeysReply(ExchangeStatus.Ok, [.. keys], ending.Count);
+            List<(KeyDigest Held, ObjectKey Name)> keys = [];
+            foreach (var key in some)
+                if (names.NameOf(key.Key) is { } name) keys.Add((key, name));
+            await replica.NumberExpiredAsync(keys.Select(static key => key.Name));
+            var (status, tree) = await check.PrepareAsync(removal.RingVersion);
+            if (status != ExchangeStatus.Ok || WasCopied()) break;
+            keys.RemoveAll(key =>
+                replica.InFlight.Contains(key.Name) || !tree!.TryFind(key.Held.Key, out var digest) || digest != key.Held.Digest);
+            if (areRegisters) replica.RepairTicket++;
+            var areGone = await Task.WhenAll(keys.Select(key => RemoveAsync(key.Name, isLastCopy && areRegisters)));
+            if (isLastCopy || !WasCopied()) removed.AddRange(keys.Where((_, i) => areGone[i]).Select(static key => key.Held.Key));
         }
-        catch (IOException exception)
-        {
-            logger.EndedKeysNotRead(replica.Id, exception.Reason());
-            return new EndedKeysReply(ExchangeStatus.StoreFailed, [], 0);
-        }
+
+        return removed.ToImmutable();
+
+        bool WasCopied() => areRegisters && replica.Lookups != removal.Lookups;
     }
 
-    public async ValueTask<HeldKeysReply> GetHeldAsync(long ringVersion, ImmutableArray<EndedKey> keys)
+    /// <summary>A register's record; null if it is damaged, or must still answer repeats of an idempotency key.</summary>
+    /// <exception cref="IOException">The store cannot be read.</exception>
+    public async ValueTask<Proposal?> ReadRemovableAsync(ObjectKey key, DateTimeOffset now)
     {
-        var (status, tree) = await check.PrepareAsync(ringVersion);
-        return new HeldKeysReply(status, status == ExchangeStatus.Ok ? [.. keys.Select(key => Held(tree!, key.Key))] : []);
+        if (RegisterRecords.ProposalOf(await replica.Reads.ReadSoundAsync(key)) is not { } record) return null;
+        // A page of answers expires with them.
+        if (RegisterRecords.IsSide(key.Bucket) && !record.Content.IsTombstone) return record;
+        var oldest = (now - options.Remember).ToUnixTimeSeconds();
+        return RegisterNotes.Read(record.Notes).Answers.Exists(answer => answer.At >= oldest) ? null : record;
     }
 
-    public async ValueTask<int> ReapAsync(long ringVersion, ImmutableArray<EndedKey> keys)
+    private async Task<bool> RemoveAsync(ObjectKey key, bool isLastCopy)
     {
-        if ((await check.PrepareAsync(ringVersion)).Status != ExchangeStatus.Ok) return 0;
-        keys = await registers.AllowAsync(keys);
-        await replica.NumberExpiredAsync(keys.Select(static key => key.Key));
-        var (status, tree) = await check.PrepareAsync(ringVersion);
-        if (status != ExchangeStatus.Ok) return 0;
-        return await replica.RemoveAsync(
-            keys.Where(key => Held(tree!, key.Key) == new HeldKey(true, key.Digest)).Select(static key => key.Key));
-    }
-
-    private HeldKey Held(MerkleTree tree, ObjectKey key)
-    {
-        if (replica.InFlight.Contains(key)) return new HeldKey(true, 0);
-        return tree.TryFind(KeyHash.Of(key), out var digest) ? new HeldKey(true, digest) : default;
+        if (isLastCopy) replica.Reads.LastCopies.Add(key);
+        var isRemoved = await replica.RemoveAsync(key);
+        if (isRemoved) acceptor.Memory.Freed(key);
+        else replica.Reads.LastCopies.Remove(key);
+        return isRemoved;
     }
 }

@@ -61,17 +61,20 @@ internal sealed class RecordMerger(
     private static bool IsTime(long milliseconds) => milliseconds >= 0 && milliseconds < EndOfTime;
 
     /// <summary>
-    /// Leaves out tombstones past their grace that delete nothing on any node. This cluster may have reaped them, and would send them back.
+    /// Leaves out long-dead keys that replace nothing on any node. This cluster may have reaped them, and would send them back.
     /// </summary>
     private async Task<List<KeyVersions>> WithoutForgottenAsync(List<KeyVersions> records)
     {
-        var before = peers.Time.GetUtcNow() - reaping.Grace;
-        ImmutableArray<ObjectKey> old = [.. records.Where(each => each.Set.EndsAt() < before).Select(static each => each.Key)];
+        var now = peers.Time.GetUtcNow();
+        ImmutableArray<ObjectKey> old = [.. records.Where(each => each.Set.EndsAt() < now - KeptFor(each)).Select(static each => each.Key)];
         if (old.IsEmpty || !peers.Ring.Snapshot.Nodes.All(peers.IsReachable)) return records;
         var held = await sync.AskAsync(node => node.FindHeldAsync(old), peers.Options.ReplicaTimeout);
         if (!peers.Ring.Snapshot.Nodes.All(held.ContainsKey)) return records;
         var forgotten = old.Except(held.Values.SelectMany(static keys => keys)).ToHashSet();
         return records.FindAll(each => !forgotten.Contains(each.Key));
+
+        TimeSpan KeptFor(KeyVersions record) =>
+            Ending.TraitsOf(record.Key, record.Set).HasFlag(EndingTraits.Deleted) ? reaping.Grace : reaping.ConfirmedFor;
     }
 
     /// <summary>A key without a revision was never written, or fell to a range deletion, which is sent by itself.</summary>

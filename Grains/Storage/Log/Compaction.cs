@@ -37,12 +37,12 @@ internal sealed class Compaction(
     /// <summary>After a look through a range with more keys, requests get the thread.</summary>
     private const int KeysPerTurn = 16_384;
 
-    /// <summary>Removed keys that are always remembered sooner than the log is rewritten for them.</summary>
-    internal const int LeastRemoved = 1000;
-
     private const int LeastShrunk = 4 * 1024 * 1024;
 
     private readonly List<PendingRecord> _copies = [];
+
+    /// <summary>Segments with a removal that cannot be read, and so not be copied. Each stays until its removals are not needed.</summary>
+    private readonly HashSet<int> _unreadable = [];
     private int _waitingBytes;
     private long _copiedBytes;
 
@@ -56,26 +56,19 @@ internal sealed class Compaction(
     {
         while (true)
         {
-            await RemoveAsync(log.Sealed().FindAll(segment => state.Usage.Of(segment.Number).IsDead));
+            // With the oldest segment gone, the removals of the next one may be dead.
+            while (Uses().FindAll(static use => use.IsDead) is { Count: > 0 } dead)
+                await RemoveAsync(dead.ConvertAll(static use => use.Segment));
             var chosen = Choose();
             if (chosen.Count == 0) return;
             await CopyAsync(chosen, cancellationToken);
             // What turned out to be damaged stays until its keys are written again.
-            if (!chosen.Exists(segment => state.Usage.Of(segment.Number) is { IsDead: true } or { DamagedKeys: > 0 })) return;
+            if (!Uses().Exists(use => chosen.Contains(use.Segment) && (use.IsDead || use.MustStay))) return;
         }
     }
 
-    /// <summary>Replaces the newest segment if it is far larger than all that is live. Otherwise it would stay until it is full.</summary>
-    internal async ValueTask ShrinkAsync(CancellationToken cancellationToken)
-    {
-        if (log.Newest is not { } newest) return;
-        var live = log.Sealed().Append(newest).Sum(segment => state.Usage.Of(segment.Number).LiveBytes);
-        if (newest.Capacity < LeastShrunk + (4 * live)) return;
-        await commits.AppendAsync(new PendingRecord([]) { SealsSegment = true });
-        await RunAsync(cancellationToken);
-        // A segment gets its size from that of the log, which is small only now.
-        await commits.AppendAsync(new PendingRecord([]) { SealsSegment = true });
-    }
+    /// <summary>Whether the newest segment is far larger than all that is live. It would stay until it is full.</summary>
+    internal bool IsNewestOversized() => log.Newest?.Capacity >= LeastShrunk + (4 * state.Usage.LiveBytes);
 
     /// <summary>
     /// The segments with the least share of live bytes, as many as bring that of the rest to the target, but not more live bytes than are copied in one go. A
@@ -83,40 +76,40 @@ internal sealed class Compaction(
     /// </summary>
     private List<Segment> Choose()
     {
-        var candidates = log.Sealed().ConvertAll(segment => (Segment: segment, Use: state.Usage.Of(segment.Number)));
-        candidates.RemoveAll(static candidate => candidate.Use.DamagedKeys > 0);
-        var live = candidates.Sum(static candidate => candidate.Use.LiveBytes);
+        var candidates = Uses();
+        // Removals are dropped only with the oldest segment. Oldest first, all of them get there.
+        if (candidates is [{ MustStay: false } oldest, ..] && state.HasManyRemovals(log.Sealed().Where(IsInAllSnapshots)))
+            return [oldest.Segment];
+        candidates.RemoveAll(static candidate => candidate.MustStay);
+        var live = candidates.Sum(static candidate => candidate.KeptBytes);
         var data = candidates.Sum(static candidate => (long)candidate.Segment.DataBytes);
         var chosen = new List<Segment>();
         var (copied, atOnce) = (0L, Math.Max(BytesAtOnce, live / LooksPerRewrite));
-        foreach (var (segment, use) in candidates.OrderBy(static candidate => (double)candidate.Use.LiveBytes / Math.Max(1, candidate.Segment.DataBytes)))
+        foreach (var (segment, kept, _) in candidates.OrderBy(static use => (double)use.KeptBytes / Math.Max(1, use.Segment.DataBytes)))
         {
-            copied += use.LiveBytes;
+            copied += kept;
             if (live >= options.CompactionLiveShare * data || (chosen.Count > 0 && copied > atOnce)) break;
             chosen.Add(segment);
-            data -= segment.DataBytes - use.LiveBytes;
+            data -= segment.DataBytes - kept;
         }
 
-        if (chosen.Count == 0 && candidates is [var oldest, ..] && oldest.Segment == log.Sealed()[0] && RemembersTooMany()) chosen.Add(oldest.Segment);
         return chosen;
     }
 
-    /// <summary>
-    /// True when removed keys are a tenth of all. A removal is forgotten when its segment is the oldest, since no other can then have
-    /// an older record of the key: oldest first, all of them get there.
-    /// </summary>
-    private bool RemembersTooMany()
+    /// <summary>The full segments, oldest first.</summary>
+    private List<SegmentUse> Uses() => [.. log.Sealed().Select((segment, older) =>
     {
-        var removed = state.Indexes.Values.Sum(static index => (long)index.RemovedCount);
-        var tooMany = Math.Max(LeastRemoved, state.Indexes.Values.Sum(static index => (long)index.Count) / 10);
-        return removed > tooMany && MayForget(log.Sealed()[0].Number) && log.Sealed()[^1].Number is var last && state.Indexes.Values.Sum(index => (long)index.RemovedUpTo(last)) > tooMany;
-    }
+        var use = state.Usage.Of(segment.Number);
+        var removals = NeedsRemovals(segment, isOldest: older == 0) ? use.RemovalBytes : 0;
+        var mustStay = use.DamagedKeys > 0 || (removals > 0 && _unreadable.Contains(segment.Number));
+        return new SegmentUse(segment, use.LiveBytes + removals, mustStay);
+    })];
 
-    /// <summary>
-    /// False for removals that some snapshot does not cover. It may still list the keys, and a start that used it would report them as
-    /// damaged.
-    /// </summary>
-    private bool MayForget(int segment) => state.Snapshots.All(covers => segment <= covers);
+    /// <summary>Without its removals, a start would find their keys in an older segment, or in a snapshot from before them.</summary>
+    private bool NeedsRemovals(Segment segment, bool isOldest) =>
+        !(isOldest && IsInAllSnapshots(segment)) && !state.Removed.Contains(segment.Number);
+
+    private bool IsInAllSnapshots(Segment segment) => state.Snapshots.All(covers => segment.Number <= covers);
 
     /// <summary>Copies what is live, in the order of the log. Only that is read: the index says where it is.</summary>
     private async ValueTask CopyAsync(List<Segment> segments, CancellationToken cancellationToken)
@@ -127,7 +120,7 @@ internal sealed class Compaction(
         var records = new List<(LogRangeStore Range, RecordPlace Place)>();
         foreach (var range in ranges())
         {
-            foreach (var place in range.Index.PlacesWhere(place => numbers.Contains(place.Segment) && !place.IsDamaged))
+            foreach (var (_, place) in range.Index.Scan(place => numbers.Contains(place.Segment) && !place.IsDamaged))
                 records.Add((range, place));
             if (range.Index.Count > KeysPerTurn) await Task.Yield();
         }
@@ -141,7 +134,37 @@ internal sealed class Compaction(
         }
 
         await FlushAsync(cancellationToken);
+        var oldest = log.Sealed()[0];
+        foreach (var segment in segments.Where(segment => NeedsRemovals(segment, segment == oldest)))
+            await CopyRemovalsAsync(segment, cancellationToken);
         logger.SegmentsCompacted(directory.Name, segments.Count, _copiedBytes - before);
+    }
+
+    /// <summary>Removed keys take no memory, so the segment is scanned for them.</summary>
+    private async ValueTask CopyRemovalsAsync(Segment segment, CancellationToken cancellationToken)
+    {
+        var (expected, found, paid) = (state.Usage.Of(segment.Number).RemovalBytes, 0L, 0);
+        if (expected == 0) return;
+        var scanner = new SegmentScanner(segment.File, segment.Number, log.StoreId, segment.End);
+        while (await scanner.MoveNextAsync())
+        {
+            if (scanner.Offset - paid >= CopyBytes)
+            {
+                await pace.SpendAsync(scanner.Offset - paid, cancellationToken);
+                paid = scanner.Offset;
+            }
+
+            if (scanner is not { Kind: StretchKind.Record, Head.Kind: RecordKind.Set, Place: var place }
+                || !RecordCodec.TryReadKey(scanner.Key, out var range, out var key) || !Removal.Is(key, place))
+                continue;
+            found += place.Length;
+            if (state.IndexOf(range) is var index && index.IsAt(key, place))
+                await AddAsync(new PendingRecord(index, key, place, scanner.Record), cancellationToken);
+        }
+
+        await FlushAsync(cancellationToken);
+        if (found >= expected) state.Usage.AddRemovals(segment.Number, -expected);
+        else if (_unreadable.Add(segment.Number)) logger.SegmentDamaged(segment.Name, extents: 1, expected - found);
     }
 
     private async ValueTask CopyAsync(List<(LogRangeStore Range, RecordPlace Place)> run, CancellationToken cancellationToken)
@@ -163,20 +186,19 @@ internal sealed class Compaction(
         {
             var record = buffer.AsMemory(place.Offset - start.Offset, place.Length);
             if (range.KeyAt(place, record.Span) is not { } key || !range.Index.IsAt(key, place)) continue;
-            if (Removal.Is(key, place) && place.Segment == log.Sealed()[0].Number && MayForget(place.Segment))
-            {
-                range.Index.Forget(key, place);
-                continue;
-            }
-
             // What is not whole is read once more by itself, and marked if it is not whole then.
             if (!range.IsWhole(record.Span, key, place) && !await range.TryReadAsync(key, place, record)) continue;
-            if (_waitingBytes + record.Length > Math.Min(CopyBytes, options.MaxQueuedBytes)) await FlushAsync(cancellationToken);
-            _copies.Add(new PendingRecord(range.Index, key, place, record.Span));
-            _waitingBytes += record.Length;
+            await AddAsync(new PendingRecord(range.Index, key, place, record.Span), cancellationToken);
         }
 
         ArrayPool<byte>.Shared.Return(buffer);
+    }
+
+    private async ValueTask AddAsync(PendingRecord copy, CancellationToken cancellationToken)
+    {
+        if (_waitingBytes + copy.Length > Math.Min(CopyBytes, options.MaxQueuedBytes)) await FlushAsync(cancellationToken);
+        _copies.Add(copy);
+        _waitingBytes += copy.Length;
     }
 
     private async ValueTask FlushAsync(CancellationToken cancellationToken)
@@ -212,6 +234,7 @@ internal sealed class Compaction(
         {
             epochs.Forget(segment.Number);
             state.Usage.Forget(segment.Number);
+            _unreadable.Remove(segment.Number);
             await log.RemoveAsync(segment);
             try
             {
@@ -224,5 +247,11 @@ internal sealed class Compaction(
         }
 
         logger.SegmentsRemoved(directory.Name, removed.Count, removed.Sum(static segment => (long)segment.DataBytes));
+    }
+
+    /// <summary>A full segment, the bytes that must be copied before it goes, and whether damage keeps it.</summary>
+    private readonly record struct SegmentUse(Segment Segment, long KeptBytes, bool MustStay)
+    {
+        public bool IsDead => KeptBytes == 0 && !MustStay;
     }
 }

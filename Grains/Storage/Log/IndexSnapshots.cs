@@ -24,8 +24,7 @@ internal sealed class IndexSnapshots(
     /// <summary>An opening reads so much log in a few seconds. It is to read more only where the snapshot itself is larger.</summary>
     private const long QuickLogBytes = 512L * 1024 * 1024;
 
-    /// <summary>Fewer removed keys wait for the next regular snapshot.</summary>
-    internal const int ManyRemovals = 4_000;
+    private const int KeysAtOnce = 2_048;
 
     private int _triedFor;
 
@@ -34,13 +33,10 @@ internal sealed class IndexSnapshots(
     /// <param name="cancellationToken">Ends it; the unfinished file is deleted at the next start.</param>
     internal async ValueTask WriteIfDueAsync(BackgroundPace? pace, CancellationToken cancellationToken)
     {
-        var freesMemory = pace is not null && HasManyNewRemovals();
-        if (freesMemory) await commits.AppendAsync(new PendingRecord([]) { SealsSegment = true });
         var segments = log.Sealed();
         if (segments.Count == 0 || segments[^1].Number <= Math.Max(state.Covers, _triedFor)) return;
         var uncovered = segments.Where(segment => segment.Number > state.Covers).Sum(static segment => (long)segment.DataBytes);
-        var removed = state.Indexes.Values.Sum(static index => (long)index.RemovedCount);
-        if (!freesMemory && uncovered < Math.Max(options.SnapshotAfterBytes, LogBytesAfter(state.SnapshotBytes, removed))) return;
+        if (uncovered < Math.Max(options.SnapshotAfterBytes, LogBytesAfter(state.SnapshotBytes)) && !HoldsBackRemovals()) return;
         _triedFor = segments[^1].Number;
         try
         {
@@ -58,18 +54,13 @@ internal sealed class IndexSnapshots(
         }
     }
 
-    /// <summary>How much log follows a snapshot until the next is due. Removed keys are forgotten only once a snapshot has them.</summary>
-    internal static long LogBytesAfter(long snapshotBytes, long removedKeys) => removedKeys > Compaction.LeastRemoved
-        ? snapshotBytes
-        : Math.Max(snapshotBytes, Math.Min(LogBytesPerSnapshotByte * snapshotBytes, QuickLogBytes));
+    /// <summary>How much log follows a snapshot until the next is due.</summary>
+    internal static long LogBytesAfter(long snapshotBytes) =>
+        Math.Max(snapshotBytes, Math.Min(LogBytesPerSnapshotByte * snapshotBytes, QuickLogBytes));
 
-    /// <summary>Removed keys stay in memory until a snapshot covers them. A node that is full writes too little to bring one.</summary>
-    private bool HasManyNewRemovals()
-    {
-        var (indexes, covers) = (state.Indexes.Values, Math.Max(state.Covers, _triedFor));
-        var removed = indexes.Sum(index => (long)index.RemovedCount - index.RemovedUpTo(covers));
-        return removed > ManyRemovals && removed > indexes.Sum(static index => (long)index.Count) / 10;
-    }
+    /// <summary>Compaction must copy the removals that the present snapshot does not cover. With many, a new one costs less.</summary>
+    internal bool HoldsBackRemovals() =>
+        state.Snapshots.Count > 0 && state.HasManyRemovals(log.Sealed().Where(segment => segment.Number > state.Covers));
 
     private async ValueTask WriteAsync(int covers, BackgroundPace? pace, CancellationToken cancellationToken)
     {
@@ -85,14 +76,20 @@ internal sealed class IndexSnapshots(
             await AddAsync(SnapshotBlock.Header, header.Length);
             foreach (var (range, index) in state.Indexes.OrderBy(static entry => entry.Key))
             {
-                var entries = index.UpTo(covers);
-                for (var next = 0; next < entries.Count;)
+                foreach (var entries in index.Scan(place => place.Segment <= covers).Chunk(KeysAtOnce))
                 {
-                    var length = SnapshotEntries.Write(range, entries, ref next, payload.Span);
-                    await AddAsync(SnapshotBlock.Entries, length);
+                    for (var next = 0; next < entries.Length;)
+                        await AddAsync(SnapshotBlock.Entries, SnapshotEntries.Write(range, entries, ref next, payload.Span));
+                    keys += entries.Length;
                 }
+            }
 
-                keys += entries.Count;
+            foreach (var segment in log.Sealed().Where(segment => segment.Number <= covers))
+            {
+                if (state.Usage.Of(segment.Number).RemovalBytes is not (> 0 and var removals)) continue;
+                BinaryPrimitives.WriteInt32LittleEndian(payload.Span, segment.Number);
+                BinaryPrimitives.WriteInt32LittleEndian(payload.Span[sizeof(int)..], (int)removals);
+                await AddAsync(SnapshotBlock.Removals, 2 * sizeof(int));
             }
 
             BinaryPrimitives.WriteInt64LittleEndian(payload.Span, keys);
@@ -188,6 +185,10 @@ internal sealed class IndexSnapshots(
                     case SnapshotBlock.Entries when number > 0:
                         keys += SnapshotEntries.Read(new MemoryStream(buffer, SnapshotBlock.HeadBytes, payload.Length), log);
                         break;
+                    case SnapshotBlock.Removals when number > 0 && payload.Length == 2 * sizeof(int):
+                        var segment = BinaryPrimitives.ReadInt32LittleEndian(payload);
+                        log.Usage.AddRemovals(segment, BinaryPrimitives.ReadInt32LittleEndian(payload[sizeof(int)..]));
+                        break;
                     case SnapshotBlock.End when number > 0 && payload.Length == sizeof(long):
                         if (BinaryPrimitives.ReadInt64LittleEndian(payload) != keys || offset != file.Length) return "its end is damaged";
                         (log.Covers, log.SnapshotBytes) = (covers, offset);
@@ -215,6 +216,7 @@ internal static class SnapshotBlock
     internal const int Header = 1;
     internal const int Entries = 2;
     internal const int End = 3;
+    internal const int Removals = 4;
 
     /// <summary>Writes the head before a payload that is in its place already, and returns the block's length.</summary>
     internal static int Frame(Span<byte> block, long number, int kind, int payload)
@@ -248,8 +250,11 @@ internal static class SnapshotBlock
 /// </summary>
 internal sealed record SnapshotHeader(ulong StoreId, string Node, int Covers, uint Version = SnapshotHeader.CurrentVersion)
 {
+    /// <summary>Since 3 a snapshot counts the removals of each segment, and does not list their keys.</summary>
+    internal const uint CurrentVersion = 3;
+
     /// <summary>Since 2 a digest says whether its set may end.</summary>
-    internal const uint CurrentVersion = 2;
+    internal const uint OldestVersion = 2;
     private const string Prefix = "index-";
     private const string Suffix = ".snapshot";
     private const int FixedBytes = 24;
@@ -274,13 +279,14 @@ internal sealed record SnapshotHeader(ulong StoreId, string Node, int Covers, ui
     {
         if (bytes.Length < FixedBytes || !bytes.StartsWith("OKVSSNAP"u8)) return "its header is damaged";
         var version = BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]);
-        if (version != Version) return $"it has format version {version}, and this program reads version {Version}";
-        return bytes.SequenceEqual(Encode()) ? null : "it is of another store";
+        if (version is < OldestVersion or > CurrentVersion)
+            return $"it has format version {version}, and this program reads versions {OldestVersion} to {CurrentVersion}";
+        return bytes.SequenceEqual((this with { Version = version }).Encode()) ? null : "it is of another store";
     }
 }
 
 /// <summary>
-/// Keys and their places in blocks of an index snapshot. A block is its key range and how many keys that has, then keys:
+/// Keys and their places in blocks of an index snapshot. A block is its key range and an unused number, then keys:
 /// <code>
 /// 0 for the bucket of the key before, or 1 + the length of the bucket's name and the name; length of the key, the key
 /// segment, offset, length (0 if known to be damaged), digest of the version set (4 bytes)
@@ -293,12 +299,12 @@ internal static class SnapshotEntries
     private const int MaxEntryBytes = RecordFormat.MaxKeyBytes + 64;
 
     /// <summary>Writes keys from a position in the list on, as many as fit, and says where the next block goes on. Returns the payload's length.</summary>
-    internal static int Write(int range, List<(KeyText Key, RecordPlace Place)> keys, ref int next, Span<byte> block)
+    internal static int Write(int range, (KeyText Key, RecordPlace Place)[] keys, ref int next, Span<byte> block)
     {
         var at = Varint.Write((ulong)range, block);
-        at += Varint.Write((ulong)keys.Count, block[at..]);
+        at += Varint.Write(0, block[at..]);
         string? bucket = null;
-        while (next < keys.Count && at <= SnapshotBlock.MaxPayloadBytes - MaxEntryBytes)
+        while (next < keys.Length && at <= SnapshotBlock.MaxPayloadBytes - MaxEntryBytes)
         {
             var (key, place) = keys[next++];
             at += key.Bucket == bucket ? Varint.Write(0, block[at..]) : Varint.WriteText(bucket = key.Bucket, block[at..], added: 1);
@@ -319,7 +325,7 @@ internal static class SnapshotEntries
     {
         using var reader = new BinaryReader(block);
         var index = log.IndexOf(reader.Read7BitEncodedInt());
-        index.Reserve(reader.Read7BitEncodedInt());
+        _ = reader.Read7BitEncodedInt();
         var (bucket, keys) = ("", 0);
         for (; block.Position < block.Length; keys++)
         {

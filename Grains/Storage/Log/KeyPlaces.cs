@@ -36,15 +36,24 @@ internal sealed class KeyPlaces
     /// <summary>The place of a key, to be read and set. A new key is added, with the default place.</summary>
     public ref RecordPlace FindOrAdd(ObjectKey key, out bool isKnown) => ref FindOrAdd(KeyText.Of(key), out isKnown);
 
-    public void Remove(ObjectKey key)
+    public bool Remove(ObjectKey key)
     {
-        if (!_places.Remove(KeyText.Of(key))) return;
+        if (!_places.Remove(KeyText.Of(key))) return false;
         _liveChars -= key.Key.Length;
         _deadChars += key.Key.Length;
-        if (_deadChars > Math.Max(_liveChars, MaxDeadChars) || _places.IsSparse()) CopyLiveKeys();
+        if (_deadChars > Math.Max(_liveChars, MaxDeadChars) || Count == 0 || _places.IsSparse()) CopyLiveKeys();
+        return true;
     }
 
-    public void Reserve(int count) => _places.EnsureCapacity(count);
+    /// <summary>A table with some of the keys, and with arrays of its own.</summary>
+    public KeyPlaces Copy(int capacity, Func<KeyText, bool> isWanted)
+    {
+        var copy = new KeyPlaces();
+        copy._places.EnsureCapacity(capacity);
+        foreach (var (text, place) in _places)
+            if (isWanted(text)) copy.FindOrAdd(text, out _) = place;
+        return copy;
+    }
 
     private ref RecordPlace FindOrAdd(KeyText text, out bool isKnown)
     {
@@ -62,9 +71,7 @@ internal sealed class KeyPlaces
     private void CopyLiveKeys()
     {
         // Aside, so that no key is lost if memory runs out.
-        var copy = new KeyPlaces();
-        copy.Reserve(Count);
-        foreach (var (text, place) in _places) copy.FindOrAdd(text, out _) = place;
+        var copy = Copy(Count, static _ => true);
         (_places, _free, _deadChars) = (copy._places, copy._free, 0);
     }
 

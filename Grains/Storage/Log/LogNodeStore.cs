@@ -14,6 +14,9 @@ namespace OrleansKv.Storage.Log;
 /// </summary>
 public sealed class LogNodeStore : INodeStore, IAsyncDisposable
 {
+    /// <summary>So many rounds of maintenance after the last removal, the store shrinks.</summary>
+    internal const int QuietRounds = 30;
+
     /// <summary>Syncs that nobody's write brings are no closer to each other.</summary>
     private static readonly TimeSpan LeastInterval = TimeSpan.FromMilliseconds(10);
 
@@ -33,6 +36,8 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private Task _maintenance = Task.CompletedTask;
     private bool _isShrinkDue;
+    private long _removalBytes;
+    private int _roundsToShrink;
     private bool _isMaintenanceWaiting;
     private bool _isFullLogged;
     private Actor? _refusedUnder;
@@ -191,8 +196,12 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
         {
             // The last records may say that segments are dead or removed. They must be durable before compaction deletes those.
             if (_log.HasUnsure) await SyncAsync();
-            if (Interlocked.Exchange(ref _isShrinkDue, false)) await _compaction.ShrinkAsync(cancellationToken);
+            var shrinks = (HaveRemovalsEnded() || Interlocked.Exchange(ref _isShrinkDue, false)) && _compaction.IsNewestOversized();
+            if (shrinks) await _commits.AppendAsync(new PendingRecord([]) { SealsSegment = true });
+            if (_snapshots.HoldsBackRemovals()) await _snapshots.WriteIfDueAsync(_snapshotPace, cancellationToken);
             await _compaction.RunAsync(cancellationToken);
+            // A segment gets its size from that of the log, which is small only now.
+            if (shrinks) await _commits.AppendAsync(new PendingRecord([]) { SealsSegment = true });
             await _snapshots.WriteIfDueAsync(_snapshotPace, cancellationToken);
             _isMaintenanceWaiting = false;
         }
@@ -210,7 +219,15 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
 
     IEnumerable<ObjectKey> INodeStore.KeysAfterTornWrite() => _recovered.FirstTorn is not { } torn ? [] : _recovered.Indexes.Values
         .SelectMany(index => index.Where(place => place.Position > RecordFormat.Position(torn.Segment, torn.Start)))
-        .OrderBy(static held => held.Place.Position).Select(static held => held.Key);
+        .OrderBy(static held => held.Place.Position).Select(static held => held.Key).Concat(_recovered.RemovedAfterTorn);
+
+    /// <summary>True once, when keys were removed and then none for some rounds of maintenance.</summary>
+    private bool HaveRemovalsEnded()
+    {
+        var bytes = _recovered.Usage.AllRemovalBytes;
+        if (bytes != _removalBytes) (_removalBytes, _roundsToShrink) = (bytes, QuietRounds);
+        return _roundsToShrink > 0 && --_roundsToShrink == 0;
+    }
 
     /// <summary>It runs in turns on the scheduler that the store was opened on, and waits by the store's clock alone.</summary>
     private void StartMaintenance()

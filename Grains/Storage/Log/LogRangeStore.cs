@@ -19,9 +19,7 @@ internal sealed class LogRangeStore(
     public bool TryRead(ObjectKey key, out VersionSet? set)
     {
         var isThere = index.TryFind(key, out var place, out set);
-        if (isThere && set is null && (place.IsDamaged || !TryReadCached(key, place, out set))) return false;
-        if (set?.IsNothing == true) set = null;
-        return true;
+        return !isThere || set is not null || (!place.IsDamaged && TryReadCached(key, place, out set));
     }
 
     public uint? FindDigest(ObjectKey key) => index.TryFindHeld(key, out var place) ? place.Digest : null;
@@ -33,7 +31,9 @@ internal sealed class LogRangeStore(
     public ValueTask<uint> WriteAsync(ObjectKey key, VersionSet set) =>
         commits.AppendAsync(new PendingRecord(index, key, set, maxRecordBytes));
 
-    public ValueTask<IReadOnlyList<StoredKey>> ListAsync() => new(index.List());
+    public ValueTask<IReadOnlyList<StoredKey>> ListAsync() => new([.. index.List()]);
+
+    ValueTask<IEnumerable<StoredKey>> IRangeStore.ScanAsync() => new(index.List());
 
     /// <summary>
     /// Reads a key's newest record as it stands, or makes it again from the cache; false when neither is possible. If it still is the newest one,
@@ -111,13 +111,13 @@ internal sealed class LogRangeStore(
     {
         while (index.TryFind(key, out var place, out var cached))
         {
-            if (cached is not null) return cached.IsNothing ? null : cached;
+            if (cached is not null) return cached;
             if (place.IsDamaged) throw new RecordDamagedException($"The record at byte {place.Offset} of {Segment.NameOf(place.Segment)} is damaged; it is not served.");
             var buffer = ArrayPool<byte>.Shared.Rent(place.Length);
             var isWhole = await TryReadAsync(key, place, buffer.AsMemory(0, place.Length));
             var set = isWhole ? Decode(key, place, buffer) : null;
             ArrayPool<byte>.Shared.Return(buffer);
-            if (set is not null) return set.IsNothing ? null : set;
+            if (set is not null) return set;
 
             // Unless it is damaged, another write has replaced the record since, or it was moved and its segment removed.
             if (isWhole) MarkDamaged(key, place, null);

@@ -4,8 +4,8 @@ using OrleansKv.Storage.Files;
 namespace OrleansKv.Storage.Log;
 
 /// <summary>
-/// Reads a store's segments from the last to the first, so that it knows in time which were removed: where the files of those are still
-/// there, it takes them out of the list. Damage in what was durable when something later was written is damage; damage behind that is what
+/// Reads a store's segments in the order of the log, so that removed keys take no memory. Removed segments whose files are still there
+/// are taken out of the list. Damage in what was durable when something later was written is damage; damage behind that is what
 /// a crash left of writes that nobody acknowledged. Neither is ever read as a record.
 /// </summary>
 internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILogger logger)
@@ -14,6 +14,9 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
     private readonly List<Suspect> _suspects = [];
     private readonly HashSet<DamagedExtent> _known = [];
     private readonly long[] _records = new long[(int)RecordKind.Removed + 1];
+
+    /// <summary>For each key with a damaged record, the position of its last removal after that; 0 for none.</summary>
+    private readonly Dictionary<(int Range, ObjectKey Key), ulong> _removedAt = [];
 
     /// <summary>Stretches of whole records of the last segment that nothing later in the log says to be durable.</summary>
     private readonly List<(int Start, int End)> _unsure = [];
@@ -28,19 +31,11 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
 
     internal async ValueTask RunAsync()
     {
-        Segment? next = null;
-        for (var i = segments.Count - 1; i >= 0; i--)
-        {
-            if (log.Removed.Contains(segments[i].Number))
-            {
-                // What compaction had no time to delete, or could not, it deletes in its next round.
-                segments.RemoveAt(i);
-                continue;
-            }
-
-            await ReadAsync(segments[i], next);
-            next = segments[i];
-        }
+        for (var i = segments.Count - 1; i >= 0 && _listedIn == 0; i--)
+            await FindRemovedAsync(segments[i], segments.ElementAtOrDefault(i + 1));
+        // What compaction had no time to delete, or could not, it deletes in its next round.
+        segments.RemoveAll(segment => log.Removed.Contains(segment.Number));
+        for (var i = 0; i < segments.Count; i++) await ReadAsync(segments[i], segments.ElementAtOrDefault(i + 1));
 
         var last = segments.Count > 0 ? segments[^1] : null;
         var numbers = segments.Select(static segment => segment.Number).ToHashSet();
@@ -88,6 +83,19 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
         }
     }
 
+    private async ValueTask FindRemovedAsync(Segment segment, Segment? next)
+    {
+        var end = Math.Min(SaidEnd(segment, next) ?? segment.Length, segment.Length);
+        var scanner = new SegmentScanner(segment.File, segment.Number, log.StoreId!.Value, end);
+        while (await scanner.MoveNextAsync())
+        {
+            if (scanner is not { Kind: StretchKind.Record, Head.Kind: RecordKind.Removed }) continue;
+            _listedIn = segment.Number;
+            log.Removed = new RemovedSegments([.. RecordCodec.NumbersOf(scanner.Body).Skip(1).Chunk(3)
+                .Select(static interval => new RemovedInterval((int)interval[0], (int)interval[1], (int)interval[2]))]);
+        }
+    }
+
     /// <summary>
     /// Reads a segment, unless a snapshot has entered its records: damage in it is found by reads, compaction and checks. Only if later
     /// segments have lost the list of removed ones, it is needed all the same.
@@ -100,7 +108,9 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
         else _damage.Add(new Suspect(new DamagedExtent(segment.Number, 0, SegmentHeader.Bytes, false), null, LogStoreDamageReason.DamagedHeader));
         var saidEnd = SaidEnd(segment, next);
         var end = Math.Min(saidEnd ?? segment.Length, segment.Length);
-        var isCovered = segment.Number <= log.Covers && _listedIn > 0;
+        var isCovered = segment.Number <= log.Covers && segment.Number < _listedIn;
+        // The scan counts them again.
+        if (!isCovered) log.Usage.AddRemovals(segment.Number, -log.Usage.Of(segment.Number).RemovalBytes);
         var dataEnd = isCovered ? end : await ScanAsync(segment, end, isEndKnown: saidEnd is not null, isLast: next is null);
         if (saidEnd > segment.Length)
             AddSuspect(segment.Number, Math.Max(SegmentHeader.Bytes, segment.Length), saidEnd.Value, null, LogStoreDamageReason.CutShort);
@@ -128,10 +138,11 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
                 case StretchKind.Record:
                     if (scanner.Head.AllBeforeIsDurable) ConfirmSuspects();
                     if (isLast) Follow(scanner.Head, scanner.Offset, stretchEnd);
-                    Read(scanner, segment.Number);
+                    Read(scanner);
                     dataEnd = stretchEnd;
                     break;
                 case StretchKind.DamagedRecord:
+                    if (KeyOf(scanner) is { } damaged) _removedAt.TryAdd(damaged, 0);
                     AddSuspect(segment.Number, scanner.Offset, stretchEnd, KeyOf(scanner), LogStoreDamageReason.DamagedRecord, scanner.WasWritten);
                     break;
                 case StretchKind.Garbage:
@@ -158,25 +169,24 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
         else _unsure.Add((start, end));
     }
 
-    private void Read(SegmentScanner scanner, int segment)
+    private void Read(SegmentScanner scanner)
     {
         _records[(int)scanner.Head.Kind]++;
         RecordBytes += scanner.Length;
         switch (scanner.Head.Kind)
         {
             case RecordKind.Set when RecordCodec.TryReadKey(scanner.Key, out var range, out var key):
-                log.IndexOf(range).Apply(key, new RecordPlace(segment, scanner.Offset, scanner.Length, RecordDigest.Of(scanner.Head.BodyChecksum, VersionSetCodec.MayEnd(scanner.Body))), null);
+                var place = scanner.Place;
+                log.IndexOf(range).Apply(key, place, null);
+                if (!Removal.Is(key, place)) break;
+                if (_removedAt.ContainsKey((range, key))) _removedAt[(range, key)] = place.Position;
+                if (_suspects.Count > 0) log.RemovedAfterTorn.Add(key);
                 break;
             case RecordKind.Epoch when RecordCodec.NumbersOf(scanner.Body) is [var epoch, var mark]:
                 log.Observe(epoch, mark);
                 break;
             case RecordKind.Damage when RecordCodec.NumbersOf(scanner.Body) is [var damaged, var start, var end, var isTorn]:
                 _known.Add(new DamagedExtent((int)damaged, (int)start, (int)end, isTorn != 0));
-                break;
-            case RecordKind.Removed when _listedIn == 0 || _listedIn == segment:
-                _listedIn = segment;
-                log.Removed = new RemovedSegments([.. RecordCodec.NumbersOf(scanner.Body).Skip(1).Chunk(3)
-                    .Select(static interval => new RemovedInterval((int)interval[0], (int)interval[1], (int)interval[2]))]);
                 break;
         }
     }
@@ -189,6 +199,7 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
 
     private void ConfirmSuspects()
     {
+        log.RemovedAfterTorn.Clear();
         _damage.AddRange(_suspects);
         _suspects.Clear();
     }
@@ -215,7 +226,10 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
         _damage.RemoveAll(damage => _known.Contains(damage.Extent with { IsTorn = true }));
         var found = _damage.FindAll(damage => !_known.Contains(damage.Extent));
         foreach (var damage in _damage)
-            if (damage.Key is { } at) log.IndexOf(at.Range).Apply(at.Key, new RecordPlace(damage.Extent.Segment, damage.Extent.Start, 0, 0), null);
+        {
+            var place = new RecordPlace(damage.Extent.Segment, damage.Extent.Start, 0, 0);
+            if (damage.Key is { } at && _removedAt[at] < place.Position) log.IndexOf(at.Range).Apply(at.Key, place, null);
+        }
 
         MarkMissing();
         log.Damage.AddRange(found.Select(damage => damage.Extent));
@@ -251,11 +265,7 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
         foreach (var index in log.Indexes.Values)
         {
             foreach (var (key, place) in index.Where(place => ends.GetValueOrDefault(place.Segment) < place.Offset + place.Length))
-            {
-                if (place.IsDamaged) continue;
-                if (Removal.Is(key, place) && log.Removed.Contains(place.Segment)) index.Forget(key, place);
-                else if (index.TryMarkDamaged(key, place)) missing++;
-            }
+                if (!place.IsDamaged && index.TryMarkDamaged(key, place)) missing++;
         }
 
         if (missing > 0) logger.SnapshotRecordsMissing(missing);

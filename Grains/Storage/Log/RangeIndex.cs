@@ -12,12 +12,8 @@ namespace OrleansKv.Storage.Log;
 internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage usage, ConcurrentDictionary<string, string> buckets)
 {
     private readonly Lock _lock = new();
-    private readonly KeyPlaces _places = new();
+    private readonly KeyParts _places = new();
     private readonly BallotCeilings _ballots = new();
-
-    /// <summary>Removed keys among those of the index: the log may have older records of them.</summary>
-    private int _removed;
-    private readonly Dictionary<int, int> _removedBySegment = [];
     private long _liveBytes;
 
     /// <summary>The bucket of the last record. All keys of a bucket share one string.</summary>
@@ -26,13 +22,10 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
     public int Range { get; } = range;
 
     /// <summary>The keys that are there, damaged ones included.</summary>
-    public int Count { get { lock (_lock) return _places.Count - _removed; } }
+    public int Count { get { lock (_lock) return _places.Count; } }
 
     /// <summary>Bytes of the keys' newest records.</summary>
     public long LiveBytes { get { lock (_lock) return _liveBytes; } }
-
-    /// <summary>The keys that were removed, and are remembered for that.</summary>
-    public int RemovedCount { get { lock (_lock) return _removed; } }
 
     /// <summary>The place of a key's newest record.</summary>
     public bool TryFind(ObjectKey key, out RecordPlace place)
@@ -52,8 +45,8 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
         }
     }
 
-    /// <summary>The place of a key's newest record, unless that is damaged or a removal.</summary>
-    public bool TryFindHeld(ObjectKey key, out RecordPlace place) => TryFind(key, out place) && !place.IsDamaged && !Removal.Is(key, place);
+    /// <summary>The place of a key's newest record, unless that is damaged.</summary>
+    public bool TryFindHeld(ObjectKey key, out RecordPlace place) => TryFind(key, out place) && !place.IsDamaged;
 
     /// <inheritdoc cref="IBallotBounds.HoldsLower"/>
     public bool HoldsLower(ObjectKey key, long ballot)
@@ -66,25 +59,31 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
         lock (_lock) return _places.NameOf(hash);
     }
 
-    /// <summary>Enters a record unless the key has a later one.</summary>
+    /// <summary>Enters a record unless the key has a later one. A removal takes its key out, so no earlier record may follow it.</summary>
     public void Apply(ObjectKey key, RecordPlace place, VersionSet? set)
     {
         lock (_lock)
         {
+            if (Removal.Is(key, place))
+            {
+                Remove(key, place);
+                return;
+            }
+
             if (key.Bucket != _lastBucket) _lastBucket = buckets.GetOrAdd(key.Bucket, key.Bucket);
             _ballots.NoteWrite(_lastBucket, place, set);
             ref var known = ref _places.FindOrAdd(key with { Bucket = _lastBucket }, out var isKnown);
             if (isKnown)
             {
                 if (known.Position > place.Position) return;
-                Note(key, known, -1);
+                Note(known, -1);
                 // What nobody has read is not worth the place of another: the system's cache has it, and each value that lives on costs
                 // the collector more than a first read.
                 if (set is not null) cache.Put(Range, key, set, place.Length, onlyInPlace: true);
             }
 
             known = place;
-            Note(key, place, 1);
+            Note(place, 1);
         }
     }
 
@@ -108,110 +107,66 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
         }
     }
 
-    /// <summary>True when a key's newest record is there, and not known to be damaged.</summary>
-    public bool IsAt(ObjectKey key, RecordPlace place)
-    {
-        lock (_lock) return _places.TryFind(key, out var known) && known == place;
-    }
+    /// <summary>True for a key's newest record, unless it is known to be damaged, and for a removal of a key that is absent.</summary>
+    public bool IsAt(ObjectKey key, RecordPlace place) => TryFind(key, out var known) ? known == place : Removal.Is(key, place);
 
     /// <summary>Makes a copy what reads see, unless the key has been written since. Damage found meanwhile at the old place matters no more.</summary>
     public void Move(ObjectKey key, RecordPlace from, RecordPlace to, ReadOnlySpan<byte> record)
     {
         lock (_lock)
         {
+            if (Removal.Is(key, to)) usage.AddRemovals(to.Segment, to.Length);
             _ballots.NoteCopy(key.Bucket, from, to, record);
             if (_places.TryFind(key, out var known) && known.Position == from.Position) Replace(key, known, to);
         }
     }
 
     /// <summary>The keys whose newest record is at one of some places.</summary>
-    public List<(ObjectKey Key, RecordPlace Place)> Where(Func<RecordPlace, bool> isWanted)
+    public List<(ObjectKey Key, RecordPlace Place)> Where(Func<RecordPlace, bool> isWanted) =>
+        [.. Scan(isWanted).Select(static entry => (entry.Key.ToKey(), entry.Place))];
+
+    /// <summary>The same, in little memory and without strings. Keys that are written or removed meanwhile may show either state.</summary>
+    public IEnumerable<(KeyText Key, RecordPlace Place)> Scan(Func<RecordPlace, bool> isWanted)
     {
-        List<KeyValuePair<KeyText, RecordPlace>> found = [];
-        lock (_lock)
+        List<(KeyText, RecordPlace)> found = [];
+        for (ulong? next = 0; next is { } from; found.Clear())
         {
-            foreach (var entry in _places)
-                if (isWanted(entry.Value)) found.Add(entry);
-        }
+            lock (_lock)
+            {
+                (var part, next) = _places.PartAt(from);
+                foreach (var (key, place) in part)
+                    if (isWanted(place)) found.Add((key, place));
+            }
 
-        return found.ConvertAll(static entry => (entry.Key.ToKey(), entry.Value));
-    }
-
-    /// <summary>The same without the keys.</summary>
-    public List<RecordPlace> PlacesWhere(Func<RecordPlace, bool> isWanted)
-    {
-        List<RecordPlace> found = [];
-        lock (_lock)
-        {
-            foreach (var (_, place) in _places)
-                if (isWanted(place)) found.Add(place);
-        }
-
-        return found;
-    }
-
-    /// <summary>The keys whose newest record is in a segment up to one. That is most of them, so they get no strings.</summary>
-    public List<(KeyText Key, RecordPlace Place)> UpTo(int segment)
-    {
-        lock (_lock)
-        {
-            var found = new List<(KeyText, RecordPlace)>(_places.Count);
-            foreach (var (key, place) in _places)
-                if (place.Segment <= segment) found.Add((key, place));
-            return found;
+            foreach (var entry in found) yield return entry;
         }
     }
 
-    /// <summary>The keys that are there and not known to be damaged.</summary>
-    public IReadOnlyList<StoredKey> List()
-    {
-        // The strings are made outside the lock, so that reads and writes do not wait for them.
-        var entries = UpTo(int.MaxValue);
-        var keys = new List<StoredKey>(entries.Count);
-        foreach (var (key, place) in entries)
-            if (!place.IsDamaged && !Removal.Is(key, place)) keys.Add(new StoredKey(key.ToKey(), place.Digest));
-        return keys;
-    }
+    /// <summary>A scan of the keys that are not known to be damaged.</summary>
+    public IEnumerable<StoredKey> List() =>
+        Scan(static place => !place.IsDamaged).Select(static entry => new StoredKey(entry.Key.ToKey(), entry.Place.Digest));
 
-    /// <summary>How many removed keys are remembered because of segments up to one.</summary>
-    public int RemovedUpTo(int segment)
+    private void Remove(ObjectKey key, RecordPlace removal)
     {
-        lock (_lock) return _removedBySegment.Sum(removed => removed.Key <= segment ? removed.Value : 0);
-    }
-
-    /// <summary>Forgets a key that was removed, unless it has been written since: no segment has an older record of it any more.</summary>
-    public void Forget(ObjectKey key, RecordPlace place)
-    {
-        lock (_lock)
-        {
-            if (!_places.TryFind(key, out var known) || known != place) return;
-            Note(key, place, -1);
-            cache.Remove(Range, key);
-            _places.Remove(key);
-        }
-    }
-
-    public void Reserve(int count)
-    {
-        lock (_lock) _places.Reserve(count);
+        usage.AddRemovals(removal.Segment, removal.Length);
+        if (!_places.TryFind(key, out var known) || known.Position > removal.Position) return;
+        Note(known, -1);
+        cache.Remove(Range, key);
+        _places.Remove(key);
     }
 
     private void Replace(ObjectKey key, RecordPlace known, RecordPlace place)
     {
-        Note(key, known, -1);
-        Note(key, place, 1);
+        Note(known, -1);
+        Note(place, 1);
         _places.FindOrAdd(key, out _) = place;
     }
 
     /// <summary>Notes that a record is its key's newest now, or no longer.</summary>
-    private void Note(ObjectKey key, RecordPlace place, int by)
+    private void Note(RecordPlace place, int by)
     {
         usage.Count(place, by);
         _liveBytes += by * place.Length;
-        if (!Removal.Is(key, place)) return;
-        _removed += by;
-        ref var ofSegment = ref CollectionsMarshal.GetValueRefOrAddDefault(_removedBySegment, place.Segment, out _);
-        if ((ofSegment += by) == 0) _removedBySegment.Remove(place.Segment);
     }
 }
 
@@ -246,12 +201,16 @@ internal readonly record struct RecordPlace(int Segment, int Offset, int Length,
 
 /// <summary>
 /// How many bytes of each segment are live: those of the newest record of a key. All others are dead, the store's own records
-/// included, as each segment begins with all that still matters of them.
+/// included, as each segment begins with all that still matters of them. Removals are counted apart: the index does not know them.
 /// </summary>
 internal sealed class SegmentUsage
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<int, Use> _uses = [];
+    private long _allRemovalBytes;
+
+    /// <summary>Bytes of all removals that were recovered or written since the store was opened.</summary>
+    internal long AllRemovalBytes { get { lock (_lock) return _allRemovalBytes; } }
 
     /// <summary>Live bytes of all segments.</summary>
     internal long LiveBytes { get { lock (_lock) return _uses.Values.Sum(static use => use.LiveBytes); } }
@@ -273,18 +232,25 @@ internal sealed class SegmentUsage
         lock (_lock)
         {
             ref var use = ref CollectionsMarshal.GetValueRefOrAddDefault(_uses, place.Segment, out _);
-            use = new Use(use.LiveBytes + (by * place.Length), use.DamagedKeys + (place.IsDamaged ? by : 0));
+            use = new Use(use.LiveBytes + (by * place.Length), use.DamagedKeys + (place.IsDamaged ? by : 0), use.RemovalBytes);
+        }
+    }
+
+    internal void AddRemovals(int segment, long bytes)
+    {
+        lock (_lock)
+        {
+            ref var use = ref CollectionsMarshal.GetValueRefOrAddDefault(_uses, segment, out _);
+            use = use with { RemovalBytes = use.RemovalBytes + bytes };
+            _allRemovalBytes += Math.Max(0, bytes);
         }
     }
 
     /// <summary>What a segment holds that nothing later has replaced.</summary>
     /// <param name="LiveBytes">Bytes of whole records.</param>
     /// <param name="DamagedKeys">Keys that read as damaged because of the segment.</param>
-    internal readonly record struct Use(long LiveBytes, int DamagedKeys)
-    {
-        /// <summary>True when the store is the same without the segment.</summary>
-        public bool IsDead => LiveBytes == 0 && DamagedKeys == 0;
-    }
+    /// <param name="RemovalBytes">Bytes of removals, also of keys that were written again.</param>
+    internal readonly record struct Use(long LiveBytes, int DamagedKeys, long RemovalBytes);
 }
 
 /// <summary>Tells the record of an empty version set, which says that a key was removed, by what the index has of it.</summary>
@@ -300,10 +266,7 @@ internal static class Removal
         [.. Enumerable.Range(0, RecordFormat.Alignment).Select(static length => RecordCodec.DigestOf(0, new ObjectKey("", new string('k', length)), VersionSet.Empty))];
 
     /// <summary>True for the record of an empty set.</summary>
-    internal static bool Is(ObjectKey key, RecordPlace place) => Is(KeyText.Of(key), place);
-
-    /// <inheritdoc cref="Is(ObjectKey, RecordPlace)"/>
-    internal static bool Is(KeyText key, RecordPlace place) =>
+    internal static bool Is(ObjectKey key, RecordPlace place) =>
         Array.IndexOf(Digests, place.Digest) >= 0 && !place.IsDamaged
-        && place.Length <= RecordFormat.LengthOf(RecordCodec.KeyLengthOf(key) + SlackBytes, EmptyBytes);
+        && place.Length <= RecordFormat.LengthOf(RecordCodec.KeyLengthOf(KeyText.Of(key)) + SlackBytes, EmptyBytes);
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OrleansKv.Replicas;
 
 namespace OrleansKv.Storage.Log;
 
@@ -7,6 +8,8 @@ namespace OrleansKv.Storage.Log;
 /// <param name="cacheBytes">Bytes of version sets that are kept in memory.</param>
 internal sealed class RecoveredLog(ulong? storeId, long cacheBytes)
 {
+    internal const int LeastRemovalBytes = 32 * 1024;
+
     private readonly VersionSetCache _cache = new(cacheBytes, isForHotKeys: true);
     private readonly ConcurrentDictionary<string, string> _buckets = new(StringComparer.Ordinal);
 
@@ -46,6 +49,13 @@ internal sealed class RecoveredLog(ulong? storeId, long cacheBytes)
 
     /// <summary>The first record that the last crash tore; null if it tore none.</summary>
     public DamagedExtent? FirstTorn { get; set; }
+
+    /// <summary>The keys whose removals stand behind that record.</summary>
+    public List<ObjectKey> RemovedAfterTorn { get; } = [];
+
+    /// <summary>Whether the removals in some segments take enough space to be worth a snapshot, or a rewrite of older segments.</summary>
+    public bool HasManyRemovals(IEnumerable<Segment> segments) =>
+        segments.Sum(segment => Usage.Of(segment.Number).RemovalBytes) > Math.Max(LeastRemovalBytes, Usage.LiveBytes / 4);
 
     public RangeIndex IndexOf(int range) => Indexes.GetOrAdd(range, number => new RangeIndex(number, _cache, Usage, _buckets));
 

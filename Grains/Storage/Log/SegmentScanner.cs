@@ -35,6 +35,11 @@ internal sealed class SegmentScanner(IStoreFile file, int segment, ulong storeId
 
     public ReadOnlySpan<byte> Body => Head.BodyOf(At(Offset));
 
+    public ReadOnlySpan<byte> Record => At(Offset)[..Length];
+
+    /// <summary>The place of a whole record with a version set.</summary>
+    public RecordPlace Place => new(segment, Offset, Length, RecordDigest.Of(Head.BodyChecksum, VersionSetCodec.MayEnd(Body)));
+
     /// <summary>Goes to the next stretch; false at the end.</summary>
     public ValueTask<bool> MoveNextAsync() => TryMoveToRecord() ? ValueTask.FromResult(true) : ReadNextAsync();
 

@@ -19,10 +19,10 @@ public sealed class EndingKeysTests
         await WriteAsync(range, "tombstone", ValueChecksum.CreateTombstone());
         await WriteAsync(range, "expires", ValueChecksum.Create([1], null, Start.AddHours(1).ToUnixTimeMilliseconds()));
         Assert.Equal(2, _keys.Count);
-        Assert.Equal(["tombstone"], await ListAsync(range, Start.AddMinutes(30)));
-        Assert.Equal(["expires", "tombstone"], await ListAsync(range, Start.AddHours(2)));
+        Assert.Equal(["tombstone"], EndedBefore(Start.AddMinutes(30)));
+        Assert.Equal(["expires", "tombstone"], EndedBefore(Start.AddHours(2)));
         await WriteAsync(range, "tombstone", ValueChecksum.Create([2], null));
-        Assert.Equal(["expires"], await ListAsync(range, Start.AddHours(2)));
+        Assert.Equal(["expires"], EndedBefore(Start.AddHours(2)));
     }
 
     [Fact]
@@ -33,10 +33,40 @@ public sealed class EndingKeysTests
         var keys = new EndingKeys();
         foreach (var stored in await range.ListAsync()) keys.Note(stored.Key, stored.Digest, null);
         Assert.Equal(5, keys.Count);
-        Assert.Equal(2, (await keys.ListAsync(range.ReadAsync, Start.AddHours(1), 2)).Count);
-        Assert.Equal(4, (await keys.ListAsync(range.ReadAsync, Start.AddHours(1), 4)).Count);
-        Assert.Equal(5, (await keys.ListAsync(range.ReadAsync, Start.AddHours(1), 9)).Count);
-        Assert.Empty(await keys.ListAsync(range.ReadAsync, Start, 9));
+        Assert.True(await keys.ReadUnknownAsync(range.ReadAsync, 2));
+        Assert.Equal(2, keys.CountWhere(static key => key.Ticks == Start.UtcTicks));
+        Assert.False(await keys.ReadUnknownAsync(range.ReadAsync, 4));
+        Assert.Equal(5, keys.CountWhere(static key => key.Ticks == Start.UtcTicks && key.Is(EndingTraits.Deleted)));
+    }
+
+    [Fact]
+    public async Task A_pass_yields_each_key_once_and_ends_although_keys_are_added()
+    {
+        var (range, seen) = (await OpenAsync(), new List<string>());
+        for (var i = 0; i < 5; i++) await WriteAsync(range, $"k{i}", ValueChecksum.CreateTombstone());
+        foreach (var page in _keys.Pages(static _ => true, maxKeys: 2))
+        {
+            seen.AddRange(page.Select(static key => key.Name.Key));
+            await WriteAsync(range, $"new{seen.Count}", ValueChecksum.CreateTombstone());
+        }
+
+        Assert.Equal(["k0", "k1", "k2", "k3", "k4"], seen.Order());
+        Assert.Equal(8, _keys.Pages(static _ => true, maxKeys: 2).Sum(static page => page.Count));
+    }
+
+    [Fact]
+    public async Task A_write_ends_the_confirmation_and_a_second_value_has_replaced_something()
+    {
+        var (range, expiring) = (await OpenAsync(), ValueChecksum.Create([1], null, Start.ToUnixTimeMilliseconds()));
+        await WriteAsync(range, "k", expiring);
+        var first = Assert.Single(_keys.List(static key => key.Traits == EndingTraits.ReplacedNothing, 9));
+        _keys.SetConfirmed(first.Held, TimeSpan.Zero);
+        Assert.Equal(1, _keys.CountWhere(static key => key.ConfirmedAt == TimeSpan.Zero));
+
+        await WriteAsync(range, "k", expiring);
+        _keys.SetConfirmed(first.Held, TimeSpan.Zero);
+
+        Assert.Equal(1, _keys.CountWhere(static key => key.Traits == default && key.ConfirmedAt == Ending.Unconfirmed));
     }
 
     [Fact]
@@ -59,6 +89,6 @@ public sealed class EndingKeysTests
         _keys.Note(key, await range.WriteAsync(key, set), set);
     }
 
-    private async Task<string[]> ListAsync(IRangeStore range, DateTimeOffset before) =>
-        [.. (await _keys.ListAsync(range.ReadAsync, before, 100)).Select(static each => each.Key.Key).Order()];
+    private string[] EndedBefore(DateTimeOffset before) =>
+        [.. _keys.List(key => key.Ticks < before.UtcTicks, 100).Select(static each => each.Name.Key).Order()];
 }

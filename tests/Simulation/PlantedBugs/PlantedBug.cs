@@ -208,6 +208,18 @@ internal static class PlantedBug
     /// <summary>A replica takes a late repair of a key that it has forgotten.</summary>
     public const string LateRepairTaken = "late-repair-taken";
 
+    /// <summary>A value is reaped when one clock says that it has expired.</summary>
+    public const string ReapedByOwnClock = "reaped-by-own-clock";
+
+    /// <summary>A deleted key is reaped as early as an expired one.</summary>
+    public const string ReapedWithoutGrace = "reaped-without-grace";
+
+    /// <summary>The old replicas of a moving range reap without the new ones.</summary>
+    public const string ReapedDuringMove = "reaped-during-move";
+
+    /// <summary>The last copy of a register goes although an exchange has fetched it.</summary>
+    public const string ReapedWhileCopied = "reaped-while-copied";
+
     /// <summary>A bucket becomes linearizable while some nodes have not heard of it.</summary>
     public const string CreatedByMajority = "created-by-majority";
 

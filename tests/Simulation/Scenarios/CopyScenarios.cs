@@ -100,11 +100,9 @@ internal static class CopyScenarios
     /// <summary>Afterwards the old and the new replicas have no node in common.</summary>
     private static async Task ReplaceAllAsync(Stage stage)
     {
-        var (plan, plans) = (stage.World.Plan, stage.A.Plans);
+        var plan = stage.World.Plan;
         var changes = plan.Ring.Members.Zip(plan.Spares, static (old, by) => new RingChange(RingChangeKind.Replace, old.Node, By: by.Node));
-        var reply = await stage.A.Process!.Run(() => plans.StageAsync([.. changes]).AsTask());
-        if (reply.Refusal is null) reply = await stage.A.Process.Run(() => plans.CommitAsync(reply.Plans[0].Plan.Id).AsTask());
-        stage.Expect(reply.Refusal is null, $"the plan was refused: {reply.Refusal}");
+        await stage.CommitAsync([.. changes]);
         await stage.UntilAsync(() => !stage.World.Ring.State.IsChanging());
     }
 }

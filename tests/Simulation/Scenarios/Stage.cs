@@ -78,6 +78,13 @@ internal sealed class Stage(SimulatedWorld world, DirectedScenario scenario)
         world.Network.Link(other.Name, one.Name).Cut();
     }
 
+    public async Task CommitAsync(params RingChange[] changes)
+    {
+        var reply = await A.Process!.Run(() => A.Plans.StageAsync([.. changes]).AsTask());
+        if (reply.Refusal is null) reply = await A.Process.Run(() => A.Plans.CommitAsync(reply.Plans[0].Plan.Id).AsTask());
+        Expect(reply.Refusal is null, $"the plan was refused: {reply.Refusal}");
+    }
+
     /// <summary>So that only consensus moves records.</summary>
     public Task PauseRepairAsync() => Task.WhenAll(world.Nodes.Select(static node =>
         node.Process!.Run(() => node.Service<IGrainFactory>().GetGrain<IAntiEntropyGrain>(node.Name).SetPausedAsync(true).AsTask())));

@@ -127,6 +127,8 @@ internal sealed class ObservedNodeStore : INodeStore
 
         public ValueTask<IReadOnlyList<StoredKey>> ListAsync() => range.ListAsync();
 
+        ValueTask<IEnumerable<StoredKey>> IRangeStore.ScanAsync() => range.ScanAsync();
+
         private Operation? BulkPutOf(ValueContent content) => world.History.WriterOf(content) is { IsBulk: true } put ? put : null;
 
         private Operation? OperationOf() => RequestContext.Get(OperationEntry) is int id ? world.History.Operations[id] : null;

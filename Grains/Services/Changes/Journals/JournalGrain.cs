@@ -190,7 +190,7 @@ internal sealed class JournalGrain(
             var range = KeySpace.RangeOf(key.Bucket, key.Key, peers.Ring.Snapshot.KeyRanges);
             var reply = await ReadAsync(key.Bucket, new WantedKey(key.Key, range, peers.Ring.Snapshot.VersionOf(range)));
             if (reply.Set is { } set && JournalEntry.NextExpiry(key, set, expiry - 1) == expiry && numbered.Add(key))
-                journals.Begin(range, key, held: null, peers.Deletions.Apply(key, set), CommitCause.Write)?.End(isStored: true);
+                journals.Begin(range, key, held: null, peers.Deletions.Apply(key, set), CommitCause.Expiry)?.End(isStored: true);
         }
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using Microsoft.Extensions.Hosting;
+using OrleansKv.AntiEntropy;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
@@ -19,9 +20,14 @@ internal sealed class NodeJournals(
     INodeStore nodeStore, JournalStore store, BucketCatalog catalog, DeletionTable deletions, FirstCopies firstCopies, TimeProvider time,
     Random random, IHostApplicationLifetime? lifetime = null) : ICommitJournal, ILifecycleParticipant<ISiloLifecycle>
 {
+    private const int MaxExpiries = 65_536;
+
     /// <summary>Under the name of the bucket, and that of its cells.</summary>
     private readonly ConcurrentDictionary<string, Journal> _journals = new(StringComparer.Ordinal);
     private readonly TaskCompletionSource _stopping = new();
+
+    /// <summary>Expired states that have their entry, so that reaping makes no second one. To forget one costs a duplicate.</summary>
+    private readonly HashSet<ulong> _expiries = [];
     private volatile bool _isUsed;
 
     /// <summary>False while the node has had no journal. It then needs no journal grain.</summary>
@@ -58,7 +64,17 @@ internal sealed class NodeJournals(
         if (cause == CommitCause.Exchange && held is { IsNothing: true } && firstCopies.IsUnderWay(range, journal.Head)) return null;
         if (held is not null && set.IsRegister() && ShowsSame(held, set)) return null;
         var now = JournalEntry.NumberAt(time.GetUtcNow());
-        return journal.Append(JournalEntry.Of(key, set, deletions.CutoffOf(key), now / 1_000), now);
+        var entry = JournalEntry.Of(key, set, deletions.CutoffOf(key), now / 1_000);
+        if (cause is not (CommitCause.Expiry or CommitCause.Removal)) return journal.Append(entry, now);
+        lock (_expiries)
+        {
+            var state = KeyHash.Of(key) ^ entry.Stamp;
+            if (cause == CommitCause.Removal) return _expiries.Remove(state) ? null : journal.Append(entry, now);
+            var numbered = journal.Append(entry, now);
+            if (_expiries.Count == MaxExpiries) _expiries.Clear();
+            _expiries.Add(state);
+            return numbered;
+        }
     }
 
     /// <summary>Opens or closes a bucket's journal, as the latest known properties say.</summary>

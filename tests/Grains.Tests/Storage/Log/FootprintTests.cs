@@ -25,22 +25,25 @@ public sealed class FootprintTests
         Assert.Equal(8 * MiB, await LengthAsync(3));
     }
 
-    [Theory]
-    [InlineData(IndexSnapshots.ManyRemovals, IndexSnapshots.ManyRemovals)]
-    [InlineData(IndexSnapshots.ManyRemovals + 1, 0)]
-    public async Task Many_removed_keys_leave_memory_without_further_writes(int removed, int remembered)
+    [Fact]
+    public async Task Removed_keys_leave_memory_at_once_and_the_disk_when_removals_have_ended()
     {
-        await using (var store = await LogStores.OpenAsync(_directory, Options))
+        await using (var store = await LogStores.OpenAsync(_directory, Options with { SnapshotAfterBytes = 4096 }))
         {
             var range = (LogRangeStore)await store.RangeAsync();
             await range.PutAsync(LogStores.Key(-1), "kept");
-            await range.PutAsync(LogStores.Key(0), "removed");
-            await Task.WhenAll(Enumerable.Range(0, removed).Select(i => range.WriteAsync(LogStores.Key(i), VersionSet.Empty).AsTask()));
+            foreach (var set in new[] { LogStores.SetOf(new string('v', 1_000)), VersionSet.Empty })
+            {
+                await store.MaintainAsync();
+                await Task.WhenAll(Enumerable.Range(0, 2_000).Select(i => range.WriteAsync(LogStores.Key(i), set).AsTask()));
+            }
 
+            Assert.Single(range.Index.Scan(static _ => true));
+            for (var round = 1; round < LogNodeStore.QuietRounds; round++) await store.MaintainAsync();
+            Assert.True(store.Statistics.DataBytes > MiB / 2);
             await store.MaintainAsync();
-            await store.MaintainAsync();
-
-            Assert.Equal(remembered, range.Index.RemovedCount);
+            Assert.InRange(store.Statistics.DataBytes, 0, 4096);
+            Assert.InRange(_directory.Names.Sum(name => _directory[name].Length), 0, 1.1 * MiB);
         }
 
         await using var again = await LogStores.OpenAsync(_directory, Options);
@@ -55,7 +58,7 @@ public sealed class FootprintTests
         var ending = new EndingKeys(range);
         ending.Note(key, await range.WriteAsync(key, LogStores.Ending[0]), null);
 
-        Assert.Equal(key, Assert.Single(await ending.ListAsync(range.ReadAsync, DateTimeOffset.MaxValue, 10)).Key);
+        Assert.Equal(key, Assert.Single(ending.List(static _ => true, 10)).Name);
         Assert.Equal(key, range.NameOf(KeyHash.Of(key)));
         Assert.Null(range.NameOf(KeyHash.Of(LogStores.Key(2))));
     }

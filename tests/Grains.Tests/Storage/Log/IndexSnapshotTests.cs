@@ -31,14 +31,12 @@ public sealed class IndexSnapshotTests
     }
 
     [Theory]
-    [InlineData(0, 0, 0)]
-    [InlineData(31, 0, 496)]
-    [InlineData(33, 0, 512)]
-    [InlineData(513, 0, 513)]
-    [InlineData(31, 1_000, 496)]
-    [InlineData(31, 1_001, 31)]
-    public void Snapshots_come_further_apart_as_they_grow_unless_removed_keys_wait_for_one(long snapshotMiB, long removed, long logMiB) =>
-        Assert.Equal(logMiB << 20, IndexSnapshots.LogBytesAfter(snapshotMiB << 20, removed));
+    [InlineData(0, 0)]
+    [InlineData(31, 496)]
+    [InlineData(33, 512)]
+    [InlineData(513, 513)]
+    public void Snapshots_come_further_apart_as_they_grow(long snapshotMiB, long logMiB) =>
+        Assert.Equal(logMiB << 20, IndexSnapshots.LogBytesAfter(snapshotMiB << 20));
 
     [Fact]
     public async Task Live_bytes_are_the_same_with_and_without_the_snapshot()
@@ -133,7 +131,7 @@ public sealed class IndexSnapshotTests
 
         var other = new byte[SnapshotBlock.HeadBytes + 100];
         var number = SnapshotHeader.NumberOf(name)!.Value;
-        foreach (var version in new[] { SnapshotHeader.CurrentVersion - 1, SnapshotHeader.CurrentVersion + 1 })
+        foreach (var version in new[] { SnapshotHeader.OldestVersion - 1, SnapshotHeader.CurrentVersion + 1 })
         {
             var header = new SnapshotHeader(7, LogStores.Node, number, version).Encode();
             header.CopyTo(other, SnapshotBlock.HeadBytes);

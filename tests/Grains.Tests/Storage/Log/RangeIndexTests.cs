@@ -1,3 +1,5 @@
+using OrleansKv.AntiEntropy;
+using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
@@ -38,22 +40,54 @@ public sealed class RangeIndexTests
     }
 
     [Fact]
-    public void A_key_that_was_removed_and_forgotten_is_there_again_when_it_is_written()
+    public void A_removed_key_leaves_the_index_and_the_cache()
     {
-        Read(1, VersionSet.Empty);
-        Assert.True(_index.TryFind(LogStores.Key(1), out var removed, out _));
-        _index.Forget(LogStores.Key(1), removed);
-        var set = Apply(1);
-        // The empty set has left the cache with its key.
+        Read(1);
+        Remove(1);
+        Assert.False(_index.TryFind(LogStores.Key(1), out _));
+        Assert.Equal((0, 0), (_index.Count, _index.LiveBytes));
+        Apply(1);
         Assert.Null(Cached(1));
-        Assert.True(_index.TryFind(LogStores.Key(1), out var written, out _));
-        _index.Keep(LogStores.Key(1), written, set);
-        Assert.Same(set, Cached(1));
     }
 
-    private VersionSet Read(int key, VersionSet? set = null)
+    [Fact]
+    public void A_scan_shows_each_lasting_key_once_while_others_come_and_go()
     {
-        set = Apply(key, set);
+        const int Lasting = 3 * KeyParts.MaxKeys;
+        for (var i = 0; i < Lasting; i++) Apply(i);
+        var (seen, next) = (new HashSet<ObjectKey>(), Lasting);
+        foreach (var (key, _) in _index.List())
+        {
+            Assert.True(seen.Add(key));
+            Apply(next++);
+            Apply(next);
+            Remove(next++);
+        }
+
+        Assert.Superset(Enumerable.Range(0, Lasting).Select(LogStores.Key).ToHashSet(), seen);
+        Assert.All(seen, key => Assert.Equal(key, _index.NameOf(KeyHash.Of(key))));
+        Assert.Equal(Lasting + seen.Count, _index.Count);
+    }
+
+    [Fact]
+    public void A_scan_takes_the_memory_of_one_table()
+    {
+        const int Keys = 50 * KeyParts.MaxKeys;
+        for (var i = 0; i < Keys; i++) Apply(i, LogStores.Ending[0]);
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        Assert.Equal(Keys, _index.Scan(static _ => true).Count());
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 200 * KeyParts.MaxKeys);
+    }
+
+    private void Remove(int key)
+    {
+        var (record, length) = RecordCodec.Set(0, LogStores.Key(key), VersionSet.Empty, Bytes);
+        _index.Apply(LogStores.Key(key), new RecordPlace(++_segment, 64, length, RecordCodec.DigestOf(record, VersionSet.Empty)), null);
+    }
+
+    private VersionSet Read(int key)
+    {
+        var set = Apply(key);
         Assert.True(_index.TryFind(LogStores.Key(key), out var place, out _));
         _index.Keep(LogStores.Key(key), place, set);
         return set;

@@ -20,7 +20,7 @@ public sealed class RemovalTests
             var before = store.Statistics.DataBytes;
             await store.MaintainAsync();
             Assert.True(store.Statistics.DataBytes < before / 3, $"{store.Statistics} of {before}");
-            Assert.InRange(await RememberedAsync(store), 0, 1000);
+            AssertFewRemovalsAreLeft(store);
             await AssertAsync(store, 3);
             var settled = store.Statistics.WrittenBytes;
             await store.MaintainAsync();
@@ -67,17 +67,18 @@ public sealed class RemovalTests
     }
 
     [Fact]
-    public async Task A_removed_key_that_is_forgotten_while_it_is_read_is_not_there()
+    public async Task A_key_that_is_removed_while_it_is_read_is_not_there()
     {
         var directory = new FakeDirectory();
         await using var store = await LogStores.OpenAsync(directory, LogStores.Eager);
         await FillAsync(store);
         var range = await store.RangeAsync();
+        await range.PutAsync(LogStores.Key(0), "again");
         directory.Before = (operation, name) =>
         {
             if (operation != "read") return;
             directory.Before = null;
-            Assert.True(store.MaintainAsync().IsCompletedSuccessfully);
+            Assert.True(range.WriteAsync(LogStores.Key(0), VersionSet.Empty).IsCompletedSuccessfully);
             Assert.False(((LogRangeStore)range).Index.TryFind(LogStores.Key(0), out _, out _));
             throw new IOException("The file is gone.");
         };
@@ -215,7 +216,38 @@ public sealed class RemovalTests
         await WriteAllAsync(store, VersionSet.Empty);
         await store.MaintainAsync();
         await store.MaintainAsync();
-        Assert.InRange(await RememberedAsync(store), 0, Compaction.LeastRemoved);
+        AssertFewRemovalsAreLeft(store);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_removal_that_only_a_snapshot_has_counted_is_copied_or_else_its_segment_stays(bool isUnreadable)
+    {
+        var (directory, segment) = await RemoveFromLiveSegmentAsync();
+        if (isUnreadable) FlipInRecordOfFirstKey(directory, segment);
+        await using (var store = await LogStores.OpenAsync(directory, LogStores.Eager))
+        {
+            Assert.True(store.Recovery.CoveredSegments >= Segment.NumberOf(segment));
+            await store.MaintainAsync();
+        }
+
+        Assert.Contains(Segment.NameOf(1), directory.Names);
+        Assert.Equal(isUnreadable, directory.Names.Contains(segment));
+        if (isUnreadable) FlipInRecordOfFirstKey(directory, segment);
+        directory.Delete(directory.Names.Single(IsSnapshot));
+        await using var again = await LogStores.OpenAsync(directory);
+        Assert.Null(await (await again.RangeAsync()).ReadAsync(LogStores.Key(0)));
+    }
+
+    [Fact]
+    public async Task Damage_in_the_old_record_of_a_removed_key_does_not_bring_the_key_back()
+    {
+        var (directory, _) = await RemoveFromLiveSegmentAsync();
+        FlipInRecordOfFirstKey(directory, Segment.NameOf(1));
+        directory.Delete(directory.Names.Single(IsSnapshot));
+        await using var store = await LogStores.OpenAsync(directory);
+        Assert.Equal((1, 0), (store.Recovery.DamagedExtents, store.Recovery.DamagedKeys));
     }
 
     private static bool IsSnapshot(string name) => SnapshotHeader.NumberOf(name) is not null;
@@ -253,5 +285,32 @@ public sealed class RemovalTests
         for (var i = 0; i < Kept; i++) Assert.StartsWith($"{i} ", await range.ValueAsync(LogStores.Key(Removed + i)));
     }
 
-    private static async Task<int> RememberedAsync(LogNodeStore store) => ((LogRangeStore)await store.RangeAsync()).Index.RemovedCount;
+    private static void AssertFewRemovalsAreLeft(LogNodeStore store) =>
+        Assert.InRange(store.Statistics.DataBytes - store.Statistics.LiveBytes, 0, 1.3 * RecoveredLog.LeastRemovalBytes);
+
+    /// <summary>Key 0 stays in the first segment, which is almost all live. Its removal is in one that is otherwise dead.</summary>
+    private static async Task<(FakeDirectory Directory, string Segment)> RemoveFromLiveSegmentAsync()
+    {
+        var directory = new FakeDirectory();
+        await using var store = await LogStores.OpenAsync(directory, LogStores.Eager);
+        var range = await store.RangeAsync();
+        for (var i = 0; i < 200; i++) await range.PutAsync(LogStores.Key(i), "value");
+        await OverwriteAsync();
+        await range.WriteAsync(LogStores.Key(0), VersionSet.Empty);
+        var segment = directory.Names.Last(static name => Segment.NumberOf(name) is not null);
+        await OverwriteAsync();
+        return (directory, segment);
+
+        async Task OverwriteAsync()
+        {
+            for (var i = 0; i < 10; i++) await range.PutAsync(LogStores.Key(-1), new string('x', 1_000));
+        }
+    }
+
+    private static void FlipInRecordOfFirstKey(FakeDirectory directory, string segment)
+    {
+        var bytes = directory[segment];
+        bytes[bytes.AsSpan().IndexOf("key 0"u8) + "key 0".Length] ^= 1;
+        directory[segment] = bytes;
+    }
 }
