@@ -25,6 +25,7 @@ Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
     ["types"] = args => AloneAsync(args, TypesBenchmark.RunAsync),
     ["ring"] = args => AloneAsync(args, RingTable.RunAsync),
     ["expiry"] = ExpiryBenchmark.RunAsync,
+    ["soak"] = SoakBenchmark.RunAsync,
 };
 
 if (args.Length > 0 && benchmarks.TryGetValue(args[0], out var benchmark)) return await benchmark(args[1..]);

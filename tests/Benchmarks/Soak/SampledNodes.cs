@@ -98,7 +98,7 @@ internal sealed partial class SampledNodes(DirectoryInfo data, string tool, int?
     protected override Task<bool> IsReadyAsync(int node, CancellationToken cancellationToken) =>
         AnswersAsync($"{Url(node)}/health/ready", cancellationToken);
 
-    [GeneratedRegex(@"\b(?<event>(warn|fail|crit): \S+)\s+(?<text>.*)")]
+    [GeneratedRegex(@"\b(?<event>(warn|fail|crit): \S+)\s+(?<text>.*(\n +\S*Exception.*)?)")]
     private static partial Regex Warning();
 
     private string StoreOf(int node) => Path.Combine(data.FullName, NameOf(node));
