@@ -8,7 +8,12 @@ public sealed class DirectedScenarioTests
     /// <summary>Some bugs need a race, which a seed may miss.</summary>
     private const ulong MaxSeeds = 5;
 
-    public static TheoryData<string> Names => [.. DirectedScenario.All.Select(static scenario => scenario.Name)];
+    public static TheoryData<string> Names =>
+        [.. DirectedScenario.All.Where(static scenario => scenario.Length is null).Select(static scenario => scenario.Name)];
+
+    [Fact]
+    [Trait("Part", "slow")]
+    public Task Thirty_days_leave_only_the_live_data() => A_scenario_passes_and_finds_its_planted_bugs("thirty-days");
 
     [Theory]
     [MemberData(nameof(Names))]

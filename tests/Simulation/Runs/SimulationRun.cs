@@ -93,7 +93,7 @@ internal sealed class SimulationRun
     {
         _world.History.NeverRested = true;
         var stage = new Stage(_world, scenario);
-        Await(stage.RunAsync, LivenessLimit, "the scenario comes to its end");
+        Await(stage.RunAsync, scenario.Length ?? LivenessLimit, "the scenario comes to its end");
         return [.. stage.Violations];
     }
 

@@ -1,11 +1,12 @@
 using OrleansKv.Hosting;
 using OrleansKv.Ring;
+using OrleansKv.Simulation.Month;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Storage.Log;
 
 namespace OrleansKv.Simulation.Scenarios;
 
-/// <summary>Fixed steps into a trap of consensus. The seed still decides the timing, and all checks judge the history.</summary>
+/// <summary>Fixed steps into a trap. The seed still decides the timing, and all checks judge the history.</summary>
 /// <param name="Name">Its name on the command line, and in reports of its own expectations.</param>
 /// <param name="RunAsync">The steps.</param>
 /// <param name="Finds">The planted bugs that it finds.</param>
@@ -13,6 +14,7 @@ internal sealed record DirectedScenario(string Name, Func<Stage, Task> RunAsync,
 {
     public static ImmutableArray<DirectedScenario> All { get; } =
     [
+        ThirtyDays.Scenario,
         new("read-fences", stage => RoundScenarios.FenceAsync(stage, Stage.Read), PlantedBug.ReadSkipsAccept),
         new("read-finishes", stage => RoundScenarios.FinishAsync(stage, Stage.Read),
             PlantedBug.ReadSkipsAccept, PlantedBug.UnknownCalledNotDone),
@@ -54,6 +56,12 @@ internal sealed record DirectedScenario(string Name, Func<Stage, Task> RunAsync,
 
     public FsyncPolicy Fsync { get; init; } = FsyncPolicy.Always;
 
+    /// <summary>The virtual time that it may take, if that is more than a few minutes.</summary>
+    public TimeSpan? Length { get; init; }
+
+    /// <summary>Changes the settings that scenarios share.</summary>
+    public Func<SimulationPlan, SimulationPlan> Adjust { get; init; } = static plan => plan;
+
     public static DirectedScenario? Named(string? name) => name is null ? null : All.Single(scenario => scenario.Name == name);
 
     public static DirectedScenario? Finding(string? bug) => All.FirstOrDefault(scenario => bug is not null && scenario.Finds.Contains(bug));
@@ -71,7 +79,7 @@ internal sealed record DirectedScenario(string Name, Func<Stage, Task> RunAsync,
             Handoff = new() { MaxAge = 4 * second, DropDelay = second },
             Reaping = new() { Grace = 5 * second, ConfirmedFor = second, Interval = second },
         };
-        return SimulationPlan.Create(new SimulationOptions { Seed = seed, Faults = [], Linearizable = true }) with
+        return Adjust(SimulationPlan.Create(new SimulationOptions { Seed = seed, Faults = [], Linearizable = true }) with
         {
             NodeOptions = options,
             Ring = new HashRing(options.Members, options.Ring),
@@ -79,6 +87,6 @@ internal sealed record DirectedScenario(string Name, Func<Stage, Task> RunAsync,
             Store = new LogStoreOptions { Fsync = Fsync, CacheBytes = 0, SegmentBytes = 256 * 1_024 },
             RegisterClients = 0,
             ValueBytesPerSecond = null,
-        };
+        });
     }
 }
