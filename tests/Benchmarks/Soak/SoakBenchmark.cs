@@ -9,10 +9,11 @@ namespace OrleansKv.Benchmarks.Soak;
 internal sealed class SoakBenchmark(SampledNodes nodes, SoakLoad load, int minutes, CancellationToken token)
 {
     /// <summary>A killed node takes the requests under way with it.</summary>
-    private const double MostFailedPercent = 0.1;
+    private const int FailuresPerRestart = 10;
 
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly List<SoakSample> _samples = [];
+    private int _restarts;
 
     public static async Task<int> RunAsync(string[] args)
     {
@@ -75,6 +76,7 @@ internal sealed class SoakBenchmark(SampledNodes nodes, SoakLoad load, int minut
     private async Task<bool> RestartAsync(bool kills)
     {
         var (node, began) = (kills ? 2 : 1, _clock.Elapsed);
+        _restarts++;
         try
         {
             if (kills) nodes.Servers[node].Kill();
@@ -106,8 +108,7 @@ internal sealed class SoakBenchmark(SampledNodes nodes, SoakLoad load, int minut
                 + $"| {(trend.IsFlat ? "met" : "MISSED")} |");
         Console.WriteLine();
         var isFlat = trends.TrueForAll(static trend => trend.IsFlat);
-        var failed = 100.0 * load.Errors.Count / load.Requests;
-        var isRight = Target.Judge("percent of requests failed", failed, MostFailedPercent, isLeast: false)
+        var isRight = Target.Judge("failed requests", load.Errors.Count, FailuresPerRestart * _restarts, isLeast: false)
             & Target.Judge("wrong answers", load.Wrong.Count, 0, isLeast: false)
             & Target.Judge("expiries that the watcher missed", load.UnheardExpiries, 0, isLeast: false);
         Console.WriteLine(!isComplete ? "MISSED: the soak ended early, because a node is down."

@@ -78,7 +78,7 @@ internal sealed class MonthClients(Stage stage)
     }));
 
     /// <summary>
-    /// A store remembers a thousand removed keys before it forgets any. These keys take it there in days, so that its disk can level off.
+    /// A log keeps its removals until they are many. These keys take it there in days, so that the disk can level off.
     /// Only the count of stored keys checks them.
     /// </summary>
     public Task ChurnAsync(int day) => Task.WhenAll(
