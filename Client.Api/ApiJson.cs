@@ -43,6 +43,7 @@ namespace OrleansKv.Client.Api;
 [JsonSerializable(typeof(HealthDocument))]
 [JsonSerializable(typeof(RepairStartedDocument))]
 [JsonSerializable(typeof(RepairDocument))]
+[JsonSerializable(typeof(PaceDocument))]
 [JsonSerializable(typeof(PauseDocument))]
 [JsonSerializable(typeof(PlanDocument))]
 [JsonSerializable(typeof(PlansDocument))]

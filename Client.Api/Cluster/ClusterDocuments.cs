@@ -7,6 +7,7 @@ using OrleansKv.Coordination;
 using OrleansKv.Handoff;
 using OrleansKv.Membership;
 using OrleansKv.Reaping;
+using OrleansKv.Transfer;
 
 namespace OrleansKv.Client.Api.Cluster;
 
@@ -80,6 +81,9 @@ internal sealed record NodeDocument(string Node, string Zone, int Weight, NodeRo
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public NodeLoad? Load { get; init; }
 
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public TransferStatus? Transfer { get; init; }
+
     /// <summary>Makes the document of a view, without what nodes say.</summary>
     public static NodeDocument Of(NodeView node) => new(node.Node, node.Zone, node.Weight, node.Role, node.Status, node.Address) { Belief = node.Belief };
 
@@ -93,6 +97,7 @@ internal sealed record NodeDocument(string Node, string Zone, int Weight, NodeRo
         Reaping = node.Report is { } same ? ReapingDocument.Of(same.Reaping) : null,
         ReadRepairs = node.Report?.ReadRepairs,
         Load = node.Report?.Load,
+        Transfer = node.Report?.AntiEntropy.Transfer,
     };
 }
 

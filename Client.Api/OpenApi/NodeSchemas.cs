@@ -24,6 +24,15 @@ internal static class NodeSchemas
             ("running", Whole("Client requests that it runs.")),
             ("requests", Whole("Client requests that it has run since it started.")),
             ("storeBytes", Nullable(Whole("Bytes of the records in its store, replaced ones included; null where the store does not know."))))),
+        ("NodeTransfer", Object(
+            ("keysLacking", Whole("Estimated keys that it has yet to fetch, or that it counts for a replica that is down.")),
+            ("bytesLacking", Whole("Their estimated size; 0 where the store does not know.")),
+            ("keysPerSecond", Whole("Keys that its exchanges moved, over the last seconds.")),
+            ("secondsLeft", Nullable(Whole("Time to fetch the rest; null if keys lack a copy and none is being fetched."))),
+            ("pacePercent", Whole("The share of time that transfers may take now.")),
+            ("paceFixed", Truth("Whether an operator has set that share.")),
+            ("refilling", Truth("True until it knows that it has all that it ever acknowledged.")),
+            ("handingOver", Truth("True while it may hold keys that belong to other nodes.")))),
         ("ClusterSummary", Summary()),
     ];
 
@@ -53,6 +62,7 @@ internal static class NodeSchemas
         schema.Properties["reaping"] = Reference("NodeReaping", document);
         schema.Properties["readRepairs"] = Reference("NodeReadRepairs", document);
         schema.Properties["load"] = Reference("NodeLoad", document);
+        schema.Properties["transfer"] = Reference("NodeTransfer", document);
         return schema;
     }
 

@@ -24,6 +24,12 @@ internal static class RepairPaths
             (HttpMethod.Get, operations.Operation("getRepair", "How repair stands.", [], [(200, operations.Json("How repair stands.", "Repair"))], Always)))),
         ("/v1/cluster/anti-entropy/pause", Switch(operations, "pauseAntiEntropy", "Pauses the comparison of replicas on all nodes.")),
         ("/v1/cluster/anti-entropy/resume", Switch(operations, "resumeAntiEntropy", "Resumes the comparison of replicas on all nodes.")),
+        ("/v1/cluster/pace", Path((HttpMethod.Post, operations.Operation(
+            "setPace",
+            "Sets the share of time that each node gives to transfers, until it restarts.",
+            [InQuery("percent", DocumentSchemas.Whole("1 to 100. When left out, the pace follows the clients' latency."))],
+            [(200, operations.Json("What the nodes were told.", "Pace"))],
+            Always)))),
         ("/v1/cluster/restore", Path((HttpMethod.Post, Restore(operations)))),
     ];
 
@@ -61,6 +67,9 @@ internal static class RepairSchemas
             ("unreached", Array(Text("A node that takes no part because it did not answer."))))),
         ("RepairRound", Round()),
         ("Repair", Object(("rounds", Array(Reference("RepairRound", document))), ("nodes", Array(Node())))),
+        ("Pace", Object(
+            ("percent", Nullable(Whole("What the nodes were told; null for the automatic pace."))),
+            ("unreached", Array(Text("A node that did not answer, or runs an earlier release."))))),
         ("Pause", Object(
             ("paused", Truth("What the nodes were told.")),
             ("unreached", Array(Text("A node that did not answer."))))),

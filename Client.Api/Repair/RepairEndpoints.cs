@@ -5,10 +5,11 @@ using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
+using OrleansKv.Transfer;
 
 namespace OrleansKv.Client.Api.Repair;
 
-/// <summary>Starts repair rounds, shows how they stand, and pauses anti-entropy.</summary>
+/// <summary>Starts repair rounds, shows how they stand, pauses anti-entropy and sets its pace.</summary>
 internal sealed class RepairEndpoints(ClusterGrains grains, ICoordinators coordinators, ProblemWriter problems)
 {
     /// <summary>Begins a repair round.</summary>
@@ -42,6 +43,39 @@ internal sealed class RepairEndpoints(ClusterGrains grains, ICoordinators coordi
 
     /// <summary>Resumes anti-entropy on all nodes.</summary>
     public Task ResumeAsync(HttpContext context) => SetPausedAsync(context, isPaused: false);
+
+    /// <summary>Sets the pace of transfers on all nodes.</summary>
+    public async Task SetPaceAsync(HttpContext context)
+    {
+        var (percent, repair) = (ReadPercent(context.Request.QueryString.Value), grains.Repair);
+        try
+        {
+            var setting = (repair as IPaceGrain ?? repair.AsReference<IPaceGrain>()).SetPaceAsync(percent).AsTask();
+            var unreached = await setting.WaitAsync(context.RequestAborted);
+            await JsonText.WriteAsync(context, new PaceDocument(percent, unreached), ApiJson.Default.PaceDocument);
+        }
+        catch (TypeLoadException exception) when (exception.Message.Contains(nameof(IPaceGrain), StringComparison.Ordinal))
+        {
+            await problems.WriteAsync(context, ProblemKind.ClusterUnavailable, "A node runs a release without a pace. Upgrade it first.");
+        }
+    }
+
+    private static int? ReadPercent(string? query)
+    {
+        int? percent = null;
+        for (var reader = new QueryReader(query); reader.Read();)
+        {
+            if (reader.Name is not "percent")
+                throw new BadInputException($"The query parameter '{reader.Name}' is not known here; known is: percent.");
+            var value = reader.DecodeValue();
+            var isNumber = int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var number);
+            if (percent is not null || !isNumber || number is < 1 or > 100)
+                throw new BadInputException($"percent is '{value}'; it must be one number from 1 to 100.");
+            percent = number;
+        }
+
+        return percent;
+    }
 
     private async Task SetPausedAsync(HttpContext context, bool isPaused)
     {
@@ -125,6 +159,9 @@ internal sealed record RepairRoundDocument(string Id, bool Ended, int Exchanges,
 /// <summary>A repair round that began.</summary>
 /// <remarks><paramref name="Unreached"/>: nodes that take no part because they did not answer.</remarks>
 internal sealed record RepairStartedDocument(string Id, int Exchanges, ImmutableArray<string> Unreached);
+
+/// <summary>The pace that nodes were told, null for the automatic one, and the nodes that did not take it.</summary>
+internal sealed record PaceDocument(int? Percent, ImmutableArray<string> Unreached);
 
 /// <summary>What came of pausing or resuming.</summary>
 /// <param name="Paused">What the nodes were told.</param>

@@ -1,5 +1,6 @@
 using OrleansKv.Access;
 using OrleansKv.Ring;
+using OrleansKv.Transfer;
 
 namespace OrleansKv.AntiEntropy;
 
@@ -122,7 +123,12 @@ public sealed record AntiEntropySummary(
     [property: Id(5)] TimeSpan Oldest,
     [property: Id(6)] long Exchanges,
     [property: Id(7)] long Failures,
-    [property: Id(8)] RepairRoundStatus? Round);
+    [property: Id(8)] RepairRoundStatus? Round)
+{
+    /// <summary>Null from an earlier release.</summary>
+    [Id(9)]
+    internal TransferStatus? Transfer { get; init; }
+}
 
 /// <summary>A home range of a node, and another home replica that is not known to hold the same.</summary>
 /// <param name="Range">The range.</param>

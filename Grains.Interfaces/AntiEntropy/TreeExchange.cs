@@ -1,4 +1,5 @@
 using OrleansKv.Replicas;
+using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.AntiEntropy;
@@ -78,6 +79,10 @@ public sealed record TreeReply(
     /// <summary>For <see cref="MergeCommand.RepairTicket"/>.</summary>
     [Id(3)]
     internal long RepairTicket { get; init; }
+
+    /// <summary>True if the replica is about to fetch the whole range by itself.</summary>
+    [Id(4)]
+    internal bool AwaitsCopy { get; init; }
 }
 
 /// <summary>The hash of a node of a Merkle tree.</summary>
@@ -116,9 +121,17 @@ public sealed record FetchReply(
     [property: Id(1)] int Handled,
     [property: Id(2)] ImmutableArray<KeyVersions> Versions)
 {
-    /// <summary>True if the node that answers has no clients now.</summary>
+    /// <summary>True if the node that answers has no clients now. Earlier releases fetch faster then.</summary>
     [Id(3)]
     internal bool IsIdle { get; init; }
+
+    /// <summary>Null from an earlier release.</summary>
+    [Id(4)]
+    internal SliceCost? Cost { get; init; }
+
+    /// <summary>In place of <see cref="Versions"/>, for a caller that asked for packed records.</summary>
+    [Id(5)]
+    internal ImmutableArray<CallBatch> Packed { get; init; } = [];
 }
 
 /// <summary>What a replica holds of a key.</summary>
@@ -135,7 +148,16 @@ public sealed record KeyVersions(
 [GenerateSerializer, Immutable, Alias("kv.RepairReply")]
 public sealed record RepairReply(
     [property: Id(0)] int Stored,
-    [property: Id(1)] WriteStatus Refusal);
+    [property: Id(1)] WriteStatus Refusal)
+{
+    /// <summary>Null from an earlier release.</summary>
+    [Id(2)]
+    internal SliceCost? Cost { get; init; }
+
+    /// <summary>The ticket for records that are read from now on; null from an earlier release.</summary>
+    [Id(3)]
+    internal long? RepairTicket { get; init; }
+}
 
 /// <summary>What came of holding a replica's tree against its store.</summary>
 /// <param name="Status">What happened.</param>

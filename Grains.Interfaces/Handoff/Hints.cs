@@ -56,4 +56,13 @@ public sealed record ForeignKeysReply(
     [property: Id(1)] ImmutableArray<KeyDigest> Keys,
     [property: Id(2)] int Waiting,
     [property: Id(3)] int Busy,
-    [property: Id(4)] int WithoutHint = 0);
+    [property: Id(4)] int WithoutHint = 0)
+{
+    /// <summary>The leaf of the Merkle tree at which the next page begins.</summary>
+    [Id(5)]
+    internal int NextLeaf { get; init; }
+
+    /// <summary>The number of such keys on all pages.</summary>
+    [Id(6)]
+    internal int Total { get; init; }
+}

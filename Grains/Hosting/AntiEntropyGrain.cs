@@ -13,6 +13,7 @@ using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
 using OrleansKv.Telemetry;
+using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.AntiEntropy;
@@ -23,7 +24,7 @@ namespace OrleansKv.AntiEntropy;
 /// </summary>
 [Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing ring, INodeStore store, IServiceProvider services)
-    : Grain, IAntiEntropyGrain, IRemindable
+    : Grain, IAntiEntropyGrain, INodePaceGrain, IRemindable
 {
     internal const string HandoffReminder = "handoff";
     internal const string ExchangeReminder = "anti_entropy";
@@ -43,9 +44,13 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
     private readonly ForegroundLatency _foreground = services.GetRequiredService<ForegroundLatency>();
     private readonly NodeMemory _memory = services.GetRequiredService<NodeMemory>();
     private readonly FirstCopies _firstCopies = services.GetRequiredService<FirstCopies>();
+    private readonly RecordChannels _channels = services.GetRequiredService<RecordChannels>();
+    private readonly TransferPace _pace = services.GetRequiredService<TransferPace>();
+    private readonly TransferProgress _progress = services.GetRequiredService<TransferProgress>();
+    private readonly List<ExchangeResult> _running = [];
     private readonly ILogger _logger = services.GetRequiredService<ILogger<AntiEntropyGrain>>();
     private readonly Dictionary<string, (TimeSpan Since, TimeSpan Until, bool IsTold)> _failing = new(StringComparer.Ordinal);
-    private BackgroundPace _pace = null!;
+    private BackgroundPace _bandwidth = null!;
     private ExchangeSchedule _schedule = null!;
     private RangeFilling _filling = null!;
     private HandOver _handOver = null!;
@@ -61,7 +66,6 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
     private CancellationTokenSource _stopping = new();
     private bool _isVerifying;
     private int _widest;
-    private int _running;
     private long _exchanges;
     private long _failures;
     private long _keys;
@@ -92,11 +96,11 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         // Not always the same ranges first, where a node is often started anew; and none while it is busy with its start.
         (_verified, _verifyAt) = (random.Next(ring.Snapshot.KeyRanges), _started + (options.VerifyInterval / ring.Snapshot.KeyRanges));
         var (handoff, hints) = (services.GetRequiredService<HandoffOptions>(), services.GetRequiredService<HintTable>());
-        _pace = new BackgroundPace(options.BytesPerSecond, options.MaxSlowdown, _foreground, _peers.Time);
-        var pace = new BackgroundPace(handoff.BytesPerSecond, handoff.MaxSlowdown, _foreground, _peers.Time);
+        _bandwidth = new BackgroundPace(options.BytesPerSecond, options.MaxSlowdown, _foreground, _peers.Time);
+        var bandwidth = new BackgroundPace(handoff.BytesPerSecond, handoff.MaxSlowdown, _foreground, _peers.Time);
         _handOver = new HandOver(
-            store, ring, hints, handoff, options, _peers, ConflictOfAsync,
-            bytes => pace.SpendAsync(bytes, CancellationToken.None), _logger);
+            store, ring, hints, handoff, options, _peers, ConflictOfAsync, _channels, _pace,
+            bytes => bandwidth.SpendAsync(bytes, CancellationToken.None), _logger);
         var (journal, completeness) = (services.GetRequiredService<RingJournal>(), services.GetRequiredService<RangeCompleteness>());
         var kept = services.GetRequiredService<NodeStates>().KeeperOf<FillState>("filled", this.GetGrainId());
         _filling = new RangeFilling(Node, store, kept, journal, completeness, _peers, options.CallTimeout, _logger);
@@ -105,7 +109,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         _widest = Math.Max(_buckets.Defaults.N, _buckets.Reserved.N);
         Follow();
         var tick = options.Interval / 4 is var quarter && quarter < LongestTick ? quarter : LongestTick;
-        _hintSender = new HintSender(hints, handoff, _peers, ConflictOfAsync, _foreground, _logger);
+        _hintSender = new HintSender(hints, handoff, _peers, ConflictOfAsync, _channels, _pace, _foreground, _logger);
         _meeting = this.RegisterGrainTimer(
             MeetOthersAsync, new GrainTimerCreationOptions(MeetInterval, MeetInterval) { Interleave = true });
         // Not the silo's reminder service, which may be an application's and depend on other silos.
@@ -150,13 +154,23 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         var now = Now;
         var ranges = _schedule.Pairs.Select(pair => new RangeExchangeStatus(pair.Range, pair.Peer, now - pair.LastSuccess, pair.OutOfDate, pair.Failure));
         return ValueTask.FromResult(new AntiEntropyStatus(
-            Node, IsPaused, _running, _exchanges, _failures, _keys, _messages, _bytes, _rebuilt, [.. ranges], _schedule.Round));
+            Node, IsPaused, _running.Count, _exchanges, _failures, _keys, _messages, _bytes, _rebuilt, [.. ranges], _schedule.Round));
     }
 
     /// <inheritdoc/>
     public ValueTask<AntiEntropySummary> GetSummaryAsync() => ValueTask.FromResult(new AntiEntropySummary(
-        IsPaused, _running, HomeRanges.Count(), [.. OutOfDate], _schedule.Pairs.Sum(static pair => pair.OutOfDate), Oldest,
-        _exchanges, _failures, _schedule.Round));
+        IsPaused, _running.Count, HomeRanges.Count(), [.. OutOfDate], _schedule.Pairs.Sum(static pair => pair.OutOfDate), Oldest,
+        _exchanges, _failures, _schedule.Round)
+    {
+        Transfer = UpdateProgress(),
+    });
+
+    ValueTask INodePaceGrain.SetPaceAsync(int? percent)
+    {
+        _pace.Fix(percent);
+        _logger.PaceSet(Node, percent is null ? "auto" : $"{percent} %");
+        return ValueTask.CompletedTask;
+    }
 
     /// <inheritdoc/>
     public ValueTask<int> RepairAsync(string id, int? range)
@@ -195,7 +209,9 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
     {
         await _filling.ContinueAsync();
         if (_filling.IsFilling) BeginDue();
-        if (_filling.IsRemembered) _meeting?.Dispose();
+        if (!_filling.IsRemembered) return;
+        UpdateProgress();
+        _meeting?.Dispose();
     }
 
     /// <summary>Begins the exchanges that are due. Each that ends begins the next, until none is due.</summary>
@@ -216,6 +232,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
 
         await _filling.ContinueAsync();
         BeginDue();
+        UpdateProgress();
         if (!IsPaused && !_isVerifying && (_verified < _urgent || Now >= _verifyAt)) _ = VerifyNextAsync();
     }
 
@@ -234,44 +251,45 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         if (_filling.Follow(snapshot, _schedule.Pairs)) _schedule.MakeDue(_filling.Lacks, Now);
     }
 
+    private TransferStatus UpdateProgress()
+    {
+        _progress.Update(
+            _schedule.Pairs.Where(pair => pair.SharedBy <= _widest), Fills, _keys + _running.Sum(static each => each.Pulled + each.Pushed),
+            (IsPaused, !_filling.IsComplete, _handOver.MayHoldKeys));
+        return _progress.Status;
+    }
+
+    private bool Fills(ExchangePair pair) => pair.Copies < int.MaxValue || _filling.Lacks(pair);
+
     private bool IsUp(string node) => _peers.IsReachable(node) && Now >= _failing.GetValueOrDefault(node).Until;
 
     private void BeginDue()
     {
         Follow();
-        while (!IsPaused && _running < options.MaxConcurrent && _schedule.TakeNext(Now, IsUp) is { } pair)
-        {
-            _running++;
+        while (!IsPaused && _running.Count < options.MaxConcurrent && _schedule.TakeNext(Now, IsUp) is { } pair)
             _ = ExchangeAsync(pair);
-        }
     }
 
     private async Task ExchangeAsync(ExchangePair pair)
     {
-        var result = new ExchangeResult();
+        var result = pair.Running = new ExchangeResult();
+        _running.Add(result);
         var (round, begun, stopping) = (pair.IsInRound ? _schedule.Round?.Id : null, Now, _stopping.Token);
         try
         {
             var scope = new ExchangeScope(pair.Version, pair.SharedBy);
-            var (own, peer) = pair.Replicas ??= (Replica(pair.Range, Node), Replica(pair.Range, pair.Peer));
-            await new RangeExchange(scope, own, peer, ConflictOfAsync, SpendAsync, options, _peers.Time, result)
+            var (own, peer) = pair.Replicas ??= (_channels.Open(pair.Range, Node), _channels.Open(pair.Range, pair.Peer));
+            await new RangeExchange(scope, own, peer, ConflictOfAsync, _pace, SpendAsync, options, _peers.Time, result)
             {
-                Foreground = _foreground,
+                Stopping = stopping,
+                MayPostpone = !pair.IsInRound && !Fills(pair),
             }.RunAsync();
-            _exchanges++;
-            (pair.LastBegun, pair.LastVersion) = (begun, scope.RingVersion);
-            _firstCopies.Exchanged(pair.Range, scope.RingVersion, pair.Peer);
-            _schedule.Ended(pair, result, null, Now);
-            _failing.Remove(pair.Peer);
-            Follow();
-            // It may have begun before what it was to bring was known.
-            if (_filling.Lacks(pair)) pair.Due = Now;
-            _filling.Exchanged(pair.Range, _schedule.Pairs.Where(other => other.Range == pair.Range));
-            if (result.Differing > 0) _logger.Exchanged(pair.Range, pair.Peer, result.Differing, result.Pulled, result.Pushed, result.Bytes);
-            AntiEntropyMetrics.Exchanged(result.Differing > 0 ? "repaired" : "equal", result);
+            if (result.IsPostponed) _schedule.Postponed(pair, Now);
+            else Succeeded(pair, scope, begun, result);
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
+            pair.Moved += result.Pulled;
             _schedule.Interrupted(pair);
             AntiEntropyMetrics.Exchanged("interrupted", result);
         }
@@ -289,13 +307,29 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
             AntiEntropyMetrics.Exchanged("failed", result);
         }
 
-        _running--;
+        _running.Remove(result);
+        pair.Running = null;
         (_keys, _messages, _bytes) = (_keys + result.Pulled + result.Pushed, _messages + result.Messages, _bytes + result.Bytes);
         _widest = Math.Max(_widest, result.WidestBucket);
         if (_schedule.Round is { HasEnded: true } ended && ended.Id == round) _logger.RoundEnded(ended.Id, Node, ended.Done, ended.Failed);
         BeginDue();
 
-        Task SpendAsync(long bytes) => _pace.SpendAsync(bytes, stopping);
+        Task SpendAsync(long bytes) => _bandwidth.SpendAsync(bytes, stopping);
+    }
+
+    private void Succeeded(ExchangePair pair, ExchangeScope scope, TimeSpan begun, ExchangeResult result)
+    {
+        _exchanges++;
+        (pair.LastBegun, pair.LastVersion) = (begun, scope.RingVersion);
+        _firstCopies.Exchanged(pair.Range, scope.RingVersion, pair.Peer);
+        _schedule.Ended(pair, result, null, Now);
+        _failing.Remove(pair.Peer);
+        Follow();
+        // It may have begun before what it was to bring was known.
+        if (_filling.Lacks(pair)) pair.Due = Now;
+        _filling.Exchanged(pair.Range, _schedule.Pairs.Where(other => other.Range == pair.Range));
+        if (result.Differing > 0) _logger.Exchanged(pair.Range, pair.Peer, result.Differing, result.Pulled, result.Pushed, result.Bytes);
+        AntiEntropyMetrics.Exchanged(result.Differing > 0 ? "repaired" : "equal", result);
     }
 
     /// <summary>Holds the tree of a range against the store: one after the other, so that each has its turn once an interval.</summary>

@@ -16,6 +16,7 @@ using OrleansKv.Reaping;
 using OrleansKv.Redis;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
+using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
@@ -25,7 +26,8 @@ namespace OrleansKv.Replicas;
 public sealed class KeyRangeGrain(
     INodeStore store, CurrentRing ring, HybridLogicalClock clock, TimeProvider time, VersioningOptions options, StoreFailure failure,
     HintTable hints, RangeCompleteness completeness, OwnReplicas replicas, ILogger<KeyRangeGrain> logger)
-    : Grain, IKeyRangeGrain, IReplicaExchangeGrain, IReplicaReapGrain, IReplicaHandOverGrain, IReplicaListGrain, IReapPageGrain
+    : Grain, IKeyRangeGrain, IReplicaExchangeGrain, IReplicaReapGrain, IReplicaHandOverGrain, IReplicaListGrain, IReapPageGrain,
+        IReplicaTransferGrain
 {
     private Replica _replica = null!;
     private BatchReceiver _batches = null!;
@@ -61,7 +63,8 @@ public sealed class KeyRangeGrain(
         _batches = new BatchReceiver(replicas, Get<Peers>());
         _check = new(_replica, Indexes, ring, buckets, Get<QuorumReader>(), Get<AntiEntropyOptions>().CallTimeout, time, logger);
         var reaped = new ReapedRegisters(_replica, completeness, buckets, Get<Peers>(), logger);
-        _exchange = new ReplicaExchange(_replica, Indexes, _check, acceptor, reaped, Get<ForegroundLatency>());
+        _exchange = new ReplicaExchange(
+            _replica, Indexes, _check, acceptor, reaped, Get<ForegroundLatency>(), Get<TransferPace>(), Get<TransferProgress>());
         _handOver = new ReplicaHandOver(_replica, Indexes, _check, hints, ring);
         _reaping = new ReplicaReaping(_replica, Indexes, _check, acceptor, Get<DataTypeOptions>());
         _reapingByName = new ReapingByName(_replica, Indexes, _check, _reaping, buckets.StateOf, time, logger);
@@ -111,7 +114,12 @@ public sealed class KeyRangeGrain(
         _exchange.ListLeavesAsync(scope, leaves, maxKeys);
 
     /// <inheritdoc/>
-    public ValueTask<FetchReply> FetchAsync(ImmutableArray<ulong> keys, int maxBytes) => _exchange.FetchAsync(keys, maxBytes);
+    public ValueTask<FetchReply> FetchAsync(ImmutableArray<ulong> keys, int maxBytes) => _exchange.FetchAsync(keys, maxBytes, packs: false);
+
+    ValueTask<FetchReply> IReplicaTransferGrain.FetchPackedAsync(ImmutableArray<ulong> keys, int maxBytes) =>
+        _exchange.FetchAsync(keys, maxBytes, packs: true);
+
+    ValueTask<RepairReply> IReplicaTransferGrain.RepairPackedAsync(PackedMerges merges) => RepairAsync(PackedRecords.Unpack(merges));
 
     /// <inheritdoc/>
     public ValueTask<RepairReply> RepairAsync(ImmutableArray<MergeCommand> sets) => _exchange.RepairAsync(sets);
@@ -121,7 +129,11 @@ public sealed class KeyRangeGrain(
 
     /// <inheritdoc/>
     public ValueTask<ForeignKeysReply> ListForeignAsync(long ringVersion, int replicas, ImmutableArray<string> away, bool getHints) =>
-        _handOver.ListForeignAsync(ringVersion, replicas, away, getHints);
+        _handOver.ListForeignAsync(ringVersion, replicas, away, getHints, firstLeaf: 0, maxKeys: int.MaxValue);
+
+    ValueTask<ForeignKeysReply> IReplicaTransferGrain.ListForeignPageAsync(
+        long ringVersion, int replicas, ImmutableArray<string> away, bool getHints, int firstLeaf, int maxKeys) =>
+        _handOver.ListForeignAsync(ringVersion, replicas, away, getHints, firstLeaf, maxKeys);
 
     /// <inheritdoc/>
     public ValueTask<int> DropAsync(long ringVersion, ImmutableArray<KeyDigest> keys) => _handOver.DropAsync(ringVersion, keys);

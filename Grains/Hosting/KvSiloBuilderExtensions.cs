@@ -29,6 +29,7 @@ using OrleansKv.Storage.Log;
 using OrleansKv.Storage.Postgres;
 using OrleansKv.Storage.States;
 using OrleansKv.Telemetry;
+using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Hosting;
@@ -47,7 +48,7 @@ public static class KvSiloBuilderExtensions
         // Every metric is there, at 0, before its first event.
         KvMetrics.Start(
             typeof(MembershipMetrics), typeof(ReplicaMetrics), typeof(CoordinationMetrics), typeof(ListMetrics), typeof(HandoffMetrics),
-            typeof(AntiEntropyMetrics), typeof(ReapMetrics), typeof(ConsensusMetrics), typeof(DeletionMetrics));
+            typeof(AntiEntropyMetrics), typeof(ReapMetrics), typeof(ConsensusMetrics), typeof(DeletionMetrics), typeof(TransferMetrics));
         silo.Services.AddNode(options);
         silo.Services.AddCoordination(options);
         silo.Services.AddChanges(options.Changes);
@@ -114,6 +115,10 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton(WithRingLog<RingAgreement>);
         services.AddSingleton(WithRingLog<RingChanges>);
         services.AddSingleton<PlanViews>();
+        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<TransferPace>(
+            provider, options.AntiEntropy.MaxBatchKeys, options.AntiEntropy.MaxSlowdown, options.AntiEntropy.CallTimeout));
+        services.AddSingleton<RecordChannels>().AddSingleton(static provider =>
+            TransferMetrics.Nodes.Add(NodeOf(provider), ActivatorUtilities.CreateInstance<TransferProgress>(provider)));
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<RingJournal>());
         services.AddSingleton<DeletionTable>().AddSingleton<DeletionJournal>().AddSingleton<StoreSweep>().AddSingleton<DeletionRequests>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<DeletionJournal>());

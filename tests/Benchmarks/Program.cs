@@ -17,6 +17,7 @@ Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
     ["peers"] = PeersBenchmark.RunAsync,
     ["changes"] = args => AloneAsync(args, ChangesBenchmark.RunAsync),
     ["start"] = args => AloneAsync(args, StartBenchmark.RunAsync),
+    ["heal"] = HealBenchmark.RunAsync,
     ["growth"] = args => AloneAsync(args, GrowthBenchmark.RunAsync),
     ["background"] = args => AloneAsync(args, BackgroundBenchmark.RunAsync),
     ["idle"] = args => AloneAsync(args, IdleBenchmark.RunAsync),

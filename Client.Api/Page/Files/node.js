@@ -3,7 +3,7 @@
 import { cluster } from './cluster.js';
 import { el } from './dom.js';
 import { facts, link, table, way } from './parts.js';
-import { badge, hintsFor, repairOf, stateOf, sum } from './states.js';
+import { backlogOf, badge, hintsFor, repairOf, stateOf, sum } from './states.js';
 import { about, bytes, count, list, many, moment, span } from './words.js';
 
 export function nodeView(name) {
@@ -75,12 +75,14 @@ function hints({ node, hints }) {
 }
 
 function repair(node) {
-  const { antiEntropy, reaping, readRepairs, replicasOutOfDate } = node;
+  const { antiEntropy, reaping, readRepairs, replicasOutOfDate, transfer } = node;
   return (
     antiEntropy &&
     part('Repair', {
       'Oldest comparison': repairOf(node),
       'Replicas behind': count(replicasOutOfDate ?? 0),
+      'Lacking a copy': transfer?.keysLacking > 0 ? backlogOf([transfer]) : null,
+      Pace: transfer && `${transfer.pacePercent} %, ${transfer.paceFixed ? 'fixed' : 'automatic'}`,
       'Key ranges to compare': `${count(antiEntropy.rangesOutOfDate)} of ${count(antiEntropy.ranges)}`,
       'Comparisons since its start': `${count(antiEntropy.exchanges)}, and ${count(antiEntropy.failures)} failed`,
       'Repaired by reads': readRepairs && `${many(readRepairs.done, 'replica')}, and ${count(readRepairs.failed)} failed`,

@@ -28,6 +28,17 @@ export function troublesOf(nodes) {
   add('bad', names('down'), found => `${some(found)} ${found.length === 1 ? 'is' : 'are'} down. Other nodes take the writes.`);
   add('bad', names('silent'), found => `${some(found)} ${found.length === 1 ? 'runs, but does' : 'run, but do'} not answer in time.`);
   add('watch', names('suspected'), found => `${some(found)} may be down: nothing was heard for a while.`);
+  const transfers = nodes.flatMap(node => node.transfer ?? []);
+  add(
+    'watch',
+    transfers.filter(transfer => transfer.keysLacking > 0),
+    found => `Lacking a copy: ${backlogOf(found)}.`,
+  );
+  add(
+    'watch',
+    transfers.filter(transfer => transfer.paceFixed),
+    found => `The pace of repair is fixed at ${Math.min(...found.map(each => each.pacePercent))} % on ${many(found.length, 'node')}.`,
+  );
   const hints = nodes.flatMap(node => node.hints ?? []).filter(hint => hint.count > 0);
   add(
     'watch',
@@ -48,6 +59,17 @@ export function troublesOf(nodes) {
       `${many(sum(found, 'replicasOutOfDate'), 'replica')} on ${many(found.length, 'node')} may lack writes, until the next comparison.`,
   );
   return troubles;
+}
+
+/** How much lacks a copy, the rate and the time left. */
+export function backlogOf(transfers) {
+  const size = sum(transfers, 'bytesLacking');
+  const times = transfers.map(transfer => transfer.secondsLeft);
+  return (
+    `about ${many(sum(transfers, 'keysLacking'), 'key')}${size > 0 ? ` (${bytes(size)})` : ''}, ` +
+    `moving ${many(sum(transfers, 'keysPerSecond'), 'key')} a second, ` +
+    (times.includes(null) ? 'time left unknown' : `${span(Math.max(...times))} left`)
+  );
 }
 
 /** How repair stands on a node, in a few words. */

@@ -10,9 +10,6 @@ namespace OrleansKv.Pacing;
 /// <param name="time">The clock.</param>
 internal sealed class BackgroundPace(long bytesPerSecond, double maxSlowdown, ForegroundLatency? foreground, TimeProvider time)
 {
-    /// <summary>What work may move in a second where no setting says it: more cores store more keys beside what clients need.</summary>
-    internal static readonly long UsualBytesPerSecond = 4L * 1024 * 1024 * Math.Max(2, Environment.ProcessorCount);
-
     /// <summary>How much longer than usual clients may wait before the work gets slower step by step.</summary>
     private const double Tolerated = 1.2;
 

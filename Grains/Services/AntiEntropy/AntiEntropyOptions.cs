@@ -1,5 +1,4 @@
 using OrleansKv.Configuration;
-using OrleansKv.Pacing;
 
 namespace OrleansKv.AntiEntropy;
 
@@ -15,19 +14,17 @@ public sealed record AntiEntropyOptions
     /// <summary>Exchanges that a node begins and runs at once. 1 to 64; default 2.</summary>
     public int MaxConcurrent { get; init; } = 2;
 
-    /// <summary>
-    /// Rate limit for a node's exchanges, both directions together. 1 KiB to 1 TiB; default 4 MiB per core, at least 8 MiB.
-    /// </summary>
-    public long BytesPerSecond { get; init; } = BackgroundPace.UsualBytesPerSecond;
+    /// <summary>Bandwidth limit for a node's exchanges, both directions together. 1 KiB to 1 TiB; default 1 GiB.</summary>
+    public long BytesPerSecond { get; init; } = 1L << 30;
 
     /// <summary>Data in one message. A larger key travels alone. 1 KiB to 64 MiB; default 1 MiB.</summary>
     public int MaxBatchBytes { get; init; } = 1024 * 1024;
 
-    /// <summary>Keys repaired by one message while there are clients, who wait behind it. 1 to 10,000; default 32.</summary>
-    public int MaxBatchKeys { get; init; } = 32;
+    /// <summary>The most keys in one message. A node sends fewer if clients would wait for them. 1 to 10,000; default 512.</summary>
+    public int MaxBatchKeys { get; init; } = 512;
 
-    /// <summary>Key digests in one message. The keys of a leaf stay together. 1 to 1,000,000; default 8,192.</summary>
-    public int MaxListedKeys { get; init; } = 8_192;
+    /// <summary>Key digests in one message. The keys of a leaf stay together. 1 to 1,000,000; default 2,048.</summary>
+    public int MaxListedKeys { get; init; } = 2_048;
 
     /// <summary>Timeout of each call. 1 ms to 10 s; default 5 s.</summary>
     public TimeSpan CallTimeout { get; init; } = TimeSpan.FromSeconds(5);
@@ -35,8 +32,10 @@ public sealed record AntiEntropyOptions
     /// <summary>How often each Merkle tree is checked against the store. 1 s to 365 days; default 1 day.</summary>
     public TimeSpan VerifyInterval { get; init; } = TimeSpan.FromDays(1);
 
-    /// <summary>The largest factor by which exchanges slow down while client latency is high. 1 to 1,000; default 16.</summary>
-    public double MaxSlowdown { get; init; } = 16;
+    /// <summary>
+    /// The largest factor by which transfers slow down for clients. With 4, they keep a quarter of the time. 1 to 1,000; default 4.
+    /// </summary>
+    public double MaxSlowdown { get; init; } = 4;
 
     /// <summary>Checks every value.</summary>
     /// <exception cref="ArgumentOutOfRangeException">A value is out of bounds; the message names it.</exception>

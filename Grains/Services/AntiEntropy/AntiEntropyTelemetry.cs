@@ -54,6 +54,9 @@ internal static partial class AntiEntropyLog
     [LoggerMessage(1625, LogLevel.Information,
         "The store of {Node} is a copy, or from an earlier release. It has no vote in linearizable buckets until its ranges are compared")]
     public static partial void StoreIsCopy(this ILogger logger, string node);
+
+    [LoggerMessage(1626, LogLevel.Information, "The pace of transfers on {Node} was set to {Pace}")]
+    public static partial void PaceSet(this ILogger logger, string node, string pace);
 }
 
 internal static class AntiEntropyMetrics

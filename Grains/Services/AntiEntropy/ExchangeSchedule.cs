@@ -1,5 +1,6 @@
 using OrleansKv.Coordination;
 using OrleansKv.Ring;
+using OrleansKv.Transfer;
 
 namespace OrleansKv.AntiEntropy;
 
@@ -11,6 +12,7 @@ namespace OrleansKv.AntiEntropy;
 internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, Random random)
 {
     private static readonly TimeSpan FirstRetry = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Postponement = TimeSpan.FromSeconds(3);
 
     private readonly List<ExchangePair> _pairs = [];
 
@@ -44,14 +46,15 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
             var place = layout.PlaceOf(node);
             if (place >= most) continue;
             var isFilled = layout.IsFilled(node, most);
-            foreach (var peer in layout.WriteHomes(most).Order(StringComparer.Ordinal))
+            var others = layout.WriteHomes(most).Where(peer => peer != node && !ring.State.IsRemoved(peer)).ToList();
+            foreach (var (index, peer) in others.Order(StringComparer.Ordinal).Index())
             {
-                if (peer == node || ring.State.IsRemoved(peer)) continue;
                 if (!old.Remove((range, peer), out var pair))
                     pair = new ExchangePair(range, peer) { Due = !isFilled && layout.IsFilled(peer, most) ? now + options.Interval : now };
                 (pair.SharedBy, pair.Version) = (Math.Max(place, layout.PlaceOf(peer)) + 1, layout.Version);
                 pair.Copies = isFilled && pair.LastVersion != layout.Version ? layout.From.Take(UsualReplicas).Count(holder => !ring.State.IsRemoved(holder)) : int.MaxValue;
                 if (pair.Copies < int.MaxValue) (pair.Due, pair.Failures) = (now < pair.Due ? now : pair.Due, 0);
+                pair.Turn = (index + range) % others.Count;
                 _pairs.Add(pair);
             }
         }
@@ -118,11 +121,16 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
         pair.Failure = "it was interrupted";
     }
 
+    /// <summary>Takes note of an exchange that was left to the peer for now.</summary>
+    public void Postponed(ExchangePair pair, TimeSpan now) =>
+        (pair.IsRunning, pair.Failure, pair.Due) = (false, "the peer is being filled", now + new[] { Postponement, options.Interval }.Min());
+
     /// <summary>What moves goes first, the ranges with the fewest copies left ahead of the others; then what a round waits for.</summary>
     private static bool IsBefore(ExchangePair pair, ExchangePair other)
     {
         if (pair.Copies != other.Copies) return pair.Copies < other.Copies;
-        return pair.IsInRound != other.IsInRound ? pair.IsInRound : pair.Due < other.Due;
+        if (pair.IsInRound != other.IsInRound) return pair.IsInRound;
+        return pair.Due != other.Due ? pair.Due < other.Due : pair.Range == other.Range && pair.Turn < other.Turn;
     }
 
     private void Settle(ExchangePair pair, long keys, long bytes, bool succeeded)
@@ -168,7 +176,13 @@ internal sealed class ExchangePair(int range, string peer)
     public long Moved { get; set; }
 
     /// <summary>Kept, because making a grain reference costs about as much as a call.</summary>
-    public (IReplicaExchangeGrain Own, IReplicaExchangeGrain Peer)? Replicas { get; set; }
+    public (RecordChannel Own, RecordChannel Peer)? Replicas { get; set; }
+
+    /// <summary>The order among the range's peers. It differs by range, so that an empty node copies from all of them.</summary>
+    public int Turn { get; set; }
+
+    /// <summary>What the exchange under way has done so far.</summary>
+    public ExchangeResult? Running { get; set; }
 
     public long OutOfDate { get; set; }
 

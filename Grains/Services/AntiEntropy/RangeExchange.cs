@@ -1,5 +1,5 @@
-using OrleansKv.Pacing;
 using OrleansKv.Replicas;
+using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.AntiEntropy;
@@ -9,33 +9,34 @@ namespace OrleansKv.AntiEntropy;
 /// children of what differed last, so that two round trips lead to the leaves. Then the keys of differing leaves are listed with their
 /// digests, and of those keys alone version sets go to and fro, a bounded batch at a time: what the peer holds is joined with the own, and what it
 /// lacks of the result goes back; or, where only pushes are wanted, nothing comes here. Nothing is remembered between steps but on this
-/// side, every step may fail, and another exchange takes up what is left. The pace is told of bytes that were moved, and completes when
-/// more may be.
+/// side, every step may fail, and another exchange takes up what is left. The bandwidth limit is told of bytes that were moved,
+/// and completes when more may be.
 /// </summary>
 internal sealed class RangeExchange(
     ExchangeScope scope,
-    IReplicaExchangeGrain own,
-    IReplicaExchangeGrain peer,
+    RecordChannel own,
+    RecordChannel peer,
     Func<string, ValueTask<ConflictPolicy?>> conflictOf,
-    Func<long, Task> pace,
+    TransferPace pace,
+    Func<long, Task> bandwidth,
     AntiEntropyOptions options,
     TimeProvider time,
     ExchangeResult result,
     bool pushesOnly = false)
 {
-    /// <summary>What a stored version set costs whatever it holds, in bytes of the pace: else many small ones would not yield to clients.</summary>
-    internal const long BytesPerKey = 8_192;
+    /// <summary>How often in a row a batch is read again because its receiver has reaped keys meanwhile.</summary>
+    internal const int MaxRereads = 8;
 
-    /// <summary>From so many missing keys on, two nodes without clients use larger batches, and pay only for bytes.</summary>
-    internal const int BulkKeys = 512;
+    private readonly Side _own = new(own, "this node");
+    private readonly Side _peer = new(peer, "the peer");
 
-    private bool _isOwnFull;
-    private bool _isPeerFull;
-    private long _ownTicket;
-    private long _peerTicket;
+    public CancellationToken Stopping { get; init; }
 
-    /// <summary>The clients of this node; null if it always counts as having some.</summary>
-    public ForegroundLatency? Foreground { get; init; }
+    /// <summary>Only these leaves are repaired.</summary>
+    public (int First, int End) Leaves { get; init; } = (0, MerkleTree.Leaves);
+
+    /// <summary>Whether to leave the work to a peer that is about to fetch the whole range. Both would move the same records.</summary>
+    public bool MayPostpone { get; init; }
 
     /// <summary>Runs the exchange. What was done until then is in the result also when it fails.</summary>
     /// <exception cref="ExchangeFailedException">A replica refused a step.</exception>
@@ -43,43 +44,44 @@ internal sealed class RangeExchange(
     /// <exception cref="OperationCanceledException">The pace ended it.</exception>
     public async Task RunAsync()
     {
-        var leaves = await FindDifferingLeavesAsync();
+        var leaves = (await FindDifferingLeavesAsync()).RemoveAll(leaf => leaf < Leaves.First || leaf >= Leaves.End);
         while (!leaves.IsEmpty)
         {
             leaves = leaves[await RepairLeavesAsync(leaves)..];
         }
 
         // Only now, so that the keys which a full node holds are still repaired.
-        if (_isOwnFull || _isPeerFull)
-            throw new ExchangeFailedException($"{(_isOwnFull ? "this node" : "the peer")} has no memory left for new keys");
+        if (_own.IsFull || _peer.IsFull)
+            throw new ExchangeFailedException($"{(_own.IsFull ? _own : _peer).Name} has no memory left for new keys");
     }
 
     private async Task<ImmutableArray<int>> FindDifferingLeavesAsync()
     {
-        var mine = Own(await WaitAsync(own.GetRootAsync(scope)));
+        var mine = Own(await WaitAsync(own.Replica.GetRootAsync(scope)));
         for (var level = 0; !mine.IsEmpty; level += 2)
         {
-            var call = peer.CompareAsync(scope, level, mine);
+            var call = peer.Replica.CompareAsync(scope, level, mine);
             var compared = await AskAsync(ExchangeSize.Of(mine.Length), call, static reply => ExchangeSize.Of(reply.Hashes.Length));
-            var theirs = Checked(compared, out _peerTicket);
-            if (theirs.IsEmpty) return [];
-            mine = Own(await WaitAsync(own.CompareAsync(scope, level + 1, theirs)));
+            var theirs = Checked(compared, _peer);
+            result.IsPostponed = MayPostpone && compared.AwaitsCopy && !theirs.IsEmpty;
+            if (theirs.IsEmpty || result.IsPostponed) return [];
+            mine = Own(await WaitAsync(own.Replica.CompareAsync(scope, level + 1, theirs)));
             if (level + 1 == MerkleTree.LeafLevel) return [.. mine.Select(static leaf => leaf.Index)];
         }
 
         return [];
 
         // What the own replica holds nothing of there is nothing to push of: a fallback has few keys of a range.
-        ImmutableArray<TreeHash> Own(TreeReply reply) => [.. Checked(reply, out _ownTicket).Where(node => !pushesOnly || node.Hash != 0)];
+        ImmutableArray<TreeHash> Own(TreeReply reply) => [.. Checked(reply, _own).Where(node => !pushesOnly || node.Hash != 0)];
     }
 
     /// <summary>Repairs as many leaves as one list has room for, and returns how many they were.</summary>
     private async Task<int> RepairLeavesAsync(ImmutableArray<int> leaves)
     {
-        var mine = await WaitAsync(own.ListLeavesAsync(scope, leaves, options.MaxListedKeys));
+        var mine = await WaitAsync(own.Replica.ListLeavesAsync(scope, leaves, options.MaxListedKeys));
         Check(mine.Status);
         leaves = leaves[..mine.Leaves];
-        var call = peer.ListLeavesAsync(scope, leaves, options.MaxListedKeys);
+        var call = peer.Replica.ListLeavesAsync(scope, leaves, options.MaxListedKeys);
         var theirs = await AskAsync(ExchangeSize.Of(leaves.Length, sizeof(int)), call, static reply => ExchangeSize.Of(reply.Keys.Length));
         Check(theirs.Status);
         var isListed = leaves[..theirs.Leaves].ToHashSet();
@@ -90,89 +92,94 @@ internal sealed class RangeExchange(
         var inBoth = ownKeys.Select(static key => key.Key).Intersect(wanted).ToHashSet();
         ImmutableArray<ulong> ownAlone = [.. ownKeys.Select(static key => key.Key).Where(key => !inBoth.Contains(key))];
         result.Differing += wanted.Length + ownAlone.Length;
-        await PullAsync(_isOwnFull ? [.. wanted.Where(inBoth.Contains)] : wanted, inBoth);
-        await PushAsync(_isPeerFull ? [] : ownAlone, []);
+        await CopyAsync(_peer, _own, wanted, inBoth, []);
+        await CopyAsync(_own, _peer, ownAlone, inBoth, []);
         return theirs.Leaves;
     }
 
-    /// <summary>Brings what the peer holds of keys, and pushes back what it lacks of the join, of keys that both have.</summary>
-    private async Task PullAsync(ImmutableArray<ulong> keys, HashSet<ulong> inBoth)
+    /// <summary>Copies keys slice by slice. Of pulled keys that both sides hold, what the peer lacks of the join goes back.</summary>
+    private async Task CopyAsync(Side from, Side to, ImmutableArray<ulong> keys, HashSet<ulong> inBoth, ImmutableArray<KeyVersions> known)
     {
-        var (isBulk, isFast) = (keys.Length >= BulkKeys, false);
-        while (!keys.IsEmpty)
+        var held = known.ToDictionary(static record => record.Key, static record => record.Set);
+        for (var rereads = 0; ;)
         {
-            var asked = keys[..Math.Min(keys.Length, Math.Max(options.MaxBatchKeys, isFast ? BulkKeys : 0))];
-            var reply = await AskAsync(
-                ExchangeSize.Of(asked.Length, sizeof(ulong)), peer.FetchAsync(asked, options.MaxBatchBytes),
-                static reply => ExchangeSize.Of(0) + reply.Versions.Sum(static held => ExchangeSize.Of(held.Key, held.Set)));
-            Check(reply.Status);
-            isFast = isBulk && reply.IsIdle && Foreground is { HasClients: false };
-            if (!reply.Versions.IsEmpty)
+            if (to.IsFull) keys = keys.RemoveAll(key => !inBoth.Contains(key));
+            if (keys.IsEmpty) return;
+            var ticket = to.Ticket;
+            var (read, stored) = await CopySliceAsync(from, to, keys[..Math.Min(keys.Length, pace.SliceKeys)], held);
+            if (stored.Refusal == WriteStatus.NeedsConsensus && rereads++ < MaxRereads)
             {
-                var stored = await WaitAsync(own.RepairAsync(await CommandsAsync(reply.Versions, _ownTicket)));
-                result.Pulled += stored.Stored;
-                _isOwnFull |= IsFull(stored, "the own replica");
-                if (!isFast) await pace(reply.Versions.Length * BytesPerKey);
+                // The batch may have a key that was reaped since. Only what is read after a new ticket is safe to store.
+                Checked(await WaitAsync(to.Channel.Replica.GetRootAsync(scope)), to);
+                if (to.Ticket != ticket) continue;
             }
 
-            var handled = asked[..reply.Handled];
-            await PushAsync([.. handled.Where(inBoth.Contains)], reply.Versions);
-            keys = keys[handled.Length..];
-            if (_isOwnFull) keys = keys.RemoveAll(key => !inBoth.Contains(key));
+            if (to == _own) result.Pulled += stored.Stored;
+            else result.Pushed += stored.Stored;
+            to.IsFull |= IsFull(stored, to.Name);
+            if (to == _own && inBoth.Count > 0)
+                await CopyAsync(_own, _peer, [.. keys.Take(read.Handled).Where(inBoth.Contains)], inBoth, read.Versions);
+            (keys, rereads) = (keys[read.Handled..], 0);
         }
     }
 
-    /// <summary>Sends what the own replica holds of keys, without what the peer is known to have.</summary>
-    private async Task PushAsync(ImmutableArray<ulong> keys, ImmutableArray<KeyVersions> known)
+    /// <summary>Reads a batch, stores what the receiver is not known to hold, and rests. No record waits during a rest.</summary>
+    private async Task<(FetchReply Read, RepairReply Stored)> CopySliceAsync(
+        Side from, Side to, ImmutableArray<ulong> keys, Dictionary<ObjectKey, VersionSet> held)
     {
-        var held = known.ToDictionary(static versions => versions.Key, static versions => versions.Set);
-        while (!keys.IsEmpty)
+        var begun = pace.Now;
+        var read = await from.Channel.FetchAsync(keys, options.MaxBatchBytes, options.CallTimeout);
+        Check(read.Status);
+        var records = read.Versions.RemoveAll(each => held.TryGetValue(each.Key, out var set) && VersionSets.AreEqual(set, each.Set));
+        var stored = records.IsEmpty
+            ? new RepairReply(0, WriteStatus.Stored) { Cost = read.Cost }
+            : await to.Channel.StoreAsync(await CommandsAsync(records, to.Ticket), options.CallTimeout);
+        to.Ticket = stored.RepairTicket ?? to.Ticket;
+        await pace.RestAsync(begun, read.Handled, read.Cost, stored.Cost, Stopping);
+        if (from == _peer || !records.IsEmpty)
         {
-            var reply = await WaitAsync(own.FetchAsync(keys[..Math.Min(keys.Length, options.MaxBatchKeys)], options.MaxBatchBytes));
-            Check(reply.Status);
-            keys = keys[reply.Handled..];
-            var lacking = reply.Versions.Where(versions => !held.TryGetValue(versions.Key, out var set) || !VersionSets.AreEqual(set, versions.Set));
-            var commands = await CommandsAsync([.. lacking], _peerTicket);
-            if (commands.IsEmpty) continue;
-            var size = ExchangeSize.Of(0) + commands.Sum(static command => ExchangeSize.Of(command.Key, command.Set));
-            var stored = await AskAsync(size, peer.RepairAsync(commands), static _ => ExchangeSize.Of(0));
-            result.Pushed += stored.Stored;
-            _isPeerFull |= IsFull(stored, "the peer");
-            await pace(commands.Length * BytesPerKey);
-            if (stored.Refusal == WriteStatus.MemoryFull) return;
+            var asked = ExchangeSize.Of(from == _peer ? keys.Length : 0, sizeof(ulong));
+            await CountAsync(asked + ExchangeSize.Of(0) + records.Sum(static each => ExchangeSize.Of(each.Key, each.Set)));
         }
+
+        return (read, stored);
     }
 
     private async ValueTask<ImmutableArray<MergeCommand>> CommandsAsync(ImmutableArray<KeyVersions> versions, long ticket)
     {
         var commands = ImmutableArray.CreateBuilder<MergeCommand>(versions.Length);
+        var (bucket, conflict) = (default(string), default(ConflictPolicy));
         foreach (var (key, set) in versions)
         {
-            var conflict = await conflictOf(key.Bucket) ?? throw new ExchangeFailedException("the properties of a bucket cannot be read");
+            if (key.Bucket != bucket)
+                conflict = await conflictOf(key.Bucket) ?? throw new ExchangeFailedException("the properties of a bucket cannot be read");
+            bucket = key.Bucket;
             commands.Add(new MergeCommand(key, set, conflict, scope.RingVersion) { RepairTicket = ticket });
         }
 
         return commands.MoveToImmutable();
     }
 
-    /// <summary>Calls the peer: counts both messages, and waits as the pace demands.</summary>
     private async Task<T> AskAsync<T>(long size, ValueTask<T> call, Func<T, long> sizeOf)
     {
-        result.Messages++;
-        result.Bytes += size;
         var reply = await WaitAsync(call);
-        result.Messages++;
-        var answered = sizeOf(reply);
-        result.Bytes += answered;
-        await pace(size + answered);
+        await CountAsync(size + sizeOf(reply));
         return reply;
+    }
+
+    /// <summary>Counts a call to the peer and its answer, and waits as the bandwidth limit demands.</summary>
+    private Task CountAsync(long bytes)
+    {
+        result.Messages += 2;
+        result.Bytes += bytes;
+        return bandwidth(bytes);
     }
 
     private Task<T> WaitAsync<T>(ValueTask<T> call) => call.AsTask().WaitAsync(options.CallTimeout, time);
 
-    private ImmutableArray<TreeHash> Checked(TreeReply reply, out long ticket)
+    private ImmutableArray<TreeHash> Checked(TreeReply reply, Side side)
     {
-        ticket = reply.RepairTicket;
+        side.Ticket = reply.RepairTicket;
         Check(reply.Status);
         result.WidestBucket = Math.Max(result.WidestBucket, reply.WidestBucket);
         return reply.Hashes;
@@ -195,6 +202,18 @@ internal sealed class RangeExchange(
         WriteStatus.MemoryFull => true,
         _ => throw new ExchangeFailedException($"{who} refused a version set: {reply.Refusal}"),
     };
+
+    private sealed class Side(RecordChannel channel, string name)
+    {
+        public RecordChannel Channel => channel;
+
+        public string Name => name;
+
+        /// <summary>See <see cref="MergeCommand.RepairTicket"/>.</summary>
+        public long Ticket { get; set; }
+
+        public bool IsFull { get; set; }
+    }
 }
 
 /// <summary>What an exchange came to.</summary>
@@ -217,6 +236,9 @@ internal sealed class ExchangeResult
 
     /// <summary>The largest number of home replicas among the buckets of which either has keys in the range.</summary>
     public int WidestBucket { get; set; }
+
+    /// <summary>True if nothing was repaired, because the peer fetches the range by itself.</summary>
+    public bool IsPostponed { get; set; }
 }
 
 /// <summary>An exchange that could not be brought to its end. What it has repaired until then stays.</summary>

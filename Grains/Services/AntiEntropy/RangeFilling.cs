@@ -40,6 +40,9 @@ internal sealed class RangeFilling(
     /// <summary>True while ranges are being filled.</summary>
     public bool IsFilling => _since is not null;
 
+    /// <summary>True when the node is known to lack nothing, and counts in strict reads.</summary>
+    public bool IsComplete => _isFilled && completeness is { IsRemembered: true, IsDoubted: false };
+
     /// <summary>Has what is still under way change nothing any more: another activation of the grain goes by the same replicas, and by its own exchanges.</summary>
     public void End() => _hasEnded = true;
 

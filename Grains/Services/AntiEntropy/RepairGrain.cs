@@ -6,6 +6,7 @@ using OrleansKv.Membership;
 using OrleansKv.Pinning;
 using OrleansKv.Ring;
 using OrleansKv.Telemetry;
+using OrleansKv.Transfer;
 
 namespace OrleansKv.AntiEntropy;
 
@@ -13,7 +14,7 @@ namespace OrleansKv.AntiEntropy;
 [StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
 public sealed class RepairGrain(
     CurrentRing ring, ActiveNodes nodes, AntiEntropyOptions options, TimeProvider time, Random random, ILogger<RepairGrain> logger)
-    : Grain, IRepairGrain, IOpenToClients
+    : Grain, IRepairGrain, IPaceGrain, IOpenToClients
 {
     /// <inheritdoc/>
     public async ValueTask<RepairStarted> StartAsync(int? range, string? node)
@@ -39,6 +40,20 @@ public sealed class RepairGrain(
         return await grain.GetStatusAsync();
     }));
 
+    async ValueTask<ImmutableArray<string>> IPaceGrain.SetPaceAsync(int? percent)
+    {
+        if (percent is < 1 or > 100) throw new ArgumentOutOfRangeException(nameof(percent), percent, "The pace is 1 to 100 percent.");
+        // Also nodes that leave, or are about to join.
+        var all = ring.Snapshot.Nodes.Union(nodes.Names.Where(node => !nodes.IsAway(node)));
+        var asked = await AskAsync(all, async grain =>
+        {
+            if ((await grain.GetSummaryAsync()).Transfer is null) return false;
+            await grain.AsReference<INodePaceGrain>().SetPaceAsync(percent);
+            return true;
+        });
+        return [.. asked.Where(static each => !each.Answer).Select(static each => each.Node)];
+    }
+
     private static ImmutableArray<NodeRepairStatus> Statuses((string Node, AntiEntropyStatus? Answer, string? Failure)[] asked) =>
         [.. asked.Select(static each => new NodeRepairStatus(each.Node, each.Answer, each.Failure))];
 
@@ -46,9 +61,12 @@ public sealed class RepairGrain(
 
     /// <summary>Asks one member of the ring, or all.</summary>
     private Task<(string Node, T? Answer, string? Failure)[]> AskAsync<T>(Func<IAntiEntropyGrain, ValueTask<T>> ask, string? only = null) =>
-        Task.WhenAll(ring.Snapshot.Ring.Members.Where(member => only is null || member.Node == only).Select(async member =>
+        AskAsync(ring.Snapshot.Ring.Members.Select(static member => member.Node).Where(node => only is null || node == only), ask);
+
+    private Task<(string Node, T? Answer, string? Failure)[]> AskAsync<T>(
+        IEnumerable<string> asked, Func<IAntiEntropyGrain, ValueTask<T>> ask) =>
+        Task.WhenAll(asked.Select(async node =>
         {
-            var node = member.Node;
             if (nodes.IsAway(node)) return (node, default(T), "the node is down");
             try
             {

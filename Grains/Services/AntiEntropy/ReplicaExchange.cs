@@ -1,12 +1,14 @@
 using OrleansKv.Consensus;
 using OrleansKv.Pacing;
 using OrleansKv.Replicas;
+using OrleansKv.Transfer;
 
 namespace OrleansKv.AntiEntropy;
 
 /// <summary>A replica's side of anti-entropy.</summary>
 internal sealed class ReplicaExchange(
-    Replica replica, ReplicaIndexes indexes, ReplicaCheck check, Acceptor acceptor, ReapedRegisters reaped, ForegroundLatency foreground)
+    Replica replica, ReplicaIndexes indexes, ReplicaCheck check, Acceptor acceptor, ReapedRegisters reaped, ForegroundLatency foreground,
+    TransferPace pace, TransferProgress progress)
 {
     public ValueTask<TreeReply> GetRootAsync(ExchangeScope scope) =>
         AnswerAsync(scope, tree => [new TreeHash(0, tree.Hash(scope.SharedBy, 0, 0))]);
@@ -22,15 +24,19 @@ internal sealed class ReplicaExchange(
         return new LeafReply(ExchangeStatus.Ok, listed, keys);
     }
 
-    public async ValueTask<FetchReply> FetchAsync(ImmutableArray<ulong> keys, int maxBytes)
+    public async ValueTask<FetchReply> FetchAsync(ImmutableArray<ulong> keys, int maxBytes, bool packs)
     {
         try
         {
             replica.Lookups++;
             var names = await indexes.GetNamesAsync();
-            var reply = await reaped.RemoveFromAsync(await replica.Reads.ReadAllAsync(
-                keys.Length, i => indexes.TryName(names, keys[i], out var key) ? key : null, withValues: true, maxBytes, atOnce: 1));
-            return reply with { IsIdle = !foreground.HasClients };
+            var begun = pace.Now;
+            var reading = replica.Reads.ReadAllAsync(
+                keys.Length, i => indexes.TryName(names, keys[i], out var key) ? key : null, withValues: true, maxBytes, atOnce: 1);
+            var turn = pace.Now - begun;
+            var reply = await reaped.RemoveFromAsync(await reading);
+            if (packs) reply = reply with { Versions = [], Packed = PackedRecords.Pack(reply.Versions) };
+            return reply with { IsIdle = !foreground.HasClients, Cost = pace.Spend(begun, turn) };
         }
         catch (IOException exception)
         {
@@ -40,11 +46,19 @@ internal sealed class ReplicaExchange(
 
     public async ValueTask<RepairReply> RepairAsync(ImmutableArray<MergeCommand> sets)
     {
+        var begun = pace.Now;
         // All at once, so that they are durable with one or a few batches of the store.
-        var statuses = await Task.WhenAll(sets.Select(replica.MergeAsync));
+        var merging = Task.WhenAll(sets.Select(replica.MergeAsync));
+        var turn = pace.Now - begun;
+        var statuses = await merging;
         return new RepairReply(
             statuses.Count(static status => status == WriteStatus.Stored),
-            statuses.FirstOrDefault(static status => status != WriteStatus.Stored));
+            statuses.FirstOrDefault(static status => status != WriteStatus.Stored))
+        {
+            // Only exchanges have a ticket. Other senders keep their own pace, and must not use up the time for repair.
+            Cost = sets is [{ RepairTicket: not 0 }, ..] ? pace.Spend(begun, turn) : new SliceCost(turn, TimeSpan.Zero, 1),
+            RepairTicket = replica.RepairTicket,
+        };
     }
 
     private async ValueTask<TreeReply> AnswerAsync(ExchangeScope scope, Func<MerkleTree, ImmutableArray<TreeHash>> answer)
@@ -57,7 +71,11 @@ internal sealed class ReplicaExchange(
             (status, tree) = await check.PrepareAsync(scope.RingVersion);
         }
         return status == ExchangeStatus.Ok
-            ? new TreeReply(status, answer(tree!), tree!.WidestBucket) { RepairTicket = replica.RepairTicket }
+            ? new TreeReply(status, answer(tree!), tree!.WidestBucket)
+            {
+                RepairTicket = replica.RepairTicket,
+                AwaitsCopy = progress.Awaits(replica.Id.Range),
+            }
             : new TreeReply(status, [], 0);
     }
 }

@@ -9,9 +9,11 @@ using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Pinning;
+using OrleansKv.Reaping;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Telemetry;
+using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Backup;
@@ -26,6 +28,8 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Peers _peers = services.GetRequiredService<Peers>();
+    private readonly RecordChannels _channels = services.GetRequiredService<RecordChannels>();
+    private readonly RestoreActivity _activity = services.GetRequiredService<RestoreActivity>();
     private readonly WorkUnderWay _requests = services.GetRequiredService<WorkUnderWay>();
     private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
     private readonly BucketDecisions _decisions = services.GetRequiredService<BucketDecisions>();
@@ -36,6 +40,7 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
     /// <inheritdoc/>
     public async ValueTask<RequestError?> RestoreAsync(BackupRecords records)
     {
+        _activity.Note();
         if (!LooseRecords.TryRead(records.Value.AsSpan(), out var sets)) return RequestRules.Invalid("The body is not a sequence of whole records.");
         // Promises belong to the key ranges of the cluster that made them.
         sets.RemoveAll(static held => RegisterRecords.IsInternal(held.Key.Bucket));
@@ -157,8 +162,7 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
         if (_peers.Nodes.IsDown(replica.Node)) return NotStored("it is down");
         try
         {
-            var storing = GrainFactory.Replica<IReplicaExchangeGrain>(replica.Range, replica.Node).RepairAsync(merges).AsTask();
-            var reply = await storing.WaitAsync(CallTimeout, _peers.Time);
+            var reply = await _channels.Open(replica.Range, replica.Node).StoreAsync(merges, CallTimeout);
             return reply.Refusal switch
             {
                 WriteStatus.Stored => null,

@@ -1,29 +1,25 @@
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
-using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Storage;
+using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Deletions;
 
 /// <summary>Removes deleted versions from this node's store, also those kept for other nodes. Runs in the sweep grain's turns.</summary>
 internal sealed class StoreSweep(
-    Peers peers, INodeStore store, BucketLookup buckets, Registers registers, ForegroundLatency foreground, ILogger<SweepGrain> logger)
+    Peers peers, INodeStore store, BucketLookup buckets, Registers registers, TransferPace pace, ILogger<SweepGrain> logger)
 {
-    /// <summary>With the costs below: 32,768 small keys a second, or 4,096 linearizable ones.</summary>
-    private const long BytesPerSecond = 128 << 20;
+    /// <summary>These weights bound a batch at 256 small keys, or 32 linearizable ones.</summary>
     private const int BytesPerKey = 4 << 10;
     private const int BytesPerRegister = 32 << 10;
-    private const int BytesPerName = 64;
-    private const int MaxSlowdown = 16;
 
     /// <summary>Values are read whole, so batches grow only while they cost less than this.</summary>
     private const int BatchBytes = 1 << 20;
     private const int LeastBatch = 8;
     private const int NamesAtOnce = 2_048;
 
-    private readonly BackgroundPace _pace = new(BytesPerSecond, MaxSlowdown, foreground, peers.Time);
     private readonly HashSet<string> _failedBuckets = [];
     private List<Deletion> _running = [];
     private int _percent;
@@ -51,13 +47,15 @@ internal sealed class StoreSweep(
             var replica = await peers.OpenOwnAsync(range);
             foreach (var keys in (await replica.ListAsync()).Chunk(NamesAtOnce).Select(static names => names.ToList()))
             {
-                await _pace.SpendAsync((long)keys.Count * BytesPerName, cancellationToken);
+                var begun = pace.Now;
                 keys.RemoveAll(key => !byBucket[DeletionTable.OwnerOf(key)].Any(each => DeletionTable.Covers(each, key)));
+                await pace.RestAsync(begun, cancellationToken);
                 for (var (next, batch) = (0, LeastBatch); next < keys.Count;)
                 {
+                    begun = pace.Now;
                     var cost = (await Task.WhenAll(keys.Skip(next).Take(batch).Select(key => SweepAsync(replica, key)))).Sum();
                     (next, batch) = (next + batch, cost < BatchBytes ? 2 * batch : Math.Max(LeastBatch, batch / 2));
-                    await _pace.SpendAsync(cost, cancellationToken);
+                    await pace.RestAsync(begun, cancellationToken);
                 }
             }
         }

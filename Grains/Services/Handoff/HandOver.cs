@@ -3,6 +3,7 @@ using OrleansKv.Coordination;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Telemetry;
+using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Handoff;
@@ -20,10 +21,16 @@ internal sealed class HandOver(
     AntiEntropyOptions options,
     Peers peers,
     Func<string, ValueTask<ConflictPolicy?>> conflictOf,
-    Func<long, Task> pace,
+    RecordChannels channels,
+    TransferPace pace,
+    Func<long, Task> bandwidth,
     ILogger logger)
 {
     private const int FailuresToLog = 3;
+    private const int KeysPerDrop = 256;
+
+    /// <summary>A page is as long as this many lists of an exchange. Each page may cost an epoch.</summary>
+    private const int ListsPerPage = 4;
 
     /// <summary>The time between two attempts at a range, in which more may come together that can go.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(3);
@@ -33,6 +40,7 @@ internal sealed class HandOver(
 
     private readonly SortedDictionary<int, HeldRange> _ranges = [];
     private bool _isRunning;
+    private bool _hasRun;
     private bool _withMoves;
     private int _found;
 
@@ -41,6 +49,10 @@ internal sealed class HandOver(
     private TimeSpan? _nothingSince;
 
     private TimeSpan Now => peers.Time.GetElapsedTime(0);
+
+    /// <summary>True while the node may hold keys that their home replicas lack. A routine look at a range does not count.</summary>
+    public bool MayHoldKeys => !_hasRun || !hints.IsEmpty
+        || _ranges.Values.Any(static held => held.Keys > 0 || held.Failures > 0 || held is { Keys: null, IsFound: false });
 
     /// <summary>Goes on where it is time to, one range after the other; also with ranges that have moved, if that is wanted.</summary>
     public void Continue(bool withMoves)
@@ -108,7 +120,7 @@ internal sealed class HandOver(
 
             if (_ranges.Values.All(static held => held.Keys == 0)) _nothingSince = _lookedAt;
             if (_found > 0) logger.FallbackCopiesFound(_found);
-            _found = 0;
+            (_found, _hasRun) = (0, true);
         }
         catch (Exception exception)
         {
@@ -169,59 +181,73 @@ internal sealed class HandOver(
         var place = Math.Min(isDrained ? RangeLayout.PlaceIn(layout.To, peers.Node) : layout.PlaceOf(peers.Node), BucketRules.MaxN);
         var homes = layout.WriteHomes(place).Where(home => !ring.Snapshot.IsRemoved(home)).ToLookup(peers.IsReachable);
         var own = peers.Grains.Replica<IReplicaHandOverGrain>(range, peers.Node);
-        var reply = await WaitAsync(own.ListForeignAsync(held.Version, place, [.. homes[false]], held.IsFound));
-        if (reply.Status != ExchangeStatus.Ok) throw new ExchangeFailedException($"its replica cannot list its keys: {reply.Status}");
-        if (held.IsFound && !isDrained) _found += reply.Keys.Length + reply.Waiting;
-        (held.IsFound, held.Keys) = (false, reply.Keys.Length + reply.Waiting + reply.Busy);
-
-        var dropped = 0;
-        if (!reply.Keys.IsEmpty || (reply.Waiting > 0 && held.LeftOut?.SequenceEqual(homes[false]) != true))
+        var (isFound, mayLack) = (held.IsFound, held.LeftOut?.SequenceEqual(homes[false]) != true);
+        var (listed, dropped, waiting, busy, withoutHint) = (0, 0, 0, 0, 0);
+        for (var leaf = 0; leaf < MerkleTree.Leaves;)
         {
+            var page = await WaitAsync(own.AsReference<IReplicaTransferGrain>().ListForeignPageAsync(
+                held.Version, place, [.. homes[false]], isFound, leaf, ListsPerPage * options.MaxListedKeys));
+            if (page.Status != ExchangeStatus.Ok) throw new ExchangeFailedException($"its replica cannot list its keys: {page.Status}");
+            if (isFound && !isDrained) _found += page.Keys.Length + page.Waiting;
+            (listed, waiting) = (listed + page.Keys.Length, waiting + page.Waiting);
+            (busy, withoutHint) = (busy + page.Busy, withoutHint + page.WithoutHint);
+            (held.IsFound, held.Keys) = (false, page.Total + page.Busy);
+            if (!page.Keys.IsEmpty || (page.Waiting > 0 && mayLack))
             {
-                if (isDrained && Now < held.Since + handoff.DropDelay)
+                if (await ShareAsync(range, held, layout, homes[true], (leaf, page.NextLeaf)) is { } delay) return delay;
+                // Few of a fallback's at once: what it minted itself is looked for among them.
+                foreach (var some in page.Keys.Chunk(isDrained ? KeysPerDrop : ReplicaHandOver.MaxReadToDrop))
                 {
-                    held.Due = held.Since + handoff.DropDelay;
-                    return $"what it holds is dropped {handoff.DropDelay.TotalSeconds:0.#} s after the others have it";
-                }
-
-                foreach (var home in homes[true])
-                {
-                    held.WaitsFor = $"it compares with node {home}";
-                    // The first that is left gets what those before it would.
-                    var isFirst = layout.WriteHomes(layout.PlaceOf(home)).All(ring.Snapshot.IsRemoved);
-                    await ShareAsync(range, home, new ExchangeScope(held.Version, isFirst ? 1 : layout.PlaceOf(home) + 1));
+                    var begun = Now;
+                    dropped += await WaitAsync(own.DropAsync(held.Version, [.. some]));
+                    await pace.RestAsync(begun, CancellationToken.None);
                 }
             }
 
-            held.LeftOut = homes[false];
-            // Few of a fallback's at once: what it minted itself is looked for among them.
-            foreach (var some in reply.Keys.Chunk(isDrained ? options.MaxListedKeys : ReplicaHandOver.MaxReadToDrop))
-                dropped += await WaitAsync(own.DropAsync(held.Version, [.. some]));
-            held.Keys -= dropped;
-            if (isDrained)
-            {
-                logger.Dropped(range, dropped, reply.Keys.Length);
-                HandoffMetrics.DroppedKeys.Add(dropped);
-            }
+            leaf = page.NextLeaf;
         }
 
-        if (reply.Waiting > 0)
+        held.Keys = listed - dropped + waiting + busy;
+        if (listed + waiting > 0) held.LeftOut = homes[false];
+        if (isDrained && listed > 0)
+        {
+            logger.Dropped(range, dropped, listed);
+            HandoffMetrics.DroppedKeys.Add(dropped);
+        }
+
+        if (waiting > 0)
         {
             held.Due = Now + LongestWait;
             return $"node {homes[false].First()} cannot be reached";
         }
 
-        var isOver = dropped == reply.Keys.Length && (isDrained ? reply.Busy : reply.WithoutHint) == 0;
+        var isOver = dropped == listed && (isDrained ? busy : withoutHint) == 0;
         return isOver ? null : "some keys are being written, or are kept for other nodes";
     }
 
-    /// <summary>Sends a home replica what it lacks.</summary>
-    private Task ShareAsync(int range, string home, ExchangeScope scope)
+    /// <summary>Sends home replicas what they lack of some leaves. If it is too early for that, returns why.</summary>
+    private async Task<string?> ShareAsync(int range, HeldRange held, RangeLayout layout, IEnumerable<string> homes, (int, int) leaves)
     {
-        var own = peers.Grains.Replica<IReplicaExchangeGrain>(range, peers.Node);
-        var peer = peers.Grains.Replica<IReplicaExchangeGrain>(range, home);
-        return new RangeExchange(scope, own, peer, conflictOf, pace, options, peers.Time, new ExchangeResult(), pushesOnly: true)
-            .RunAsync();
+        if (IsDrained(range) && Now < held.Since + handoff.DropDelay)
+        {
+            held.Due = held.Since + handoff.DropDelay;
+            return $"what it holds is dropped {handoff.DropDelay.TotalSeconds:0.#} s after the others have it";
+        }
+
+        foreach (var home in homes)
+        {
+            held.WaitsFor = $"it compares with node {home}";
+            // The first that is left gets what those before it would.
+            var isFirst = layout.WriteHomes(layout.PlaceOf(home)).All(ring.Snapshot.IsRemoved);
+            var scope = new ExchangeScope(held.Version, isFirst ? 1 : layout.PlaceOf(home) + 1);
+            var (own, peer) = (channels.Open(range, peers.Node), channels.Open(range, home));
+            await new RangeExchange(scope, own, peer, conflictOf, pace, bandwidth, options, peers.Time, new(), pushesOnly: true)
+            {
+                Leaves = leaves,
+            }.RunAsync();
+        }
+
+        return null;
     }
 
     /// <summary>True for a range that has moved away from the node, and that its new home replicas hold.</summary>

@@ -1,5 +1,4 @@
 using OrleansKv.Configuration;
-using OrleansKv.Pacing;
 
 namespace OrleansKv.Handoff;
 
@@ -40,18 +39,16 @@ public sealed record HandoffOptions
     /// <summary>Time between sweeps, which find other nodes' data that has no hint. 1 s to 1 hour; default 10 s.</summary>
     public TimeSpan SweepInterval { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Hints on their way to one target at once. 1 to 1,024; default 16.</summary>
-    public int MaxConcurrent { get; init; } = 16;
+    /// <summary>Hints on their way to one target at once. 1 to 1,024; default 128.</summary>
+    public int MaxConcurrent { get; init; } = 128;
 
     /// <summary>Data in flight to one target. A larger key travels alone. 64 KiB to 1 GiB; default 4 MiB.</summary>
     public long MaxBytesInFlight { get; init; } = 4 << 20;
 
-    /// <summary>
-    /// Rate limit for one target. A write counts as at least 8 KiB. 64 KiB to 64 GiB; default 4 MiB per core, at least 8 MiB.
-    /// </summary>
-    public long BytesPerSecond { get; init; } = BackgroundPace.UsualBytesPerSecond;
+    /// <summary>Bandwidth limit for one target. 64 KiB to 64 GiB; default 1 GiB.</summary>
+    public long BytesPerSecond { get; init; } = 1L << 30;
 
-    /// <summary>The largest factor by which handoff slows down while client latency is high. 1 to 1,000; default 16.</summary>
+    /// <summary>The largest factor by which the bandwidth limit falls while client latency is high. 1 to 1,000; default 16.</summary>
     public double MaxSlowdown { get; init; } = 16;
 
     /// <summary>

@@ -1,7 +1,9 @@
+using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
 using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
+using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Handoff;
@@ -15,13 +17,15 @@ internal sealed class HintSender(
     HandoffOptions options,
     Peers peers,
     Func<string, ValueTask<ConflictPolicy?>> conflictOf,
+    RecordChannels channels,
+    TransferPace pace,
     ForegroundLatency foreground,
     ILogger logger)
 {
-    /// <summary>A write counts as so many bytes at least, for what messages and records cost: else small ones would not yield.</summary>
-    private const long LeastBytes = 8_192;
+    /// <summary>A large batch gets the time that it takes at this rate, beyond the usual timeout.</summary>
+    private const double SlowBytesPerSecond = 8 << 20;
 
-    private readonly Dictionary<string, BackgroundPace> _paces = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, BackgroundPace> _bandwidths = new(StringComparer.Ordinal);
 
     /// <summary>The nodes that something is being sent to.</summary>
     private readonly HashSet<string> _busy = new(StringComparer.Ordinal);
@@ -45,15 +49,18 @@ internal sealed class HintSender(
     /// <summary>Sends the oldest hints, some at once, until there is none, or the target does not take one.</summary>
     private async Task SendAllAsync(string target, HintQueue queue)
     {
-        if (!_paces.TryGetValue(target, out var pace))
-            _paces.Add(target, pace = new BackgroundPace(options.BytesPerSecond, options.MaxSlowdown, foreground, peers.Time));
+        if (!_bandwidths.TryGetValue(target, out var bandwidth))
+            _bandwidths.Add(target, bandwidth = new BackgroundPace(options.BytesPerSecond, options.MaxSlowdown, foreground, peers.Time));
         try
         {
             while (peers.IsReachable(target) && queue.Due() is { Count: > 0 } some)
             {
                 // Before they go, so that the time that they take counts.
-                var spent = pace.SpendAsync(some.Sum(static hint => Math.Max(hint.Hint.Bytes, LeastBytes)), CancellationToken.None);
-                var delivered = await Task.WhenAll(some.Select(hint => SendAsync(target, queue, hint.Hint, hint.Writes)));
+                var (begun, spent) = (pace.Now, bandwidth.SpendAsync(some.Sum(static due => due.Hint.Bytes), CancellationToken.None));
+                // A hint that was refused travels alone, so that one bad key holds up no other.
+                var batches = some.GroupBy(due => (due.Hint.Range, queue.WasPutOff(due.Hint) ? due.Hint.Key : default(ObjectKey?)));
+                var delivered = await Task.WhenAll(batches.Select(batch => SendAsync(target, queue, batch.Key.Range, [.. batch])));
+                if (!delivered.Contains(false)) await pace.RestAsync(begun, CancellationToken.None);
                 await spent;
                 if (delivered.Contains(false)) break;
             }
@@ -68,28 +75,36 @@ internal sealed class HintSender(
         }
     }
 
-    private async Task<bool> SendAsync(string target, HintQueue queue, Hint hint, int writes)
+    private async Task<bool> SendAsync(string target, HintQueue queue, int range, List<(Hint Hint, int Writes)> batch)
     {
-        var ringVersion = peers.Replicas.Ring.VersionOf(hint.Range);
-        var read = await peers.Grains.Replica<IKeyRangeGrain>(hint.Range, peers.Node).ReadAsync(hint.Key, ringVersion);
-        // Gone, or damaged: the other home replicas are all there is.
-        var isGone = read.Status != ReadStatus.StaleRing && read.Set is null;
-        var isOver = isGone || (read.Set is { } set && await TryGiveAsync(target, hint, set));
-        if (isOver) queue.End(hint, writes, isDelivered: !isGone);
-        else queue.PutOff(hint);
+        var read = await channels.Open(range, peers.Node).FetchAsync(
+            [.. batch.Select(static due => KeyHash.Of(due.Hint.Key))], (int)options.MaxBytesInFlight, Timeout.InfiniteTimeSpan);
+        var isOver = read.Status == ExchangeStatus.Ok && (read.Versions.IsEmpty || await TryGiveAsync(target, range, read.Versions));
+        // The rest is gone, or damaged: the other home replicas are all there is.
+        var sent = read.Versions.Select(static record => record.Key).ToHashSet();
+        foreach (var (hint, writes) in isOver ? batch.Take(read.Handled) : batch)
+        {
+            if (isOver) queue.End(hint, writes, isDelivered: sent.Contains(hint.Key));
+            else queue.PutOff(hint);
+        }
+
         return isOver;
     }
 
-    private async Task<bool> TryGiveAsync(string target, Hint hint, VersionSet set)
+    private async Task<bool> TryGiveAsync(string target, int range, ImmutableArray<KeyVersions> records)
     {
         try
         {
-            if (await conflictOf(hint.Key.Bucket) is not { } conflict) return false;
-            var merge = new MergeCommand(hint.Key, set, conflict, peers.Replicas.Ring.VersionOf(hint.Range));
-            // Many siblings take their time on the way.
-            var patience = peers.Options.ReplicaTimeout + TimeSpan.FromSeconds((double)set.ValueBytes() / options.BytesPerSecond);
-            var replica = peers.Grains.Replica<IKeyRangeGrain>(hint.Range, target);
-            var status = await replica.MergeAsync(merge).AsTask().WaitAsync(patience, peers.Time);
+            var merges = ImmutableArray.CreateBuilder<MergeCommand>(records.Length);
+            foreach (var (key, set) in records)
+            {
+                if (await conflictOf(key.Bucket) is not { } conflict) return false;
+                merges.Add(new MergeCommand(key, set, conflict, peers.Replicas.Ring.VersionOf(range)));
+            }
+
+            var seconds = records.Sum(static record => record.Set.ValueBytes()) / Math.Min(options.BytesPerSecond, SlowBytesPerSecond);
+            var patience = peers.Options.ReplicaTimeout + TimeSpan.FromSeconds(seconds);
+            var status = (await channels.Open(range, target).StoreAsync(merges.MoveToImmutable(), patience)).Refusal;
             if (status != WriteStatus.Stored) logger.HintRefused(target, status);
             return status == WriteStatus.Stored;
         }

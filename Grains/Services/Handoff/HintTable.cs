@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OrleansKv.Configuration;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Versioning;
@@ -14,6 +15,9 @@ public sealed class HintTable(HandoffOptions options, ILocalSiloDetails silo, Ti
 {
     private readonly ConcurrentDictionary<string, HintQueue> _queues = new(StringComparer.Ordinal);
 
+    /// <summary>Bounds the heap that all hints take. Exchanges and hand-over move the writes that get no hint.</summary>
+    internal HintMemory Memory { get; init; } = new(2 * ProcessMemory.Limit(16 << 20));
+
     /// <summary>True when there is no hint, and nothing is left of any that <see cref="TakeLeft"/> has not told yet.</summary>
     internal bool IsEmpty => _queues.Values.All(static queue => queue.IsEmpty && !queue.HasLeft);
 
@@ -21,10 +25,10 @@ public sealed class HintTable(HandoffOptions options, ILocalSiloDetails silo, Ti
     internal IEnumerable<KeyValuePair<string, HintQueue>> Queues => _queues.OrderBy(static queue => queue.Key, StringComparer.Ordinal);
 
     /// <summary>The hints for a node.</summary>
-    internal HintQueue For(string target) => _queues.GetOrAdd(target, name => new HintQueue(name, options, time, logger));
+    internal HintQueue For(string target) => _queues.GetOrAdd(target, name => new HintQueue(name, options, Memory, time, logger));
 
     /// <summary>True when a key is kept for somebody.</summary>
-    internal bool Has(ObjectKey key) => _queues.Values.Any(queue => queue.Has(key));
+    internal bool Has(ObjectKey key) => _queues.Any(queue => queue.Value.Has(key));
 
     void ICommitObserver.OnCommitted(in Commit commit) => Add(commit.Range, commit.Key, commit.Set, commit.StandIn);
 
@@ -43,11 +47,25 @@ public sealed class HintTable(HandoffOptions options, ILocalSiloDetails silo, Ti
     internal ImmutableArray<HintsView> View() => [.. Queues.Select(static queue => queue.Value.View())];
 }
 
+/// <summary>The heap that the hints for all nodes share. Safe for concurrent use.</summary>
+internal sealed class HintMemory(long maxBytes)
+{
+    private long _free = maxBytes;
+
+    /// <summary>A queue grows only while it is smaller than what is free, so one dead node leaves room for the next.</summary>
+    public bool HasRoomFor(long queueBytes) => queueBytes < Volatile.Read(ref _free);
+
+    public void Add(long bytes) => Interlocked.Add(ref _free, -bytes);
+}
+
 /// <summary>The hints for one node, the oldest first. Safe for concurrent use.</summary>
-internal sealed class HintQueue(string target, HandoffOptions options, TimeProvider time, ILogger logger)
+internal sealed class HintQueue(string target, HandoffOptions options, HintMemory memory, TimeProvider time, ILogger logger)
 {
     /// <summary>What a hint takes beside its values, roughly.</summary>
     private const int EntryBytes = 256;
+
+    /// <summary>Among this many of the oldest hints, those of one range are sent together.</summary>
+    private const int BatchWindow = 2_048;
 
     private readonly Lock _lock = new();
     private readonly LinkedList<Hint> _hints = [];
@@ -56,6 +74,7 @@ internal sealed class HintQueue(string target, HandoffOptions options, TimeProvi
     private HashSet<int> _left = [];
     private RingSnapshot? _ring;
     private long _bytes;
+    private long _heapBytes;
     private long _delivered;
     private long _dropped;
 
@@ -85,15 +104,16 @@ internal sealed class HintQueue(string target, HandoffOptions options, TimeProvi
         {
             if (!_byKey.TryGetValue(key, out var place))
             {
-                if (_bytes + bytes > options.MaxBytesPerTarget && _hints.Count > 0)
+                if ((_bytes + bytes > options.MaxBytesPerTarget || !memory.HasRoomFor(_heapBytes)) && _hints.Count > 0)
                 {
                     _left.Add(range);
                     Drop();
-                    if (_dropped == 1) logger.HintsDropped(target, options.MaxBytesPerTarget);
+                    if (_dropped == 1) logger.HintsDropped(target, _bytes);
                     return;
                 }
 
                 _byKey.Add(key, place = _hints.AddLast(new Hint(range, key, n, WrittenAt(set))));
+                CountHeap(key, 1);
             }
 
             _bytes += bytes - place.Value.Bytes;
@@ -108,10 +128,10 @@ internal sealed class HintQueue(string target, HandoffOptions options, TimeProvi
         lock (_lock)
         {
             var (due, bytes, now) = (new List<(Hint Hint, int Writes)>(), 0L, Now);
-            foreach (var hint in _hints)
+            // One that was put off holds up no other.
+            var oldest = _hints.Where(hint => !_putOff.TryGetValue(hint.Key, out var wait) || now >= wait.Until).Take(BatchWindow);
+            foreach (var hint in oldest.GroupBy(static hint => hint.Range).SelectMany(static range => range))
             {
-                // One that was put off holds up no other.
-                if (_putOff.TryGetValue(hint.Key, out var wait) && now < wait.Until) continue;
                 if (due.Count == options.MaxConcurrent || (due.Count > 0 && bytes + hint.Bytes > options.MaxBytesInFlight)) break;
                 due.Add((hint, hint.Writes));
                 bytes += hint.Bytes;
@@ -119,6 +139,11 @@ internal sealed class HintQueue(string target, HandoffOptions options, TimeProvi
 
             return due;
         }
+    }
+
+    public bool WasPutOff(Hint hint)
+    {
+        lock (_lock) return _putOff.ContainsKey(hint.Key);
     }
 
     /// <summary>Has a hint wait that the target did not take: each time twice as long.</summary>
@@ -190,7 +215,15 @@ internal sealed class HintQueue(string target, HandoffOptions options, TimeProvi
         _putOff.Remove(hint.Key);
         _left.Add(hint.Range);
         _bytes -= hint.Bytes;
+        CountHeap(hint.Key, -1);
         return true;
+    }
+
+    private void CountHeap(ObjectKey key, int sign)
+    {
+        var bytes = sign * (EntryBytes + (sizeof(char) * (key.Bucket.Length + key.Key.Length)));
+        _heapBytes += bytes;
+        memory.Add(bytes);
     }
 
     private void Drop()

@@ -13,11 +13,23 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
     /// <summary>Of more keys at once it is taken for granted that the node minted versions of some.</summary>
     public const int MaxReadToDrop = 64;
 
-    public async ValueTask<ForeignKeysReply> ListForeignAsync(long ringVersion, int replicas, ImmutableArray<string> away, bool getHints)
+    private const int KeysPerTurn = 512;
+
+    /// <summary>The epoch at the last listing. No listed version is of a later one, so one new epoch serves all slices of a page.</summary>
+    private Actor? _listedIn;
+
+    public async ValueTask<ForeignKeysReply> ListForeignAsync(
+        long ringVersion, int replicas, ImmutableArray<string> away, bool getHints, int firstLeaf, int maxKeys)
     {
         var (status, tree) = await check.PrepareAsync(ringVersion);
-        var all = status == ExchangeStatus.Ok ? tree!.ListNarrow(replicas) : [];
-        if (all.IsEmpty) return new ForeignKeysReply(status, [], 0, replica.InFlight.Count);
+        var (next, all) = tree?.ListNarrow(replicas, firstLeaf, maxKeys) ?? (MerkleTree.Leaves, []);
+        var page = new ForeignKeysReply(status, [], 0, replica.InFlight.Count)
+        {
+            NextLeaf = next,
+            Total = tree?.CountNarrow(replicas) ?? 0,
+        };
+        if (all.IsEmpty) return page;
+        _listedIn = replica.Counter.Actor;
         var names = await indexes.GetNamesAsync();
         var layout = ring.Snapshot.LayoutOf(replica.Id.Range);
         var keys = ImmutableArray.CreateBuilder<KeyDigest>();
@@ -26,8 +38,9 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
         var orphaned = Enumerable.Range(1, BucketRules.MaxN).TakeWhile(n => layout.WriteHomes(n).All(ring.Snapshot.IsRemoved)).LastOrDefault();
         // Keys of buckets of more home replicas have one that is away.
         var complete = away.Select(layout.PlaceOf).DefaultIfEmpty(int.MaxValue).Min();
-        foreach (var key in all)
+        foreach (var (index, key) in all.Index())
         {
+            if ((index + 1) % KeysPerTurn == 0) await Task.Yield();
             if (!indexes.TryName(names, key.Key, out var name)) continue;
             if (IsInUse(name))
             {
@@ -57,8 +70,8 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
             hints.Add(replica.Id.Range, name, set, new StandIn([.. layout.WriteHomes(n).Intersect(away)], n));
         }
 
-        return new ForeignKeysReply(
-            status, keys.ToImmutable(), waiting, all.Length - keys.Count - waiting - kept + replica.InFlight.Count, withoutHint);
+        var busy = all.Length - keys.Count - waiting - kept + Math.Max(page.Busy, replica.InFlight.Count);
+        return page with { Keys = keys.ToImmutable(), Waiting = waiting, Busy = busy, WithoutHint = withoutHint };
     }
 
     public async ValueTask<int> DropAsync(long ringVersion, ImmutableArray<KeyDigest> keys)
@@ -69,7 +82,7 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
         var counter = replica.Counter;
         var actor = counter.Actor;
         var looked = keys.Where(IsAsItWas).ToList();
-        var isForgetting = await MayHaveMintedAsync();
+        var isForgetting = (_listedIn ?? actor) == actor && await MayHaveMintedAsync();
         // The tree may be another one by now. By a newer ring the node may be a home replica, from which nothing may go.
         tree = await indexes.GetTreeAsync();
         if (ring.Snapshot.VersionOf(replica.Id.Range) != ringVersion) return 0;

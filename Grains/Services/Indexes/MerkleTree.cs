@@ -133,29 +133,21 @@ public sealed class MerkleTree
     }
 
     /// <summary>The keys in leaves: of as many leaves, in their order, as have at most so many together, but of one at least.</summary>
-    public (int Leaves, ImmutableArray<KeyDigest> Keys) List(int sharedBy, ImmutableArray<int> leaves, int maxKeys)
-    {
-        var byLeaf = new ILookup<int, KeyDigest>?[_parts.Length];
-        var (listed, keys) = (0, ImmutableArray.CreateBuilder<KeyDigest>());
-        foreach (var leaf in leaves)
-        {
-            var part = leaf / LeavesPerPart;
-            var more = (byLeaf[part] ??= KeysOf(_parts[part] ?? [], n => n >= sharedBy).ToLookup(static key => LeafOf(key.Key)))[leaf];
-            if (listed > 0 && keys.Count + more.Count() > maxKeys) break;
-            keys.AddRange(more);
-            listed++;
-        }
-
-        return (listed, keys.ToImmutable());
-    }
+    public (int Leaves, ImmutableArray<KeyDigest> Keys) List(int sharedBy, ImmutableArray<int> leaves, int maxKeys) =>
+        List(sharedBy, BucketRules.MaxN, leaves, maxKeys);
 
     /// <summary>The keys of buckets of so many home replicas at most. Costs a walk over all keys when there are any.</summary>
-    public ImmutableArray<KeyDigest> ListNarrow(int replicas)
-    {
-        return _buckets.Any(bucket => bucket.Keys > 0 && IsNarrow(bucket.Replicas)) ? [.. KeysOf(Entries(), IsNarrow)] : [];
+    public ImmutableArray<KeyDigest> ListNarrow(int replicas) => ListNarrow(replicas, 0, int.MaxValue).Keys;
 
-        bool IsNarrow(int n) => n > 0 && n <= replicas;
+    /// <summary>One page of those keys, and the leaf at which the next page begins.</summary>
+    internal (int NextLeaf, ImmutableArray<KeyDigest> Keys) ListNarrow(int replicas, int firstLeaf, int maxKeys)
+    {
+        if (CountNarrow(replicas) == 0) return (Leaves, []);
+        var (listed, keys) = List(1, replicas, [.. Enumerable.Range(firstLeaf, Leaves - firstLeaf)], maxKeys);
+        return (firstLeaf + listed, keys);
     }
+
+    internal int CountNarrow(int replicas) => _buckets.Sum(bucket => bucket.Replicas > 0 && bucket.Replicas <= replicas ? bucket.Keys : 0);
 
     /// <summary>The XOR of what stands for a bucket's keys. Any change of one alters it.</summary>
     internal ulong ChecksumOf(string bucket) => _numbers.TryGetValue(bucket, out var number) ? _buckets[number].Checksum : 0;
@@ -182,10 +174,29 @@ public sealed class MerkleTree
 
     private IEnumerable<KeyValuePair<ulong, Entry>> Entries() => _parts.OfType<Dictionary<ulong, Entry>>().SelectMany(static part => part);
 
-    private IEnumerable<KeyDigest> KeysOf(IEnumerable<KeyValuePair<ulong, Entry>> entries, Func<int, bool> hasReplicas) =>
-        from entry in entries
-        where hasReplicas(_buckets[entry.Value.Bucket].Replicas)
-        select new KeyDigest(entry.Key, entry.Value.Digest);
+    private (int Leaves, ImmutableArray<KeyDigest> Keys) List(int leastN, int mostN, ImmutableArray<int> leaves, int maxKeys)
+    {
+        var byLeaf = new List<KeyDigest>?[LeavesPerPart];
+        var (listed, part, keys) = (0, -1, ImmutableArray.CreateBuilder<KeyDigest>());
+        foreach (var leaf in leaves)
+        {
+            if (leaf / LeavesPerPart != part)
+            {
+                part = leaf / LeavesPerPart;
+                foreach (var each in byLeaf) each?.Clear();
+                foreach (var (hash, entry) in _parts[part] ?? [])
+                    if (_buckets[entry.Bucket].Replicas is var n && n >= leastN && n <= mostN)
+                        (byLeaf[LeafOf(hash) % LeavesPerPart] ??= []).Add(new KeyDigest(hash, entry.Digest));
+            }
+
+            ReadOnlySpan<KeyDigest> more = CollectionsMarshal.AsSpan(byLeaf[leaf % LeavesPerPart]);
+            if (listed > 0 && keys.Count + more.Length > maxKeys) break;
+            keys.AddRange(more);
+            listed++;
+        }
+
+        return (listed, keys.ToImmutable());
+    }
 
     private static IEnumerable<int> ChildrenOf(int level, int index)
     {

@@ -51,9 +51,9 @@ internal sealed class PlanViews(
         Enumerable.Range(0, before.KeyRanges).Count(range => !RingProgress.AreEqual(before, after, range)),
         [.. moving.Select(static range => (range.Phase, TimeSpan.FromSeconds(range.AgeSeconds)))]);
 
-    /// <summary>How long exchanges take to bring a node so much, at their pace while clients wait no longer than usual: of small values it is the number that counts.</summary>
+    /// <summary>How long a node takes to fetch so much under a light load. The rates are rounded from <c>./kv bench heal</c>.</summary>
     internal static double SecondsOf(long keys, long bytes, long bytesPerSecond) =>
-        ((double)bytes + (keys * RangeExchange.BytesPerKey)) / bytesPerSecond;
+        Math.Max((keys / 40_000.0) + (bytes / 100e6), (double)bytes / bytesPerSecond);
 
     private int CountOn(HashRing of, string node) => of.Contains(node) ? of.HomeReplicaCount(node, N) : 0;
 

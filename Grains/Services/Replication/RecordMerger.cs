@@ -6,13 +6,14 @@ using OrleansKv.Reaping;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Telemetry;
+using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replication;
 
 /// <summary>Merges another cluster's records into this one's replicas, by the calls that repair uses.</summary>
 internal sealed class RecordMerger(
-    Peers peers, Registers registers, ReplicationSync sync, ReapingOptions reaping, ILogger<ReplicatorGrain> logger)
+    Peers peers, RecordChannels channels, Registers registers, ReplicationSync sync, ReapingOptions reaping, ILogger<ReplicatorGrain> logger)
 {
     private const int RegistersAtOnce = 256;
     private static readonly long EndOfTime = new DateTimeOffset(4000, 1, 1, 0, 0, 0, default).ToUnixTimeMilliseconds();
@@ -139,8 +140,7 @@ internal sealed class RecordMerger(
         {
             try
             {
-                var call = peers.Grains.Replica<IReplicaExchangeGrain>(range, node).RepairAsync(commands).AsTask();
-                var status = (await call.WaitAsync(peers.Options.RequestTimeout, peers.Time)).Refusal;
+                var status = (await channels.Open(range, node).StoreAsync(commands, peers.Options.RequestTimeout)).Refusal;
                 if (status == WriteStatus.Stored) stored.Add(node);
                 else trouble = $"node {node} answers {status}";
             }

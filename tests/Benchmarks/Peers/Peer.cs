@@ -51,7 +51,7 @@ internal abstract class Peer(string name) : IAsyncDisposable
 
     protected static HttpClient NewHttp() => new(new SocketsHttpHandler { UseProxy = false });
 
-    protected static async Task<bool> AnswersAsync(string url, CancellationToken cancellationToken)
+    internal static async Task<bool> AnswersAsync(string url, CancellationToken cancellationToken)
     {
         using var http = NewHttp();
         try

@@ -22,6 +22,9 @@ internal sealed class SocketLoad(IReadOnlyList<IPEndPoint> servers, Func<Wire> n
     /// </summary>
     public int? Rate { get; init; }
 
+    /// <summary>Ends the run before its time.</summary>
+    public CancellationToken Until { get; init; }
+
     /// <summary>Begins operations until the time is over or there were so many, and waits for the last one.</summary>
     public Task<LoadReport> RunAsync(int connections, TimeSpan time, int most = int.MaxValue) => Task.Factory.StartNew(
         () => Run(connections, time == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : time, most), TaskCreationOptions.LongRunning);
@@ -35,7 +38,7 @@ internal sealed class SocketLoad(IReadOnlyList<IPEndPoint> servers, Func<Wire> n
             for (var begun = 0; ;)
             {
                 var due = Rate is { } rate ? TimeSpan.FromSeconds((double)begun / rate) : _clock.Elapsed;
-                var hasMore = begun < most && due < time;
+                var hasMore = begun < most && due < time && !Until.IsCancellationRequested;
                 if (!hasMore && _busy.Count == 0) return LoadReport.Of(_clock.Elapsed, _latencies, _errors, _retries);
                 if (hasMore && due <= _clock.Elapsed && _idle.TryDequeue(out var client))
                 {

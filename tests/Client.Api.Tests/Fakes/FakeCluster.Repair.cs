@@ -1,16 +1,27 @@
 using System.Collections.Immutable;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Transfer;
 
 namespace OrleansKv.Client.Api.Fakes;
 
 /// <summary>Repair: two nodes, of which the second does not answer.</summary>
-public sealed partial class FakeCluster : IRepairGrain
+public sealed partial class FakeCluster : IRepairGrain, IPaceGrain
 {
     /// <summary>What was asked for, in order.</summary>
     public List<(int? Range, string? Node)> Repairs { get; } = [];
 
     /// <summary>What nodes were told last.</summary>
     public bool IsPaused { get; private set; }
+
+    public List<int?> Paces { get; } = [];
+
+    public async ValueTask<ImmutableArray<string>> SetPaceAsync(int? percent)
+    {
+        if (Fault is not null)
+            await Fault(CancellationToken.None);
+        Paces.Add(percent);
+        return ["n2"];
+    }
 
     public async ValueTask<RepairStarted> StartAsync(int? range, string? node)
     {

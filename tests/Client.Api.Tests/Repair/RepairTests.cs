@@ -51,6 +51,29 @@ public sealed class RepairTests : ApiTest
             await response.Content.ReadAsStringAsync());
     }
 
+    [Theory]
+    [InlineData("", null)]
+    [InlineData("?percent=1", 1)]
+    [InlineData("?percent=100", 100)]
+    public async Task The_pace_is_set(string query, int? percent)
+    {
+        var response = await SendAsync(HttpMethod.Post, $"/v1/cluster/pace{query}");
+        Assert.Equal($$"""{"percent":{{(object?)percent ?? "null"}},"unreached":["n2"]}""", await response.Content.ReadAsStringAsync());
+        Assert.Equal([percent], Cluster.Paces);
+    }
+
+    [Theory]
+    [InlineData("percent=0")]
+    [InlineData("percent=101")]
+    [InlineData("percent=")]
+    [InlineData("percent=5&percent=6")]
+    [InlineData("share=5")]
+    public async Task A_wrong_pace_changes_nothing(string query)
+    {
+        Assert.Equal(HttpStatusCode.BadRequest, (await SendAsync(HttpMethod.Post, $"/v1/cluster/pace?{query}")).StatusCode);
+        Assert.Empty(Cluster.Paces);
+    }
+
     [Fact]
     public async Task Anti_entropy_is_paused_and_resumed()
     {

@@ -15,6 +15,15 @@ public sealed class ExchangeScheduleTests
     public ExchangeScheduleTests() => _schedule.Follow(Snapshot, 3, _now);
 
     [Fact]
+    public void The_first_exchanges_of_the_ranges_are_spread_over_the_peers()
+    {
+        var schedule = new ExchangeSchedule("n0", Options, new Random(1));
+        schedule.Follow(new RingSnapshot(1, new HashRing(Ring.Members.Take(3), Ring.Parameters)), 3, _now);
+        var first = Enumerable.Range(0, 32).Select(_ => schedule.TakeNext(_now, static _ => true)!.Peer);
+        Assert.Equal([16, 16], first.CountBy(static peer => peer).Select(static peer => peer.Value));
+    }
+
+    [Fact]
     public void A_node_exchanges_its_home_ranges_with_each_other_home_replica()
     {
         var expected = Enumerable.Range(0, 32)

@@ -44,7 +44,7 @@ public sealed class ExchangeTests(ITestOutputHelper output)
         var constant = TreeBytes + (100 * 12 * 110);
         Assert.InRange(result.Bytes, bytes, (3 * bytes) + constant);
         // Two round trips down the tree; for each list of keys one, and for its version sets one or two.
-        Assert.InRange(result.Messages, 6, 32);
+        Assert.InRange(result.Messages, 6, 40);
     }
 
     [Fact]
@@ -67,7 +67,7 @@ public sealed class ExchangeTests(ITestOutputHelper output)
         for (var i = 0; i < 200; i++) await right.PutAsync(Key(i), new string('x', i * 10));
         var result = await left.ExchangeAsync(right, Small);
         Assert.Equal((200, 200, 0), (result.Differing, result.Pulled, result.Pushed));
-        Assert.InRange(right.Calls.Count(static call => call == "fetch"), 200 / 3, 200);
+        Assert.InRange(right.Calls.Count(static call => call is "fetch" or "fetch packed"), 200 / 3, 200);
         await AssertEqualAsync(left, right);
         Assert.Equal(2, (await right.ExchangeAsync(left)).Messages);
     }

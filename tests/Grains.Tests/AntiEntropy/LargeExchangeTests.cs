@@ -1,4 +1,6 @@
+using OrleansKv.Consensus;
 using OrleansKv.Storage.Log;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.AntiEntropy;
 
@@ -10,25 +12,83 @@ public sealed class LargeExchangeTests
     public LargeExchangeTests()
     {
         SynchronizationContext.SetSynchronizationContext(null);
-        (_source, _target) = (new TestReplica("node-0"), new TestReplica("node-1"));
+        // Every node is a home replica, and so has a vote.
+        (_source, _target) = (new TestReplica("node-0", null, ("b", 7)), new TestReplica("node-1", null, ("b", 7)));
     }
 
     [Theory]
-    [InlineData(RangeExchange.BulkKeys, false, false, 2)]
-    [InlineData(RangeExchange.BulkKeys - 1, false, false, 16)]
-    [InlineData(RangeExchange.BulkKeys, true, false, 16)]
-    [InlineData(RangeExchange.BulkKeys, false, true, 16)]
-    public async Task Many_keys_move_fast_only_between_nodes_without_clients(int keys, bool atSource, bool atTarget, int fetches)
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    public async Task Batches_grow_and_travel_packed_unless_the_peer_runs_an_earlier_release(bool pulls, bool isEarlier)
     {
-        for (var i = 0; i < keys; i++) await _source.PutAsync(new("b", $"{i}"), "v");
-        if (atSource) _source.Clients.Record(TimeSpan.Zero);
-        if (atTarget) _target.Clients.Record(TimeSpan.Zero);
+        for (var i = 0; i < 5_000; i++) await _source.PutAsync(new("b", $"{i}"), "v");
+        var (own, peer) = pulls ? (_target, _source) : (_source, _target);
+        peer.IsEarlierRelease = isEarlier;
+        await own.ExchangeAsync(peer);
+        Assert.Equal(await _source.ContentsAsync(), await _target.ContentsAsync());
+        Assert.InRange(peer.Calls.Count, 10, 50);
+        Assert.Equal(!isEarlier, peer.Calls.Contains(pulls ? "fetch packed" : "repair packed"));
+    }
 
-        var result = await _target.ExchangeAsync(_source);
+    [Theory]
+    [InlineData(true, false)]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    public async Task A_batch_that_reaping_overtakes_is_read_again_without_the_reaped_key(bool pulls, bool isEarlier)
+    {
+        foreach (var key in new[] { "kept", "reaped" }) await _source.StoreAsync(new("b", key), RegisterRecords.MarkOf(1));
+        _target.IsEarlierRelease = isEarlier;
+        _target.Before = async () =>
+        {
+            if (_target.Calls[^1] != "repair") return;
+            _target.Before = null;
+            _target.RaiseTicket();
+            await _source.StoreAsync(new("b", "reaped"), VersionSet.Empty);
+        };
+        await (pulls ? _target.ExchangeAsync(_source) : _source.ExchangeAsync(_target));
+        Assert.Equal(["b/kept"], (await _target.ContentsAsync()).Keys);
+    }
 
-        Assert.Equal(keys, result.Pulled);
-        Assert.Equal(fetches, _source.Calls.Count(static call => call == "fetch"));
-        Assert.Equal(fetches == 2 ? 0 : keys * RangeExchange.BytesPerKey, _target.PacedBytes - result.Bytes);
+    [Theory]
+    [InlineData(RangeExchange.MaxRereads, false)]
+    [InlineData(RangeExchange.MaxRereads + 1, true)]
+    public async Task A_batch_is_not_read_again_without_end(int refusals, bool fails)
+    {
+        await _source.StoreAsync(new("b", "k"), RegisterRecords.MarkOf(1));
+        _target.Before = () =>
+        {
+            if (_target.Calls[^1] is "repair" or "repair packed" && refusals-- > 0) _target.RaiseTicket();
+            return Task.CompletedTask;
+        };
+        Assert.Equal(fails, await Record.ExceptionAsync(() => _target.ExchangeAsync(_source)) is ExchangeFailedException);
+    }
+
+    [Fact]
+    public async Task Nothing_is_pushed_to_a_node_that_is_about_to_fetch_the_range()
+    {
+        await _source.PutAsync(new("b", "k"), "v");
+        _target.AwaitsCopy = true;
+        Assert.True((await _source.ExchangeAsync(_target)).IsPostponed);
+        Assert.Equal(1, (await _target.ExchangeAsync(_source)).Pulled);
+        Assert.False((await _source.ExchangeAsync(_target)).IsPostponed);
+    }
+
+    [Fact]
+    public async Task Keys_to_hand_over_are_listed_once_each_in_bounded_pages()
+    {
+        for (var i = 0; i < 2_000; i++) await _source.PutAsync(new("b", $"{i}"), "v");
+        var listed = new List<KeyDigest>();
+        for (var leaf = 0; leaf < MerkleTree.Leaves;)
+        {
+            var page = await _source.ListForeignPageAsync(1, 7, [], getHints: false, leaf, maxKeys: 100);
+            Assert.InRange(page.Keys.Length, 1, 100);
+            listed.AddRange(page.Keys);
+            leaf = page.NextLeaf;
+        }
+
+        Assert.Equal((2_000, 2_000), (listed.Count, listed.Distinct().Count()));
     }
 
     [Theory]

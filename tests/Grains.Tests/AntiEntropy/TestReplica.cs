@@ -12,18 +12,21 @@ using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
+using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.AntiEntropy;
 
 /// <summary>A replica with its tree, called directly, whose messages may be lost.</summary>
-internal sealed class TestReplica : IReplicaExchangeGrain
+internal sealed class TestReplica : IReplicaExchangeGrain, IReplicaTransferGrain
 {
     private readonly KeyRangeGrain _replica;
     private readonly Actor _actor;
     private readonly FakeHeap _heap = new();
     private readonly NodeMemory _memory;
+    private readonly Replica _inner;
     private ulong _minted;
+    private bool _packs;
 
     public TestReplica(string node, AntiEntropyOptions? options = null, params (string Name, int N)[] buckets)
         : this(node, new MemoryNodeStore(new Actor(node, 1)), options, buckets)
@@ -49,15 +52,18 @@ internal sealed class TestReplica : IReplicaExchangeGrain
             .AddSingleton(new AnswerPages(new DataTypeOptions(), time))
             .AddSingleton(_memory = _heap.NewMemory())
             .AddSingleton(Clients)
+            .AddSingleton(NewPace(options))
+            .AddSingleton<TransferProgress>()
             .AddSingleton<Registers>()
             .AddSingleton(new DeletionJournal(states, coordination.Deletions, silo))
             .BuildServiceProvider();
         _replica = new KeyRangeGrain(
             store, new CurrentRing(coordination.Replicas.Ring), new HybridLogicalClock(time, TimeSpan.FromMinutes(1)), time, new VersioningOptions(),
             new StoreFailure(silo, NullLogger<StoreFailure>.Instance), new HintTable(new HandoffOptions(), silo, time, NullLogger<HintTable>.Instance),
-            new RangeCompleteness(), own, NullLogger<KeyRangeGrain>.Instance);
+            new RangeCompleteness { IsRemembered = true, Suspect = RecordKinds.Plain }, own, NullLogger<KeyRangeGrain>.Instance);
         _replica.OpenAsync(new KeyRangeId(0, node), services, default).GetAwaiter().GetResult();
         (Store, Reads) = (store.OpenRangeAsync(0, default).AsTask().GetAwaiter().GetResult(), own.Find(0)!.Reads);
+        _inner = own.Find(0)!;
     }
 
     /// <summary>What happens to the next message: null, it arrives; true, the answer is lost; false, the request is.</summary>
@@ -75,8 +81,15 @@ internal sealed class TestReplica : IReplicaExchangeGrain
 
     public ForegroundLatency Clients { get; } = new(new ManualTime());
 
-    /// <summary>What the exchanges that this replica began have cost.</summary>
-    public long PacedBytes { get; private set; }
+    public bool IsEarlierRelease { get; set; }
+
+    /// <summary>Says that it is about to fetch the range by itself.</summary>
+    public bool AwaitsCopy { get; set; }
+
+    private RecordChannel Channel => new(this, TimeProvider.System, () => _packs, packs => _packs = packs);
+
+    /// <summary>As reaping does.</summary>
+    public void RaiseTicket() => _inner.RepairTicket++;
 
     public void UseMemory(long bytes)
     {
@@ -102,7 +115,7 @@ internal sealed class TestReplica : IReplicaExchangeGrain
     public ValueTask<TreeReply> GetRootAsync(ExchangeScope scope) => CallAsync("root", () => _replica.GetRootAsync(scope));
 
     public ValueTask<TreeReply> CompareAsync(ExchangeScope scope, int level, ImmutableArray<TreeHash> hashes) =>
-        CallAsync("compare", () => _replica.CompareAsync(scope, level, hashes));
+        CallAsync("compare", async () => await _replica.CompareAsync(scope, level, hashes) with { AwaitsCopy = AwaitsCopy });
 
     public ValueTask<LeafReply> ListLeavesAsync(ExchangeScope scope, ImmutableArray<int> leaves, int maxKeys) =>
         CallAsync("list", () => _replica.ListLeavesAsync(scope, leaves, maxKeys));
@@ -110,6 +123,16 @@ internal sealed class TestReplica : IReplicaExchangeGrain
     public ValueTask<FetchReply> FetchAsync(ImmutableArray<ulong> keys, int maxBytes) => CallAsync("fetch", () => _replica.FetchAsync(keys, maxBytes));
 
     public ValueTask<RepairReply> RepairAsync(ImmutableArray<MergeCommand> sets) => CallAsync("repair", () => _replica.RepairAsync(sets));
+
+    public ValueTask<FetchReply> FetchPackedAsync(ImmutableArray<ulong> keys, int maxBytes) =>
+        CallAsync("fetch packed", () => ((IReplicaTransferGrain)_replica).FetchPackedAsync(keys, maxBytes));
+
+    public ValueTask<RepairReply> RepairPackedAsync(PackedMerges merges) =>
+        CallAsync("repair packed", () => ((IReplicaTransferGrain)_replica).RepairPackedAsync(merges));
+
+    public ValueTask<ForeignKeysReply> ListForeignPageAsync(
+        long ringVersion, int replicas, ImmutableArray<string> away, bool getHints, int firstLeaf, int maxKeys) =>
+        ((IReplicaTransferGrain)_replica).ListForeignPageAsync(ringVersion, replicas, away, getHints, firstLeaf, maxKeys);
 
     public ValueTask<bool> HasKeysAsync(string bucket) => throw new NotSupportedException();
 
@@ -120,13 +143,16 @@ internal sealed class TestReplica : IReplicaExchangeGrain
     {
         var result = new ExchangeResult();
         await new RangeExchange(
-            new ExchangeScope(1, sharedBy), this, peer, static _ => ValueTask.FromResult<ConflictPolicy?>(ConflictPolicy.Siblings),
-            bytes => Task.FromResult(PacedBytes += bytes), options ?? new AntiEntropyOptions(), TimeProvider.System, result, pushesOnly)
+            new ExchangeScope(1, sharedBy), Channel, peer.Channel, static _ => ValueTask.FromResult<ConflictPolicy?>(ConflictPolicy.Siblings),
+            NewPace(options), static _ => Task.CompletedTask, options ?? new AntiEntropyOptions(), TimeProvider.System, result, pushesOnly)
         {
-            Foreground = Clients,
+            MayPostpone = !AwaitsCopy,
         }.RunAsync();
         return result;
     }
+
+    private TransferPace NewPace(AntiEntropyOptions? options) =>
+        new((options ??= new()).MaxBatchKeys, options.MaxSlowdown, options.CallTimeout, Clients, new ManualTime());
 
     private async ValueTask<T> CallAsync<T>(string name, Func<ValueTask<T>> call)
     {
@@ -135,6 +161,8 @@ internal sealed class TestReplica : IReplicaExchangeGrain
         Calls.Add(name);
         if (Before is { } before) await before();
         var answer = await call();
+        if (IsEarlierRelease && answer is FetchReply read) answer = (T)(object)(read with { Cost = null });
+        if (IsEarlierRelease && answer is RepairReply stored) answer = (T)(object)new RepairReply(stored.Stored, stored.Refusal);
         return loss == true ? throw new TimeoutException("the answer was lost") : answer;
     }
 }

@@ -11,7 +11,7 @@ namespace OrleansKv.Handoff;
 [Collection(TimedClusters.Name)]
 public sealed class HandOverPaceTests
 {
-    /// <summary>One at a time, each of which counts as 8 KiB: an eighth of a second at this pace, and two seconds while clients wait.</summary>
+    /// <summary>One at a time, of 8 KiB each: an eighth of a second at this pace, and two seconds while clients wait.</summary>
     private static readonly HandoffOptions Slow = new() { RetryInterval = TimeSpan.FromMilliseconds(100), MaxConcurrent = 1, BytesPerSecond = 64 * 1024, MaxSlowdown = 16 };
 
     /// <summary>Its clock stands still, so that clients that wait go on waiting.</summary>
@@ -23,7 +23,7 @@ public sealed class HandOverPaceTests
 
     [Fact]
     [Trait("Part", "slow")]
-    public async Task Handing_over_small_writes_too_slows_down_while_clients_wait_longer_than_usual()
+    public async Task Handing_over_slows_down_while_clients_wait_longer_than_usual()
     {
         await using var kv = await KvTestCluster.StartAsync(
             4,
@@ -34,7 +34,7 @@ public sealed class HandOverPaceTests
 
         var keys = await KeysKeptByOneFallbackAsync(kv, target: "Silo_3", count: 3);
         await kv.KillAsync("Silo_3");
-        foreach (var key in keys.Keys) Assert.Null((await kv.PutAsync(key, "kept")).Error);
+        foreach (var key in keys.Keys) Assert.Null((await kv.PutAsync(key, new string('v', 8_192))).Error);
         var removed = new ConcurrentDictionary<ObjectKey, long>();
         _stores[keys.Fallback].BeforeWrite = (key, set) =>
         {

@@ -109,6 +109,24 @@ public sealed class HintTableTests
         Assert.Equal(["touched"], Due());
     }
 
+    [Fact]
+    public void Hints_take_a_bounded_heap_and_leave_room_for_another_target()
+    {
+        var hints = new HintTable(Options, new LocalNode("node-1"), _time, NullLogger<HintTable>.Instance) { Memory = new(100_000) };
+        var first = Fill("first");
+        Assert.InRange(first, 150, 200);
+        Assert.InRange(Fill("second"), 75, 100);
+        Assert.Contains(Range, hints.TakeLeft());
+        foreach (var (_, queue) in hints.Queues) queue.DropOlderThan(DateTimeOffset.MaxValue);
+        Assert.Equal(first, Fill("first"));
+
+        long Fill(string target)
+        {
+            for (var i = 0; i < 1_000; i++) hints.Add(Range, new("b", $"{i}"), FakeReplicas.Minted("node-1", 1, "v"), new([target], 3));
+            return hints.For(target).View().Count;
+        }
+    }
+
     private HintQueue Queue => _hints.For(Target);
 
     private IEnumerable<string> Due() => Queue.Due().Select(static hint => hint.Hint.Key.Key);

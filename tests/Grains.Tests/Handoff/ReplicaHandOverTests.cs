@@ -42,6 +42,22 @@ public sealed class ReplicaHandOverTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_slices_of_one_listing_cost_one_epoch()
+    {
+        var first = (await WriteAsync(Key)).Actor;
+        await WriteAsync(Other);
+        var (keys, epochs) = ((await ListAsync()).Keys, new HashSet<Actor>());
+        foreach (var key in keys)
+        {
+            // So many that they are not read to see who minted them.
+            await HandOver.DropAsync(1, [.. Enumerable.Repeat(key, ReplicaHandOver.MaxReadToDrop + 1)]);
+            epochs.Add((await WriteAsync(new ObjectKey("b", "stays"))).Actor);
+        }
+
+        Assert.NotEqual(first, Assert.Single(epochs));
+    }
+
+    [Fact]
     public async Task A_key_of_which_a_home_replica_is_away_waits_and_gets_a_hint_that_keeps_it()
     {
         await MergeAsync(1);

@@ -20,7 +20,7 @@ internal static class CommandsPage
         ("Run a cluster", ["up", "serve", "cluster", "node"]),
         ("Read and write", ["get", "put", "delete", "touch", "increment", "add", "remove", "update", "ls", "bucket"]),
         ("Export, import and backup", ["export", "import", "backup", "restore", "store"]),
-        ("Monitor and test", ["status", "hot", "health", "drill"]),
+        ("Monitor and test", ["status", "pace", "hot", "health", "drill"]),
         ("Security", ["keys", "certs"]),
     ];
 

@@ -12,7 +12,7 @@ internal static class MetricsPage
         ("Front door and TLS", "^kv_(http|certificate)"),
         ("Redis listener", "^kv_redis"),
         ("Membership and discovery", "^kv_(member|gossip|address|connections|clustering)"),
-        ("Handoff, anti-entropy and tombstones", "^kv_(hints|handoff|antientropy|reminder|tombstones|reaped|deletions)"),
+        ("Handoff, anti-entropy and tombstones", "^kv_(hints|handoff|antientropy|transfer|reminder|tombstones|reaped|deletions)"),
         ("Log store", "^kv_store"),
         ("Process", "^(kestrel|dotnet)"),
         ("Client library", "^kv_client"),

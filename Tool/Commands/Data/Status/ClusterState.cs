@@ -1,4 +1,6 @@
 using OrleansKv.Client.Api.Cluster;
+using OrleansKv.Client.Api.Repair;
+using OrleansKv.Transfer;
 
 namespace OrleansKv.Silo.Data.Status;
 
@@ -22,16 +24,25 @@ internal sealed record NodeState(string Node, string Zone, string Role, string S
 
     /// <summary>Its replicas that may lack something; null if that is not known.</summary>
     public int? ReplicasOutOfDate { get; init; }
+
+    /// <summary>Its silo's address, which changes with each start.</summary>
+    public string? Address { get; init; }
+
+    /// <summary>What each node believes of it.</summary>
+    public Dictionary<string, string>? SeenBy { get; init; }
+
+    /// <summary>Null when it did not answer, or runs an earlier release.</summary>
+    public TransferStatus? Transfer { get; init; }
 }
 
 /// <summary>What a node believes of another one.</summary>
-internal sealed record NodeBelief(string Status);
+internal sealed record NodeBelief(string Status, long Incarnation = 0, long RingVersion = 0);
 
 /// <summary>What a node keeps for another one.</summary>
 internal sealed record NodeHints(string Target, long Count);
 
 /// <summary>A node's comparisons with other replicas.</summary>
-internal sealed record NodeRepair(bool Paused, int RangesOutOfDate, double OldestExchangeSeconds);
+internal sealed record NodeRepair(bool Paused, int RangesOutOfDate, double OldestExchangeSeconds, RepairRoundDocument? Round = null);
 
 /// <summary>How the key ranges are shared out.</summary>
 internal sealed record RingShares(ImmutableArray<RingShare> Members);

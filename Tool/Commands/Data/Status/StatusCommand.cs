@@ -17,9 +17,16 @@ internal static class StatusCommand
     {
         var json = DataCommand.Json();
         var watch = new Option<bool>("--watch") { Description = "Shows it again every 2 seconds, until Ctrl-C." };
-        return DataCommand.Create(
-            "status", "Shows nodes, load, hints, repair and plans.", [watch, json], console, async (parsed, cluster, cancellationToken) =>
+        var wait = new Option<bool>("--wait-healthy") { Description = "First waits until it is safe to stop a node." };
+        var timeout = Symbols.Number("--timeout", "Seconds after which --wait-healthy gives up, with exit code 6.", 3_600, 1, 2_592_000);
+        const string summary = "Shows nodes, load, hints, repair and plans.";
+        return DataCommand.Create("status", summary, [watch, wait, timeout, json], console, async (parsed, cluster, cancellationToken) =>
         {
+            if (parsed.GetValue(wait) && parsed.GetValue(watch))
+                throw new CommandException("--wait-healthy and --watch exclude each other.", ExitCode.WrongCommandLine);
+            if (parsed.GetValue(wait)) await HealthWait.RunAsync(cluster.Http, console, parsed.GetValue(timeout), cancellationToken);
+            else if (parsed.GetResult(timeout) is { Implicit: false })
+                throw new CommandException("--timeout needs --wait-healthy.", ExitCode.WrongCommandLine);
             for (var looks = 0; looks == 0 || parsed.GetValue(watch); looks++)
             {
                 if (looks > 0) await Task.Delay(Interval, cancellationToken);
@@ -107,6 +114,12 @@ internal static class StatusText
         var oldest = summary.OldestExchangeSeconds is { } age ? Invariant($", all compared within {age:0} s") : "";
         var paused = nodes.Any(static node => node.AntiEntropy?.Paused == true) ? ", paused" : "";
         screen.WriteLine(Invariant($"repair:  {summary.RangesOutOfDate} of {cluster.KeyRanges} key ranges may differ{oldest}{paused}"));
+        if (nodes.Any(static node => node.Transfer is not null))
+        {
+            screen.WriteLine($"copies:  {TransferText.Backlog(nodes) ?? "none is known to be missing"}");
+            screen.WriteLine($"pace:    {TransferText.Pace(nodes)}");
+        }
+
         screen.WriteLine(Invariant($"deletes: {summary.Tombstones} deleted keys wait to be forgotten"));
         var open = plans.Plans.Where(
             static plan => plan.Status is "staged" or "committed" || (plan.Status == "cancelled" && plan.Moving.Length > 0)).ToList();

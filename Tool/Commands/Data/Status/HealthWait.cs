@@ -1,0 +1,116 @@
+using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Silo.Plans;
+
+namespace OrleansKv.Silo.Data.Status;
+
+/// <summary>
+/// <c>kv status --wait-healthy</c>. A replica can miss a write without anybody knowing. So it is not enough that nodes report no trouble:
+/// all replicas must also have been compared since the trouble ended. Nodes of earlier releases can show that too.
+/// </summary>
+internal sealed class HealthWait
+{
+    /// <summary>Nodes tell when an exchange ended. Only the second that ends after a moment is sure to have begun after it.</summary>
+    private const int Passes = 2;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
+
+    private string? _membership;
+    private TimeSpan _passBegun;
+    private int _passes;
+
+    /// <summary>Whether a repair round would shorten the wait. A round under way, perhaps another caller's, is left to finish.</summary>
+    public bool NeedsRound { get; private set; }
+
+    /// <exception cref="CommandException">The time is over, or the cluster refuses the caller.</exception>
+    public static async Task RunAsync(HttpClient http, DataConsole console, int seconds, CancellationToken cancellationToken)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        deadline.CancelAfter(TimeSpan.FromSeconds(seconds));
+        var (wait, obstacle, said, sayAt) = (new HealthWait(), "the cluster does not answer", "", Now);
+        try
+        {
+            while (await wait.LookAsync(http, deadline.Token) is { } found)
+            {
+                obstacle = TerminalText.OneLine(found).TrimEnd('.');
+                if (obstacle != said && Now >= sayAt)
+                {
+                    (said, sayAt) = (obstacle, Now + ReportInterval);
+                    await console.SayAsync($"Waiting: {obstacle}.");
+                }
+
+                await Task.Delay(Interval, deadline.Token);
+            }
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new CommandException($"The cluster is not healthy after {seconds} s: {obstacle}.", ExitCode.Unavailable);
+        }
+    }
+
+    /// <summary>Takes what the nodes said between two moments. Returns why no node may be stopped yet, or null.</summary>
+    public string? Judge(ImmutableArray<NodeState> all, bool isRingChanging, TimeSpan asked, TimeSpan answered)
+    {
+        var nodes = all.RemoveAll(static node => node.Role == "spare");
+        var trouble = nodes.Select(TroubleOf).FirstOrDefault(static trouble => trouble is not null);
+        if (isRingChanging || nodes.DistinctBy(static node => node.Belief?.RingVersion).Count() != 1) trouble ??= "the ring is changing";
+        if (trouble is not null)
+        {
+            (_membership, NeedsRound) = (null, false);
+            return TransferText.Backlog(nodes) is { } backlog ? $"{trouble}; {backlog}" : trouble;
+        }
+
+        var membership = string.Join(' ', nodes.Select(static node => (node.Node, node.Address, node.Belief)));
+        if (membership != _membership)
+            (_membership, _passes, _passBegun) = (membership, 0, answered);
+        else if (nodes.All(node => node.AntiEntropy!.RangesOutOfDate == 0 && IsInPass(node.AntiEntropy)))
+            (_passes, _passBegun) = (_passes + 1, answered);
+
+        var isCompared = _passes >= Passes && nodes.All(static node => node.AntiEntropy!.RangesOutOfDate == 0);
+        NeedsRound = !isCompared && nodes.All(static node => node.AntiEntropy!.Round is not { Ended: false });
+        if (!isCompared) return TransferText.Backlog(nodes) ?? "replicas are being compared";
+        return nodes.FirstOrDefault(static node => node.Transfer?.HandingOver == true || node.Hints?.Any(static to => to.Count > 0) == true)
+            is { } holder ? $"{holder.Node} holds writes for other nodes" : null;
+
+        bool IsInPass(NodeRepair repair) => repair.OldestExchangeSeconds < (asked - _passBegun).TotalSeconds;
+    }
+
+    private static TimeSpan Now => TimeProvider.System.GetElapsedTime(0);
+
+    private static string? TroubleOf(NodeState node) => node switch
+    {
+        { Status: not "up" } => $"{node.Node} is down",
+        { AntiEntropy: null } => $"{node.Node} does not answer",
+        _ when node.Belief?.Status != "alive" || node.SeenBy?.Values.Any(static seen => seen != "alive") == true =>
+            $"not all nodes see {node.Node} alive",
+        { AntiEntropy.Paused: true } => $"anti-entropy is paused on {node.Node}",
+        { Role: not "member" } => $"{node.Node} is leaving",
+        { Transfer.Refilling: true } => $"{node.Node} is being refilled",
+        _ => null,
+    };
+
+    private async Task<string?> LookAsync(HttpClient http, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var asked = Now;
+            var nodes = await CallAsync(HttpMethod.Get, "nodes").ReadAsync(StatusJson.Default.NodeStates);
+            var plans = await CallAsync(HttpMethod.Get, "plans").ReadAsync(PlanJson.Default.PlanList);
+            var isChanging = plans.Plans.Any(static plan => plan.Status == "committed" || plan.Moving.Length > 0);
+            var obstacle = Judge(nodes.Nodes, isChanging, asked, Now);
+            if (NeedsRound) await CallAsync(HttpMethod.Post, "repair");
+            return obstacle;
+        }
+        catch (Exception exception) when (exception is HttpRequestException or CommandException { ExitCode: ExitCode.Unavailable }
+            || (exception is OperationCanceledException && !cancellationToken.IsCancellationRequested))
+        {
+            // The node at this address may be the one that restarts.
+            return $"the cluster does not answer: {Failures.ReasonOf(exception)}";
+        }
+
+        Task<string> CallAsync(HttpMethod method, string path) => http.CallAsync(
+            new(method, $"v1/cluster/{path}"), cancellationToken,
+            status => ($"{http.BaseAddress}v1/cluster/{path} answers {status}.",
+                status < 500 ? Failures.ExitCodeOf(status) : ExitCode.Unavailable));
+    }
+}
