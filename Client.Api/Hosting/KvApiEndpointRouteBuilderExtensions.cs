@@ -47,7 +47,7 @@ public static class KvApiEndpointRouteBuilderExtensions
         Map(AccessNeed.AdministerCluster, "/v1/cluster/repair", Post, repair.StartAsync);
         MapAdmin("/v1/cluster/anti-entropy/pause", Post, repair.PauseAsync);
         MapAdmin("/v1/cluster/anti-entropy/resume", Post, repair.ResumeAsync);
-        MapAdmin("/v1/cluster/pace", Post, repair.SetPaceAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/pace", Post, repair.SetPaceAsync);
 
         var restore = routes.ServiceProvider.GetRequiredService<RestoreEndpoint>();
         MapAdmin("/v1/cluster/restore", Post, restore.PostAsync);

@@ -123,7 +123,8 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
 
     /// <summary>Takes note of an exchange that was left to the peer for now.</summary>
     public void Postponed(ExchangePair pair, TimeSpan now) =>
-        (pair.IsRunning, pair.Failure, pair.Due) = (false, "the peer is being filled", now + new[] { Postponement, options.Interval }.Min());
+        (pair.IsRunning, pair.Failure, pair.Due) =
+            (false, "the peer is being filled", now + new[] { Postponement, options.Interval }.Min());
 
     /// <summary>What moves goes first, the ranges with the fewest copies left ahead of the others; then what a round waits for.</summary>
     private static bool IsBefore(ExchangePair pair, ExchangePair other)

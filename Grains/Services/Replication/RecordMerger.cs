@@ -13,7 +13,8 @@ namespace OrleansKv.Replication;
 
 /// <summary>Merges another cluster's records into this one's replicas, by the calls that repair uses.</summary>
 internal sealed class RecordMerger(
-    Peers peers, RecordChannels channels, Registers registers, ReplicationSync sync, ReapingOptions reaping, ILogger<ReplicatorGrain> logger)
+    Peers peers, RecordChannels channels, Registers registers, ReplicationSync sync, ReapingOptions reaping,
+    ILogger<ReplicatorGrain> logger)
 {
     private const int RegistersAtOnce = 256;
     private static readonly long EndOfTime = new DateTimeOffset(4000, 1, 1, 0, 0, 0, default).ToUnixTimeMilliseconds();

@@ -72,7 +72,7 @@ internal sealed class HealBenchmark(HealNodes nodes, int keys, int valueBytes, b
         await LoadAsync(null, WarmUp, token);
         _before = await LoadAsync(saturates ? null : Rate, Baseline, token);
         Console.WriteLine(Invariant($"before: {_before.Rate:N0} requests a second, p99 {_before.P99.TotalMilliseconds:0.0} ms"));
-        Console.WriteLine("| step | keys | copied s | done s | keys/s | of import | requests/s | p99 ms | of before | errors and retries |");
+        Console.WriteLine("| step | keys | copied s | done s | keys/s | of import | requests/s | p99 ms | of before | errors, retries |");
         Console.WriteLine("|---|---:|---:|---:|---:|---:|---:|---:|---:|---:|");
         await nodes.WipeAsync(2);
         await StepAsync("refill", RefillAsync);

@@ -8,6 +8,7 @@ using OrleansKv.Coordination;
 using OrleansKv.Listing;
 using OrleansKv.Redis;
 using OrleansKv.Replicas;
+using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Messages;
@@ -25,6 +26,7 @@ public sealed class MessageSizeTests
         new BackupRecords(Content.Value),
         new LinkBatch(new("node-1", 1), [new Envelope(1, new ReadDone(new(ReadStatus.Found, Set)))]),
         new CallBatch(Content.Value),
+        new PackedMerges([new CallBatch(Content.Value)], new CallBatch([0]), 1, 1, null),
         new BulkRequest("bucket", [new BulkPut("key", Content.Value)]),
         new BulkMint(default, Content, null, false),
         new BulkMinted(WriteStatus.Stored, new CallBatch(Content.Value), 0),
@@ -69,6 +71,7 @@ public sealed class MessageSizeTests
     private static ImmutableArray<byte> ValueIn(object message) => message switch
     {
         BackupRecords records => records.Value,
+        PackedMerges merges => merges.Records[0].Value,
         CallBatch batch => batch.Value,
         LinkBatch { Messages: [{ Message: ReadDone done }] } => ValueIn(done.Reply),
         CommandBatch batch => [.. batch.Commands[0].Items[0]],

@@ -143,7 +143,8 @@ internal sealed class TestReplica : IReplicaExchangeGrain, IReplicaTransferGrain
     {
         var result = new ExchangeResult();
         await new RangeExchange(
-            new ExchangeScope(1, sharedBy), Channel, peer.Channel, static _ => ValueTask.FromResult<ConflictPolicy?>(ConflictPolicy.Siblings),
+            new ExchangeScope(1, sharedBy), Channel, peer.Channel,
+            static _ => ValueTask.FromResult<ConflictPolicy?>(ConflictPolicy.Siblings),
             NewPace(options), static _ => Task.CompletedTask, options ?? new AntiEntropyOptions(), TimeProvider.System, result, pushesOnly)
         {
             MayPostpone = !AwaitsCopy,
