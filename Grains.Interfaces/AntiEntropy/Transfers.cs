@@ -19,6 +19,10 @@ internal interface IReplicaTransferGrain : IGrainWithStringKey
     [Alias("RepairPacked"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
     ValueTask<RepairReply> RepairPackedAsync(PackedMerges merges);
 
+    /// <summary>The number of keys in the replica's Merkle tree.</summary>
+    [Alias("CountKeys"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
+    ValueTask<int> CountKeysAsync();
+
     /// <summary>One page of <see cref="IReplicaHandOverGrain.ListForeignAsync"/>, from a leaf of the Merkle tree on.</summary>
     [Alias("ListForeignPage"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
     ValueTask<ForeignKeysReply> ListForeignPageAsync(

@@ -282,7 +282,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
             await new RangeExchange(scope, own, peer, ConflictOfAsync, _pace, SpendAsync, options, _peers.Time, result)
             {
                 Stopping = stopping,
-                MayPostpone = !pair.IsInRound && !Fills(pair),
+                MayPostpone = !pair.IsInRound && !Fills(pair) && !_progress.Awaits(pair.Range),
             }.RunAsync();
             if (result.IsPostponed) _schedule.Postponed(pair, Now);
             else Succeeded(pair, scope, begun, result);

@@ -119,6 +119,8 @@ public sealed class KeyRangeGrain(
     ValueTask<FetchReply> IReplicaTransferGrain.FetchPackedAsync(ImmutableArray<ulong> keys, int maxBytes) =>
         _exchange.FetchAsync(keys, maxBytes, packs: true);
 
+    async ValueTask<int> IReplicaTransferGrain.CountKeysAsync() => (await Indexes.GetTreeAsync()).Count;
+
     ValueTask<RepairReply> IReplicaTransferGrain.RepairPackedAsync(PackedMerges merges) => RepairAsync(PackedRecords.Unpack(merges));
 
     /// <inheritdoc/>

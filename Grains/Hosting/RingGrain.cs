@@ -18,6 +18,7 @@ using OrleansKv.Replicas;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
 using OrleansKv.Telemetry;
+using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Ring;
@@ -89,8 +90,15 @@ internal sealed class RingGrain(
         await LearnAsync(await asked.WaitAsync(peers.Options.ReplicaTimeout, peers.Time));
     }
 
-    public async ValueTask<ImmutableArray<RangeSize>> GetSizesAsync() =>
-        [.. (await store.GetSizesAsync()).Where(size => size.Range < ring.Snapshot.KeyRanges)];
+    public async ValueTask<ImmutableArray<RangeSize>> GetSizesAsync()
+    {
+        if (store.DataBytes is not null) return [.. (await store.GetSizesAsync()).Where(size => size.Range < ring.Snapshot.KeyRanges)];
+        // Other stores would list all their keys to count them.
+        var sizes = ImmutableArray.CreateBuilder<RangeSize>();
+        foreach (var range in (await store.ListRangesAsync()).Where(range => range < ring.Snapshot.KeyRanges))
+            sizes.Add(new RangeSize(range, await GrainFactory.Replica<IReplicaTransferGrain>(range, Node).CountKeysAsync(), 0));
+        return sizes.ToImmutable();
+    }
 
     public async ValueTask<RingPlanReply> PlanAsync(RingPlanRequest request)
     {

@@ -78,6 +78,7 @@ internal sealed class RangeExchange(
     /// <summary>Repairs as many leaves as one list has room for, and returns how many they were.</summary>
     private async Task<int> RepairLeavesAsync(ImmutableArray<int> leaves)
     {
+        var begun = pace.Now;
         var mine = await WaitAsync(own.Replica.ListLeavesAsync(scope, leaves, options.MaxListedKeys));
         Check(mine.Status);
         leaves = leaves[..mine.Leaves];
@@ -92,6 +93,7 @@ internal sealed class RangeExchange(
         var inBoth = ownKeys.Select(static key => key.Key).Intersect(wanted).ToHashSet();
         ImmutableArray<ulong> ownAlone = [.. ownKeys.Select(static key => key.Key).Where(key => !inBoth.Contains(key))];
         result.Differing += wanted.Length + ownAlone.Length;
+        await pace.RestAsync(begun, Stopping);
         await CopyAsync(_peer, _own, wanted, inBoth, []);
         await CopyAsync(_own, _peer, ownAlone, inBoth, []);
         return theirs.Leaves;

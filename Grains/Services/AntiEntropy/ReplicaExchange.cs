@@ -55,7 +55,7 @@ internal sealed class ReplicaExchange(
             statuses.Count(static status => status == WriteStatus.Stored),
             statuses.FirstOrDefault(static status => status != WriteStatus.Stored))
         {
-            // Only exchanges have a ticket. Other senders keep their own pace, and must not use up the time for repair.
+            // Senders without a ticket, such as links, keep their own pace, and must not use up the time for repair.
             Cost = sets is [{ RepairTicket: not 0 }, ..] ? pace.Spend(begun, turn) : new SliceCost(turn, TimeSpan.Zero, 1),
             RepairTicket = replica.RepairTicket,
         };

@@ -11,10 +11,10 @@ namespace OrleansKv.AntiEntropy;
 /// </summary>
 internal sealed class TransferProgress(Peers peers, TransferPace pace)
 {
-    /// <summary>A restarted node that has moved fewer keys lately has missed too little to ask for sizes.</summary>
-    private const int ManyKeys = 1_000;
+    /// <summary>A restarted node that has found fewer keys to differ has missed too little to ask for sizes.</summary>
+    private const int ManyKeys = 256;
 
-    /// <summary>Some stores count their keys to tell their sizes.</summary>
+    /// <summary>Nodes of earlier releases may list all their keys to tell their sizes.</summary>
     private static readonly TimeSpan SizesKept = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan RateWindow = TimeSpan.FromSeconds(5);
 
@@ -26,7 +26,7 @@ internal sealed class TransferProgress(Peers peers, TransferPace pace)
 
     public TransferStatus Status { get; private set; } = new(0, 0, 0, 0, 100, false, Refilling: true, HandingOver: true);
 
-    /// <summary>True for a range of which this node is about to fetch a first copy. Others need not push it too.</summary>
+    /// <summary>True for a range of which this node is about to fetch much. Others need not push it too.</summary>
     public bool Awaits(int range) => _awaited.Contains(range);
 
     /// <param name="pairs">The node's exchanges with the home replicas of existing buckets.</param>
@@ -38,11 +38,12 @@ internal sealed class TransferProgress(Peers peers, TransferPace pace)
     {
         var rate = RateAt(moved);
         var ranges = pairs.ToLookup(static pair => pair.Range);
-        var isCatchingUp = moved - _samples.Peek().Moved >= ManyKeys;
-        var fetched = RangesWhere(range => range.All(pair => fills(pair) || (isCatchingUp && pair.LastSuccess is null)));
+        var isBehind = ranges.Sum(static range => range.Sum(static pair => pair.OutOfDate + (pair.Running?.Differing ?? 0))) >= ManyKeys;
+        var behind = RangesWhere(range => isBehind && range.All(static pair => pair.LastSuccess is null));
+        var fetched = RangesWhere(range => range.Any(fills) || behind.Contains(range.Key));
         var degraded = RangesWhere(range => range.Any(pair => peers.Nodes.IsAway(pair.Peer))
             && range.All(pair => peers.Nodes.IsAway(pair.Peer) || string.CompareOrdinal(peers.Node, pair.Peer) < 0));
-        _awaited = node.Paused ? [] : RangesWhere(range => range.All(fills));
+        _awaited = node.Paused ? [] : RangesWhere(range => range.All(fills) || behind.Contains(range.Key));
 
         var lacking = fetched.Union(degraded).ToList();
         if (lacking.Count == 0) _estimates.Clear();
@@ -85,8 +86,8 @@ internal sealed class TransferProgress(Peers peers, TransferPace pace)
         var own = answers.GetValueOrDefault(peers.Node, []).ToDictionary(static size => size.Range, static size => size.Keys);
         _estimates = pulled.Keys.ToDictionary(static range => range, range => all[range].MaxBy(static size => size.Keys) is { } full
             ? new Estimate(full.Keys, (double)full.Bytes / full.Keys, pulled[range] + full.Keys - own.GetValueOrDefault(range))
-            : default);
-        _askAt = pace.Now + (answers.Count > 1 ? SizesKept : RateWindow);
+            : _estimates.GetValueOrDefault(range));
+        _askAt = pace.Now + (answers.Count > 1 ? SizesKept : SizesKept / 4);
     }
 
     /// <summary>The size of a full copy of a range, and how many keys this node will have pulled when it has one.</summary>

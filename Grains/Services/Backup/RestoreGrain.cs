@@ -27,6 +27,9 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
     /// <summary>As long as replicas may take for a call: nobody waits for an answer here but the restore.</summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>A slow pace must not make the request time out.</summary>
+    private static readonly TimeSpan LongestRest = TimeSpan.FromSeconds(3);
+
     private readonly Peers _peers = services.GetRequiredService<Peers>();
     private readonly RecordChannels _channels = services.GetRequiredService<RecordChannels>();
     private readonly RestoreActivity _activity = services.GetRequiredService<RestoreActivity>();
@@ -122,7 +125,10 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
             }
             var table = _peers.Replicas;
             var range = KeySpace.RangeOf(key.Bucket, key.Key, table.Ring.KeyRanges);
-            var merge = new MergeCommand(key, _peers.Deletions.Revive(key, set), properties.Conflict, table.Ring.VersionOf(range));
+            var merge = new MergeCommand(key, _peers.Deletions.Revive(key, set), properties.Conflict, table.Ring.VersionOf(range))
+            {
+                RepairTicket = RecordChannel.PacedTicket,
+            };
             foreach (var home in table.HomeReplicas(range, properties.N).Concat(table.OtherHomeReplicas(range, properties.N)))
             {
                 var id = new KeyRangeId(range, home.Node);
@@ -163,6 +169,7 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
         try
         {
             var reply = await _channels.Open(replica.Range, replica.Node).StoreAsync(merges, CallTimeout);
+            if (reply.Cost is { Rest: var rest }) await Task.Delay(rest < LongestRest ? rest : LongestRest, _peers.Time);
             return reply.Refusal switch
             {
                 WriteStatus.Stored => null,

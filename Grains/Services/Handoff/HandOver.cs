@@ -185,6 +185,7 @@ internal sealed class HandOver(
         var (listed, dropped, waiting, busy, withoutHint) = (0, 0, 0, 0, 0);
         for (var leaf = 0; leaf < MerkleTree.Leaves;)
         {
+            var begun = Now;
             var page = await WaitAsync(own.AsReference<IReplicaTransferGrain>().ListForeignPageAsync(
                 held.Version, place, [.. homes[false]], isFound, leaf, ListsPerPage * options.MaxListedKeys));
             if (page.Status != ExchangeStatus.Ok) throw new ExchangeFailedException($"its replica cannot list its keys: {page.Status}");
@@ -192,13 +193,14 @@ internal sealed class HandOver(
             (listed, waiting) = (listed + page.Keys.Length, waiting + page.Waiting);
             (busy, withoutHint) = (busy + page.Busy, withoutHint + page.WithoutHint);
             (held.IsFound, held.Keys) = (false, page.Total + page.Busy);
+            if (page.Total > 0) await pace.RestAsync(begun, CancellationToken.None);
             if (!page.Keys.IsEmpty || (page.Waiting > 0 && mayLack))
             {
                 if (await ShareAsync(range, held, layout, homes[true], (leaf, page.NextLeaf)) is { } delay) return delay;
                 // Few of a fallback's at once: what it minted itself is looked for among them.
                 foreach (var some in page.Keys.Chunk(isDrained ? KeysPerDrop : ReplicaHandOver.MaxReadToDrop))
                 {
-                    var begun = Now;
+                    begun = Now;
                     dropped += await WaitAsync(own.DropAsync(held.Version, [.. some]));
                     await pace.RestAsync(begun, CancellationToken.None);
                 }

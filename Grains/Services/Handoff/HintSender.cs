@@ -56,11 +56,10 @@ internal sealed class HintSender(
             while (peers.IsReachable(target) && queue.Due() is { Count: > 0 } some)
             {
                 // Before they go, so that the time that they take counts.
-                var (begun, spent) = (pace.Now, bandwidth.SpendAsync(some.Sum(static due => due.Hint.Bytes), CancellationToken.None));
+                var spent = bandwidth.SpendAsync(some.Sum(static due => due.Hint.Bytes), CancellationToken.None);
                 // A hint that was refused travels alone, so that one bad key holds up no other.
                 var batches = some.GroupBy(due => (due.Hint.Range, queue.WasPutOff(due.Hint) ? due.Hint.Key : default(ObjectKey?)));
                 var delivered = await Task.WhenAll(batches.Select(batch => SendAsync(target, queue, batch.Key.Range, [.. batch])));
-                if (!delivered.Contains(false)) await pace.RestAsync(begun, CancellationToken.None);
                 await spent;
                 if (delivered.Contains(false)) break;
             }
@@ -77,9 +76,11 @@ internal sealed class HintSender(
 
     private async Task<bool> SendAsync(string target, HintQueue queue, int range, List<(Hint Hint, int Writes)> batch)
     {
+        var begun = pace.Now;
         var read = await channels.Open(range, peers.Node).FetchAsync(
             [.. batch.Select(static due => KeyHash.Of(due.Hint.Key))], (int)options.MaxBytesInFlight, Timeout.InfiniteTimeSpan);
-        var isOver = read.Status == ExchangeStatus.Ok && (read.Versions.IsEmpty || await TryGiveAsync(target, range, read.Versions));
+        var stored = read.Versions.IsEmpty ? null : await TryGiveAsync(target, range, read.Versions);
+        var isOver = read.Status == ExchangeStatus.Ok && (read.Versions.IsEmpty || stored?.Refusal == WriteStatus.Stored);
         // The rest is gone, or damaged: the other home replicas are all there is.
         var sent = read.Versions.Select(static record => record.Key).ToHashSet();
         foreach (var (hint, writes) in isOver ? batch.Take(read.Handled) : batch)
@@ -88,30 +89,31 @@ internal sealed class HintSender(
             else queue.PutOff(hint);
         }
 
+        if (stored is not null) await pace.RestAsync(begun, read.Handled, read.Cost, stored.Cost, CancellationToken.None);
         return isOver;
     }
 
-    private async Task<bool> TryGiveAsync(string target, int range, ImmutableArray<KeyVersions> records)
+    private async Task<RepairReply?> TryGiveAsync(string target, int range, ImmutableArray<KeyVersions> records)
     {
         try
         {
             var merges = ImmutableArray.CreateBuilder<MergeCommand>(records.Length);
             foreach (var (key, set) in records)
             {
-                if (await conflictOf(key.Bucket) is not { } conflict) return false;
-                merges.Add(new MergeCommand(key, set, conflict, peers.Replicas.Ring.VersionOf(range)));
+                if (await conflictOf(key.Bucket) is not { } conflict) return null;
+                merges.Add(new(key, set, conflict, peers.Replicas.Ring.VersionOf(range)) { RepairTicket = RecordChannel.PacedTicket });
             }
 
             var seconds = records.Sum(static record => record.Set.ValueBytes()) / Math.Min(options.BytesPerSecond, SlowBytesPerSecond);
             var patience = peers.Options.ReplicaTimeout + TimeSpan.FromSeconds(seconds);
-            var status = (await channels.Open(range, target).StoreAsync(merges.MoveToImmutable(), patience)).Refusal;
-            if (status != WriteStatus.Stored) logger.HintRefused(target, status);
-            return status == WriteStatus.Stored;
+            var reply = await channels.Open(range, target).StoreAsync(merges.MoveToImmutable(), patience);
+            if (reply.Refusal != WriteStatus.Stored) logger.HintRefused(target, reply.Refusal);
+            return reply;
         }
         catch (Exception exception)
         {
             logger.HandOverFailed(target, exception.Reason());
-            return false;
+            return null;
         }
     }
 }

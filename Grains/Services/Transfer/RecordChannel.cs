@@ -28,6 +28,9 @@ internal sealed class RecordChannels(Peers peers)
 /// </summary>
 internal sealed class RecordChannel(IReplicaExchangeGrain replica, TimeProvider time, Func<bool> packs, Action<bool> setPacks)
 {
+    /// <summary>A ticket that no replica gives out. It only says that the sender rests as the answer asks.</summary>
+    public const long PacedTicket = -1;
+
     public IReplicaExchangeGrain Replica => replica;
 
     private IReplicaTransferGrain Packing => field ??= replica as IReplicaTransferGrain ?? replica.AsReference<IReplicaTransferGrain>();

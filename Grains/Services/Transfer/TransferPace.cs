@@ -67,6 +67,8 @@ internal sealed class TransferPace(int maxKeys, double maxSlowdown, TimeSpan cal
         lock (_lock)
         {
             var now = Now;
+            // A slow store needs smaller slices too, or their time would not be counted in full.
+            if (now - begun > LongestSlice) turn = now - begun;
             begun = Max(Max(begun, _countedUntil), now - LongestSlice);
             var cost = (now - begun) / Share;
             var (paidUntil, limit) = (Max(_paidUntil, begun - TimerSlack) + cost, now + Max(MaxDebt, 2 * cost));
@@ -97,8 +99,16 @@ internal sealed class TransferPace(int maxKeys, double maxSlowdown, TimeSpan cal
         return DelayAsync(rest, stopping);
     }
 
-    private Task DelayAsync(TimeSpan rest, CancellationToken stopping) =>
-        Task.Delay(rest.TotalMilliseconds < 1 ? TimeSpan.Zero : rest, time, stopping);
+    private Task DelayAsync(TimeSpan rest, CancellationToken stopping) => rest > MaxDebt
+        ? DelayInStepsAsync(rest, stopping)
+        : Task.Delay(rest.TotalMilliseconds < 1 ? TimeSpan.Zero : rest, time, stopping);
+
+    /// <summary>A long rest ends when the pace is changed.</summary>
+    private async Task DelayInStepsAsync(TimeSpan rest, CancellationToken stopping)
+    {
+        for (var percent = _fixedPercent; rest > TimeSpan.Zero && percent == _fixedPercent; rest -= MaxDebt)
+            await Task.Delay(rest < MaxDebt ? rest : MaxDebt, time, stopping);
+    }
 
     private static TimeSpan Max(TimeSpan left, TimeSpan right) => left > right ? left : right;
 }

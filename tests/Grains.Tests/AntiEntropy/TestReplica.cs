@@ -134,6 +134,8 @@ internal sealed class TestReplica : IReplicaExchangeGrain, IReplicaTransferGrain
         long ringVersion, int replicas, ImmutableArray<string> away, bool getHints, int firstLeaf, int maxKeys) =>
         ((IReplicaTransferGrain)_replica).ListForeignPageAsync(ringVersion, replicas, away, getHints, firstLeaf, maxKeys);
 
+    public ValueTask<int> CountKeysAsync() => ((IReplicaTransferGrain)_replica).CountKeysAsync();
+
     public ValueTask<bool> HasKeysAsync(string bucket) => throw new NotSupportedException();
 
     public ValueTask<VerifyReply> VerifyAsync() => CallAsync("verify", _replica.VerifyAsync);

@@ -79,6 +79,16 @@ public sealed class TransferPaceTests
         Assert.InRange(_pace.SliceKeys / fitting, 0.85, 1.15);
     }
 
+    [Fact]
+    public async Task A_long_rest_ends_within_a_second_of_a_change_of_pace()
+    {
+        _pace.Fix(1);
+        var resting = _pace.RestAsync(_pace.Now, 1, Free with { Rest = TimeSpan.FromSeconds(20) }, Free, default);
+        _pace.Fix(100);
+        _time.Advance(TimeSpan.FromSeconds(1));
+        await resting.WaitAsync(TimeSpan.FromSeconds(30));
+    }
+
     private TimeSpan Work(TimeSpan slice)
     {
         var begun = _pace.Now;

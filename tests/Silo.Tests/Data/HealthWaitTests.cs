@@ -27,7 +27,7 @@ public sealed class HealthWaitTests
         ["refilled; 900 keys lack a copy, 100 keys/s, 9 s left"] = Well with { Transfer = new(900, 0, 100, 9, 50, false, true, false) },
         ["holds writes"] = Well with { Hints = [new("n0", 1)] },
         ["for other nodes"] = Well with { Transfer = Idle with { HandingOver = true } },
-        ["compared"] = Well with { AntiEntropy = new(false, 1, 0.5) },
+        ["of n1 failed"] = Well with { AntiEntropy = new(false, 1, 30, new("r", true, 1, 0, 1, 0, 0)) },
         ["being compared"] = Well with { AntiEntropy = new(false, 0, 30) },
     };
 
@@ -43,6 +43,10 @@ public sealed class HealthWaitTests
         for (var i = 0; i < 5; i++) Assert.NotNull(Look(Troubles[reason]));
         Assert.Contains(reason, Look(Troubles[reason]));
     }
+
+    [Fact]
+    public void A_round_that_failed_is_repeated_only_after_a_pause() =>
+        Assert.Equal(2, Enumerable.Range(0, 20).Count(_ => Look(Troubles["of n1 failed"]) is not null && _wait.NeedsRound));
 
     [Fact]
     public void All_replicas_are_compared_twice_after_a_restart_or_a_ring_change_also_on_an_earlier_release()

@@ -14,7 +14,11 @@ internal sealed class HealthWait
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PauseAfterFailure = TimeSpan.FromSeconds(10);
 
+    /// <summary>The nodes that were seen to hold nothing for others since the trouble ended.</summary>
+    private readonly HashSet<string> _handedOver = [];
+    private TimeSpan _retryAt;
     private string? _membership;
     private TimeSpan _passBegun;
     private int _passes;
@@ -62,14 +66,20 @@ internal sealed class HealthWait
 
         var membership = string.Join(' ', nodes.Select(static node => (node.Node, node.Address, node.Belief)));
         if (membership != _membership)
+        {
             (_membership, _passes, _passBegun) = (membership, 0, answered);
-        else if (nodes.All(node => node.AntiEntropy!.RangesOutOfDate == 0 && IsInPass(node.AntiEntropy)))
-            (_passes, _passBegun) = (_passes + 1, answered);
+            _handedOver.Clear();
+        }
 
-        var isCompared = _passes >= Passes && nodes.All(static node => node.AntiEntropy!.RangesOutOfDate == 0);
-        NeedsRound = !isCompared && nodes.All(static node => node.AntiEntropy!.Round is not { Ended: false });
-        if (!isCompared) return TransferText.Backlog(nodes) ?? "replicas are being compared";
-        return nodes.FirstOrDefault(static node => node.Transfer?.HandingOver == true || node.Hints?.Any(static to => to.Count > 0) == true)
+        if (nodes.All(node => IsInPass(node.AntiEntropy!))) (_passes, _passBegun) = (_passes + 1, answered);
+        _handedOver.UnionWith(nodes.Where(static node => node.Transfer?.HandingOver != true).Select(static node => node.Node));
+        var failing = nodes.FirstOrDefault(static node => node.AntiEntropy!.Round?.Failed > 0);
+        NeedsRound = _passes < Passes && (failing is null || answered >= _retryAt)
+            && nodes.All(static node => node.AntiEntropy!.Round is not { Ended: false });
+        if (NeedsRound) _retryAt = answered + PauseAfterFailure;
+        if (_passes < Passes && failing is not null) return $"comparisons of {failing.Node} failed; /v1/cluster/repair says why";
+        if (_passes < Passes) return TransferText.Backlog(nodes) ?? "replicas are being compared";
+        return nodes.FirstOrDefault(node => !_handedOver.Contains(node.Node) || node.Hints?.Any(static to => to.Count > 0) == true)
             is { } holder ? $"{holder.Node} holds writes for other nodes" : null;
 
         bool IsInPass(NodeRepair repair) => repair.OldestExchangeSeconds < (asked - _passBegun).TotalSeconds;

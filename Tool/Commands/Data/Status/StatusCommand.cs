@@ -116,7 +116,8 @@ internal static class StatusText
         screen.WriteLine(Invariant($"repair:  {summary.RangesOutOfDate} of {cluster.KeyRanges} key ranges may differ{oldest}{paused}"));
         if (nodes.Any(static node => node.Transfer is not null))
         {
-            screen.WriteLine($"copies:  {TransferText.Backlog(nodes) ?? "none is known to be missing"}");
+            var isKnown = nodes.All(static node => node.Role == "spare" || node.Transfer is not null);
+            screen.WriteLine($"copies:  {TransferText.Backlog(nodes) ?? (isKnown ? "none is known to be missing" : "unknown")}");
             screen.WriteLine($"pace:    {TransferText.Pace(nodes)}");
         }
 
