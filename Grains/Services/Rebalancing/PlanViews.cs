@@ -53,7 +53,7 @@ internal sealed class PlanViews(
 
     /// <summary>How long a node takes to fetch so much under a light load. The rates are rounded from <c>./kv bench heal</c>.</summary>
     internal static double SecondsOf(long keys, long bytes, long bytesPerSecond) =>
-        Math.Max((keys / 40_000.0) + (bytes / 100e6), (double)bytes / bytesPerSecond);
+        Math.Max((keys / 16_000.0) + (bytes / 30e6), (double)bytes / bytesPerSecond);
 
     private int CountOn(HashRing of, string node) => of.Contains(node) ? of.HomeReplicaCount(node, N) : 0;
 
