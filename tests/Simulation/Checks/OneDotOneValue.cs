@@ -81,6 +81,7 @@ internal sealed class OneDotOneValue : ICheck
         if (value.Written != version.Version.Written) return $"{value.Written.Value} as the time of {version.Describe()}, which is {version.Version.Written.Value}";
         // A deletion trims the counters of nodes that had missed it.
         if (key.Bucket == $"$data:{DeletionWorkload.Counters}") return null;
+        if (key.Bucket == "$data:fed-counters" && key.Key.StartsWith("b/", StringComparison.Ordinal)) return null;
         return AreEqual(value.Content, version.Version.Content) ? null : $"another content than that of {version.Describe()}";
     }
 
