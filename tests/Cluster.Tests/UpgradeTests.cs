@@ -7,7 +7,7 @@ namespace OrleansKv.Cluster;
 /// <summary>What clients see while the nodes of an earlier release are replaced by those of this one.</summary>
 public sealed class UpgradeTests
 {
-    private const string LastWithoutSeeds = "c601a0c";
+    private const string LastWithoutSeeds = "c601a0c", Last = "f102031";
 
     /// <summary>The releases whose contracts are kept, each by its commit.</summary>
     public static TheoryData<string> Releases =>
@@ -16,19 +16,19 @@ public sealed class UpgradeTests
             .Select(static path => Path.GetFileName(path).Split('.')[1]),
     ];
 
-    public static TheoryData<string> OtherReleases => [.. Releases.Where<string>(static release => release != LastWithoutSeeds)];
+    public static TheoryData<string> OtherReleases => [.. Releases.Where<string>(static release => release != Last)];
 
-    [ReleaseFact(LastWithoutSeeds)]
+    [ReleaseFact(Last)]
     [Trait("Part", "slow")]
     [Trait("Part", "real")]
     public async Task A_rolling_upgrade_from_the_last_release_costs_no_request_and_no_write() =>
-        await ReplaceAllAsync(await BuildAsync(LastWithoutSeeds), null);
+        await ReplaceAllAsync(await BuildAsync(Last), null);
 
     [Theory]
     [MemberData(nameof(OtherReleases))]
     [Trait("Part", "slow")]
     public async Task An_upgrade_node_by_node_costs_no_request_and_no_write(string release) =>
-        await ReplaceAllAsync(await BuildAsync(release), null);
+        await ReplaceAllAsync(await BuildAsync(release), null, gainsFeatures: true);
 
     /// <summary>Until this release stores data in a format that the earlier one does not read.</summary>
     [Theory]
@@ -109,9 +109,9 @@ public sealed class UpgradeTests
     }
 
     /// <summary>Replaces the programs of one release by those of another, each node and then the front door. Null is this release.</summary>
-    private static async Task ReplaceAllAsync(string? before, string? after)
+    private static async Task ReplaceAllAsync(string? before, string? after, bool gainsFeatures = false)
     {
-        // These releases know no seeds.
+        // Some releases know no seeds.
         var cluster = new DatabaseCluster { Released = before };
         await cluster.InitializeAsync();
         var (loads, redisPort) = (new List<Load>(), TestPorts.Free(ProcessCluster.Nodes + 1));
@@ -126,16 +126,16 @@ public sealed class UpgradeTests
                 loads.Add(load);
                 await load.AwaitAsync(300);
                 // An earlier release does not start with this setting.
-                if (after is null && process > 0)
+                if (gainsFeatures && process > 0)
                     await File.AppendAllLinesAsync($"{cluster.Data}/node-{process}.env", [$"Kv__Redis__Port={redisPort + process}"]);
                 await cluster.DoAsync("restart", process == 0 ? "front-door" : $"node-{process}");
                 await load.AwaitAsync(300);
                 var lost = await load.StopAndFindLostAsync(cluster.UrlOf(process));
                 Assert.Empty(load.Errors);
                 Assert.Empty(lost);
-                if (after is null && process > 0) await TryNewFeaturesAsync(cluster, process);
-                if (after is null && process > 0) await TryExpiryAsync(cluster, process);
-                if (after is null && process > 0) await TryRedisAsync(redisPort + process, process);
+                if (gainsFeatures && process > 0) await TryNewFeaturesAsync(cluster, process);
+                if (gainsFeatures && process > 0) await TryExpiryAsync(cluster, process);
+                if (gainsFeatures && process > 0) await TryRedisAsync(redisPort + process, process);
             }
 
             foreach (var load in loads) Assert.Empty(await load.StopAndFindLostAsync(cluster.FrontDoor));
