@@ -35,12 +35,20 @@ internal sealed class NodeMemory(CoordinationOptions options, IHeap heap, TimePr
 
     private static readonly TimeSpan LeastPause = TimeSpan.FromSeconds(1);
 
+    /// <summary>A short-lived key is reaped within about ten seconds, and a node also holds those that two others create.</summary>
+    private static readonly TimeSpan FillTime = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan Burst = TimeSpan.FromSeconds(1);
+
     private readonly Lock _lock = new();
+    private readonly Lock _paceLock = new();
     private volatile MemoryLevel _level;
     private long _collectedAt = time.GetTimestamp();
     private int _newKeys;
     private long _addedBytes;
     private long _freedBytes;
+    private long _roomBytes = long.MaxValue;
+    private TimeSpan _paidUntil;
 
     public MemoryLevel Level => _level;
 
@@ -77,6 +85,23 @@ internal sealed class NodeMemory(CoordinationOptions options, IHeap heap, TimePr
             || key.Bucket == SyncedWrites.Buckets || RegisterRecords.IsInternal(key.Bucket);
     }
 
+    /// <summary>
+    /// How long to hold back a client's new key that expires. Clients that would fill the free memory before reaping frees it are slowed
+    /// down, and so not refused.
+    /// </summary>
+    public TimeSpan PauseFor(ObjectKey key)
+    {
+        if (_level != MemoryLevel.Normal) return TimeSpan.Zero;
+        lock (_paceLock)
+        {
+            var (now, longest) = (time.GetElapsedTime(0), options.ReplicaTimeout / 4);
+            var owed = (_paidUntil > now ? _paidUntil - now : default) + (FillTime * BytesOf(key) / Volatile.Read(ref _roomBytes));
+            if (owed > Burst + longest) owed = Burst + longest;
+            _paidUntil = now + owed;
+            return owed > Burst ? owed - Burst : TimeSpan.Zero;
+        }
+    }
+
     /// <summary>Notes a reaped key. After many, a full node checks at once whether it has room.</summary>
     public void Freed(ObjectKey key) => Interlocked.Add(ref _freedBytes, BytesOf(key));
 
@@ -87,6 +112,7 @@ internal sealed class NodeMemory(CoordinationOptions options, IHeap heap, TimePr
         {
             var (before, live, survived) = (_level, heap.LiveBytes, heap.SurvivedBytes);
             _level = LevelAt(live);
+            Volatile.Write(ref _roomBytes, Math.Max(LimitBytes - live, LimitBytes / 32));
             if (before == MemoryLevel.Normal && _level != before) logger.MemoryFull(live >> 20, heap.LimitBytes >> 20);
             if (before != MemoryLevel.Normal && _level == MemoryLevel.Normal) logger.MemoryFreed(live >> 20, heap.LimitBytes >> 20);
 

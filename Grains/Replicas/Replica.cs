@@ -67,6 +67,8 @@ internal sealed partial class Replica(
     public async Task<WriteReply> MintAsync(WriteCommand command, bool isOperation, TaskCompletionSource<WriteReply>? early)
     {
         await _turns;
+        if (command.Content.ExpiresAt is not null && store.FindDigest(command.Key) is null)
+            await Task.Delay(node.Memory.PauseFor(command.Key), node.Time);
         if (!isOperation && hasType(command.Key.Bucket)) return Refused(WriteStatus.BucketHasType);
         if (node.StateOf(command.Key.Bucket) != BucketState.Plain) return Refused(WriteStatus.NeedsConsensus);
         if (Reads.IsStale(command.RingVersion)) return Refused(WriteStatus.StaleRing);

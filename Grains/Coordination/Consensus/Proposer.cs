@@ -186,8 +186,10 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
         }
 
         // The identity function finishes or fences a half-accepted write, before a read or a failed condition is answered.
-        if (register.Changes > 0 || !found.IsStable) return await term.AcceptAsync(key, register.Propose(ballot));
-        return found.IsConfirmed ? ConsensusStatus.Ok : await term.ConfirmAsync();
+        if (register.Changes == 0 && found.IsStable) return found.IsConfirmed ? ConsensusStatus.Ok : await term.ConfirmAsync();
+        var status = await term.AcceptAsync(key, register.Propose(ballot));
+        if (status == ConsensusStatus.Ok && register.IsNewAndExpires) await Task.Delay(range.Acceptor.Memory.PauseFor(key), _time);
+        return status;
     }
 
     /// <summary>Leaves the end of a batch to the next round.</summary>

@@ -30,6 +30,9 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
     /// <summary>The size limit and the random numbers for Redis commands.</summary>
     public CommandContext CommandContext { get; init; }
 
+    /// <summary>Whether the key did not exist, and now has a value that expires.</summary>
+    public bool IsNewAndExpires => accepted is null && _content.ExpiresAt is not null;
+
     /// <summary>What WATCH compares. An expiry keeps the revision, so the sign tells whether there is a value.</summary>
     private long Stamp => _content.IsTombstone ? -Notes.Revision : Notes.Revision;
 

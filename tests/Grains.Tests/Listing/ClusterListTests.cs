@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
@@ -13,10 +14,14 @@ public sealed class ClusterListTests
 {
     private const string Victim = "Silo_3";
 
-    [Fact]
-    public async Task Keys_are_listed_once_each_by_pages_of_any_length_and_deleted_and_expired_ones_are_not()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(600)]
+    public async Task Keys_are_listed_once_each_by_pages_of_any_length_and_deleted_and_expired_ones_are_not(int heapBytes)
     {
-        await using var kv = await KvTestCluster.StartAsync(3);
+        // A node that is short of memory selects each page from a scan.
+        await using var kv = await KvTestCluster.StartAsync(
+            3, configureSilo: (_, silo) => silo.Services.AddSingleton<IHeap>(new FakeHeap { LiveBytes = heapBytes }));
         var keys = await PutAsync(kv, "b", "k", 300);
         await PutAsync(kv, "other", "k", 20);
         Assert.Null((await kv.DeleteAsync(new ObjectKey("b", "k-7"))).Error);

@@ -5,7 +5,7 @@ namespace OrleansKv.Replicas;
 /// <summary>A heap of 1,000 bytes. By default a node is full at 650, and its reserve ends at 766.</summary>
 internal sealed class FakeHeap : IHeap
 {
-    public long LimitBytes => 1_000;
+    public long LimitBytes { get; set; } = 1_000;
 
     public long LiveBytes { get; set; }
 

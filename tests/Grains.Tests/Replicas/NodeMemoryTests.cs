@@ -51,6 +51,35 @@ public sealed class NodeMemoryTests
         Assert.Equal(NodeMemory.KeysPerCheck - 1, admitted);
     }
 
+    [Fact]
+    public void A_full_node_looks_at_once_after_reaping()
+    {
+        Check(700);
+        Assert.Equal(0, _heap.Collections);
+
+        _memory.Freed(new("b", "k"));
+        Check(700);
+
+        Assert.Equal(1, _heap.Collections);
+    }
+
+    [Theory]
+    [InlineData(5_000_000, 2_000)]
+    [InlineData(59_000_000, 200)]
+    public void Expiring_keys_are_slowed_down_by_the_memory_that_is_left(long live, int perSecond)
+    {
+        var kilobyte = new ObjectKey("b", new string('k', 436));
+        _heap.LimitBytes = 100_000_000;
+        Check(live);
+
+        var pauses = Enumerable.Range(0, 2 * perSecond).Select(_ => _memory.PauseFor(kilobyte)).ToList();
+
+        Assert.Equal(perSecond, pauses.Count(static pause => pause == TimeSpan.Zero));
+        Assert.Equal(TimeSpan.FromMilliseconds(250), pauses[^1]);
+        _time.Advance(TimeSpan.FromMilliseconds(300));
+        Assert.Equal(TimeSpan.Zero, _memory.PauseFor(kilobyte));
+    }
+
     private MemoryLevel Check(long live)
     {
         _heap.LiveBytes = live;

@@ -11,5 +11,8 @@ internal sealed class EmptyHeap : IHeap
 
     public long SurvivedBytes => 0;
 
-    public void Collect() => throw new InvalidOperationException("An empty heap is never collected.");
+    public void Collect()
+    {
+        // A node asks for this after it has reaped many keys. There is nothing to collect.
+    }
 }
