@@ -48,7 +48,7 @@ internal sealed class NodeMemory(CoordinationOptions options, IHeap heap, TimePr
     private long _addedBytes;
     private long _freedBytes;
     private long _roomBytes = long.MaxValue;
-    private TimeSpan _paidUntil;
+    private long _paidUntil;
 
     public MemoryLevel Level => _level;
 
@@ -85,21 +85,24 @@ internal sealed class NodeMemory(CoordinationOptions options, IHeap heap, TimePr
             || key.Bucket == SyncedWrites.Buckets || RegisterRecords.IsInternal(key.Bucket);
     }
 
-    /// <summary>
-    /// How long to hold back a client's new key that expires. Clients that would fill the free memory before reaping frees it are slowed
-    /// down, and so not refused.
-    /// </summary>
-    public TimeSpan PauseFor(ObjectKey key)
+    /// <summary>Notes a client's new key. If it expires soon, it counts toward <see cref="PauseBefore"/>.</summary>
+    public void Created(ObjectKey key, ValueContent content)
     {
-        if (_level != MemoryLevel.Normal) return TimeSpan.Zero;
-        lock (_paceLock)
-        {
-            var (now, longest) = (time.GetElapsedTime(0), options.ReplicaTimeout / 4);
-            var owed = (_paidUntil > now ? _paidUntil - now : default) + (FillTime * BytesOf(key) / Volatile.Read(ref _roomBytes));
-            if (owed > Burst + longest) owed = Burst + longest;
-            _paidUntil = now + owed;
-            return owed > Burst ? owed - Burst : TimeSpan.Zero;
-        }
+        if (content.ExpiresAt is null || !content.HasExpired(time.GetUtcNow() + FillTime)) return;
+        var (now, cost) = (time.GetElapsedTime(0).Ticks, FillTime.Ticks * BytesOf(key) / Volatile.Read(ref _roomBytes));
+        lock (_paceLock) _paidUntil = Math.Min(Math.Max(_paidUntil, now) + cost, now + Burst.Ticks + (options.ReplicaTimeout.Ticks / 4));
+    }
+
+    /// <summary>
+    /// How long to hold back a client's new key. Clients that would fill the free memory with short-lived keys before reaping frees it
+    /// are slowed down, and so not refused. The deadline is in Unix milliseconds.
+    /// </summary>
+    public TimeSpan PauseBefore(long deadline)
+    {
+        var pause = Volatile.Read(ref _paidUntil) - Burst.Ticks - time.GetElapsedTime(0).Ticks;
+        if (pause <= 0) return TimeSpan.Zero;
+        var left = deadline - time.GetUtcNow().ToUnixTimeMilliseconds();
+        return TimeSpan.FromMilliseconds(Math.Clamp(left / 2, 0, pause / TimeSpan.TicksPerMillisecond));
     }
 
     /// <summary>Notes a reaped key. After many, a full node checks at once whether it has room.</summary>

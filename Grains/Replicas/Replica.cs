@@ -68,7 +68,7 @@ internal sealed partial class Replica(
     {
         await _turns;
         if (command.Content.ExpiresAt is not null && store.FindDigest(command.Key) is null)
-            await Task.Delay(node.Memory.PauseFor(command.Key), node.Time);
+            await Task.Delay(node.Memory.PauseBefore(command.Deadline.ToUnixTimeMilliseconds()), node.Time);
         if (!isOperation && hasType(command.Key.Bucket)) return Refused(WriteStatus.BucketHasType);
         if (node.StateOf(command.Key.Bucket) != BucketState.Plain) return Refused(WriteStatus.NeedsConsensus);
         if (Reads.IsStale(command.RingVersion)) return Refused(WriteStatus.StaleRing);
@@ -97,6 +97,7 @@ internal sealed partial class Replica(
             if (Mint(command, current, around, cutoff, out var dot, out var next) is { } reason) return Refused(reason);
             if (flight.IsNewKey && !node.Memory.Admits(command.Key, !current.IsNothing || !NodeMemory.AddsValue(command.Key, next)))
                 return Refused(WriteStatus.MemoryFull);
+            if (flight.IsNewKey) node.Memory.Created(command.Key, command.Content);
             minted = new WriteReply(WriteStatus.Stored, next, dot);
             var storing = CommitAsync(command.Key, flight, next, command.StandIn);
             if (!storing.IsCompleted && MayTellOf(next, command.Conflict)) early?.SetResult(minted);

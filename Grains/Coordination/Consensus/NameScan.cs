@@ -30,9 +30,11 @@ internal sealed class NameScan(Quorums quorums, Func<int, ulong, ValueTask<Conse
     private async Task ListAsync(int acceptor)
     {
         _running |= 1 << acceptor;
-        var keys = (await list(acceptor, _from[acceptor])).Keys;
-        if (keys is []) _done |= 1 << acceptor;
-        if (keys is [.., var last] page)
+        var reply = await list(acceptor, _from[acceptor]);
+        // An earlier release lists names, always from the start. Its keys are queried one by one for the rest of the term.
+        if (reply.Names is not null) return;
+        if (reply.Keys is []) _done |= 1 << acceptor;
+        if (reply.Keys is [.., var last] page)
         {
             var missing = await own.FindDifferingAsync(page);
             missing.RemoveAll(_elsewhere.Contains);

@@ -149,6 +149,9 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
         if (found.Status != ConsensusStatus.Ok) return found.Status;
         if (found.Accepted is null && !range.Acceptor.Memory.Admits(key, mayUseReserve: false) && RefuseCreators(batch))
             return ConsensusStatus.Ok;
+        if (found.Accepted is null && range.Acceptor.Memory.PauseBefore(batch[0].Operation.Deadline) is { Ticks: > 0 } pause
+            && !OnlyReads(batch, accepted: null))
+            await Task.Delay(pause, _time);
         if (found.Accepted is { Content: var content } && batch.Exists(static waiting => waiting.Operation.Commands is not null))
         {
             // A command's result gets a new checksum, which would hide the damage.
@@ -187,9 +190,10 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
 
         // The identity function finishes or fences a half-accepted write, before a read or a failed condition is answered.
         if (register.Changes == 0 && found.IsStable) return found.IsConfirmed ? ConsensusStatus.Ok : await term.ConfirmAsync();
-        var status = await term.AcceptAsync(key, register.Propose(ballot));
-        if (status == ConsensusStatus.Ok && register.IsNewAndExpires) await Task.Delay(range.Acceptor.Memory.PauseFor(key), _time);
-        return status;
+        var proposal = register.Propose(ballot);
+        // INCR and then EXPIRE makes a short-lived key too.
+        if (found.Accepted?.Content.ExpiresAt is null) range.Acceptor.Memory.Created(key, proposal.Content);
+        return await term.AcceptAsync(key, proposal);
     }
 
     /// <summary>Leaves the end of a batch to the next round.</summary>

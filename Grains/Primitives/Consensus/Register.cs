@@ -30,12 +30,6 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
     /// <summary>The size limit and the random numbers for Redis commands.</summary>
     public CommandContext CommandContext { get; init; }
 
-    /// <summary>Whether the key did not exist, and now has a value that expires.</summary>
-    public bool IsNewAndExpires => accepted is null && _content.ExpiresAt is not null;
-
-    /// <summary>What WATCH compares. An expiry keeps the revision, so the sign tells whether there is a value.</summary>
-    private long Stamp => _content.IsTombstone ? -Notes.Revision : Notes.Revision;
-
     public static string TagOf(long revision) => revision.ToString(CultureInfo.InvariantCulture);
 
     public static long? NumberOf(ValueContent content) =>
@@ -127,7 +121,7 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
 
     private RegisterAnswer Run(CommandBatch batch, long revision, long now)
     {
-        if (batch.Watched is { } watched && watched != Stamp) return new RegisterAnswer(AnswerKind.ConditionFailed);
+        if (batch.Watched is { } watched && HasChangedSince(watched)) return new RegisterAnswer(AnswerKind.ConditionFailed);
         // Each command may copy the value, and that work would be thrown away.
         if (batch.Commands.Length > 1 && _content.Value.Length > batch.MaxBytes) return Needs(_content.Value.Length);
         var before = _content.IsTombstone
@@ -138,13 +132,20 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
         var bytes = replies.Sum(static reply => (long)reply.Length) + (isChanged ? after?.Bytes.Length ?? 0 : 0);
         if (bytes > batch.MaxBytes) return Needs(bytes);
         if (isChanged) Set(after is null ? RegisterRecords.Nothing : ContentOf(after), revision, now);
-        return new RegisterAnswer(AnswerKind.Done, Notes.Revision, Stamp, Replies: ByteStrings.Of(replies));
+        return new RegisterAnswer(AnswerKind.Done, Notes.Revision, StampBefore(revision), Replies: ByteStrings.Of(replies));
 
         static RegisterAnswer Needs(long room) => new(AnswerKind.NeedsRoom, Number: room);
 
         static ValueContent ContentOf(StoredValue value) =>
             ValueChecksum.Create(ImmutableCollectionsMarshal.AsImmutableArray(value.Bytes), value.MediaType, value.ExpiresAt);
     }
+
+    /// <summary>What WATCH remembers: a value's revision. A missing key may have none, so it gets the present ballot, negated.</summary>
+    private long StampBefore(long next) => _content.IsTombstone ? -Math.Max(Notes.Revision, next - 1) : Notes.Revision;
+
+    /// <summary>A key without a revision may have been written and reaped, with any ballot up to the floor.</summary>
+    private bool HasChangedSince(long stamp) =>
+        _content.IsTombstone ? (Notes.Revision > 0 ? Notes.Revision : Notes.Horizon) > -stamp : Notes.Revision != stamp;
 
     private static ValueContent Until(ValueContent content, long? expiry) =>
         content.ExpiresAt == expiry ? content : ValueChecksum.Create(content.Value, content.ContentType, expiry);

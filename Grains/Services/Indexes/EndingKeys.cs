@@ -16,6 +16,9 @@ internal sealed class EndingKeys(IKeyNames? names = null) : IKeyNames
 {
     private const long Unknown = long.MaxValue;
 
+    /// <summary>Each scan starts from the first key, so one serves many pages.</summary>
+    private const int HashesPerScan = 32_768;
+
     private readonly Dictionary<ulong, Ending> _keys = [];
     private readonly Dictionary<ulong, ObjectKey> _ownNames = [];
     private ushort _pass;
@@ -29,13 +32,17 @@ internal sealed class EndingKeys(IKeyNames? names = null) : IKeyNames
     /// <param name="key">The key.</param>
     /// <param name="digest">The digest of its version set; null when it holds nothing.</param>
     /// <param name="set">The version set, or null when it is not at hand.</param>
-    public void Note(ObjectKey key, uint? digest, VersionSet? set)
+    /// <param name="isNew">Whether the store is known to have held nothing of the key before.</param>
+    public void Note(ObjectKey key, uint? digest, VersionSet? set, bool isNew = false)
     {
         var hash = KeyHash.Of(key);
         if (digest is { } held && RecordDigest.MayEnd(held))
         {
+            var (traits, end) = (set is null ? default : Ending.TraitsOf(key, set), set?.EndsAt()?.UtcTicks ?? Unknown);
+            if (isNew || (_keys.TryGetValue(hash, out var old) && old.Is(EndingTraits.NeverShortened) && old.Ticks <= end))
+                traits |= EndingTraits.NeverShortened;
             _keys.GrowGently();
-            _keys[hash] = new Ending(held, set is null ? default : Ending.TraitsOf(key, set), _pass, set?.EndsAt()?.UtcTicks ?? Unknown);
+            _keys[hash] = new Ending(held, traits, _pass, end);
             if (names is null) _ownNames[hash] = key;
         }
         else if (_keys.Remove(hash))
@@ -88,11 +95,27 @@ internal sealed class EndingKeys(IKeyNames? names = null) : IKeyNames
     public IEnumerable<List<EndingKey>> Pages(Func<Ending, bool> isWanted, int maxKeys)
     {
         _pass++;
-        while (List(ending => ending.Pass != _pass && isWanted(ending), maxKeys) is { Count: > 0 } page)
+        var hashes = new List<ulong>();
+        do
         {
-            foreach (var (hash, _, ending) in page) _keys[hash] = ending with { Pass = _pass };
-            yield return page;
+            hashes.Clear();
+            hashes.AddRange(_keys.Where(each => IsNext(each.Value)).Select(static each => each.Key).Take(HashesPerScan));
+            foreach (var some in hashes.Chunk(maxKeys))
+            {
+                List<EndingKey> page = [];
+                foreach (var hash in some)
+                {
+                    if (!_keys.TryGetValue(hash, out var ending) || !IsNext(ending)) continue;
+                    _keys[hash] = ending with { Pass = _pass };
+                    if (NameOf(hash) is { } key) page.Add(new EndingKey(hash, key, ending));
+                }
+
+                yield return page;
+            }
         }
+        while (hashes.Count == HashesPerScan);
+
+        bool IsNext(Ending ending) => ending.Pass != _pass && isWanted(ending);
     }
 
     /// <summary>Sets <see cref="Ending.ConfirmedAt"/>, unless the key has changed.</summary>
@@ -147,6 +170,9 @@ internal enum EndingTraits : byte
 
     /// <summary>Its context has only its own versions, so there is no older value that could come back.</summary>
     ReplacedNothing = 8,
+
+    /// <summary>No earlier version on this replica would have lived longer. A restart forgets that.</summary>
+    NeverShortened = 16,
 }
 
 internal readonly record struct EndingKey(ulong Hash, ObjectKey Name, Ending Ending)

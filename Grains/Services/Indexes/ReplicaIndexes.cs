@@ -16,6 +16,9 @@ internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICo
     /// <summary>A list of keys is gone through in pieces, so that requests to the replica do not wait for all of it.</summary>
     private const int KeysPerTurn = 4_096;
 
+    /// <summary>A larger range is verified in several scans, so that the second tree stays below 4 MB.</summary>
+    private const int KeysVerifiedAtOnce = 100_000;
+
     /// <summary>More damaged keys are found by later reads.</summary>
     private const int MaxDamaged = 1_024;
 
@@ -52,11 +55,12 @@ internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICo
         uint? held = set.IsNothing ? null : digest;
         if (_damaged.Count > 0) _damaged.Remove(key);
         if (_meanwhile is not null) _meanwhile[key] = held;
+        var before = _tree?.Count;
         if (_tree is not null) Change(_tree, key, held);
         if (_names is not null && held is not null) _names[KeyHash.Of(key)] = key;
         else _names?.Remove(KeyHash.Of(key));
         if (_ordered.Count > 0 && _ordered.TryGetValue(key.Bucket, out var order)) order.Note(key.Key, held, set);
-        _ending?.Note(key, held, set);
+        _ending?.Note(key, held, set, isNew: _tree?.Count > before);
     }
 
     public void OnDamaged(ObjectKey key)
@@ -229,14 +233,19 @@ internal sealed class ReplicaIndexes(IRangeStore store, TimeProvider time) : ICo
     private async Task<int> VerifyAloneAsync(IEnumerable<ObjectKey> beingWritten)
     {
         IsDoubtful = false;
-        var (stored, differing) = (new MerkleTree(), new HashSet<ulong>());
-        await ListAsync((key, digest) => Change(stored, key, digest), () =>
+        var (slices, differing) = (1 + ((ulong)_tree!.Count / KeysVerifiedAtOnce), 0);
+        for (var slice = 0UL; slice < slices; slice++)
         {
-            differing.UnionWith(stored.DifferencesTo(_tree!));
-            differing.ExceptWith(beingWritten.Select(KeyHash.Of));
-        });
-        if (differing.Count > 0) await BuildAsync();
-        return differing.Count;
+            var stored = new MerkleTree();
+            await ListAsync(
+                (key, digest) => Change(stored, key, IsInSlice(KeyHash.Of(key)) ? digest : null),
+                () => differing += stored.DifferencesTo(_tree).Where(IsInSlice).Except(beingWritten.Select(KeyHash.Of)).Count());
+
+            bool IsInSlice(ulong hash) => hash % slices == slice;
+        }
+
+        if (differing > 0) await BuildAsync();
+        return differing;
     }
 
     /// <summary>Lists when nobody else does; returns without having done so when somebody did.</summary>

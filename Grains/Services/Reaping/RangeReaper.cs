@@ -40,18 +40,15 @@ internal sealed class RangeReaper(Replica replica, ReplicaIndexes indexes, Repli
         var buckets = tree!.Buckets.Where(bucket => tree.ReplicasOf(bucket) is > 0 and var n && MayReap(round, n)).ToHashSet();
         if (buckets.Count > 0)
         {
-            foreach (var page in ending.Pages(IsDue, round.Options.MaxKeysPerRange))
+            foreach (var page in ending.Pages(key => round.IsDue(key), round.Options.MaxKeysPerRange))
             {
-                page.RemoveAll(key => !buckets.Contains(key.Name.Bucket)
-                    || (round.IsConfirmed(key.Ending) && !round.HasWaited(key.Ending, CellNames.OwnerOf(key.Name.Bucket))));
+                page.RemoveAll(key => !buckets.Contains(key.Name.Bucket) || !round.IsDue(key.Ending, CellNames.OwnerOf(key.Name.Bucket)));
                 if (page.Count > 0) reaped += await ReapAsync(round, tree, ending, page);
                 await Task.Yield();
             }
         }
 
         return new ReapTally(ending.Count, ending.CountWhere(round.IsConfirmed), reaped, hasUnread);
-
-        bool IsDue(Ending key) => round.IsDead(key) && round.CanConfirm(key) && (!round.IsConfirmed(key) || round.HasWaited(key));
     }
 
     /// <summary>While the range moves, a new replica may get an older value from one source, and never the dead key from another.</summary>

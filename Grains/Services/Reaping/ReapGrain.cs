@@ -25,7 +25,7 @@ public sealed class ReapGrain(
     private const int RangesAtOnce = 8;
 
     /// <summary>Rounds fail for so long before that is trouble. A restart or a ring change fails one or two.</summary>
-    private static readonly TimeSpan LongFailure = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan LongFailure = TimeSpan.FromSeconds(90);
 
     private readonly Peers _peers = services.GetRequiredService<Peers>();
     private readonly NodeMemory _memory = services.GetRequiredService<NodeMemory>();
@@ -36,6 +36,7 @@ public sealed class ReapGrain(
     private long _ringVersion;
     private TimeSpan? _allUpSince;
     private TimeSpan? _failingSince;
+    private bool _hasUnread;
     private int _confirmed;
     private long _pending;
     private long _reaped;
@@ -79,10 +80,9 @@ public sealed class ReapGrain(
     {
         if (Now < _dueAt && _memory.AddedBytes - _addedBytes < BytesPerRound && !_memory.IsNearlyFull) return;
         _addedBytes = _memory.AddedBytes;
-        var hasUnread = false;
         try
         {
-            hasUnread = await RunRoundAsync(cancellationToken);
+            await RunRoundAsync(cancellationToken);
             (_endedAt, _failingSince) = (_peers.Time.GetTimestamp(), null);
             ReapMetrics.Tombstones.Record(_pending, KvMetrics.Of(Node));
         }
@@ -94,11 +94,10 @@ public sealed class ReapGrain(
         }
 
         // The wait counts from the end, so that with the defaults the next round brings the second confirmations.
-        _dueAt = hasUnread ? Now : Now + options.Interval;
+        _dueAt = _hasUnread ? Now : Now + options.Interval;
     }
 
-    /// <summary>Returns whether some keys are still to be read.</summary>
-    private async Task<bool> RunRoundAsync(CancellationToken cancellationToken)
+    private async Task RunRoundAsync(CancellationToken cancellationToken)
     {
         var (round, obstacle) = await BeginRoundAsync(ring.Snapshot);
         var ranges = new Queue<int>((await GetRangesAsync()).Where(range => round.Ring.LayoutOf(range).ReadList[0] == Node));
@@ -113,10 +112,10 @@ public sealed class ReapGrain(
                 if (!reaping.IsCompletedSuccessfully) failures.Add(reaping);
             }
         }));
+        _hasUnread = tallies.Exists(static tally => tally.HasUnread);
         await Task.WhenAll(failures);
         (_pending, _confirmed) = (tallies.Sum(static tally => (long)tally.Pending), tallies.Sum(static tally => tally.Confirmed));
         _waitsFor = _pending > 0 ? obstacle : null;
-        return tallies.Exists(static tally => tally.HasUnread);
 
         async Task ReapAsync(int range)
         {
@@ -146,10 +145,9 @@ public sealed class ReapGrain(
         _allUpSince = obstacle is not null ? null : snapshot.Version == _ringVersion ? _allUpSince ?? began : began;
         _ringVersion = snapshot.Version;
 
-        var backlogs = _peers.Replication.Backlogs(now);
+        var (backlogs, copies) = (_peers.Replication.Backlogs(now), _peers.Replication.State.Copies);
         // A late batch from the source gets a new ballot, so the floor does not refuse it.
-        foreach (var copy in _peers.Replication.State.Copies.Where(static copy => copy.LinkId is not null))
-            backlogs.TryAdd(copy.Bucket, TimeSpan.Zero);
+        foreach (var copy in copies.Where(static copy => copy.LinkId is not null)) backlogs.TryAdd(copy.Bucket, TimeSpan.Zero);
         var time = statuses.Min(static status => status.Time) ?? now;
         var ranges = answers.ToDictionary(static answer => answer.Key, static answer => answer.Value.Ranges.ToHashSet());
         var round = new ReapRound(options, snapshot, began, time, ranges)
@@ -157,6 +155,7 @@ public sealed class ReapGrain(
             AllUpSince = _allUpSince,
             IsMemoryShort = statuses.Exists(static status => status.IsMemoryShort),
             Backlogs = backlogs,
+            Standbys = copies.Where(static copy => copy.Since is null).Select(static copy => copy.Bucket).Except(backlogs.Keys).ToHashSet(),
         };
         return (round, obstacle ?? (snapshot.IsMoving ? "some ranges are moving" : null));
     }

@@ -23,16 +23,22 @@ internal sealed record ReapRound(
     /// <summary>By bucket that is linked with another cluster, how long ago its links had delivered everything.</summary>
     public IReadOnlyDictionary<string, TimeSpan> Backlogs { get; init; } = ImmutableDictionary<string, TimeSpan>.Empty;
 
-    /// <summary>Whether a key has ended, and has had the grace that it needs.</summary>
-    public bool IsDead(Ending key)
+    /// <summary>The plain buckets that have taken records from another cluster, and send none.</summary>
+    public IReadOnlySet<string> Standbys { get; init; } = ImmutableHashSet<string>.Empty;
+
+    /// <summary>Whether a key has ended, and has had the grace that it needs. Without a bucket, links do not count.</summary>
+    public bool IsDead(Ending key, string? bucket = null)
     {
         // An old copy of a register has no vote, and is checked against the floor. So a full node can do without its grace.
         var hasGrace = key.Is(EndingTraits.Deleted) && !(IsMemoryShort && key.Is(EndingTraits.Register));
+        // After a failover, the other cluster may still hold a value that would have lived longer. The way back must replace it.
+        hasGrace |= bucket is not null && Standbys.Contains(bucket) && !key.Is(EndingTraits.NeverShortened | EndingTraits.ReplacedNothing);
         return key.Ticks < Time.UtcTicks - (hasGrace ? Options.Grace.Ticks : 0);
     }
 
-    /// <summary>Any node may be a fallback for a plain key. Only home replicas hold a register.</summary>
-    public bool CanConfirm(Ending key) => AllUpSince is not null || key.Is(EndingTraits.Register);
+    /// <summary>Whether to confirm a key now. Any node may be a fallback for a plain key. Only home replicas hold a register.</summary>
+    public bool IsDue(Ending key, string? bucket = null) =>
+        IsDead(key, bucket) && (AllUpSince is not null || key.Is(EndingTraits.Register)) && (!IsConfirmed(key) || HasWaited(key, bucket));
 
     /// <summary>Whether a key has its first confirmation. A node that was away since then may have held messages back.</summary>
     public bool IsConfirmed(Ending key) =>

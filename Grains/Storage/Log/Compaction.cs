@@ -76,11 +76,8 @@ internal sealed class Compaction(
     /// </summary>
     private List<Segment> Choose()
     {
-        var candidates = Uses();
-        // Removals are dropped only with the oldest segment. Oldest first, all of them get there.
-        if (candidates is [{ MustStay: false } oldest, ..] && state.HasManyRemovals(log.Sealed().Where(IsInAllSnapshots)))
-            return [oldest.Segment];
-        candidates.RemoveAll(static candidate => candidate.MustStay);
+        var uses = Uses();
+        var candidates = uses.FindAll(static use => !use.MustStay);
         var live = candidates.Sum(static candidate => candidate.KeptBytes);
         var data = candidates.Sum(static candidate => (long)candidate.Segment.DataBytes);
         var chosen = new List<Segment>();
@@ -93,6 +90,9 @@ internal sealed class Compaction(
             data -= segment.DataBytes - kept;
         }
 
+        // Removals are dropped only with the oldest segment. Oldest first, all of them get there.
+        if (chosen.Count == 0 && uses is [{ MustStay: false } oldest, ..] && state.HasManyRemovals(log.Sealed().Where(IsInAllSnapshots)))
+            chosen.Add(oldest.Segment);
         return chosen;
     }
 

@@ -29,6 +29,16 @@ public sealed class RegisterTests
         Assert.Equal(sum is null, Run(RegisterOperation.Read).Revision == put.Revision);
     }
 
+    [Theory]
+    [InlineData(9, AnswerKind.Done)]
+    [InlineData(10, AnswerKind.ConditionFailed)]
+    internal void A_watch_of_a_missing_key_fails_if_a_later_write_may_have_been_reaped(long floor, AnswerKind expected)
+    {
+        var stamp = new Register(null, floor: 5).Apply(RegisterOperation.Read with { Commands = new([]) }, null, revision: 10, 0).Number;
+        var exec = RegisterOperation.Read with { Commands = new([], Watched: stamp) };
+        Assert.Equal(expected, new Register(null, floor).Apply(exec, null, revision: 20, 0).Kind);
+    }
+
     [Fact]
     public void A_value_that_was_seen_expired_stays_so_by_a_slower_clock()
     {

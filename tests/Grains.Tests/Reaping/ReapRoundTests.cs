@@ -1,4 +1,5 @@
 using OrleansKv.Ring;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Reaping;
 
@@ -41,6 +42,24 @@ public sealed class ReapRoundTests
         Assert.False(Round.HasWaited(key, bucket));
         Assert.False(Round.HasWaited(key with { ConfirmedAt = at + TimeSpan.FromTicks(1) }, bucket));
         Assert.True(Round.HasWaited(key with { ConfirmedAt = at }, bucket));
+    }
+
+    [Theory]
+    [InlineData("standby", 1, true)]
+    [InlineData("standby", 3, false)]
+    [InlineData("b", 3, true)]
+    public void A_standby_keeps_the_grace_for_a_value_that_cut_an_earlier_one_short(string bucket, int firstExpiry, bool isDead)
+    {
+        var (keys, set, counter) = (new EndingKeys(), VersionSet.Empty, 0UL);
+        foreach (var second in new[] { firstExpiry, 2 })
+        {
+            var content = ValueChecksum.Create([], null, Round.Time.AddSeconds(second - 10).ToUnixTimeMilliseconds());
+            set = VersionSets.Write(set, new Dot(new("n1", 1), ++counter), content, set.Context, default, ConflictPolicy.Siblings, new());
+            keys.Note((bucket, "k"), digest: 1, set, isNew: counter == 1);
+        }
+
+        var round = Round with { Standbys = new HashSet<string> { "standby" } };
+        Assert.Equal(isDead, round.IsDead(keys.List(static _ => true, 1)[0].Ending, bucket));
     }
 
     [Fact]

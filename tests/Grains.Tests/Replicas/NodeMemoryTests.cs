@@ -1,4 +1,5 @@
 using OrleansKv.Storage.Postgres;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
 
@@ -66,18 +67,24 @@ public sealed class NodeMemoryTests
     [Theory]
     [InlineData(5_000_000, 2_000)]
     [InlineData(59_000_000, 200)]
-    public void Expiring_keys_are_slowed_down_by_the_memory_that_is_left(long live, int perSecond)
+    public void Short_lived_keys_are_slowed_down_by_the_memory_that_is_left(long live, int perSecond)
     {
         var kilobyte = new ObjectKey("b", new string('k', 436));
         _heap.LimitBytes = 100_000_000;
         Check(live);
+        var now = _time.GetUtcNow().ToUnixTimeMilliseconds();
 
-        var pauses = Enumerable.Range(0, 2 * perSecond).Select(_ => _memory.PauseFor(kilobyte)).ToList();
+        Assert.Equal(0, Create(2 * perSecond, now + 30_001));
+        Assert.Equal(0, Create(perSecond, now + 30_000));
+        Assert.Equal(100, Create(perSecond / 10, now + 30_000));
+        Assert.Equal(250, Create(perSecond, now + 30_000));
+        Assert.Equal(40, _memory.PauseBefore(now + 80).TotalMilliseconds);
 
-        Assert.Equal(perSecond, pauses.Count(static pause => pause == TimeSpan.Zero));
-        Assert.Equal(TimeSpan.FromMilliseconds(250), pauses[^1]);
-        _time.Advance(TimeSpan.FromMilliseconds(300));
-        Assert.Equal(TimeSpan.Zero, _memory.PauseFor(kilobyte));
+        double Create(int keys, long expiry)
+        {
+            for (var i = 0; i < keys; i++) _memory.Created(kilobyte, ValueChecksum.Create([], null, expiry));
+            return _memory.PauseBefore(long.MaxValue).TotalMilliseconds;
+        }
     }
 
     private MemoryLevel Check(long live)
