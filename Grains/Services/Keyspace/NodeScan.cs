@@ -10,6 +10,9 @@ namespace OrleansKv.Redis;
 /// <summary>A node's side of scans. One message covers many ranges, so a small database takes one round trip. Safe on any thread.</summary>
 internal sealed class NodeScan(Peers peers, RangeCompleteness completeness, ILogger<NodeScan> logger)
 {
+    /// <summary>Bounds an answer with long names. A flush copies each name many times, and must work on a full node.</summary>
+    private const int MaxChars = 48 * 1024;
+
     private readonly ConcurrentDictionary<int, ReplicaScan> _replicas = new();
 
     public void Add(int range, ReplicaScan replica) => _replicas[range] = replica;
@@ -17,7 +20,7 @@ internal sealed class NodeScan(Peers peers, RangeCompleteness completeness, ILog
     public async Task<LinkMessage> ServeAsync(ScanCall call)
     {
         var (began, first) = (peers.Time.GetTimestamp(), ScanPosition.RangeOf(call.From));
-        var (ranges, left, next) = (new List<ScannedRange>(), call.MaxKeys, call.From);
+        var (ranges, left, chars, next) = (new List<ScannedRange>(), call.MaxKeys, MaxChars, call.From);
         for (var range = first; range < first + call.Versions.Length; range++)
         {
             next = ScanPosition.Of(range + 1);
@@ -25,10 +28,11 @@ internal sealed class NodeScan(Peers peers, RangeCompleteness completeness, ILog
             try
             {
                 await peers.OpenOwnAsync(range);
-                (var held, next) = await _replicas[range].ScanAsync(call, left, IsLate);
+                (var held, next) = await _replicas[range].ScanAsync(call, left, chars, IsLate);
                 // Again: meanwhile the range may have moved, or damage been found.
                 if (HasVote(range)) ranges.Add(held);
-                if ((left -= held.Keys.Length) <= 0 || IsLate()) break;
+                chars -= held.Keys.Sum(static key => key.Name.Length);
+                if ((left -= held.Keys.Length) <= 0 || chars <= 0 || IsLate()) break;
             }
             catch (IOException exception)
             {

@@ -25,7 +25,7 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, ReplicaIndexes 
 
     /// <summary>Scans the range, and returns the position before which it stopped. It may be called on any thread.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
-    public async Task<(ScannedRange Held, long Next)> ScanAsync(ScanCall call, int maxKeys, Func<bool> isLate)
+    public async Task<(ScannedRange Held, long Next)> ScanAsync(ScanCall call, int maxKeys, int maxChars, Func<bool> isLate)
     {
         await _turns;
         var (from, end) = (Math.Max(call.From, ScanPosition.Of(range)), ScanPosition.Of(range + 1));
@@ -43,12 +43,14 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, ReplicaIndexes 
             {
                 var ((hash, digest), state) = (part[i], states[i]);
                 var position = ScanPosition.Of(range, hash);
-                if (position > last && keys.Count >= maxKeys) return Before(position);
+                if (position > last && (keys.Count >= maxKeys || maxChars <= 0)) return Before(position);
                 (last, checksum) = (position, checksum ^ MerkleTree.TermOf(hash, digest));
                 live = state == Liveness.Unsure ? null : state is Liveness.Live or Liveness.Expiring ? live + 1 : live;
                 if (state == Liveness.Expiring) expiring++;
                 if (call.Detail == ScanDetail.NoKeys || (call.Detail != ScanDetail.AllKeys && state == Liveness.Tombstone)) continue;
-                if (await NameOfAsync(hash) is { } key) keys.Add(new(key.Key, digest, state));
+                if (await NameOfAsync(hash) is not { } key) continue;
+                keys.Add(new(key.Key, digest, state));
+                maxChars -= key.Key.Length;
             }
 
             if (isLate()) return Before(last + 1);
