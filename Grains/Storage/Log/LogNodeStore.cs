@@ -39,6 +39,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     private long _removalBytes;
     private int _roundsToShrink;
     private bool _isMaintenanceWaiting;
+    private bool _lackedMemory;
     private bool _isFullLogged;
     private Actor? _refusedUnder;
     private bool _isDisposed;
@@ -203,7 +204,12 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
             // A segment gets its size from that of the log, which is small only now.
             if (shrinks) await _commits.AppendAsync(new PendingRecord([]) { SealsSegment = true });
             await _snapshots.WriteIfDueAsync(_snapshotPace, cancellationToken);
-            _isMaintenanceWaiting = false;
+            _isMaintenanceWaiting = _lackedMemory = false;
+        }
+        catch (OutOfMemoryException) when (!_lackedMemory)
+        {
+            // Under a heap limit, one large buffer can fail although a collection would make room. It is logged if it fails again.
+            _lackedMemory = true;
         }
         catch (Exception exception) when (exception is StoreFullException or StoreOverloadedException or OutOfMemoryException)
         {

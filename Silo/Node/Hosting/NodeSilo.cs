@@ -1,3 +1,4 @@
+using OrleansKv.Configuration;
 using OrleansKv.Membership;
 using OrleansKv.Ring;
 
@@ -13,6 +14,8 @@ internal static class NodeSilo
         silo.Configure<ClusterOptions>(options => (options.ClusterId, options.ServiceId) = cluster);
         silo.Configure<SiloOptions>(options => options.SiloName = name);
         silo.Configure(endpoints);
+        // Orleans reserves 19 MB for the default of a million entries, which is a tenth of a small heap.
+        silo.Configure<GrainDirectoryOptions>(static grains => grains.CacheSize = (int)(ProcessMemory.Limit(64L * grains.CacheSize) / 64));
         silo.Services.AddSingleton<IFatalErrorHandler>(new NodeEnd(end));
     }
 

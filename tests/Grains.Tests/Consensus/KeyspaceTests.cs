@@ -48,6 +48,15 @@ public sealed class KeyspaceTests(LinearizableCluster cluster) : IClassFixture<L
     }
 
     [Fact]
+    public async Task A_flush_takes_few_long_keys_in_each_step()
+    {
+        var bucket = cluster.NewName();
+        await AssertHoldsAsync(bucket, await FillAsync(bucket, 200, length: 1_000));
+        Assert.All(await StepsAsync(cursor => At().DeleteAsync(bucket, cursor)), static step => Assert.InRange(step.Count, 0, 100));
+        await AssertHoldsAsync(bucket, []);
+    }
+
+    [Fact]
     public async Task A_read_only_copy_is_scanned_but_not_flushed()
     {
         var (key, _) = await cluster.NewKeyAsync();
@@ -156,10 +165,10 @@ public sealed class KeyspaceTests(LinearizableCluster cluster) : IClassFixture<L
 
     private IKeyspaceGrain At(string node = "Silo_0") => _kv.ServiceOf<IGrainFactory>(node).GetGrain<IKeyspaceGrain>(0);
 
-    private async Task<string[]> FillAsync(string bucket, int count)
+    private async Task<string[]> FillAsync(string bucket, int count, int length = 0)
     {
         Assert.Null(await At().CreateAsync(bucket));
-        var keys = Enumerable.Range(0, count).Select(static i => $"k{i}").ToArray();
+        var keys = Enumerable.Range(0, count).Select(i => $"k{i}".PadRight(length, 'x')).ToArray();
         Assert.All(await Task.WhenAll(keys.Select(key => _kv.PutAsync((bucket, key), "v"))), static put => Assert.Null(put.Error));
         return keys;
     }
