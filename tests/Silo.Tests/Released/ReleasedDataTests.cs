@@ -41,7 +41,9 @@ public sealed class ReleasedDataTests
     /// <summary>The status, the media type of a single value, and the hashes of all values in order.</summary>
     private static async Task<string> ReadAsync(HttpClient http, string bucket, string key)
     {
-        using var answer = await http.GetAsync($"/v1/buckets/{bucket}/keys/{Uri.EscapeDataString(key)}?r=all");
+        // A linearizable bucket takes no read quorum.
+        var query = (await http.GetStringAsync($"/v1/buckets/{bucket}")).Contains("linearizable", StringComparison.Ordinal) ? "" : "?r=all";
+        using var answer = await http.GetAsync($"/v1/buckets/{bucket}/keys/{Uri.EscapeDataString(key)}{query}");
         var body = await answer.Content.ReadAsByteArrayAsync();
         return answer.StatusCode switch
         {
