@@ -12,6 +12,9 @@ public sealed class ExpiryTests
 {
     private const int TwoRounds = 130;
 
+    /// <summary>A removal that overlaps an exchange leaves the last copy. That takes the next exchange, and two more rounds.</summary>
+    private const int WithRepeat = TwoRounds + 60 + TwoRounds;
+
     private static readonly BucketProperties Linearizable =
         Scenario.Plain with { Conflict = ConflictPolicy.LastWriteWins, Consistency = Consistency.Linearizable };
 
@@ -78,12 +81,12 @@ public sealed class ExpiryTests
         Assert.InRange(shared.Count, 1, Held(kv, 0, "lin").Count - 1);
 
         kv.Nodes[4].Kill();
-        kv.Pass(TwoRounds);
+        kv.Pass(WithRepeat);
         Assert.Equal(plain, Held(kv, 0));
         Assert.Equal(shared, Held(kv, 0, "lin"));
 
         kv.Run(kv.Nodes[4].StartAsync);
-        kv.Pass(TwoRounds);
+        kv.Pass(WithRepeat);
         Assert.All([0, 4], node => Assert.Empty(Held(kv, node).Concat(Held(kv, node, "lin"))));
     });
 
