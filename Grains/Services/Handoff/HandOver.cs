@@ -38,6 +38,8 @@ internal sealed class HandOver(
     /// <summary>So often a range is looked at whose keys wait for a node that is away, and the store while ranges move.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(10);
 
+    private static readonly TimeSpan CopiesFirst = TimeSpan.FromSeconds(30);
+
     private readonly SortedDictionary<int, HeldRange> _ranges = [];
     private bool _isRunning;
     private bool _hasRun;
@@ -185,9 +187,10 @@ internal sealed class HandOver(
         var (listed, dropped, waiting, busy, withoutHint) = (0, 0, 0, 0, 0);
         for (var leaf = 0; leaf < MerkleTree.Leaves;)
         {
-            var begun = Now;
+            // While it is too early, it only matters whether there is anything to drop.
+            var (begun, most) = (Now, IsEarly(range, held) ? KeysPerDrop : ListsPerPage * options.MaxListedKeys);
             var page = await WaitAsync(own.AsReference<IReplicaTransferGrain>().ListForeignPageAsync(
-                held.Version, place, [.. homes[false]], isFound, leaf, ListsPerPage * options.MaxListedKeys));
+                held.Version, place, [.. homes[false]], isFound, leaf, most));
             if (page.Status != ExchangeStatus.Ok) throw new ExchangeFailedException($"its replica cannot list its keys: {page.Status}");
             if (isFound && !isDrained) _found += page.Keys.Length + page.Waiting;
             (listed, waiting) = (listed + page.Keys.Length, waiting + page.Waiting);
@@ -230,8 +233,9 @@ internal sealed class HandOver(
     /// <summary>Sends home replicas what they lack of some leaves. If it is too early for that, returns why.</summary>
     private async Task<string?> ShareAsync(int range, HeldRange held, RangeLayout layout, IEnumerable<string> homes, (int, int) leaves)
     {
-        if (IsDrained(range) && Now < held.Since + handoff.DropDelay)
+        if (IsEarly(range, held))
         {
+            if (Now >= held.Since + handoff.DropDelay) return "other ranges are copied first";
             held.Due = held.Since + handoff.DropDelay;
             return $"what it holds is dropped {handoff.DropDelay.TotalSeconds:0.#} s after the others have it";
         }
@@ -250,6 +254,13 @@ internal sealed class HandOver(
         }
 
         return null;
+    }
+
+    /// <summary>Drops and copies share the pace, and only copies make data safer. A copy that is stuck delays no drop for long.</summary>
+    private bool IsEarly(int range, HeldRange held)
+    {
+        var isCopying = ring.Snapshot.State.Ranges.Any(static run => run.Phase == MovePhase.Filling);
+        return IsDrained(range) && Now < held.Since + handoff.DropDelay + (isCopying ? CopiesFirst : TimeSpan.Zero);
     }
 
     /// <summary>True for a range that has moved away from the node, and that its new home replicas hold.</summary>
