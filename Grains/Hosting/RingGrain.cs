@@ -92,8 +92,9 @@ internal sealed class RingGrain(
 
     public async ValueTask<ImmutableArray<RangeSize>> GetSizesAsync()
     {
-        if (store.DataBytes is not null) return [.. (await store.GetSizesAsync()).Where(size => size.Range < ring.Snapshot.KeyRanges)];
-        // Other stores would list all their keys to count them.
+        if (store is not (OpenedNodeStore { DataBytes: null } or MemoryNodeStore))
+            return [.. (await store.GetSizesAsync()).Where(size => size.Range < ring.Snapshot.KeyRanges)];
+        // The PostgreSQL store and the memory store would list all their keys to count them.
         var sizes = ImmutableArray.CreateBuilder<RangeSize>();
         foreach (var range in (await store.ListRangesAsync()).Where(range => range < ring.Snapshot.KeyRanges))
             sizes.Add(new RangeSize(range, await GrainFactory.Replica<IReplicaTransferGrain>(range, Node).CountKeysAsync(), 0));
