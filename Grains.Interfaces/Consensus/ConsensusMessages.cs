@@ -52,7 +52,7 @@ internal sealed record ConsensusRequest(
     public override long Bytes() => Proposal?.Bytes() ?? Operation?.Bytes() ?? 0;
 }
 
-/// <summary>A silo is about to stop, and wants no more operations to propose. It still votes.</summary>
+/// <summary>A silo is about to stop, and wants no more writes to mint or propose. It still votes.</summary>
 [GenerateSerializer, Immutable, Alias("kv.ResignCall")]
 internal sealed record ResignCall([property: Id(0)] LinkSender From) : LinkMessage;
 

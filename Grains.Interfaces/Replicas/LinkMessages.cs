@@ -1,4 +1,5 @@
 using Orleans.Concurrency;
+using OrleansKv.Membership;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
@@ -15,9 +16,13 @@ internal interface ILinkGrain : IGrainWithStringKey
     [Alias("Ping"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
     ValueTask PingAsync(LinkSender from);
 
-    /// <summary>Has other nodes take over as proposers. A node calls its own before an orderly stop.</summary>
+    /// <summary>Has other nodes take over as minters and proposers. A node calls its own before an orderly stop.</summary>
     [Alias("Resign"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
     ValueTask ResignAsync();
+
+    /// <summary>Takes those roles back. A node calls its own at the end of its start.</summary>
+    [Alias("Return"), ResponseTimeout("00:05:00")]
+    ValueTask ReturnAsync();
 }
 
 /// <summary>A node, and the generation of its silo.</summary>
@@ -83,6 +88,19 @@ internal sealed record MintDone([property: Id(0)] WriteReply Reply, [property: I
 {
     public override long Bytes() => BytesOf(Reply.Set);
 }
+
+/// <summary>A node asks for a range's mint lock. Of two requests, the one with the lower ticket goes first.</summary>
+[GenerateSerializer, Immutable, Alias("kv.YieldCall")]
+internal sealed record YieldCall([property: Id(0)] string Node, [property: Id(1)] int Range, [property: Id(2)] long Ticket) : LinkMessage;
+
+/// <summary>A node has started. It takes its roles back when it is ready.</summary>
+[GenerateSerializer, Immutable, Alias("kv.ReturnCall")]
+internal sealed record ReturnCall(
+    [property: Id(0)] MemberRecord Member, [property: Id(1)] bool IsReady, [property: Id(2)] bool AwaitsHints = false) : LinkMessage;
+
+/// <summary>The reply to both: whether the replying node may have writes that the caller lacks.</summary>
+[GenerateSerializer, Immutable, Alias("kv.RoleReply")]
+internal sealed record RoleReply([property: Id(0)] bool IsAhead) : LinkMessage;
 
 /// <summary>The replica has thrown, or its node has not replied. The call may have been carried out.</summary>
 [GenerateSerializer, Immutable, Alias("kv.CallFailed")]

@@ -146,4 +146,8 @@ public sealed record NodeIntroduction(
     /// <summary>False from releases without change feeds.</summary>
     [Id(14)]
     internal bool KnowsChanges { get; init; }
+
+    /// <summary>False from releases without mint locks, whose nodes do not announce their return.</summary>
+    [Id(17)]
+    internal bool KnowsRoles { get; init; }
 }

@@ -321,6 +321,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
     {
         _exchanges++;
         (pair.LastBegun, pair.LastVersion) = (begun, scope.RingVersion);
+        _peers.OwnReplicas.Find(pair.Range)?.MintLock?.IsRepaired = true;
         _firstCopies.Exchanged(pair.Range, scope.RingVersion, pair.Peer);
         _schedule.Ended(pair, result, null, Now);
         _failing.Remove(pair.Peer);

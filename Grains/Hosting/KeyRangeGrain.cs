@@ -59,7 +59,10 @@ public sealed class KeyRangeGrain(
             cell => Indexes.GetCellsAsync(cell, _replica.Reads.ReadSoundAsync), Get<DeletionJournal>().AwaitsSweep, Get<ValueMerges>(),
             Get<DataTypeOptions>(), time, logger);
         var (acceptor, links) = (new Acceptor(node, Indexes), Get<ConsensusCalls>());
-        acceptor.Replica = _replica = new Replica(id, range, node, merging, buckets.HasType, observers: [Indexes, hints, acceptor], logger);
+        acceptor.Replica = _replica = new Replica(id, range, node, merging, buckets.HasType, observers: [Indexes, hints, acceptor], logger)
+        {
+            MintLock = new MintLock(id.Range, Get<Peers>(), Get<NodeLinks>()),
+        };
         _batches = new BatchReceiver(replicas, Get<Peers>());
         _check = new(_replica, Indexes, ring, buckets, Get<QuorumReader>(), Get<AntiEntropyOptions>().CallTimeout, time, logger);
         var reaped = new ReapedRegisters(_replica, completeness, buckets, Get<Peers>(), logger);

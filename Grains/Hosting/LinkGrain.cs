@@ -3,6 +3,7 @@ using Orleans.GrainDirectory;
 using Orleans.Placement;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
+using OrleansKv.Handoff;
 using OrleansKv.Pinning;
 using OrleansKv.Redis;
 using OrleansKv.Telemetry;
@@ -12,7 +13,8 @@ namespace OrleansKv.Replicas;
 /// <summary>The end of other nodes' links on this node. It hands each call to its replica, and each reply to its caller.</summary>
 [Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 internal sealed class LinkGrain(
-    NodeLinks links, ConsensusCalls consensus, NodeScan scan, Broadcast broadcast, Resignation resignation, Peers peers) : Grain, ILinkGrain
+    NodeLinks links, ConsensusCalls consensus, NodeScan scan, Broadcast broadcast, Resignation resignation, HintTable hints, Peers peers)
+    : Grain, ILinkGrain
 {
     private static readonly TimeSpan AddressPoll = TimeSpan.FromMilliseconds(20);
 
@@ -24,7 +26,7 @@ internal sealed class LinkGrain(
         {
             if (message is ConsensusRequest request)
                 _ = consensus.ServeAsync(link, id, request);
-            else if (message is ReadCall or MergeCall or MintCall or ScanCall or BroadcastCall or ResignCall)
+            else if (message is ReadCall or MergeCall or MintCall or ScanCall or BroadcastCall or YieldCall or ReturnCall or ResignCall)
                 _ = ServeAsync(link, id, message);
             else
                 link.Complete(id, message);
@@ -36,7 +38,9 @@ internal sealed class LinkGrain(
         if (!await KnowsAsync(from)) throw new IOException($"Node {peers.Node} has no address of {from.Node} yet.");
     }
 
-    public ValueTask ResignAsync() => resignation.RunAsync();
+    public ValueTask ResignAsync() => resignation.ResignAsync();
+
+    public ValueTask ReturnAsync() => resignation.ReturnAsync();
 
     /// <summary>Replies go to the sender's address. A node that has just started may call before this one has heard that.</summary>
     private async ValueTask<bool> KnowsAsync(LinkSender from)
@@ -61,7 +65,10 @@ internal sealed class LinkGrain(
                 MintCall mint => await MintAsync(link, id, mint),
                 ScanCall keys => await scan.ServeAsync(keys),
                 BroadcastCall command => await broadcast.ServeAsync(command),
-                _ => consensus.NoteResigned(((ResignCall)call).From),
+                YieldCall(var node, var range, var ticket) =>
+                    new RoleReply(await (await peers.OpenOwnAsync(range)).MintLock!.YieldAsync(node, ticket) || hints.HasAnyFor(node)),
+                ReturnCall back => await resignation.ServeAsync(back, hints.HasAnyFor(back.Member.Node)),
+                _ => await resignation.ServeAsync((ResignCall)call),
             });
         }
         catch (Exception exception)

@@ -146,6 +146,7 @@ internal sealed class RingGrain(
             KnowsConsensus = true,
             KnowsExpiry = true,
             KnowsChanges = true,
+            KnowsRoles = true,
             AllKnowExpiry = buckets.AllKnowExpiry,
         };
     }

@@ -116,7 +116,7 @@ public partial class ProcessCluster : IAsyncLifetime
         }
     }
 
-    private static async Task<HttpStatusCode?> StatusAsync(HttpClient http)
+    internal static async Task<HttpStatusCode?> StatusAsync(HttpClient http)
     {
         try
         {

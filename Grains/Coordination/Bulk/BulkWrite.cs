@@ -39,7 +39,19 @@ internal sealed class BulkWrite(QuorumWriter writer, BulkNodes nodes, DataTarget
 
     /// <summary>Gives the items their outcomes. An item without one was not written, and must go alone.</summary>
     /// <param name="withSets">Whether the caller needs the version sets in the outcomes.</param>
-    public async Task RunAsync(bool withSets)
+    public Task RunAsync(bool withSets)
+    {
+        var rounds = RunRoundsAsync(withSets);
+        foreach (var minter in _routes.Values.OfType<Route>().Select(static route => route.Homes[0].Calls).Distinct())
+        {
+            minter.Entrusted.Begin(0);
+            minter.Entrusted.EndAfter(rounds, 0);
+        }
+
+        return rounds;
+    }
+
+    private async Task RunRoundsAsync(bool withSets)
     {
         await RoundAsync(_items, static route => route.Probed.AsSpan(), ProbeAsync);
         await RoundAsync(_items.FindAll(IsToBeMinted), static route => route.Homes.AsSpan()[..1], MintAsync);
@@ -57,7 +69,7 @@ internal sealed class BulkWrite(QuorumWriter writer, BulkNodes nodes, DataTarget
     private Route? RouteOf(int range)
     {
         var homes = _table.HomeReplicas(range, target.Bucket.N);
-        if (_table.Ring.Moves(range)) return null;
+        if (_table.Ring.Moves(range) || _peers.HasResigned(homes[0].Node)) return null;
         // As in a read: fallbacks may keep writes for home replicas that were away.
         var probed = target.IsSloppy && homes.Count(_peers.MayLag) > 0 ? homes.AddRange(FallbacksOf(range, homes).Keepers()) : homes;
         return probed.All(replica => nodes.IsReady(replica.Node)) ? new Route(homes, probed) : null;

@@ -13,9 +13,6 @@ internal sealed class ConsensusCalls(Peers peers, NodeLinks links, ILogger<Conse
 
     private readonly ConcurrentDictionary<int, RangeConsensus> _ranges = new();
 
-    /// <summary>By node, the generation of the silo that has resigned, and when the node was last seen away.</summary>
-    private readonly ConcurrentDictionary<string, (int Generation, long AwayAt)> _resigned = new(StringComparer.Ordinal);
-
     /// <summary>The operations at this node's proposers.</summary>
     public WorkUnderWay Proposals { get; } = new(int.MaxValue, long.MaxValue);
 
@@ -25,29 +22,17 @@ internal sealed class ConsensusCalls(Peers peers, NodeLinks links, ILogger<Conse
 
     public bool IsUp(string node) => node == peers.Node || links.To(node).IsUp();
 
-    public ConsensusReply NoteResigned(LinkSender silo)
-    {
-        _resigned[silo.Node] = (silo.Generation, peers.Time.GetTimestamp());
-        return ConsensusReply.Ok;
-    }
-
-    /// <summary>Until the node's next silo has been up for a while. One that starts under load falls behind, and then seems down.</summary>
-    public bool HasResigned(string node)
-    {
-        if (!_resigned.TryGetValue(node, out var known)) return false;
-        if (known.Generation == peers.Nodes.AddressOf(node)?.Generation || !IsUp(node))
-        {
-            _resigned.TryUpdate(node, known with { AwayAt = peers.Time.GetTimestamp() }, known);
-            return true;
-        }
-        return peers.Time.GetElapsedTime(known.AwayAt) < 3 * peers.Options.ReplicaTimeout || !_resigned.TryRemove(new(node, known));
-    }
-
     /// <summary>Never fails: trouble is a status.</summary>
     public Task<ConsensusReply> CallAsync(string node, ConsensusRequest request, TimeSpan wait)
     {
         var done = new TaskCompletionSource<ConsensusReply>();
-        Call(node, request, wait, reply => done.SetResult(ReplyOf(reply)));
+        var entrusted = request.Step == ConsensusStep.Propose ? peers.CallsTo(node).Entrusted : null;
+        entrusted?.Begin(0);
+        Call(node, request, wait, reply =>
+        {
+            entrusted?.End();
+            done.SetResult(ReplyOf(reply));
+        });
         return done.Task;
     }
 

@@ -46,7 +46,7 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
                 for (var i = 0; i < Math.Min(n, layout.ReadList.Length) && Left > TimeSpan.Zero; i++)
                 {
                     var node = layout.ReadList[i];
-                    if (links.HasResigned(node) && links.IsUp(node) && layout.ReadList.Take(n).Any(MayTakeOver)) continue;
+                    if (peers.HasResigned(node) && links.IsUp(node) && layout.ReadList.Take(n).Any(MayTakeOver)) continue;
                     var reply = await AskAsync(node, range, layout.Version, peers.Time.GetUtcNow().ToUnixTimeMilliseconds());
                     // The proposer's clock is ahead: it gets the deadline by its own time.
                     if (reply.Status == ConsensusStatus.Late && Left > TimeSpan.Zero)
@@ -69,7 +69,7 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
             }
         }
 
-        private bool MayTakeOver(string node) => links.IsUp(node) && !links.HasResigned(node)
+        private bool MayTakeOver(string node) => links.IsUp(node) && !peers.HasResigned(node)
             && _refusals?.GetValueOrDefault(node) is null or ConsensusStatus.Ok or ConsensusStatus.Conflict;
 
         private Task<ConsensusReply> AskAsync(string node, int range, long ringVersion, long now)

@@ -23,6 +23,9 @@ internal sealed class NodeCalls(CoordinationOptions options, long stoodInForAt =
     /// </summary>
     public WorkUnderWay Unanswered { get; } = new(options.MaxUnansweredCalls, options.MaxRequestBytesInFlight);
 
+    /// <summary>The writes that the node mints or proposes. Its orderly stop waits for them.</summary>
+    public WorkUnderWay Entrusted { get; } = new(int.MaxValue, long.MaxValue);
+
     /// <summary>The latency of answers with small values or none, or of those with large ones.</summary>
     public ReadLatency Latency(bool isLarge) => isLarge ? _large : _small;
 

@@ -28,7 +28,7 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
     private CallFailed? _failure;
 
     /// <summary>The silo that has said whether its release has links, and what it said.</summary>
-    private (SiloAddress? Silo, bool HasLinks) _release;
+    private (SiloAddress? Silo, bool HasLinks, bool KnowsRoles) _release;
     private TimeSpan _askAgainAt;
     private volatile TaskCompletionSource? _asking;
 
@@ -39,6 +39,12 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
     public bool IsOwn { get; } = node == peers.Node;
 
     public bool IsGathering => Volatile.Read(ref _open) is not null;
+
+    /// <summary>Of a proven link: whether the node takes a <see cref="YieldCall"/> and a <see cref="ReturnCall"/>.</summary>
+    public bool KnowsRoles => _release.KnowsRoles;
+
+    /// <summary>Whether a call had waited long at the last look.</summary>
+    public bool IsSlow { get; private set; }
 
     public LinkSender Self => new(peers.Node, peers.Nodes.AddressOf(peers.Node)?.Generation ?? 0);
 
@@ -169,6 +175,7 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
                 ended = [.. _calls.Values.Where(call => call.EndsWith(failure) || now - call.Sent >= call.Wait)];
                 foreach (var call in ended) _calls.Remove(call.Id);
                 isWatching = _isWatching = _calls.Count > 0;
+                IsSlow = isSlow && isWatching;
             }
             if (isSlow) _ = PingAsync();
             foreach (var call in ended) call.OnReply(failure ?? CallFailed.TimedOut);
@@ -204,7 +211,7 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
         if (answers.TryGetValue(node, out var introduction))
         {
             if (introduction.KnowsConsensus) await PingAsync();
-            lock (_lock) _release = (silo, introduction.KnowsConsensus);
+            lock (_lock) _release = (silo, introduction.KnowsConsensus, introduction.KnowsRoles);
         }
         asking.SetResult();
     }

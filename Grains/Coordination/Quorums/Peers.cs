@@ -25,7 +25,11 @@ internal sealed record Peers(
 
     /// <summary>True for a node that is worth a call: it has a silo, answers what it is asked, and nothing is heard against it.</summary>
     public bool IsReachable(string node) =>
-        Nodes.IsActive(node) && !Nodes.IsSilent(node) && Members.IsReachable(node) && !CallsTo(node).Unanswered.IsFull;
+        Nodes.IsActive(node) && !Nodes.IsSilent(node) && Members.IsReachable(node) && !CallsTo(node).Unanswered.IsFull
+        && (!Nodes.Resigned.IsStopping(node) || node == Node);
+
+    /// <summary>True for a node that should neither mint nor propose, because it stops or has not caught up since.</summary>
+    public bool HasResigned(string node) => Nodes.Resigned.Contains(node, Time);
 
     /// <summary>True for a node that was away a moment ago, as this one was before it started.</summary>
     public bool MayLag(string node) => CallsTo(node).MayLag(Time);
@@ -60,5 +64,5 @@ internal sealed record Peers(
         new(node, Grains.GetGrain<IKeyRangeGrain>(new KeyRangeId(range, node).ToString()), CallsTo(node), range,
             node == Node ? OwnReplicas : null);
 
-    private NodeCalls CallsTo(string node) => _calls.GetOrAdd(node, static (_, options) => new NodeCalls(options), Options);
+    public NodeCalls CallsTo(string node) => _calls.GetOrAdd(node, static (_, options) => new NodeCalls(options), Options);
 }

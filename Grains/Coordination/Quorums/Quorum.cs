@@ -81,7 +81,8 @@ internal sealed class Quorum
 
     private bool IsSecondShort => _gotOfFirst >= _first.Count && _gotOfSecond < _second.Count;
 
-    private Task Settled => (_settled ??= new TaskCompletionSource()).Task;
+    /// <summary>Completes when every replica has answered or failed.</summary>
+    public Task Settled => _open == 0 ? Task.CompletedTask : (_settled ??= new TaskCompletionSource()).Task;
 
     /// <summary>True while the replicas that are still open could make up the quorum, with some more of those that failed.</summary>
     public bool IsWithinReach(int more = 0)

@@ -15,6 +15,7 @@ internal sealed class LateMints(
 {
     /// <summary>The versions that nothing has replaced yet.</summary>
     private readonly List<WriteReply> _made = [];
+    private readonly List<Task> _watched = [];
 
     /// <summary>What stands for the write: the first version that was stored late, until one is kept.</summary>
     private WriteReply? _standing;
@@ -24,18 +25,27 @@ internal sealed class LateMints(
     /// <param name="isKept">True for the one that the client is told of.</param>
     public void Add(WriteReply minted, bool isKept = false)
     {
-        if (!policy.ShowsDuplicates || minted.Set is null) return;
+        if (minted.Set is null) return;
         _made.Add(minted);
         if (isKept || (_standing is null && minted.Status == WriteStatus.Stored)) _standing = minted;
         if (_standing is null) return;
         foreach (var late in _made)
-            if (late != _standing) Replace(late, _standing);
+            if (late != _standing && policy.ShowsDuplicates) Replace(late, _standing);
         _made.Clear();
         _made.Add(_standing);
     }
 
     /// <summary>Waits for the answer of a replica that was given up.</summary>
-    public async Task WatchAsync(Task<WriteReply> call)
+    public void Watch(Task<WriteReply> call) => _watched.Add(WatchAsync(call));
+
+    /// <summary>Waits for those answers, and returns the version that stands for the write; null if none is known to be stored.</summary>
+    public async Task<WriteReply?> FindStoredAsync(TimeSpan wait)
+    {
+        await Waits.EndsWithinAsync(Task.WhenAll(_watched), wait, peers.Time);
+        return _standing;
+    }
+
+    private async Task WatchAsync(Task<WriteReply> call)
     {
         try
         {

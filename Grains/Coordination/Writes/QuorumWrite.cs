@@ -76,7 +76,11 @@ internal sealed class QuorumWrite
             var command = new WriteCommand(
                 _target.Key, content, _intent.Context, _target.Bucket.Conflict, _intent.Precondition, _intent.Known, _ringVersion,
                 _peers.Time.GetUtcNow() + wait, _places[i].StandIn, _intent.IsTouch, _intent.KnownDigest);
+            var entrusted = _places[i].Replica.Calls.Entrusted;
+            entrusted.Begin(0);
             var (reply, storing) = await MintAsync(i, command, wait, storesFirst);
+            // The next minter must have this version before this one stops.
+            entrusted.EndAfter(reply?.Status == WriteStatus.Stored && IMintLock.IsFor(command, _policy.IsOperation) ? _quorum.Settled : null, 0);
             if (reply is { Status: WriteStatus.Stored })
             {
                 _late?.Add(reply, isKept: true);
@@ -85,7 +89,7 @@ internal sealed class QuorumWrite
                 Spread(i, reply);
                 if (storing is not null) _ = AwaitStoreAsync(i, storing, content.Value.Length);
             }
-            else if (reply is not null && Refusal(reply.Status) is { } error) return new WriteOutcome(error, Refusal: reply.Status);
+            else if (reply is not null && Refusal(reply.Status) is { } error) return await RefusedAsync(error, reply.Status);
             else if (_peers.Time.GetUtcNow() >= _target.Deadline) return Expired();
         }
 
@@ -117,7 +121,7 @@ internal sealed class QuorumWrite
     public Task<WriteOutcome> ResumeAsync(string minter, Task<WriteReply> reply)
     {
         (_givenUp, _mayBeMinted) = (minter, true);
-        _ = Late().WatchAsync(reply);
+        Late().Watch(reply);
         return RunAsync(TimeSpan.Zero);
     }
 
@@ -148,8 +152,9 @@ internal sealed class QuorumWrite
         return next;
 
         // A silent node would cost each write a time-out, and each fallback that mints takes room in the key's vector.
-        (bool IsSilent, bool IsFallback, bool IsOther) Rank(int i) =>
-            (_peers.Nodes.IsSilent(_places[i].Replica.Node), i >= _homes, isInZone ? !IsInZone(i) : i != first);
+        (bool IsSilent, bool IsFallback, bool HasResigned, bool IsOther) Rank(int i) => (
+            _peers.Nodes.IsSilent(_places[i].Replica.Node), i >= _homes, _peers.HasResigned(_places[i].Replica.Node),
+            isInZone ? !IsInZone(i) : i != first);
     }
 
     /// <summary>The place of this node's replica, which mints without a message. The first place if the node has none.</summary>
@@ -171,6 +176,13 @@ internal sealed class QuorumWrite
         var again = new QuorumWrite(_writer, _target, _intent, _policy) { _minted = _minted, _late = _late };
         return await again.RunAsync(syncWait == TimeSpan.Zero ? SyncRetry : syncWait * 2);
     }
+
+    /// <summary>The refusal may be due to this very write, as a slow minter has made it. The client would then make it again.</summary>
+    private async Task<WriteOutcome> RefusedAsync(RequestError error, WriteStatus status) =>
+        status == WriteStatus.PreconditionFailed && _late is not null
+        && await _late.FindStoredAsync(Waits.Half(_peers, _target.Deadline)) is { } stored
+            ? await new QuorumWrite(_writer, _target, _intent, _policy) { _late = _late }.ResumeAsync(stored)
+            : new WriteOutcome(error, Refusal: status);
 
     private void LeaveOutTheUnreachable()
     {
@@ -238,7 +250,7 @@ internal sealed class QuorumWrite
             Replace(replica);
             _quorum.Failed(replica, exception);
             // It may have been answered between the time-out and this turn.
-            if (call is { IsFaulted: false, IsCanceled: false }) _ = Late().WatchAsync(call);
+            if (call is { IsFaulted: false, IsCanceled: false }) Late().Watch(call);
             return default;
         }
         finally

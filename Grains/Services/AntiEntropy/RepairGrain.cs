@@ -67,7 +67,7 @@ public sealed class RepairGrain(
         IEnumerable<string> asked, Func<IAntiEntropyGrain, ValueTask<T>> ask) =>
         Task.WhenAll(asked.Select(async node =>
         {
-            if (nodes.IsAway(node)) return (node, default(T), "the node is down");
+            if (nodes.IsAway(node) || nodes.Resigned.IsStopping(node)) return (node, default(T), "the node is down");
             try
             {
                 var call = ask(GrainFactory.GetGrain<IAntiEntropyGrain>(node)).AsTask();

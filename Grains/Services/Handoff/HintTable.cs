@@ -30,6 +30,8 @@ public sealed class HintTable(HandoffOptions options, ILocalSiloDetails silo, Ti
     /// <summary>True when a key is kept for somebody.</summary>
     internal bool Has(ObjectKey key) => _queues.Any(queue => queue.Value.Has(key));
 
+    internal bool HasAnyFor(string target) => _queues.TryGetValue(target, out var queue) && !queue.IsEmpty;
+
     void ICommitObserver.OnCommitted(in Commit commit) => Add(commit.Range, commit.Key, commit.Set, commit.StandIn);
 
     /// <summary>Notes a write that is durable in this node's replica and that others are to have, if there are any.</summary>

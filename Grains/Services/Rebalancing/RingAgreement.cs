@@ -130,7 +130,7 @@ internal sealed class RingAgreement(
             catch (Exception exception)
             {
                 // Nobody needs the vote of one that is late.
-                if (!most.Task.IsCompleted) logger.NoVote(voter, exception.Reason());
+                if (!most.Task.IsCompleted && !peers.HasResigned(voter)) logger.NoVote(voter, exception.Reason());
             }
         })));
         var given = votes.FindAll(static vote => vote.IsGiven);

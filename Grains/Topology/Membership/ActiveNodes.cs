@@ -22,6 +22,8 @@ public sealed class ActiveNodes(IClusterMembershipService membership)
     /// <summary>The nodes that have an active silo, by name.</summary>
     public IEnumerable<string> Names => Current().Keys.Order(StringComparer.Ordinal);
 
+    internal ResignedNodes Resigned => field ?? Interlocked.CompareExchange(ref field, new(AddressOf), null) ?? field;
+
     /// <summary>True when the node's silo did not answer the gossip grain's last call. Others may still reach it.</summary>
     internal bool IsSilent(string node) => BeliefIfSilent(node) is not null;
 

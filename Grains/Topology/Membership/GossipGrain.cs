@@ -174,6 +174,7 @@ internal sealed class GossipGrain(
             case MembershipEventKind.Suspected: logger.Suspected(change.Node, change.Incarnation); break;
             case MembershipEventKind.Refuted when change.Node == Node: logger.RefutedOwn(change.Incarnation); break;
             case MembershipEventKind.Refuted: logger.Refuted(change.Node, change.Incarnation); break;
+            case MembershipEventKind.Down when nodes.Resigned.Contains(change.Node, time): logger.Stopped(change.Node); break;
             case MembershipEventKind.Down: logger.Down(change.Node, change.Incarnation); break;
             default: logger.Back(change.Node, change.Incarnation); break;
         }

@@ -15,6 +15,9 @@ internal static partial class MembershipLog
     [LoggerMessage(1403, LogLevel.Information, "Node {Node} is back (incarnation {Incarnation})")]
     public static partial void Back(this ILogger logger, string node, long incarnation);
 
+    [LoggerMessage(1404, LogLevel.Information, "Node {Node} is down: it has stopped in order")]
+    public static partial void Stopped(this ILogger logger, string node);
+
     [LoggerMessage(1405, LogLevel.Warning, "Others suspected this node or had it down; it goes on as incarnation {Incarnation}")]
     public static partial void RefutedOwn(this ILogger logger, long incarnation);
 

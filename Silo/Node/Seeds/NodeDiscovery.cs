@@ -43,7 +43,11 @@ internal sealed class NodeDiscovery(
             },
             end => LeaveAsync(ProcessState.Stopped, end));
         lifecycle.Subscribe(nameof(NodeDiscovery), ServiceLifecycleStage.BecomeActive - 1, _ => looking);
-        lifecycle.Subscribe(nameof(NodeDiscovery), ServiceLifecycleStage.Active, JoinAsync, end => LeaveAsync(ProcessState.Stopping, end));
+        lifecycle.Subscribe(nameof(NodeDiscovery), ServiceLifecycleStage.Active, JoinAsync);
+        // After the node has handed its roles over: the others send it nothing from here on, not even replies.
+        lifecycle.Subscribe(
+            nameof(NodeDiscovery), ServiceLifecycleStage.BecomeActive, static _ => Task.CompletedTask,
+            end => LeaveAsync(ProcessState.Stopping, end));
     }
 
     public void Dispose() => _stopping.Cancel();

@@ -45,6 +45,7 @@ internal sealed class TestReplica : IReplicaExchangeGrain, IReplicaTransferGrain
             .AddSingleton(fakes.Buckets())
             .AddSingleton(coordination)
             .AddSingleton(fakes.Reader)
+            .AddSingleton(fakes.Links)
             .AddSingleton(new ValueMerges([], fakes.Options.MaxValueBytes, NullLogger<ValueMerges>.Instance))
             .AddSingleton(new DataTypeOptions())
             .AddSingleton(options ?? new AntiEntropyOptions())

@@ -63,7 +63,14 @@ public sealed class CallsBetweenNodesTests : IAsyncLifetime
     [InlineData(true)]
     public async Task A_busy_node_sends_batches_and_does_without_where_the_others_run_an_earlier_release(bool areOlder)
     {
-        _areOlder = areOlder;
+        if (areOlder)
+        {
+            // Nodes ask for each other's release when they start.
+            await DisposeAsync();
+            (_areOlder, _hasUsedLinks) = (true, false);
+            await InitializeAsync();
+        }
+
         _kv.ServiceOf<WorkUnderWay>(Entry).Begin(0);
         var written = await Task.WhenAll(Keys.Select(key => _kv.PutAsync(key, key.Key, w: 3)));
         Assert.All(written, static result => Assert.Null(result.Error));
@@ -118,7 +125,8 @@ public sealed class CallsBetweenNodesTests : IAsyncLifetime
 
     private async Task CountAsync(IOutgoingGrainCallContext context)
     {
-        _hasUsedLinks |= context.InterfaceMethod.DeclaringType == typeof(ILinkGrain);
+        _hasUsedLinks |= context.Request.GetArgumentCount() > 0 && context.Request.GetArgument(0) is LinkBatch batch
+            && batch.Messages.Any(static each => each.Message is ReadCall or MergeCall or MintCall);
         // The properties of buckets are read from replicas too, now and then.
         var isOfRequest = context.InterfaceMethod.DeclaringType == typeof(IKeyRangeGrain)
             && context.Request.GetArgument(0) is ObjectKey { Bucket: "b" } or MergeCommand { Key.Bucket: "b" } or WriteCommand;

@@ -134,6 +134,8 @@ public sealed class NodeLinkTests
 
         public ValueTask ResignAsync() => throw new NotSupportedException();
 
+        public ValueTask ReturnAsync() => throw new NotSupportedException();
+
         public ValueTask PingAsync(LinkSender from) => new(Ping.Task);
     }
 }

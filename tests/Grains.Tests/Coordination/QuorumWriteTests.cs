@@ -129,6 +129,38 @@ public sealed class QuorumWriteTests
     }
 
     [Fact]
+    public void A_condition_that_fails_because_a_slow_minter_has_made_the_same_write_is_a_success()
+    {
+        var write = Start(needed: 2);
+        _replicas.Time.Advance(ReplicaTimeout);
+        _replicas.Homes[1].Writes[0].Answer(new WriteReply(WriteStatus.PreconditionFailed, null, default));
+        var late = Minted(0);
+        foreach (var home in _replicas.Homes[..2]) home.Merges.Single().Answer(WriteStatus.Stored);
+        Assert.Equal((null, late.Siblings[0].Dot), (write.Finished().Error, write.Finished().Dot));
+    }
+
+    [Fact]
+    public void A_failed_condition_waits_one_more_time_out_for_a_minter_that_hangs()
+    {
+        var write = Start(needed: 2, timeout: TimeSpan.FromSeconds(60));
+        _replicas.Time.Advance(ReplicaTimeout);
+        _replicas.Homes[1].Writes[0].Answer(new WriteReply(WriteStatus.PreconditionFailed, null, default));
+        _replicas.Time.Advance(ReplicaTimeout);
+        Assert.Equal(KvErrorCode.PreconditionFailed, write.Finished().Error!.Code);
+    }
+
+    [Theory]
+    [InlineData(4_999, 1)]
+    [InlineData(5_000, 0)]
+    public void A_returning_node_that_never_asks_for_its_roles_mints_again_after_five_seconds(int milliseconds, int minter)
+    {
+        _replicas.Services.Nodes.Resigned.Renew(_replicas.Homes[0].Node, _replicas.Time);
+        _replicas.Time.Advance(TimeSpan.FromMilliseconds(milliseconds));
+        Start(needed: 2);
+        Assert.Single(_replicas.Homes[minter].Writes);
+    }
+
+    [Fact]
     public void Of_versions_that_were_all_minted_too_late_the_first_stands_for_the_others()
     {
         var write = Start(needed: 2);

@@ -58,6 +58,19 @@ public sealed class SilentNodeTests
         });
 
     [Fact]
+    public Task Conditional_writes_pass_over_a_replica_that_freezes_before_it_is_asked_for_the_mint_lock() => Scenario.RunAsync(3, kv =>
+    {
+        kv.MakeBucket("b", Scenario.Plain);
+        kv.Nodes[2].Process!.Pause();
+        var puts = Enumerable.Range(0, 40).Select(static i => Scenario.Put("b", i) with { Precondition = new(true, []) }).ToList();
+        var first = kv.At(0, node => new ValueTask<PutResult[]>(
+            Task.WhenAll(puts[..20].Select(put => node.Coordinator.PutAsync(put, default).AsTask()))));
+        Assert.All(first, static result => Assert.Null(result.Error));
+        kv.Pass(10);
+        foreach (var put in puts[20..]) kv.Write(0, put, Soon);
+    });
+
+    [Fact]
     public Task Nobody_waits_for_a_killed_node_and_it_is_up_as_soon_as_it_has_started_again() => Scenario.RunAsync(3, kv =>
     {
         var toAll = Scenario.Put("b", 0) with { W = 3 };

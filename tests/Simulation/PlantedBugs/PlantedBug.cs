@@ -13,6 +13,15 @@ internal static class PlantedBug
     /// <summary>A store acknowledges what it has written before it has synced it.</summary>
     public const string AckBeforeSync = "ack-before-sync";
 
+    /// <summary>A replica checks conditions without asking the one that has done so until now.</summary>
+    public const string NoMintLock = "no-mint-lock";
+
+    /// <summary>A replica that has got the mint lock relies on what the coordinator read before that.</summary>
+    public const string MinterNotCaughtUp = "minter-not-caught-up";
+
+    /// <summary>A node stops while others still send it writes to mint and propose.</summary>
+    public const string NoResignation = "no-resignation";
+
     /// <summary>Each operation with a ttl starts a window of its own.</summary>
     public const string WindowSlides = "window-slides";
 

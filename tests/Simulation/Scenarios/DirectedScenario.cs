@@ -15,6 +15,7 @@ internal sealed record DirectedScenario(string Name, Func<Stage, Task> RunAsync,
     public static ImmutableArray<DirectedScenario> All { get; } =
     [
         ThirtyDays.Scenario,
+        OrderlyRestarts.Scenario,
         new("read-fences", stage => RoundScenarios.FenceAsync(stage, Stage.Read), PlantedBug.ReadSkipsAccept),
         new("read-finishes", stage => RoundScenarios.FinishAsync(stage, Stage.Read),
             PlantedBug.ReadSkipsAccept, PlantedBug.UnknownCalledNotDone),

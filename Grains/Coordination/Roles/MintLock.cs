@@ -1,0 +1,126 @@
+using OrleansKv.Replicas;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Coordination;
+
+/// <summary>
+/// Mutual exclusion among the first home replicas of a range (Ricart and Agrawala, 1981). A replica keeps each permission until it is asked
+/// for it (Carvalho and Roucairol, 1983), so a steady minter sends nothing. Invariant: of two replicas that answer each other in time, only
+/// one mints, whichever the coordinators choose. A replica that does not answer is passed over, so the range stays writable.
+/// To be made in one of the replica's turns.
+/// </summary>
+internal sealed class MintLock(int range, Peers peers, NodeLinks links) : IMintLock
+{
+    /// <summary>The third home replica mints while one node is dead and another restarts.</summary>
+    private const int Candidates = 3;
+
+    private readonly Turns _turns = new();
+    private readonly Dictionary<string, Permission> _permissions = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SiloAddress?> _askers = new(StringComparer.Ordinal);
+
+    /// <summary>Who last said that it may have more. It outlasts a permission, for the writes that were let in under that.</summary>
+    private readonly HashSet<string> _ahead = new(StringComparer.Ordinal);
+
+    /// <summary>The end of each write under way, and the acquisition that lets it begin.</summary>
+    private readonly Dictionary<Task, Task> _writes = [];
+    private (long Version, string[] Nodes)? _rivals;
+    private Task _acquiring = Task.CompletedTask;
+    private long _highestTicket;
+    private long _ticket;
+    private TimeSpan? _mintedAt;
+
+    public bool IsRepaired { get; set; }
+
+    private TimeSpan Now => peers.Time.GetElapsedTime(0);
+
+    /// <summary>The coordinator must still be waiting when a silent replica has been passed over.</summary>
+    private TimeSpan Patience => Waits.Whole(peers.Options.ReplicaTimeout * 0.75);
+
+    public async Task<WriteReply> MintAsync(WriteCommand command, Func<WriteCommand, Task<WriteReply>> mint)
+    {
+        await _turns;
+        if (_acquiring.IsCompleted && Array.Exists(Rivals(), IsToBeAsked)) _acquiring = AcquireAsync();
+        var (ended, acquiring) = (new TaskCompletionSource(), _acquiring);
+        _writes.Add(ended.Task, acquiring);
+        try
+        {
+            await acquiring;
+            // No read comes before a custom merge, so it cannot do without the writes that this node missed while it was away.
+            var asksAll = !IsRepaired && command.Conflict == ConflictPolicy.Merge;
+            if (asksAll || _ahead.Count > 0) command = await CatchUpAsync(command, asksAll);
+            return await mint(command);
+        }
+        finally
+        {
+            _mintedAt = Now;
+            _writes.Remove(ended.Task);
+            ended.SetResult();
+        }
+    }
+
+    public async Task<bool> YieldAsync(string node, long ticket)
+    {
+        await _turns;
+        _highestTicket = Math.Max(_highestTicket, ticket);
+        // A request waits only for earlier ones, so there is no deadlock.
+        if (_ticket < ticket || (_ticket == ticket && string.CompareOrdinal(peers.Node, node) < 0)) await _acquiring;
+        _permissions.Remove(node);
+        _askers[node] = peers.Nodes.AddressOf(node);
+        var writes = Task.WhenAll(_writes.Where(static write => write.Value.IsCompleted).Select(static write => write.Key));
+        return !await Waits.EndsWithinAsync(writes, Patience, peers.Time) || Now - _mintedAt < peers.Options.CatchUpTime;
+    }
+
+    /// <summary>The other replicas that may mint. While the range moves, both preference lists count.</summary>
+    private string[] Rivals()
+    {
+        var ring = peers.Ring.Snapshot;
+        if (_rivals is { } known && known.Version == ring.Version) return known.Nodes;
+        var layout = ring.LayoutOf(range);
+        _rivals = (ring.Version, [.. layout.From.Take(Candidates).Union(layout.To.Take(Candidates)).Where(node => node != peers.Node)]);
+        _ahead.IntersectWith(_rivals.Value.Nodes);
+        return _rivals.Value.Nodes;
+    }
+
+    /// <summary>A node that still catches up is slow to answer. It has minted nothing, unless it has asked for the lock.</summary>
+    private bool MayMint(string node) => links.To(node).IsUp()
+        && (!peers.HasResigned(node) || peers.Nodes.Resigned.IsStopping(node)
+            || Equals(_askers.GetValueOrDefault(node), peers.Nodes.AddressOf(node)));
+
+    private bool IsToBeAsked(string node) =>
+        (_permissions.GetValueOrDefault(node) is not { } held || Now >= held.Until) && MayMint(node);
+
+    private async Task AcquireAsync()
+    {
+        _ticket = ++_highestTicket;
+        // An earlier request may take a permission back before the others have come.
+        while (Array.FindAll(Rivals(), IsToBeAsked) is { Length: > 0 } missing)
+            await Waits.EndsWithinAsync(Task.WhenAll(missing.Select(AskAsync)), Patience, peers.Time);
+    }
+
+    private async Task AskAsync(string node)
+    {
+        var permission = _permissions[node] = new Permission { Until = Now + peers.Options.ReplicaTimeout + Patience };
+        var link = links.To(node);
+        if (!await link.ProveAsync() || !link.KnowsRoles) return;
+        if (await link.CallAsync(new YieldCall(peers.Node, range, _ticket), peers.Options.RequestTimeout) is not RoleReply reply) return;
+        if (reply.IsAhead) _ahead.Add(node);
+        else _ahead.Remove(node);
+        permission.Until = reply.IsAhead ? permission.Until + peers.Options.CatchUpTime : TimeSpan.MaxValue;
+    }
+
+    /// <summary>The coordinator has read before the lock came here, and may have missed the last holder's last version.</summary>
+    private async Task<WriteCommand> CatchUpAsync(WriteCommand command, bool asksAll)
+    {
+        // A version that no replica refuses as stale: what they hold counts by any ring.
+        var sets = await Task.WhenAll(Rivals().Where(node => (asksAll || _ahead.Contains(node)) && MayMint(node))
+            .Select(node => peers.Replicas.Fallback(range, node).ReadBesideAsync(command.Key, long.MaxValue, Patience, peers.Time)));
+        var known = sets.Aggregate(command.Known ?? VersionSet.Empty, (all, set) => VersionSets.Sync(all, set, command.Conflict));
+        return command with { Known = known };
+    }
+
+    private sealed class Permission
+    {
+        /// <summary>When a replica that was ahead, or gave no answer, is asked again.</summary>
+        public TimeSpan Until { get; set; }
+    }
+}

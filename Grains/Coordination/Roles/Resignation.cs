@@ -1,0 +1,108 @@
+using OrleansKv.Configuration;
+using OrleansKv.Consensus;
+using OrleansKv.Membership;
+using OrleansKv.Replicas;
+
+namespace OrleansKv.Coordination;
+
+/// <summary>
+/// Hands the node's roles as first replica and proposer to others before an orderly stop, and takes them back at the end of its next start.
+/// So no write has an unknown outcome. The methods are for the turns of a grain.
+/// </summary>
+internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLinks links, WorkUnderWay requests)
+    : ILifecycleParticipant<ISiloLifecycle>
+{
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan Quiet = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Each step of a stop or start waits so long at most, whatever the time-outs are.</summary>
+    private static readonly TimeSpan LongestStep = TimeSpan.FromSeconds(2);
+
+    /// <summary>After a long absence the node starts before it has all hints. Its mint locks then read from the others.</summary>
+    private static readonly TimeSpan LongestCatchUp = TimeSpan.FromSeconds(4);
+
+    /// <summary>A new process under load falls behind until its code is compiled. Nobody may depend on it before that.</summary>
+    private static readonly TimeSpan LongestWarmUp = TimeSpan.FromSeconds(15);
+
+    /// <summary>After a round in which it was behind, the node must keep up for so many.</summary>
+    private const int CalmRounds = 5;
+
+    private bool _hasStarted;
+
+    private ILinkGrain Own => peers.Grains.GetGrain<ILinkGrain>(peers.Node);
+
+    private LinkSender Self => links.To(peers.Node).Self;
+
+    public void Participate(ISiloLifecycle lifecycle)
+    {
+        // In this stage Orleans tells its clients to use other gateways. The silo stays a member until the next one.
+        lifecycle.Subscribe(nameof(ResignAsync), ServiceLifecycleStage.Active, static _ => Task.CompletedTask, killed =>
+            killed.IsCancellationRequested || !_hasStarted ? Task.CompletedTask : Own.ResignAsync().AsTask());
+        lifecycle.Subscribe(nameof(ReturnAsync), ServiceLifecycleStage.Active + 1, _ => Own.ReturnAsync().AsTask());
+    }
+
+    public async ValueTask ResignAsync()
+    {
+        var (proposals, call) = (consensus.Proposals, new ResignCall(Self));
+        await Task.WhenAll(ServeAsync(call), TellAllAsync(call));
+        // Orleans clients and coordinators of the last release do not say when they have sent their last request.
+        var (began, ended) = (peers.Time.GetTimestamp(), 0L);
+        while ((requests.Pieces + proposals.Pieces > 0 || Ended() != ended) && peers.Time.GetElapsedTime(began) < LongestStep)
+        {
+            ended = Ended();
+            await Task.Delay(Quiet, peers.Time);
+        }
+        // These calls follow the last replies on their links, so those have arrived by then.
+        await TellAllAsync(call);
+
+        long Ended() => requests.Ended + proposals.Ended;
+    }
+
+    public async ValueTask ReturnAsync()
+    {
+        var (began, call) = (peers.Time.GetTimestamp(), new ReturnCall(peers.Members.Current.Find(peers.Node)!.Record, IsReady: false));
+        _hasStarted = true;
+        for (var needed = 1; peers.Time.GetElapsedTime(began) < LongestWarmUp; await Task.Delay(Quiet, peers.Time))
+        {
+            // Orleans clients reach this node already. Its coordinators must choose as the others do.
+            peers.Nodes.Resigned.Renew(peers.Node, peers.Time);
+            if (!await TellAllAsync(call with { AwaitsHints = peers.Time.GetElapsedTime(began) < LongestCatchUp })) needed = CalmRounds;
+            else if (--needed == 0) break;
+        }
+        peers.Nodes.Resigned.Remove(peers.Node);
+        await TellAllAsync(call with { IsReady = true });
+    }
+
+    /// <summary>Answers when no request of this node depends on the resigning one any more.</summary>
+    public async Task<LinkMessage> ServeAsync(ResignCall call)
+    {
+        peers.Nodes.Resigned.Add(call.From.Node, call.From.Generation);
+        var (began, entrusted) = (peers.Time.GetTimestamp(), peers.CallsTo(call.From.Node).Entrusted);
+        while (entrusted.Pieces > 0 && peers.Time.GetElapsedTime(began) < LongestStep) await Task.Delay(Poll, peers.Time);
+        return ConsensusReply.Ok;
+    }
+
+    /// <summary>Answers whether the returning node should wait before it takes its roles back.</summary>
+    public async Task<LinkMessage> ServeAsync(ReturnCall call, bool hasHints)
+    {
+        var node = call.Member.Node;
+        if (call.IsReady) peers.Nodes.Resigned.Remove(node);
+        else peers.Nodes.Resigned.Renew(node, peers.Time);
+        // Gossip would take some rounds, and the next node may stop at once.
+        await peers.Grains.GetGrain<IGossipGrain>(peers.Node).DeliverAsync(new GossipDelta([call.Member]));
+        var link = links.To(node);
+        return new RoleReply(!await link.ProveAsync() || link.IsSlow || (hasHints && call.AwaitsHints) || !peers.IsReachable(node));
+    }
+
+    /// <summary>True if all have answered in time, and none is ahead of this node. Those that are away do not count.</summary>
+    private async Task<bool> TellAllAsync(LinkMessage call)
+    {
+        var answers = Task.WhenAll(peers.Nodes.Names.Where(node => node != peers.Node).Select(async node =>
+        {
+            var link = links.To(node);
+            if (!await link.ProveAsync()) return peers.Nodes.IsAway(node);
+            return (call is ReturnCall && !link.KnowsRoles) || await link.CallAsync(call, LongestStep) is RoleReply { IsAhead: false };
+        }));
+        return await Waits.EndsWithinAsync(answers, LongestStep, peers.Time) && !(await answers).Contains(false);
+    }
+}

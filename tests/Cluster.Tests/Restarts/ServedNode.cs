@@ -1,0 +1,77 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+
+namespace OrleansKv.Cluster.Restarts;
+
+/// <summary>One of three <c>kv serve</c> with default settings and a Redis port. The index after theirs is a front door.</summary>
+internal sealed class ServedNode(int index, int firstPort, string data) : IAsyncDisposable
+{
+    public const int Count = 3, Ports = 4 * (Count + 1);
+
+    private Process? _process;
+    private volatile int _phase;
+
+    public string Name => index < Count ? $"node-{index + 1}" : "front-door";
+
+    public HttpClient Http { get; } = new() { BaseAddress = new($"http://127.0.0.1:{firstPort + (4 * index)}") };
+
+    public int RedisPort => Http.BaseAddress!.Port + 1;
+
+    /// <summary>Rises when the node is ready, and when it is told to stop. So it is odd while every request must be answered.</summary>
+    public int Phase => _phase;
+
+    /// <summary>The lines that all its processes have written.</summary>
+    public ConcurrentQueue<string> Log { get; } = [];
+
+    public async Task StartAsync()
+    {
+        var program = index < Count ? Node() : new ChildProgram("dotnet", ProcessCluster.Program("Client.Api", "OrleansKv.Client.Api"));
+        program.Environment["Kv__Clustering__Seeds"] =
+            string.Join(',', Enumerable.Range(0, Count).Select(node => $"127.0.0.1:{firstPort + (4 * node) + 2}"));
+        program.Environment["ASPNETCORE_URLS"] = $"{Http.BaseAddress}";
+        _process?.Dispose();
+        _process = program.Start();
+        _process.OutputDataReceived += Note;
+        _process.ErrorDataReceived += Note;
+        _process.BeginOutputReadLine();
+        _process.BeginErrorReadLine();
+        await ProcessCluster.EventuallyAsync($"{Name} is ready", async () =>
+        {
+            if (_process.HasExited) Assert.Fail(string.Join('\n', Log));
+            return await ProcessCluster.StatusAsync(Http) == System.Net.HttpStatusCode.OK;
+        });
+        _phase++;
+
+        void Note(object sender, DataReceivedEventArgs line) => Log.Enqueue($"{Name}: {line.Data}");
+    }
+
+    public async Task StopAsync()
+    {
+        _phase++;
+        await new ChildProgram("sh", "-c", $"kill {_process!.Id}").SucceedAsync();
+        await _process.WaitForExitAsync();
+        Assert.Equal(0, _process.ExitCode);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        using var process = _process;
+        Http.Dispose();
+        if (process is null) return;
+        process.Kill();
+        await process.WaitForExitAsync();
+    }
+
+    private ChildProgram Node() => new("dotnet", ProcessCluster.Program("Tool", "kv"), "serve")
+    {
+        Environment =
+        {
+            ["Kv__Members"] = "node-1,node-2,node-3",
+            ["Kv__Node__Name"] = Name,
+            ["Kv__Redis__Port"] = $"{RedisPort}",
+            ["Kv__Node__SiloPort"] = $"{RedisPort + 1}",
+            ["Kv__Node__GatewayPort"] = $"{RedisPort + 2}",
+            ["Kv__Store__Directory"] = Path.Combine(data, Name),
+        },
+    };
+}
