@@ -43,8 +43,8 @@ internal static class KvCommandLine
         // Keys and values are words as they are: @ada names no file, -hot is no row of options, and /h asks for no help.
         foreach (var help in root.Options.OfType<HelpOption>()) foreach (var alias in new[] { "/h", "/?" }) help.Aliases.Remove(alias);
         var parsed = root.Parse(args, new ParserConfiguration { ResponseFileTokenReplacer = null, EnablePosixBundling = false });
-        var unknown = UnknownOptions.Find(parsed, args);
-        if (unknown is null && parsed.Errors.Count == 0)
+        var mistake = UnknownOptions.Find(parsed, args) ?? StandardStreams.FindMisuse(parsed);
+        if (mistake is null && parsed.Errors.Count == 0)
         {
             try
             {
@@ -64,7 +64,7 @@ internal static class KvCommandLine
             }
         }
 
-        var problems = unknown is null ? parsed.Errors.Select(static wrong => wrong.Message) : [$"kv: {unknown}"];
+        var problems = mistake is null ? parsed.Errors.Select(static wrong => wrong.Message) : [$"kv: {mistake}"];
         foreach (var problem in problems) await error.WriteLineAsync(problem);
         await error.WriteLineAsync();
         var path = new Stack<string>(["--help"]);

@@ -11,6 +11,9 @@ internal static class ToolCommandLine
     {
         var root = Create(output, error);
         if (args is [] or ["-h" or "--help"]) args = ["help"];
+        else if (args is ["version"]) args = ["--version"];
+        else if (args is ["help", var topic, ..])
+            args = root.Subcommands.Any(command => command.Name == topic) ? [topic, "--help", .. args[2..]] : ["help"];
         // What is no word is an option, or asks for completions.
         if (!char.IsLetter(args[0].FirstOrDefault()) || root.Subcommands.Any(command => command.Name == args[0])) return await KvCommandLine.RunAsync(root, args, output, error);
         await error.WriteLineAsync($"kv: unknown command '{args[0]}'.");
@@ -28,7 +31,7 @@ internal static class ToolCommandLine
         root.Subcommands.Add(ClusterCommand.Create(output, error));
         root.Subcommands.Add(DrillCommand.Create(output, error));
         root.Subcommands.Add(CompletionCommand.Create(output));
-        var help = new Command("help", "Shows all commands.") { TreatUnmatchedTokensAsErrors = false };
+        var help = new Command("help", "Shows all commands, or the help of the one that follows.") { TreatUnmatchedTokensAsErrors = false };
         help.SetAction(_ => output.Write(HelpText.Read()));
         root.Subcommands.Add(help);
         return root;

@@ -8,6 +8,9 @@ namespace OrleansKv.Client.Api.Hosting;
 /// </summary>
 internal static partial class ProgramArguments
 {
+    /// <summary>Released scripts pass it. It has no effect, and never takes a setting as its value.</summary>
+    public const string Verbose = "--verbose";
+
     /// <summary>The sections that the programs read.</summary>
     private const string Sections = "(Kv|Logging|Kestrel)";
 
@@ -31,6 +34,11 @@ internal static partial class ProgramArguments
                 // A space after the equals sign leaves the setting empty. For an access key, that lets everybody in.
                 if (value.Length == 0 && InSection().IsMatch(name) && next is [not '-', ..] && !IsSetting(next)) throw NoValue(position);
                 CheckName(name, position, warnings);
+            }
+            else if (argument == Verbose && (next is null || IsSetting(next)))
+            {
+                warnings.WriteLine($"Argument {position} is not a setting, and is ignored. For more logs, set Logging:LogLevel:Default.");
+                args = [.. args[..i], "", .. args[position..]];
             }
             else if (next is not null && (argument is ['-', '-', ..] or ['/', ..]))
             {

@@ -37,8 +37,8 @@ internal static class ClusterCommand
         ];
         return new Command("cluster", "Runs nodes as processes of their own, on this machine.")
         {
-            Step("up", "Starts a cluster.", start),
-            Step("stop", "Ends all of it, or one process in order.", [name, data]),
+            Step("up", "Starts a cluster. Also called `start`.", start, "start"),
+            Step("stop", "Ends all of it, or one process in order. The data stays. Also called `down`.", [name, data], "down"),
             Step("status", "Shows how its processes are.", [data]),
             Step("add", "Starts one more node, which takes over its share of the data.", [name, weight, zone, port, data]),
             Step("remove", "Lets a node hand over what it holds, and ends it; a dead one is given up.", [name, new Option<bool>("--yes") { Description = "Gives a dead node up without asking." }, port, data]),
@@ -49,9 +49,10 @@ internal static class ClusterCommand
             Step("supervise", "Restarts processes that end. `up --detach` runs it.", [data]),
         };
 
-        Command Step(string action, string description, Symbol[] symbols)
+        Command Step(string action, string description, Symbol[] symbols, string? alias = null)
         {
             var step = Symbols.Command(action, description, symbols);
+            if (alias is not null) step.Aliases.Add(alias);
             // Wrong values end with 1 here, where the parser would end with 2.
             (step.TreatUnmatchedTokensAsErrors, step.Hidden) = (false, action == "supervise");
             // Scripts may pass the options of `up` to every action.

@@ -52,6 +52,9 @@ internal static class UnknownOptions
         // A shell asks for completions, or the command itself is mistyped.
         if (args is [['[', ..], ..] || (command.Subcommands.Count > 0 && parsed.UnmatchedTokens is [[not '-', ..], ..])) return null;
         var options = OptionsOf(command).ToList();
+        // Released scripts pass a node flags that it only warns of. They are older than the short flags.
+        if (command.Name == ServeCommand.Name && !command.Options.Any(option => !option.Hidden && parsed.GetResult(option) is not null))
+            return null;
         for (var i = 0; i < args.Length && args[i] != "--"; i++)
         {
             if (args[i] is not ['-', '-', var first, ..] || !char.IsLetterOrDigit(first)) continue;
@@ -65,7 +68,7 @@ internal static class UnknownOptions
             {
                 if (!args[i].Contains('=')) i++;
             }
-            else
+            else if (command.Name != ServeCommand.Name || args[i] != ProgramArguments.Verbose)
             {
                 var word = name.Split(' ')[0];
                 var nearest = options.Where(static option => !option.Hidden).Select(static option => option.Name)

@@ -27,7 +27,7 @@ internal static class DrillCommand
             DefaultValueFactory = _ => defaults.Tale,
         };
         var minutes = Number("--minutes", "How long the linearizable story lasts, 1 to 60.", (int)defaults.Duration.TotalMinutes, 1, 60);
-        var history = Value<string>("--history", "FILE", "Writes the calls of the linearizable story as JSON lines.")
+        var history = Value<string>("--history", "FILE", "Writes the calls of the linearizable story as JSON lines; - is standard output.")
             .Refusing(string.IsNullOrWhiteSpace, "the name of a file");
         var nodes = Number("--nodes", $"How many nodes, 3 to {UpSettings.MaxNodes}.", defaults.Nodes, 3, UpSettings.MaxNodes);
         var connections = Number("--connections", $"How many connections make the load, 1 to {DrillSettings.MaxConnections}.", defaults.Connections, 1, DrillSettings.MaxConnections);
@@ -76,7 +76,9 @@ internal static class DrillCommand
                 Duration = TimeSpan.FromMinutes(parsed.GetValue(minutes)),
                 History = parsed.GetValue(history),
             };
-            IDrillView view = parsed.GetValue(plain) || output != Console.Out || Console.IsOutputRedirected ? new PlainView(output) : new LiveView(output);
+            var screen = settings.History == StandardStreams.Dash ? error : output;
+            var isPlain = parsed.GetValue(plain) || screen != Console.Out || Console.IsOutputRedirected;
+            IDrillView view = isPlain ? new PlainView(screen) : new LiveView(screen);
             return RunAsync(settings, view, error, cancellationToken);
         });
         return command;
@@ -141,7 +143,8 @@ internal static class DrillCommand
     private static async Task<bool> RunLinearizableAsync(
         DrillSettings settings, IDrillView view, DirectoryInfo directory, CancellationToken cancellationToken)
     {
-        await using var history = settings.History is null ? null : File.Create(settings.History);
+        await using var history = settings.History is null ? null
+            : settings.History == StandardStreams.Dash ? Console.OpenStandardOutput() : File.Create(settings.History);
         await using var nodes = new DrillNodes(settings.Nodes, directory);
         await Parallel.ForAsync(0, settings.Nodes, cancellationToken, async (node, token) => await nodes.StartAsync(node, token));
         var report = await new ConsensusDrill(nodes, settings, view.Write).RunAsync(history, cancellationToken);

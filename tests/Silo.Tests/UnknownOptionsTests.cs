@@ -11,7 +11,7 @@ public sealed class UnknownOptionsTests
     [InlineData("keys add --admn", "is --admin.")]
     [InlineData("plan leave --prot", "is --port.")]
     [InlineData("backup --dat", "is --data.")]
-    [InlineData("serve --nmae a", "is --name.")]
+    [InlineData("serve --members a --nmae a", "is --name.")]
     public void A_mistyped_option_is_refused_with_the_nearest_one(string line, string refusal) =>
         Assert.Contains(refusal, Find(line), StringComparison.Ordinal);
 
@@ -23,6 +23,8 @@ public sealed class UnknownOptionsTests
     [InlineData("ls c --prefix=--x")]
     [InlineData("plan leave a --port 1 --help")]
     [InlineData("serve --Kv:ClusterId --a --urls=x")]
+    [InlineData("serve --debug --log-level=1")]
+    [InlineData("serve --verbose --name a")]
     public void Values_and_settings_are_no_options(string line) => Assert.Null(Find(line));
 
     private static string? Find(string line) =>

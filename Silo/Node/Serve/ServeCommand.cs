@@ -72,7 +72,7 @@ internal sealed record ServeFlags(string? Name, string? Members, string? Seeds, 
     {
         if ((Name ?? Members ?? Seeds ?? Address ?? Data) is null) return;
         var warnings = new StringWriter();
-        ProgramArguments.Check(args, warnings);
+        ProgramArguments.Check([.. args.Select(static argument => argument == ProgramArguments.Verbose ? "" : argument)], warnings);
         if (warnings.ToString().Length == 0) return;
         throw new ArgumentException(
             "An argument is neither a flag nor a known setting. The flags are --name, --members, --seeds, --address and --data. "

@@ -82,6 +82,7 @@ public sealed class ProgramSettingsTests : IDisposable
 
     [Theory]
     [InlineData("Argument 2 is not a setting, and is ignored", "a", "--Kv:ClusterId=a", "--verbose")]
+    [InlineData("Argument 1 is not a setting, and is ignored", "a", "--verbose", "--Kv:ClusterId=a")]
     [InlineData("Argument 1 is not a setting, and is ignored", "a", "-v", "--Kv:ClusterId=a")]
     [InlineData("Argument 1 is not a setting, and is ignored", "a", "start", "--Kv:ClusterId", "a")]
     [InlineData("Argument 2 is not a setting, and is ignored", "a", "--Kv:ClusterId=a", "/data")]
@@ -130,6 +131,8 @@ public sealed class ProgramSettingsTests : IDisposable
 
     [Theory]
     [InlineData("-v")]
+    [InlineData("--verbose")]
+    [InlineData("--debug")]
     [InlineData(Secret)]
     public async Task Both_programs_warn_of_a_stray_argument_and_go_on(string argument)
     {

@@ -25,8 +25,8 @@ internal static class ToolKey
         var text = (file is null ? Environment.GetEnvironmentVariable(variable) : TextOf(file, option))?.Trim();
         if (string.IsNullOrEmpty(text) && file is null) return null;
         return text is not null && AccessKeyText.IsKey(text) ? text : throw new CommandException(
-            $"{(file is null ? $"The variable {variable}" : file.FullName)} has no access key: it is "
-            + $"{AccessKeyText.MinLength} to {AccessKeyText.MaxLength} characters without spaces.",
+            $"{(file is null ? $"The variable {variable}" : StandardStreams.PathOf(file) ?? "Standard input")} has no access key: "
+            + $"it is {AccessKeyText.MinLength} to {AccessKeyText.MaxLength} characters without spaces.",
             ExitCode.WrongCommandLine);
     }
 
@@ -34,7 +34,7 @@ internal static class ToolKey
     {
         try
         {
-            return LimitedInput.ReadText(file.FullName);
+            return LimitedInput.ReadText(StandardStreams.PathOf(file) ?? StandardStreams.Dash);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

@@ -32,8 +32,7 @@ internal sealed class WatchCommand(DataConsole console, bool isJson)
         var isInterrupted = false;
         try
         {
-            // A wrong address must fail here: a watch would keep trying.
-            var more = await PrintAsync(await ReadAsync());
+            var more = await BeginAsync();
             while (once && more) more = await PrintAsync(await ReadAsync());
             if (!once) await FollowAsync();
         }
@@ -51,6 +50,19 @@ internal sealed class WatchCommand(DataConsole console, bool isJson)
 
         Task<KvChangePage> ReadAsync() =>
             Patience.WithinRateAsync(() => client.ReadChangesAsync(bucket, options, TimeSpan.Zero, stop.Token), stop.Token);
+
+        // A wrong address must fail here: a watch would keep trying. A cluster that answers is waited for.
+        async Task<bool> BeginAsync()
+        {
+            try
+            {
+                return await PrintAsync(await ReadAsync());
+            }
+            catch (KvException failure) when (!once && failure.Code is KvCodes.QuorumNotMet or KvCodes.Overloaded)
+            {
+                return true;
+            }
+        }
 
         async Task FollowAsync()
         {

@@ -23,7 +23,7 @@ internal static class ExportCommand
             DefaultValueFactory = static _ => FileFormat.Jsonl,
             HelpName = "FORMAT",
         };
-        var file = Symbols.Value<FileInfo?>("--file", "FILE", "The file; standard output when left out.");
+        var file = Symbols.Value<FileInfo?>("--file", "FILE", "The file; standard output when - or left out.");
         return DataCommand.Create(
             "export", "Writes keys with their values, for kv import and other programs.", [bucket, format, file, properties], console,
             async (parsed, cluster, cancellationToken) =>
@@ -31,7 +31,7 @@ internal static class ExportCommand
             var from = parsed.GetValue(bucket) is { Length: > 0 } named ? named : await BucketExport.ListAsync(cluster, cancellationToken);
             var (watch, keys, unread) = (Stopwatch.StartNew(), 0L, new List<string>());
             var progress = new ProgressLine(console.Error, console.IsErrorTerminal);
-            using var target = parsed.GetValue(file) is { } path ? new OutputFile(path.FullName) : null;
+            using var target = StandardStreams.PathOf(parsed.GetValue(file)) is { } path ? new OutputFile(path) : null;
             var (output, isCsv) = (target?.Stream ?? console.Output, parsed.GetValue(format) == FileFormat.Csv);
             await using (IEntryWriter writer = isCsv ? new CsvEntryWriter(output) : new JsonLinesWriter(output))
             {

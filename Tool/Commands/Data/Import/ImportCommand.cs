@@ -8,7 +8,7 @@ namespace OrleansKv.Silo.Data.Import;
 /// <summary><c>kv import</c>: brings files of keys into a cluster.</summary>
 internal static class ImportCommand
 {
-    private const string StandardInput = "-";
+    private const string StandardInput = StandardStreams.Dash;
 
     /// <summary>The rest is only counted.</summary>
     private const int MostProblems = 20;

@@ -11,7 +11,7 @@ internal static class GetCommand
     public static Command Create(DataConsole console)
     {
         var (bucket, key, json) = (DataCommand.Bucket(), DataCommand.Key(), DataCommand.Json());
-        var file = Symbols.Value<FileInfo?>("--file", "FILE", "Writes the value to this file.");
+        var file = Symbols.Value<FileInfo?>("--file", "FILE", "Writes the value to this file; - is standard output.");
         var sibling = Symbols.Value<string?>("--sibling", "ID", "Reads this one of several values.");
         var raw = new Option<bool>("--raw") { Description = "Writes the bytes as they are, also on a terminal." };
         var field = new Option<string[]>("--field")
@@ -49,9 +49,9 @@ internal static class GetCommand
                 return ExitCode.Siblings;
             }
 
-            if (parsed.GetValue(file) is { } target)
+            if (StandardStreams.PathOf(parsed.GetValue(file)) is { } target)
             {
-                using var output = new OutputFile(target.FullName);
+                using var output = new OutputFile(target);
                 await output.Stream.WriteAsync(read.Siblings[0].Bytes, cancellationToken);
                 output.Commit();
                 return ExitCode.Done;

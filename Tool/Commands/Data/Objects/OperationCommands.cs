@@ -38,11 +38,13 @@ internal static class OperationCommands
             "remove", "Takes texts out of a set.", removed, console, isShown: false,
             (parsed, _) => Task.FromResult(KvOperation.Remove(parsed.GetValue(removed)!)));
         var operation = Symbols.Optional(
-            "OPERATION", "What to do, as JSON: docs/develop/data-types.md has all operations. Standard input when left out.");
+            "OPERATION", "What to do, as JSON: docs/develop/data-types.md has all operations. Standard input when - or left out.");
         yield return Create(
             "update", "Changes a map, or any other value that merges by itself.", operation, console, isShown: false,
             async (parsed, cancellation) =>
-                Read(await PutCommand.ReadTextAsync(parsed.GetValue(operation), MostOperationMiB, console, cancellation)));
+                Read(await PutCommand.ReadTextAsync(
+                    parsed.GetValue(operation) is not StandardStreams.Dash and var text ? text : null,
+                    MostOperationMiB, console, cancellation)));
     }
 
     /// <summary>The same operation as the client makes it.</summary>

@@ -13,7 +13,7 @@ internal static class PutCommand
     {
         var (bucket, key, json) = (DataCommand.Bucket(), DataCommand.Key(), DataCommand.Json());
         var value = Symbols.Optional("VALUE", "The value; standard input when left out.");
-        var file = Symbols.Value<FileInfo?>("--file", "FILE", "Writes what this file has.");
+        var file = Symbols.Value<FileInfo?>("--file", "FILE", "Writes what this file has; - is standard input.");
         var choose = Symbols.Value<string?>("--choose", "ID", "Writes this one of the key's values; needs --context.");
         var context = ContextOption();
         var absent = new Option<bool>("--if-absent") { Description = "Writes only if the key has no value." };
@@ -41,7 +41,8 @@ internal static class PutCommand
                 }
                 else
                 {
-                    bytes = parsed.GetValue(file) is { } source ? LimitedInput.ReadFile(source.FullName, Cluster.MostValueMiB)
+                    bytes = StandardStreams.PathOf(parsed.GetValue(file)) is { } source
+                        ? LimitedInput.ReadFile(source, Cluster.MostValueMiB)
                         : await ReadTextAsync(parsed.GetValue(value), Cluster.MostValueMiB, console, cancellationToken);
                 }
 
