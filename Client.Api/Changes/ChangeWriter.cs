@@ -74,7 +74,7 @@ internal sealed class ChangeWriter(HttpContext context, bool withValues, TimePro
     }
 
     /// <summary>It may be the client's own text, and decoders of base64 skip line breaks.</summary>
-    private static bool IsId(string since) => since != ChangesRequest.Now && !since.AsSpan().ContainsAnyExceptInRange('!', '~');
+    public static bool IsId(string since) => since != ChangesRequest.Now && !since.AsSpan().ContainsAnyExceptInRange('!', '~');
 
     private void Write(string text) => Encoding.UTF8.GetBytes(text, Body);
 

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http.Features;
+using OrleansKv.Client.Api.Changes;
 using OrleansKv.Coordination;
 
 namespace OrleansKv.Client.Api.Problems;
@@ -40,9 +41,10 @@ internal sealed class ProblemWriter(ApiOptions options)
             WriteJson(json, context, kind, detail, error);
 
         var response = context.Response;
-        response.StatusCode = kind.Status;
         if (kind.Status == StatusCodes.Status503ServiceUnavailable)
             response.Headers.RetryAfter = _retryAfter;
+        if (EventSourceRetry.Applies(context, kind)) return EventSourceRetry.SendAsync(context, body.WrittenSpan);
+        response.StatusCode = kind.Status;
         return JsonText.SendAsync(context, body.WrittenMemory, MediaType);
     }
 

@@ -7,10 +7,14 @@ internal static class FeedErrors
     public static readonly RequestError Off = new(
         KvErrorCode.ChangesOff, "The bucket has no change feed. Switch it on with \"changes\":true in the bucket's properties.");
 
+    public static readonly RequestError Dropped = new(
+        KvErrorCode.ChangesOff,
+        "The bucket was dropped: its keys and its change feed are gone. A new bucket of this name has a feed only with \"changes\":true.");
+
     public static readonly RequestError Expired = new(
         KvErrorCode.CursorExpired,
-        "Changes after this cursor are gone: it is too old, the feed was switched off, or too many nodes were replaced. "
-        + "Begin again without 'since'.");
+        "Changes after this cursor are gone: it is too old, the feed was switched off, the bucket was dropped, "
+        + "or too many nodes were replaced. Begin again without 'since'.");
 
     public static readonly RequestError BadCursor =
         RequestRules.Invalid("since must be 'now', or the cursor 'next' of an earlier page of this bucket's changes.");

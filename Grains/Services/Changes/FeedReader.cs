@@ -65,7 +65,7 @@ internal sealed class FeedReader(
         for (var busySince = began; ;)
         {
             var deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
-            var (refusal, known) = await FindAsync(query.Bucket, deadline);
+            var (refusal, known) = await FindAsync(query.Bucket, hadFeed: cursor is not null, deadline);
             if (known is null) return FeedPage.Failed(refusal!);
             query = query with { Known = known };
             using var watcher = wait > TimeSpan.Zero && cursor is { Listing: null } ? watchers.Add(known, query.Prefix) : null;
@@ -75,6 +75,14 @@ internal sealed class FeedReader(
             var page = (mayRelyOnPolls && busySince == began ? watcher?.FindIdle(cursor!, peers.Ring.Snapshot.Version) : null)
                 ?? await StepAsync(query, cursor, isFromNow, stuck, token) with { HasCells = query.HasCells };
             if (page.Items.Count > 0) return page with { Error = null, More = page.More || stuck.Count > 0 };
+            if (page.Error == FeedErrors.Off && peers.Time.GetElapsedTime(busySince) < Recheck)
+            {
+                // Another node has heard first. This one is about to learn whether the bucket was dropped.
+                await Task.Delay(Retry, peers.Time, token);
+                await buckets.ReadAsync(query.Bucket, deadline);
+                continue;
+            }
+
             if (page.Error is { Code: not KvErrorCode.QuorumNotMet }) return page;
             cursor = page.Next;
 
@@ -103,12 +111,16 @@ internal sealed class FeedReader(
     }
 
     /// <summary>The node may have missed that the feed was switched on, so a refusal goes by a quorum.</summary>
-    private async ValueTask<(RequestError? Error, WrittenBucket? Known)> FindAsync(string bucket, DateTimeOffset deadline)
+    private async ValueTask<(RequestError? Error, WrittenBucket? Known)> FindAsync(string bucket, bool hadFeed, DateTimeOffset deadline)
     {
         var (error, properties) = await buckets.FindAsync(bucket, deadline);
         if (properties is { Changes: false }) error = (await buckets.ReadAsync(bucket, deadline)).Error;
-        if (catalog.FindWritten(bucket) is { Properties.Changes: true } known) return (null, known);
-        return (error is null ? FeedErrors.Off : error with { Code = KvErrorCode.QuorumNotMet }, null);
+        var known = catalog.FindWritten(bucket);
+        if (known is { Properties.Changes: true }) return (null, known);
+        if (error is not null) return (error with { Code = KvErrorCode.QuorumNotMet }, null);
+        // Only a drop takes a bucket's properties away. A linearizable bucket keeps some.
+        var isDropped = known?.Properties.IsDropped ?? (hadFeed || peers.Deletions.CutoffOf((BucketLookup.ReservedBucket, bucket)) > 0);
+        return (isDropped ? FeedErrors.Dropped : FeedErrors.Off, null);
     }
 
     private async Task<FeedPage> StepAsync(

@@ -22,6 +22,7 @@ internal sealed partial class RequestRunner
     {
         RequestAddresses? addresses = null;
         string? address = null;
+        KvException? previous = null;
         for (var (failures, isBehind) = (0, false); ;)
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -43,7 +44,8 @@ internal sealed partial class RequestRunner
                 ObjectDisposedException.ThrowIf(_isClosed, typeof(IKvClient));
                 if (address is not null && failure.IsUnreachable) unreachable.Add(address);
                 // One failure is an ordinary restart of a node.
-                if (failures == 1) (interrupted ?? logger.WatchInterrupted)(failure);
+                if (failures == 1) (interrupted ?? logger.WatchInterrupted)(Clearer(failure, previous));
+                previous = failure;
                 ClientMetrics.Retried(Watch.Operation, failure.Code);
                 address = null;
                 await Task.Delay(backoff.Pause(failures++, failure.RetryAfter), time, cancellationToken);

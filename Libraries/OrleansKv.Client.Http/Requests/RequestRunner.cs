@@ -58,7 +58,7 @@ internal sealed partial class RequestRunner(
         var limit = patience > options.Timeout && call.Timeout is not null ? patience : options.Timeout;
         (patience, limit) = (patience + call.Wait, limit + call.Wait);
         var addresses = await AddressesAsync(call, cancellationToken);
-        KvException? doubtful = null;
+        KvException? doubtful = null, clearest = null;
         for (var retries = 0; ;)
         {
             var address = addresses.Next();
@@ -79,6 +79,7 @@ internal sealed partial class RequestRunner(
             }
 
             Note(failure, address);
+            clearest = Clearer(failure, clearest);
             var movesOn = failure.IsUnreachable && addresses.HasUntried;
             var mayRetry = failure.MayPass && (movesOn || retries < options.MaxRetries);
             if (mayRetry && !failure.IsCertainlyUndone && !call.MayRepeat)
@@ -87,7 +88,7 @@ internal sealed partial class RequestRunner(
                     && await IsLinearizableAsync(call, addresses.Upcoming, limit - time.GetElapsedTime(started), cancellationToken);
             }
             if (!mayRetry)
-                throw Verdict(call, failure, doubtful);
+                throw Explain(call, Verdict(call, failure, doubtful), clearest);
             if (call.IsWrite && !failure.IsCertainlyUndone)
                 doubtful ??= failure;
             if (movesOn)
@@ -97,7 +98,7 @@ internal sealed partial class RequestRunner(
             // An attempt that is cut short would turn "not done" into "unknown".
             var needed = failure is { Code: KvCodes.QuorumNotMet, IsCertainlyUndone: true } ? time.GetElapsedTime(sent) * 1.5 : default;
             if (pause + needed >= limit - time.GetElapsedTime(started))
-                throw Verdict(call, failure, doubtful);
+                throw Explain(call, Verdict(call, failure, doubtful), clearest);
             ClientMetrics.Retried(call.Operation, failure.Code);
             logger.Retrying(call.Operation, failure.Code, pause);
             await Task.Delay(pause, time, cancellationToken);
@@ -114,6 +115,21 @@ internal sealed partial class RequestRunner(
         && (failure.IsCertainlyUndone || !failure.MayPass)
             ? doubtful
             : failure;
+
+    /// <summary>Prefers the clearest failure of a call, unless that would misstate what became of a write.</summary>
+    private static KvException Explain(Call call, KvException verdict, KvException clearest) =>
+        !call.IsWrite || (clearest.MayPass && clearest.IsCertainlyUndone == verdict.IsCertainlyUndone)
+            ? Clearer(verdict, clearest)
+            : verdict;
+
+    /// <summary>A node's refusal says more than a time-out or a proxy's 503, and those say more than a dead endpoint.</summary>
+    private static KvException Clearer(KvException failure, KvException? other)
+    {
+        return other is not null && Rank(other) > Rank(failure) ? other : failure;
+
+        static int Rank(KvException each) =>
+            each.IsUnreachable ? 0 : each is { Code: KvCodes.ClusterUnavailable or KvCodes.DeadlineExceeded, Replicas: [] } ? 1 : 2;
+    }
 
     /// <summary>Whether the bucket honors the call's idempotency key. False if nobody tells in time.</summary>
     private async Task<bool> IsLinearizableAsync(Call call, string address, TimeSpan left, CancellationToken cancellationToken)

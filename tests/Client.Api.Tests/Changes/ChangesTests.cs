@@ -111,7 +111,8 @@ public sealed class ChangesTests : ApiTest
         using var second = await OpenAsync();
         var poll = GetAsync(Path + "?wait=60");
         await Eventually.TrueAsync(() => Task.FromResult(Cluster.Requests.Count == 5), "three watchers wait");
-        Assert.Contains("watchers", await ProblemAsync(await OpenAsync(), HttpStatusCode.ServiceUnavailable, "overloaded"));
+        Assert.Contains("watchers", await ProblemAsync(await GetAsync(Path), HttpStatusCode.ServiceUnavailable, "overloaded"));
+        await AssertReconnectsAsync("overloaded");
         Assert.Equal(HttpStatusCode.NoContent, (await PutAsync(Object("k"), [1])).StatusCode);
 
         await Host.StopAsync().WaitAsync(Patience);
@@ -185,6 +186,23 @@ public sealed class ChangesTests : ApiTest
         Assert.Equal(HttpStatusCode.GatewayTimeout, (await http.GetAsync("/slow")).StatusCode);
         Give("c1", Put("k"));
         Assert.Contains("c1", await poll);
+    }
+
+    [Fact]
+    public async Task An_event_source_that_reconnects_during_an_outage_is_told_to_retry_and_keeps_its_cursor()
+    {
+        Fail(KvErrorCode.QuorumNotMet);
+        await AssertReconnectsAsync("quorum-not-met");
+        Cluster.Fault = static _ => throw new OrleansException("The gateway is gone.");
+        await AssertReconnectsAsync("cluster-unavailable");
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, (await GetAsync("/health/ready", ("Accept", "text/event-stream"))).StatusCode);
+    }
+
+    private async Task AssertReconnectsAsync(string code)
+    {
+        using var stream = await OpenAsync("", "c1");
+        Assert.Equal((HttpStatusCode.OK, "text/event-stream"), (stream.StatusCode, stream.Content.Headers.ContentType!.MediaType));
+        Assert.Matches($"^retry: 1000\nid: c1\nevent: error\ndata: .*{code}.*\n\n$", await stream.Content.ReadAsStringAsync());
     }
 
     private static Change Put(string key, int bytes = 1) =>

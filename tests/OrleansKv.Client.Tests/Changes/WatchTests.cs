@@ -11,6 +11,20 @@ public sealed class WatchTests(ClientCluster cluster) : IClassFixture<ClientClus
     public void Dispose() => _patience.Dispose();
 
     [Theory]
+    [InlineData(Way.Http, Coordination.Consistency.Eventual)]
+    [InlineData(Way.Orleans, Coordination.Consistency.Linearizable)]
+    public async Task A_watcher_of_a_dropped_bucket_is_told_that_it_is_gone(Way way, Coordination.Consistency consistency)
+    {
+        await using var client = cluster.Client(way);
+        Assert.Contains("Switch it on", (await RefusalAsync(client, new())).Message);
+        await client.PutBucketAsync(_bucket, await client.GetBucketAsync(_bucket) with { Consistency = consistency, Changes = true });
+        var watching = RefusalAsync(client, new() { Since = (await client.ReadChangesAsync(_bucket)).Next });
+        await client.StartDeletionAsync(_bucket, KvDeletionScope.Bucket, null, _patience.Token);
+        Assert.StartsWith("The bucket was dropped", (await watching).Message);
+        Assert.StartsWith("The bucket was dropped", (await RefusalAsync(client, new())).Message);
+    }
+
+    [Theory]
     [InlineData(Way.Http)]
     [InlineData(Way.Orleans)]
     public async Task The_cursor_of_any_change_resumes_without_a_gap(Way way)

@@ -17,6 +17,25 @@ public sealed class RetryTests
     public static TheoryData<string> Undone => ["overloaded", "not-sent"];
 
     [Theory]
+    [InlineData(true, true, KvCodes.QuorumNotMet)]
+    [InlineData(true, false, KvCodes.QuorumNotMet)]
+    [InlineData(false, false, KvCodes.QuorumNotMet)]
+    [InlineData(false, true, KvCodes.ClusterUnavailable)]
+    public async Task A_dead_endpoint_hides_no_refusal_and_a_refusal_hides_no_doubt(bool isUnsent, bool isRefusalCertain, string ofWrite)
+    {
+        var dead = isUnsent ? KvErrors.NotSent("It is down.", null) : KvErrors.Broken("It broke.", new IOException());
+        var refusal = new KvException(KvCodes.QuorumNotMet) { IsCertainlyUndone = isRefusalCertain };
+        _transport.Answer = (address, _) => throw (address == "c" ? dead : refusal);
+        for (var retries = 2; retries < 8; retries++)
+        {
+            await using var client = new FakeTransportClient(Quick with { MaxRetries = retries }, _transport, null, null, static () => 0);
+            Assert.Same(refusal, await Assert.ThrowsAsync<KvException>(() => client.GetAsync("b", "k")));
+            var write = await Assert.ThrowsAsync<KvException>(() => client.IncrementAsync("b", "k"));
+            Assert.Equal((ofWrite, isUnsent && isRefusalCertain), (write.Code, write.IsCertainlyUndone));
+        }
+    }
+
+    [Theory]
     [MemberData(nameof(Doubtful))]
     [MemberData(nameof(Undone))]
     public async Task A_read_is_tried_again_after_any_failure_that_may_pass(string failure)
