@@ -8,7 +8,7 @@ using OrleansKv.Membership;
 
 namespace OrleansKv.Client.Api.Health;
 
-/// <summary>The checks that a supervisor asks: started, ready for requests, alive.</summary>
+/// <summary>The checks that a supervisor asks: started, ready for requests, in reach of a quorum, alive.</summary>
 internal sealed class HealthEndpoints(
     ClusterGrains grains, Lanes lanes, ApiOptions options, ClusteringState clustering, IHostApplicationLifetime lifetime, ProblemWriter problems, TimeProvider time, ILogger<HealthEndpoints> logger)
 {
@@ -21,7 +21,20 @@ internal sealed class HealthEndpoints(
     public Task StartupAsync(HttpContext context) => _started ? AnswerAsync(context, Ok) : ReadyAsync(context);
 
     /// <summary>Passes while the cluster answers in time and the process is not stopping; without the clustering database it is degraded, and goes on.</summary>
-    public async Task ReadyAsync(HttpContext context)
+    public Task ReadyAsync(HttpContext context) => WhenReadyAsync(context, () => PassAsync(context, null));
+
+    /// <summary>Passes while it is ready, and reaches enough nodes for a write with the default quorum.</summary>
+    public Task WritableAsync(HttpContext context) => WhenReadyAsync(
+        context, () => CheckAsync(context, static node => node.IsWritable, "Not writable: too few nodes can be reached."));
+
+    /// <summary>Passes while it is ready, and reaches more than half of the nodes.</summary>
+    public Task MajorityAsync(HttpContext context) => WhenReadyAsync(
+        context, () => CheckAsync(context, static node => node.HasMajority, "No majority: too few nodes can be reached."));
+
+    /// <summary>Passes while the process answers at all.</summary>
+    public Task LiveAsync(HttpContext context) => AnswerAsync(context, Ok);
+
+    private async Task WhenReadyAsync(HttpContext context, Func<Task> answer)
     {
         var reason = lifetime.ApplicationStopping.IsCancellationRequested
             ? "the process is stopping"
@@ -32,11 +45,41 @@ internal sealed class HealthEndpoints(
             return;
         }
         _started = true;
-        await AnswerAsync(context, clustering.Failure is { } failure ? new HealthDocument("degraded", failure) : Ok);
+        await answer();
     }
 
-    /// <summary>Passes while the process answers at all.</summary>
-    public Task LiveAsync(HttpContext context) => AnswerAsync(context, Ok);
+    private Task PassAsync(HttpContext context, string? trouble) =>
+        AnswerAsync(context, (trouble ?? clustering.Failure) is { } reason ? new HealthDocument("degraded", reason) : Ok);
+
+    private async Task CheckAsync(HttpContext context, Func<NodeHealth, bool> passes, string refusal)
+    {
+        // One gateway that fails, or is cut off, does not make a front door fail.
+        for (var left = Math.Min(2, lanes.Count); left > 0; left--)
+        {
+            var lane = lanes.Next();
+            try
+            {
+                var cluster = grains.At<IClusterGrain>(lane);
+                var node = await (cluster as IHealthGrain ?? cluster.AsReference<IHealthGrain>()).GetHealthAsync().AsTask()
+                    .WaitAsync(options.HealthTimeout, time, context.RequestAborted);
+                if (!passes(node)) continue;
+                // Full replicas refuse at every node alike. Failing would only take reads and deletes away too.
+                await PassAsync(context, node.IsFull ? "Writes are refused because disks or memory are full." : null);
+                return;
+            }
+            catch (TypeLoadException exception) when (exception.Message.Contains(nameof(IHealthGrain), StringComparison.Ordinal))
+            {
+                await PassAsync(context, "A node runs an earlier release, which only tells that it is ready.");
+                return;
+            }
+            catch (Exception exception) when (exception is TimeoutException or ClusterUnavailableException or OrleansException)
+            {
+                lanes.Suspect(lane);
+                if (left == 1) logger.NotReady(exception);
+            }
+        }
+        await problems.WriteAsync(context, ProblemKind.ClusterUnavailable, refusal);
+    }
 
     /// <summary>Null when the cluster answers in time, else why it is not ready. One gateway that fails does not make a front door unready.</summary>
     private async Task<string?> AskClusterAsync(CancellationToken cancellationToken)

@@ -73,6 +73,8 @@ public static class KvApiEndpointRouteBuilderExtensions
         var health = routes.ServiceProvider.GetRequiredService<HealthEndpoints>();
         Map(AccessNeed.Nothing, "/health/startup", Get, health.StartupAsync);
         Map(AccessNeed.Nothing, "/health/ready", Get, health.ReadyAsync);
+        Map(AccessNeed.Nothing, "/health/writable", Get, health.WritableAsync);
+        Map(AccessNeed.Nothing, "/health/majority", Get, health.MajorityAsync);
         Map(AccessNeed.Nothing, "/health/live", Get, health.LiveAsync);
 
         Map(AccessNeed.AdministerCluster, "/metrics", Get, routes.ServiceProvider.GetRequiredService<MetricsCollector>().GetAsync);

@@ -24,6 +24,12 @@ internal static class ResourcePaths
             ProblemKind.InvalidArgument, ProblemKind.QuorumNotMet, ProblemKind.Overloaded, ProblemKind.Internal, ProblemKind.ClusterUnavailable, ProblemKind.DeadlineExceeded)))),
         ("/health/startup", Health(operations, "getStartup", "Passes from the cluster's first answer on.", ProblemKind.Internal, ProblemKind.ClusterUnavailable)),
         ("/health/ready", Health(operations, "getReadiness", "Passes while the cluster answers.", ProblemKind.Internal, ProblemKind.ClusterUnavailable)),
+        ("/health/writable", Health(
+            operations, "getWritable", "Passes while ready and in reach of a write quorum.",
+            ProblemKind.Internal, ProblemKind.ClusterUnavailable)),
+        ("/health/majority", Health(
+            operations, "getMajority", "Passes while ready and in reach of most nodes.",
+            ProblemKind.Internal, ProblemKind.ClusterUnavailable)),
         ("/health/live", Health(operations, "getLiveness", "Passes while the process answers.")),
         ("/metrics", Plain(
             "getMetrics", "The process's metrics.", "Prometheus' text exposition format, version 0.0.4.", "text/plain",

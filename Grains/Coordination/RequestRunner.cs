@@ -12,6 +12,13 @@ internal sealed class RequestRunner(
     private static readonly RequestError TooLate =
         new(KvErrorCode.DeadlineExceeded, "The deadline passed before the request began; nothing was asked or written.");
 
+    private static readonly TimeSpan FullFor = TimeSpan.FromSeconds(30);
+
+    private long _fullAt;
+
+    /// <summary>Whether a request has lately been refused for lack of disk space or memory.</summary>
+    public bool WasFull => Volatile.Read(ref _fullAt) is not 0 and var at && time.GetElapsedTime(at) < FullFor;
+
     /// <summary>
     /// Lets a request in, whose end is to be noted when its work has ended: a client that goes away does not end it. Else says why not.
     /// </summary>
@@ -58,6 +65,7 @@ internal sealed class RequestRunner(
             var result = await work.WaitAsync(cancellationToken);
             outcome = KvOutcome.Of(errorOf(result));
             span.Note(errorOf(result));
+            if (errorOf(result)?.Code == KvErrorCode.StoreFull) Volatile.Write(ref _fullAt, time.GetTimestamp());
             return result;
         }
         catch (OperationCanceledException)

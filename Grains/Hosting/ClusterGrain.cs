@@ -22,7 +22,8 @@ namespace OrleansKv.Membership;
 [StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
 internal sealed class ClusterGrain(
     CurrentRing currentRing, IOptions<ClusterOptions> cluster, IMemberStates states, Peers peers, BucketLookup buckets,
-    DeletionRequests deletions) : Grain, IClusterGrain, IDeletionGrain, IOpenToClients
+    DeletionRequests deletions, AccessLookup access, RequestRunner runner)
+    : Grain, IClusterGrain, IDeletionGrain, IHealthGrain, IOpenToClients
 {
     private static readonly string Release =
         typeof(ClusterGrain).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "unknown";
@@ -70,6 +71,22 @@ internal sealed class ClusterGrain(
         var names = view.Nodes.Select(static node => node.Node);
         var reports = await peers.AskAllAsync(names, static (IRingGrain node) => node.GetReportAsync(), peers.Options.ReplicaTimeout);
         return view with { Nodes = [.. view.Nodes.Select(node => node with { Report = reports.GetValueOrDefault(node.Node) })] };
+    }
+
+    ValueTask<NodeHealth> IHealthGrain.GetHealthAsync()
+    {
+        // A new node refuses all requests until most others have told it whether access keys are in force.
+        if (access.State == AccessState.Unknown) return new(new NodeHealth(IsWritable: false, HasMajority: false, IsFull: false));
+        var (table, bucket) = (peers.Replicas, buckets.Defaults);
+        var reached = table.Ring.Nodes.Where(node => node == peers.Node || peers.IsReachable(node)).ToHashSet();
+        var isWritable = Enumerable.Range(0, table.Ring.KeyRanges).All(range =>
+        {
+            var homes = table.HomeReplicas(range, bucket.N);
+            var needed = NeededReplicas.Of(bucket.W, bucket.N).Among(homes, table);
+            var takers = bucket.Consistency == Consistency.Eventual ? reached : homes.Select(static home => home.Node);
+            return takers.Where(node => reached.Contains(node) && needed.Counts(node, table)).Skip(needed.Count - 1).Any();
+        });
+        return new(new NodeHealth(isWritable, reached.Count > table.Ring.Nodes.Count() / 2, runner.WasFull));
     }
 
     public ValueTask<RingView> GetRingAsync() => GrainFactory.GetGrain<IRingGrain>(peers.Node).GetRingAsync();

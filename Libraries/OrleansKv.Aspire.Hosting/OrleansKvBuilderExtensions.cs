@@ -42,7 +42,7 @@ public static class OrleansKvBuilderExtensions
                 context.Args.Add(resource.DataDirectory is null ? "--store" : "--data");
                 context.Args.Add(resource.DataDirectory ?? "memory");
             })
-            .WithHttpHealthCheck("/health/ready")
+            .WithHttpHealthCheck("/health/writable")
             .WithIconName("Database");
     }
 

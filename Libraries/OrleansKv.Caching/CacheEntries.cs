@@ -5,6 +5,7 @@ using System.Text.Unicode;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Client;
 using OrleansKv.Client.Buckets;
+using OrleansKv.Client.Hosting;
 using OrleansKv.Coordination;
 using OrleansKv.Versioning;
 
@@ -31,6 +32,12 @@ internal sealed class CacheEntries(
     /// <summary>The value of a key that was found. It has siblings only if the bucket lacks <c>lww</c>, as after a drop.</summary>
     public static KvValue Latest(KvGetResult read) =>
         read.HasSiblings ? read.Siblings.OrderBy(static value => value.WrittenAt ?? value.LastModified).Last() : read.Siblings[0];
+
+    public FeatureCheck CreateCheck(string name, bool deletes) => new(name, client, async token =>
+    {
+        await _bucket.PrepareAsync(token);
+        await BucketProbe.RunAsync(client, options.Bucket, deletes, token);
+    });
 
     /// <summary>Reads an entry; null when the cluster did not answer.</summary>
     public Task<KvGetResult?> ReadAsync(string key, CancellationToken token)

@@ -27,6 +27,7 @@ public static class KvCacheServiceCollectionExtensions
         this IServiceCollection services, Func<KvCacheOptions, KvCacheOptions>? configure = null)
     {
         Prepare(services, "", new KvCacheOptions(), configure);
+        services.AddSingleton(static provider => EntriesOf(provider, "").CreateCheck("The cache", deletes: true));
         return services.AddSingleton<IDistributedCache>(
             provider => new KvDistributedCache(EntriesOf(provider, ""), provider.GetRequiredService<TimeProvider>()));
     }
@@ -42,6 +43,8 @@ public static class KvCacheServiceCollectionExtensions
         this IServiceCollection services, Func<KvCacheOptions, KvCacheOptions>? configure = null)
     {
         Prepare(services, KvCacheOptions.OutputCacheName, new KvCacheOptions { Bucket = "output-cache" }, configure);
+        services.AddSingleton(
+            static provider => EntriesOf(provider, KvCacheOptions.OutputCacheName).CreateCheck("The output cache", deletes: false));
         return services.AddSingleton<IOutputCacheStore>(
             provider => new KvOutputCacheStore(EntriesOf(provider, KvCacheOptions.OutputCacheName)));
     }
@@ -55,7 +58,7 @@ public static class KvCacheServiceCollectionExtensions
     public static IServiceCollection AddOrleansKvCacheInvalidation(this IServiceCollection services)
     {
         ArgumentNullException.ThrowIfNull(services);
-        if (services.Any(static service => service.ServiceType == typeof(WatchedHybridCache))) return services;
+        if (services.Any(static service => service.ServiceType == typeof(CacheInvalidation))) return services;
         if (services.LastOrDefault(static service => service.ServiceType == typeof(HybridCache) && !service.IsKeyedService)
             is not { ImplementationInstance: null } hybrid)
             throw new InvalidOperationException($"Call AddHybridCache() before {nameof(AddOrleansKvCacheInvalidation)}().");
@@ -66,9 +69,10 @@ public static class KvCacheServiceCollectionExtensions
         services.AddSingleton(provider =>
         {
             var (client, options) = ClientOf(provider, "");
-            return new WatchedHybridCache(provider, client, options, create);
+            return new CacheInvalidation(provider, client, options, create);
         });
-        return services.AddSingleton<HybridCache>(static provider => provider.GetRequiredService<WatchedHybridCache>());
+        services.AddSingleton(static provider => provider.GetRequiredService<CacheInvalidation>().Check);
+        return services.AddSingleton(static provider => provider.GetRequiredService<CacheInvalidation>().Cache);
     }
 
     private static void Prepare(
@@ -80,9 +84,12 @@ public static class KvCacheServiceCollectionExtensions
         RecordOptions<KvCacheOptions>.Validate(services, name, static (_, options) => options.Validate());
         services.TryAddSingleton(TimeProvider.System);
         services.AddLogging();
+        services.TryAddKeyedSingleton(name, (provider, _) => CreateEntries(provider, name));
     }
 
-    private static CacheEntries EntriesOf(IServiceProvider provider, string name)
+    private static CacheEntries EntriesOf(IServiceProvider provider, string name) => provider.GetRequiredKeyedService<CacheEntries>(name);
+
+    private static CacheEntries CreateEntries(IServiceProvider provider, string name)
     {
         var (client, options) = ClientOf(provider, name);
         var logger = provider.GetRequiredService<ILogger<CacheEntries>>();

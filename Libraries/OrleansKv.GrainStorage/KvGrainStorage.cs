@@ -8,6 +8,8 @@ namespace OrleansKv.GrainStorage;
 internal sealed class KvGrainStorage(
     StateStore states, IGrainStorageSerializer serializer, IActivatorProvider activators, TimeProvider time) : IGrainStorage
 {
+    public StateStore States => states;
+
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
 

@@ -64,7 +64,10 @@ public static class KvGrainStorageHostingExtensions
         services.Configure<ExceptionSerializationOptions>(
             static options => options.SupportedNamespacePrefixes.Add(typeof(KvException).Namespace!));
         services.AddTransient<IConfigurationValidator>(provider => new Check(provider, name));
-        return services.AddGrainStorage(name, Create);
+        // Under its own type too, because the application may wrap the IGrainStorage.
+        services.AddKeyedSingleton(name, (provider, _) => Create(provider, name));
+        services.AddSingleton(provider => provider.GetRequiredKeyedService<KvGrainStorage>(name).States.CreateCheck(name));
+        return services.AddGrainStorage(name, static (provider, key) => provider.GetRequiredKeyedService<KvGrainStorage>(key));
     }
 
     internal static KvGrainStorage Create(IServiceProvider provider, string name)

@@ -58,7 +58,7 @@ x-front-door: &front-door
     <<: *common
   networks: { cluster: { aliases: [front-doors] } }
   healthcheck:
-    test: [CMD, dotnet, OrleansKv.Client.Api.dll, health, --url, "https://localhost:8080/health/ready", --ca, /tls/ca.crt]
+    test: [CMD, dotnet, OrleansKv.Client.Api.dll, health, --url, "https://localhost:8080/health/writable", --ca, /tls/ca.crt]
     interval: 5s
     timeout: 5s
     retries: 3

@@ -116,7 +116,7 @@ spec:
             failureThreshold: 150
           readinessProbe:
             httpGet:
-              path: /health/ready
+              path: /health/writable
               port: http
               scheme: HTTPS
             periodSeconds: 2

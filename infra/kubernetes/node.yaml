@@ -106,6 +106,7 @@ spec:
             timeoutSeconds: 3
             # Ten minutes: a large store reads its index first.
             failureThreshold: 300
+          # No quorum check: an update waits for this probe, and must be able to repair a cluster that has no quorum.
           readinessProbe:
             httpGet:
               path: /health/ready

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.Extensions.Logging;
 using OrleansKv.AspNetCore.DataProtection;
 using OrleansKv.Client;
+using OrleansKv.Client.Hosting;
 using OrleansKv.Client.Requests;
 
 // Where AddDataProtection is, so that an application needs no further using.
@@ -33,6 +34,12 @@ public static class KvDataProtectionExtensions
         builder.Services.AddOptions<KeyManagementOptions>().Configure<IServiceProvider, ILogger<KvXmlRepository>>(
             (options, services, logger) =>
                 options.XmlRepository = new KvXmlRepository(services.GetRequiredKeyedService<IKvClient>(client), bucket, logger));
+        builder.Services.AddSingleton(services =>
+        {
+            var kv = services.GetRequiredKeyedService<IKvClient>(client);
+            var keys = new KvXmlRepository(kv, bucket, services.GetRequiredService<ILogger<KvXmlRepository>>());
+            return new FeatureCheck("Data protection", kv, keys.CheckAsync);
+        });
         return builder;
     }
 }

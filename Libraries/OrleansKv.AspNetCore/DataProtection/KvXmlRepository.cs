@@ -40,6 +40,8 @@ internal sealed partial class KvXmlRepository(IKvClient client, string bucket, I
     /// <summary>When the cluster was last found to be away; 0: never.</summary>
     private long _foundAway;
 
+    private string? _checkedKey;
+
     public IReadOnlyCollection<XElement> GetAllElements() => [.. Wait(ReadAllAsync).Select(static kept => kept.Element)];
 
     public void StoreElement(XElement element, string friendlyName) => Wait(async () =>
@@ -75,6 +77,15 @@ internal sealed partial class KvXmlRepository(IKvClient client, string bucket, I
             }
             return true;
         });
+    }
+
+    /// <summary>Throws if keys could not be read. A host may lack the right to write, and leave new keys to another.</summary>
+    public async Task CheckAsync(CancellationToken token)
+    {
+        await _bucket.PrepareAsync(token);
+        // A listing asks every key range, which is too much for each check.
+        _checkedKey ??= await client.ListKeysAsync(bucket).FirstOrDefaultAsync(token) ?? "none";
+        await client.GetAsync(bucket, _checkedKey, Strict, token);
     }
 
     private async Task<List<KeptElement>> ReadAllAsync()

@@ -10,7 +10,8 @@ public static class KvHealthCheckExtensions
 {
     /// <summary>
     /// Checks that the application can read and write the store, with a quorum of replicas each time. It uses one key of the bucket
-    /// <c>orleanskv-health</c> for each process, which goes away ten minutes after its last check.
+    /// <c>orleanskv-health</c> for each process, which goes away ten minutes after its last check. It also checks the
+    /// application's grain storage, caches, cache invalidation and data protection, unless their client has another check.
     /// </summary>
     /// <param name="builder">What <c>AddHealthChecks</c> returns.</param>
     /// <param name="name">The check's name.</param>
@@ -26,7 +27,8 @@ public static class KvHealthCheckExtensions
         ArgumentNullException.ThrowIfNull(builder);
         // Of this process alone, so that no two write it at once.
         var key = Guid.NewGuid().ToString("N");
+        builder.Services.AddSingleton(new CheckedClient(client));
         return builder.Add(new HealthCheckRegistration(
-            name, services => new KvHealthCheck(services.GetRequiredKeyedService<IKvClient>(client), key), failureStatus, tags, timeout));
+            name, services => new KvHealthCheck(services, client, key), failureStatus, tags, timeout));
     }
 }

@@ -9,10 +9,26 @@ internal sealed class CacheWatch(IKvClient client, LocalCopies copies, KvCacheOp
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
+    /// <summary>A quiet feed has a page every 5 seconds, and a watch needs 6 more to leave a frozen node.</summary>
+    private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(20);
+
     private readonly TaskCompletionSource _tried = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private long _heardAt = time.GetTimestamp();
+    private volatile Exception? _failure;
 
     /// <summary>Completes when the first attempt has a cursor, or has failed.</summary>
     public Task Tried => _tried.Task;
+
+    /// <summary>Throws if changes do not arrive.</summary>
+    public async Task CheckAsync(CancellationToken token)
+    {
+        await Tried.WaitAsync(options.Timeout, time, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_failure is { } failure) throw new InvalidOperationException(failure.Message, failure);
+        // The watch itself retries transient failures without a word.
+        await client.ReadChangesAsync(options.Bucket, new() { Since = KvWatchOptions.Now }, TimeSpan.Zero, token);
+        if (time.GetElapsedTime(Volatile.Read(ref _heardAt)) > MaxSilence)
+            throw new TimeoutException($"The change feed has been silent for over {MaxSilence.TotalSeconds} seconds.");
+    }
 
     public async Task RunAsync(CancellationToken stop)
     {
@@ -28,7 +44,8 @@ internal sealed class CacheWatch(IKvClient client, LocalCopies copies, KvCacheOp
                     // Nobody knows what has changed before the first cursor.
                     if (!isFollowing) copies.EvictAll();
                     if (failures > 1) CacheLog.Resumed(logger, failures);
-                    (isFollowing, failures) = (true, 0);
+                    (isFollowing, failures, _failure) = (true, 0, null);
+                    Volatile.Write(ref _heardAt, time.GetTimestamp());
                     _tried.TrySetResult();
                     foreach (var change in page.Changes) copies.EvictName(change.Key);
                 }
@@ -39,6 +56,7 @@ internal sealed class CacheWatch(IKvClient client, LocalCopies copies, KvCacheOp
                 if (isFollowing) copies.EvictAll();
                 // An expired cursor, or a node that has yet to hear of the feed, fails once.
                 if (++failures == 2 && !stop.IsCancellationRequested) CacheLog.WatchFailed(logger, options.Bucket, exception);
+                if (failures > 1) _failure = exception;
             }
             await Task.Delay(failures > 1 ? Pause : Pause / 4, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

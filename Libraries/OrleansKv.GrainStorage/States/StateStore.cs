@@ -3,6 +3,8 @@ using System.Text;
 using Microsoft.Extensions.Logging;
 using Orleans.Storage;
 using OrleansKv.Client;
+using OrleansKv.Client.Buckets;
+using OrleansKv.Client.Hosting;
 
 namespace OrleansKv.GrainStorage.States;
 
@@ -18,6 +20,12 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
     private static readonly KvGetOptions Strict = new() { Sloppy = false };
 
     private readonly StateBucket _bucket = new(client, bucket, logger);
+
+    public FeatureCheck CreateCheck(string storage) => new($"The grain storage '{storage}'", client, async token =>
+    {
+        await _bucket.PrepareAsync(token);
+        await BucketProbe.RunAsync(client, bucket, deletes: false, token);
+    });
 
     /// <summary>Reads a state. If the two latest writes have the same revision, it waits a while for one activation to give way.</summary>
     public async Task<StoredState> ReadAsync(string key, CancellationToken cancellationToken)

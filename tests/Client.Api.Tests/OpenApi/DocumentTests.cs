@@ -230,9 +230,9 @@ public sealed partial class DocumentTests : ApiTest
             await Answers(400, method, path, path + "?x=1");
             await FaultsAsync(fault => Answers(fault, method, path, path));
         }
-        await FaultsAsync(status => Answers(status, "GET", "/health/startup", "/health/startup"));
-        await FaultsAsync(status => Answers(status, "GET", "/health/ready", "/health/ready"));
-        foreach (var path in new[] { "/health/startup", "/health/ready", "/health/live", "/metrics", "/openapi/v1.json" })
+        string[] checks = ["/health/startup", "/health/ready", "/health/writable", "/health/majority"];
+        foreach (var path in checks) await FaultsAsync(status => Answers(status, "GET", path, path));
+        foreach (var path in checks.Concat(["/health/live", "/metrics", "/openapi/v1.json"]))
             await Answers(200, "GET", path, path);
 
         KvErrorCode[] codes = [KvErrorCode.QuorumNotMet, KvErrorCode.DeadlineExceeded];
