@@ -11,7 +11,7 @@ internal static class ChangePaths
     public static OpenApiPathItem Item(OperationBuilder operations)
     {
         var page = operations.Json("A page of changes, or an endless stream with an event for each.", "Changes");
-        page.Content![ChangeWriter.EventStream] = new OpenApiMediaType { Schema = new OpenApiSchema { Type = JsonSchemaType.String } };
+        page.With(ChangeWriter.EventStream, new OpenApiMediaType { Schema = new OpenApiSchema { Type = JsonSchemaType.String } });
         return OperationBuilder.Path((HttpMethod.Get, operations.Operation(
             "readChanges", "The latest state of each changed key, at least once and in no order.",
             [

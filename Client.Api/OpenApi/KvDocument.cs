@@ -118,19 +118,15 @@ internal sealed class OperationBuilder(OpenApiDocument document)
     };
 
     /// <summary>An answer with a JSON document of a named schema.</summary>
-    public OpenApiResponse Json(string description, string schema) => new()
-    {
-        Description = description,
-        Content = new Dictionary<string, OpenApiMediaType> { ["application/json"] = MediaType(schema) },
-    };
+    public OpenApiResponse Json(string description, string schema) =>
+        new OpenApiResponse { Description = description }.With("application/json", MediaType(schema));
 
     /// <summary>A request body with a JSON document.</summary>
-    public OpenApiRequestBody JsonBody(string schema, int maxBytes) => new()
+    public OpenApiRequestBody JsonBody(string schema, int maxBytes) => new OpenApiRequestBody
     {
         Required = true,
         Description = $"At most {maxBytes} bytes.",
-        Content = new Dictionary<string, OpenApiMediaType> { ["application/json"] = MediaType(schema) },
-    };
+    }.With("application/json", MediaType(schema));
 
     /// <summary>A media type of a named schema.</summary>
     public OpenApiMediaType MediaType(string schema) => new() { Schema = DocumentSchemas.Reference(schema, document) };
@@ -143,8 +139,7 @@ internal sealed class OperationBuilder(OpenApiDocument document)
         var response = new OpenApiResponse
         {
             Description = string.Join("; or ", kinds.Select(kind => $"{kind.Title} ({kind.Code})")) + ".",
-            Content = new Dictionary<string, OpenApiMediaType> { [ProblemWriter.MediaType] = MediaType("Problem") },
-        };
+        }.With(ProblemWriter.MediaType, MediaType("Problem"));
         if (kinds[0].Status == StatusCodes.Status503ServiceUnavailable)
             response.Headers = new Dictionary<string, IOpenApiHeader> { ["Retry-After"] = Header("Seconds to wait before another try.") };
         if (kinds.Contains(ProblemKind.KeyNotFound))

@@ -50,12 +50,8 @@ internal static class ObjectPaths
             "The client's entity tag is the present one.", Context, ETag, LastModified, Expires, WrittenAt, ReadAt, RingVersion, Revision);
         if (withBody)
         {
-            found.Content = new Dictionary<string, OpenApiMediaType> { ["*/*"] = OperationBuilder.AnyBytes() };
-            several.Content = new Dictionary<string, OpenApiMediaType>
-            {
-                ["application/json"] = operations.MediaType("Siblings"),
-                ["multipart/mixed"] = OperationBuilder.AnyBytes(),
-            };
+            found.With("*/*", OperationBuilder.AnyBytes());
+            several.With("application/json", operations.MediaType("Siblings")).With("multipart/mixed", OperationBuilder.AnyBytes());
         }
         return operations.Operation(
             id,
@@ -106,18 +102,14 @@ internal static class ObjectPaths
         {
             Required = true,
             Description = string.Create(CultureInfo.InvariantCulture, $"The value: 0 to {options.MaxValueBytes} bytes. Its Content-Type is kept."),
-            Content = new Dictionary<string, OpenApiMediaType> { ["*/*"] = OperationBuilder.AnyBytes() },
-        };
+        }.With("*/*", OperationBuilder.AnyBytes());
         return put;
     }
 
     private static OpenApiOperation Update(OperationBuilder operations, ApiOptions options)
     {
         var value = OperationBuilder.Bare("Done. This is the value now.", Expires, RingVersion, Revision);
-        value.Content = new Dictionary<string, OpenApiMediaType>
-        {
-            ["application/json"] = new() { Schema = new OpenApiSchema { Description = "The value." } },
-        };
+        value.With("application/json", new() { Schema = new OpenApiSchema { Description = "The value." } });
         var update = operations.Operation(
             "updateObject",
             "Changes a counter, a register, a set or a map. In a linearizable bucket, increments a number and returns it.",

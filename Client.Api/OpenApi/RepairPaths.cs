@@ -47,8 +47,7 @@ internal static class RepairPaths
         operation.RequestBody = new OpenApiRequestBody
         {
             Required = true,
-            Content = new Dictionary<string, OpenApiMediaType> { [RestoreEndpoint.MediaType] = AnyBytes() },
-        };
+        }.With(RestoreEndpoint.MediaType, AnyBytes());
         return operation;
     }
 

@@ -95,8 +95,7 @@ internal static class ReplicationPaths
         {
             Required = true,
             Description = $"At most {RestoreEndpoint.MaxBytes} bytes.",
-            Content = new Dictionary<string, OpenApiMediaType> { [RestoreEndpoint.MediaType] = AnyBytes() },
-        };
+        }.With(RestoreEndpoint.MediaType, AnyBytes());
         return receive;
     }
 }

@@ -66,8 +66,8 @@ internal static class ResourcePaths
 
     private static OpenApiPathItem Plain(string id, string summary, string answer, string mediaType, JsonSchemaType type)
     {
-        var content = new Dictionary<string, OpenApiMediaType> { [mediaType] = new() { Schema = new OpenApiSchema { Type = type } } };
-        var responses = new OpenApiResponses { ["200"] = new OpenApiResponse { Description = answer, Content = content } };
+        var content = new OpenApiMediaType { Schema = new OpenApiSchema { Type = type } };
+        var responses = new OpenApiResponses { ["200"] = new OpenApiResponse { Description = answer }.With(mediaType, content) };
         return OperationBuilder.Path((HttpMethod.Get, new OpenApiOperation { OperationId = id, Summary = summary, Responses = responses }));
     }
 }
@@ -89,7 +89,7 @@ internal static class ListPaths
     private static OpenApiOperation ListKeys(OperationBuilder operations)
     {
         var page = operations.Json("A page of keys; or all keys, as a line of JSON each.", "Keys");
-        page.Content![KeyStream.MediaType] = new OpenApiMediaType { Schema = new OpenApiSchema { Type = JsonSchemaType.String } };
+        page.With(KeyStream.MediaType, new OpenApiMediaType { Schema = new OpenApiSchema { Type = JsonSchemaType.String } });
         return operations.Operation(
             "listKeys",
             "The keys of a bucket that have a value.",

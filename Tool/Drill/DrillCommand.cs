@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using OrleansKv.Silo;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Up;
 using static OrleansKv.Silo.Symbols;

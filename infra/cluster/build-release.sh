@@ -8,6 +8,9 @@ if [ ! -f "$sources/is-built" ]; then
   git cat-file -e "$1^{commit}" 2>/dev/null || { echo "kv: the history has no commit $1. In a shallow clone, 'git fetch --unshallow' gets it." >&2; exit 1; }
   mkdir -p "$sources"
   git archive "$1" | tar -x -C "$sources"
+  # Earlier releases insist on .NET 10.
+  cp global.json "$sources"
+  export RollForward=Major
   for project in Client.Api Silo; do
     # Into a file: the compiler's server outlives the build, and would hold the caller's pipes open.
     (cd "$sources" && timeout 600 dotnet build "$project" -c Release --nologo -v quiet) </dev/null >"$sources/build.log" 2>&1 \

@@ -17,6 +17,11 @@ public sealed class NewBucketTests(StorageCluster cluster) : IClassFixture<Stora
     private IKvClient Client => cluster.Kv.Client;
 
     [Fact]
+    public void The_storage_also_implements_the_methods_that_its_oldest_orleans_lacks() => Assert.All(
+        typeof(KvGrainStorage).GetInterfaceMap(typeof(IGrainStorage)).TargetMethods,
+        static method => Assert.Equal(typeof(KvGrainStorage), method.DeclaringType));
+
+    [Fact]
     public async Task Silos_that_start_at_once_make_one_linearizable_bucket()
     {
         await Task.WhenAll(cluster.Kv.Nodes.Concat(cluster.Kv.Nodes).Select(async node =>

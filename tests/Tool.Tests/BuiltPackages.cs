@@ -79,6 +79,7 @@ public sealed class BuiltPackages : IAsyncLifetime, ICollectionFixture<BuiltPack
     public string EmptyFolder() => System.IO.Directory.CreateDirectory(Path.Combine(Directory, Guid.NewGuid().ToString("N"))).FullName;
 
     /// <summary>Makes a console project named App that can use ASP.NET Core and these packages. Returns its folder.</summary>
+    /// <remarks>A package of others is written ID/VERSION.</remarks>
     public string Project(string framework, params string[] ids)
     {
         var folder = EmptyFolder();
@@ -86,18 +87,21 @@ public sealed class BuiltPackages : IAsyncLifetime, ICollectionFixture<BuiltPack
             <Project Sdk="Microsoft.NET.Sdk.Web">
               <PropertyGroup>
                 <TargetFramework>{framework}</TargetFramework>
+                <RollForward>Major</RollForward>
                 <Nullable>enable</Nullable>
                 <ImplicitUsings>enable</ImplicitUsings>
                 <TreatWarningsAsErrors>true</TreatWarningsAsErrors>
                 <InvariantGlobalization>true</InvariantGlobalization>
               </PropertyGroup>
               <ItemGroup>
-                {string.Concat(ids.Select(id => $"<PackageReference Include='{id}' Version='{Version}' />"))}
+                {string.Concat(ids.Select(id => Reference(id.Split('/'))))}
                 <Reference Include="lib/*.dll" />
               </ItemGroup>
             </Project>
             """);
         return folder;
+
+        string Reference(string[] id) => $"<PackageReference Include='{id[0]}' Version='{id.ElementAtOrDefault(1) ?? Version}' />";
     }
 
     /// <summary>Installs the tool as its README says, but not for all of this user's folders. Returns the program.</summary>

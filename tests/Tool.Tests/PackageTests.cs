@@ -32,7 +32,8 @@ public sealed class PackageTests(BuiltPackages packages)
     [InlineData("OrleansKv.Redis.Commands")]
     [InlineData("OrleansKv.OpenTelemetry", "OpenTelemetry.Api")]
     [InlineData("OrleansKv.Grains.Interfaces", "OrleansKv.Abstractions", "Microsoft.Orleans.Connections.Security", "Microsoft.Orleans.Sdk")]
-    [InlineData("OrleansKv.GrainStorage", "OrleansKv.Client", "Microsoft.Orleans.Runtime", "Microsoft.Orleans.Sdk")]
+    [InlineData("OrleansKv.GrainStorage", "OrleansKv.Client", "OrleansKv.GrainStorage.Http")]
+    [InlineData("OrleansKv.GrainStorage.Http", "OrleansKv.Client.Http", "Microsoft.Orleans.Runtime", "Microsoft.Orleans.Sdk")]
     [InlineData("OrleansKv.Testing", "OrleansKv.Client.Api", "OrleansKv.Grains", "OrleansKv.Client", "Microsoft.Orleans.Sdk", "Microsoft.Orleans.TestingHost")]
     public async Task A_package_says_what_it_is_and_brings_only_what_its_users_need(string id, params string[] dependencies)
     {
@@ -47,6 +48,10 @@ public sealed class PackageTests(BuiltPackages packages)
             dependency => Assert.Equal(packages.Version, dependency.Attribute("version")!.Value));
         Assert.NotEmpty(Assert.Single(metadata["description"]).Value);
         Assert.Equal("MIT", Assert.Single(metadata["license"]).Value);
+        // Only the node's package has an upper bound.
+        Assert.Equal(
+            id is "OrleansKv.Grains",
+            metadata["dependency"].Any(static each => each.Attribute("version")!.Value.Contains(',')));
         Assert.Equal((await packages.RunAsync(RepositoryFiles.Root, "git", "rev-parse", "HEAD")).Trim(), Assert.Single(metadata["repository"]).Attribute("commit")!.Value);
         using var readme = new StreamReader(package.GetEntry("README.md")!.Open());
         // There is nothing beside it that a link could lead to.

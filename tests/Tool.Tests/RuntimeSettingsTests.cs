@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace OrleansKv.Tool;
 
-/// <summary>Without one of these settings a program only gets slower, which no other test notices.</summary>
+/// <summary>Without one of these settings a program gets slower or runs on fewer machines, which no other test notices.</summary>
 public sealed class RuntimeSettingsTests
 {
     [Theory]
@@ -18,4 +18,18 @@ public sealed class RuntimeSettingsTests
         var file = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(AppContext.BaseDirectory, $"{program}.runtimeconfig.json")));
         Assert.Equal(value, file?["runtimeOptions"]?["configProperties"]?[setting]?.ToJsonString());
     }
+
+    [Theory]
+    [InlineData("kv")]
+    [InlineData("OrleansKv.Silo")]
+    [InlineData("OrleansKv.Client.Api")]
+    public async Task A_program_accepts_a_later_runtime(string program)
+    {
+        var file = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(AppContext.BaseDirectory, $"{program}.runtimeconfig.json")));
+        Assert.Equal("Major", (string?)file?["runtimeOptions"]?["rollForward"]);
+    }
+
+    [Fact]
+    public void The_build_accepts_a_later_sdk() =>
+        Assert.Equal("major", (string?)JsonNode.Parse(Infra.RepositoryFiles.Read("global.json"))?["sdk"]?["rollForward"]);
 }

@@ -18,7 +18,8 @@ internal sealed class KvProviderBuilder : IProviderBuilder<ISiloBuilder>
         if (ConnectionStringOf(builder.Configuration, configurationSection) is { } connection)
         {
             client = configurationSection.Path;
-            builder.Services.AddOrleansKv(client).Configure<KvClientOptions>(client, options => options.ConnectionString = connection);
+            (KvGrainStorageHostingExtensions.OrleansClients?.Add(builder.Services, client) ?? builder.Services.AddOrleansKvHttp(client))
+                .Configure<KvClientOptions>(client, options => options.ConnectionString = connection);
         }
         builder.AddOrleansKvGrainStorage(name, options =>
         {

@@ -22,6 +22,12 @@ public static class KvGrainStorageHostingExtensions
     /// <summary>What a silo has among its services when it is a node. Others do not have the package that it comes from.</summary>
     private static readonly Type? NodeOptions = Type.GetType("OrleansKv.Hosting.KvNodeOptions, OrleansKv.Grains");
 
+    /// <summary>Null in an application without the package OrleansKv.Client.</summary>
+    internal static readonly IOrleansClients? OrleansClients =
+        Type.GetType("OrleansKv.Client.Hosting.OrleansClients, OrleansKv.Client") is { } type
+            ? (IOrleansClients?)Activator.CreateInstance(type)
+            : null;
+
     /// <summary>Keeps the states of grains that name no storage in OrleansKv.</summary>
     /// <inheritdoc cref="AddOrleansKvGrainStorage(IServiceCollection, string, Action{KvGrainStorageOptions})"/>
     public static ISiloBuilder AddOrleansKvGrainStorageAsDefault(
@@ -90,18 +96,16 @@ public static class KvGrainStorageHostingExtensions
             $"The grain storage '{name}' is to use the client '{clientName}', which the silo's services do not have. "
             + $"Add it with services.AddOrleansKv(\"{clientName}\", ...).");
 
-    /// <summary>A client through the silo's own grains. It owns no connections, so nobody has to dispose of it.</summary>
-    private static KvClient OwnClient(IServiceProvider provider, string name)
+    private static IKvClient OwnClient(IServiceProvider provider, string name)
     {
         if (NodeOptions is null || provider.GetService(NodeOptions) is null)
         {
             throw new OrleansConfigurationException(
                 $"The grain storage '{name}' has no way to OrleansKv: this silo is no node, and its services have no IKvClient. "
-                + "Add one with services.AddOrleansKv(...).");
+                + "Add one with services.AddOrleansKv(...) or AddOrleansKvHttp(...).");
         }
-        // Nobody can configure this client, so only the node's limit applies.
-        var options = new KvClientOptions { Orleans = new KvOrleansOptions(), MaxValueBytes = 64 << 20 };
-        return new KvClient(options, provider.GetRequiredService<IGrainFactory>(), time: provider.GetRequiredService<TimeProvider>());
+        return OrleansClients?.CreateOwn(provider) ?? throw new OrleansConfigurationException(
+            $"The grain storage '{name}' needs the package OrleansKv.GrainStorage to use the silo's own node.");
     }
 
     /// <summary>

@@ -5,7 +5,10 @@ using OrleansKv.GrainStorage.States;
 namespace OrleansKv.GrainStorage;
 
 /// <summary>Keeps grains' states in a bucket.</summary>
-internal sealed class KvGrainStorage(
+/// <remarks>
+/// Later versions of Orleans add the overloads with a token to the interface. The runtime binds them only if they are virtual.
+/// </remarks>
+internal class KvGrainStorage(
     StateStore states, IGrainStorageSerializer serializer, IActivatorProvider activators, TimeProvider time) : IGrainStorage
 {
     public StateStore States => states;
@@ -13,7 +16,8 @@ internal sealed class KvGrainStorage(
     public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ReadStateAsync(stateName, grainId, grainState, CancellationToken.None);
 
-    public async Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
+    public virtual async Task ReadStateAsync<T>(
+        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         var found = await states.ReadAsync(states.KeyOf(stateName, grainId), cancellationToken);
         var before = HeldState.Parse(grainState.ETag);
@@ -32,7 +36,8 @@ internal sealed class KvGrainStorage(
     public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         WriteStateAsync(stateName, grainId, grainState, CancellationToken.None);
 
-    public async Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
+    public virtual async Task WriteStateAsync<T>(
+        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         var bytes = serializer.Serialize(grainState.State).ToMemory();
         await ReplaceAsync(stateName, grainId, grainState, bytes, isClear: false, cancellationToken);
@@ -42,7 +47,8 @@ internal sealed class KvGrainStorage(
     public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ClearStateAsync(stateName, grainId, grainState, CancellationToken.None);
 
-    public async Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
+    public virtual async Task ClearStateAsync<T>(
+        string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
         await ReplaceAsync(stateName, grainId, grainState, default, isClear: true, cancellationToken);
         (grainState.State, grainState.RecordExists) = (New<T>(), false);
