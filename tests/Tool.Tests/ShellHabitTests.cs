@@ -10,7 +10,7 @@ public sealed class ShellHabitTests(HttpCluster cluster) : IClassFixture<HttpClu
             printf tea | kv put c k --file -
             kv export c --file - | kv import - --bucket d >&2
             printf %040d 1 | kv get d k --file - --key-file -
-            kv bucket n type=counter >&2
+            kv bucket n conflict=merge type=counter >&2
             echo '{"increment":2}' | kv update n k - >&2
             ls
             kv certs certs --nodes a >&2

@@ -5,7 +5,7 @@ internal static class BucketProbe
 {
     private const string Key = "#health";
 
-    private static readonly KvCondition Never = KvCondition.Unchanged("\"1\"");
+    private static readonly KvCondition Never = KvCondition.Unchanged("1");
 
     /// <exception cref="KvException">A quorum or a right is missing, or the bucket is read-only.</exception>
     public static async Task RunAsync(IKvClient client, string bucket, bool deletes, CancellationToken token)

@@ -53,7 +53,7 @@ public sealed class FeatureHealthTests(WebCluster cluster) : IClassFixture<WebCl
     }
 
     private static IServiceCollection Silo(string? client) => new ServiceCollection().AddLogging()
-        .AddOrleans(silo => silo.AddOrleansKvGrainStorageAsDefault(options => options.Client = client));
+        .AddOrleans(silo => silo.UseLocalhostClustering().AddOrleansKvGrainStorageAsDefault(options => options.Client = client));
 
     private sealed class Refuses(HttpStatusCode status) : DelegatingHandler(new SocketsHttpHandler())
     {

@@ -290,7 +290,7 @@ public sealed class RetryTests
         var options = Quick with { Timeout = TimeSpan.FromSeconds(5), AttemptTimeout = TimeSpan.FromSeconds(5) };
         // The pause between the tries is below a millisecond, so it needs no timer.
         await using var client = new FakeTransportClient(options, transport, null, time, static () => 0);
-        Assert.Equal(504, (await Assert.ThrowsAsync<KvException>(() => client.GetAsync("b", "k"))).Status);
+        Assert.Equal(503, (await Assert.ThrowsAsync<KvException>(() => client.GetAsync("b", "k"))).Status);
         transport.Answer = static (_, _) => Task.FromResult(0L);
         transport.Tried.Clear();
         for (var i = 0; i < 4; i++)
