@@ -22,7 +22,7 @@ namespace OrleansKv.Membership;
 [StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
 internal sealed class ClusterGrain(
     CurrentRing currentRing, IOptions<ClusterOptions> cluster, IMemberStates states, Peers peers, BucketLookup buckets,
-    DeletionRequests deletions, AccessLookup access, RequestRunner runner)
+    DeletionRequests deletions, AccessLookup access, RequestRunner runner, RangeCompleteness completeness)
     : Grain, IClusterGrain, IDeletionGrain, IHealthGrain, IOpenToClients
 {
     private static readonly string Release =
@@ -86,7 +86,9 @@ internal sealed class ClusterGrain(
             var takers = bucket.Consistency == Consistency.Eventual ? reached : homes.Select(static home => home.Node);
             return takers.Where(node => reached.Contains(node) && needed.Counts(node, table)).Skip(needed.Count - 1).Any();
         });
-        return new(new NodeHealth(isWritable, reached.Count > table.Ring.Nodes.Count() / 2, runner.WasFull));
+        // A new node has no vote until it has met most of the others, so two nodes of three cannot begin alone.
+        var hasVote = completeness.IsRemembered || !table.Ring.Contains(peers.Node);
+        return new(new NodeHealth(isWritable, hasVote && reached.Count > table.Ring.Nodes.Count() / 2, runner.WasFull));
     }
 
     public ValueTask<RingView> GetRingAsync() => GrainFactory.GetGrain<IRingGrain>(peers.Node).GetRingAsync();

@@ -118,6 +118,7 @@ public sealed class DependencyPackageTests(BuiltPackages packages, HttpCluster c
             "OrleansKv.Client", "Microsoft.Orleans.Client/10.4.2");
         var script = $"""
             export DOTNET_ROOT={Path.GetDirectoryName(dotnet)} KV_URL=http://127.0.0.1:{port} Kv__ClusterId=test
+            PATH=$DOTNET_ROOT:$PATH
             unset DOTNET_ROOT_X64 DOTNET_ROOT_ARM64 DOTNET_HOST_PATH
             trap '{kv} cluster down >&2' EXIT
             {kv} cluster up --detach --nodes 3 --port {port} --silo-port {port + 4} --gateway-port {port + 7} >log 2>&1 || cat log >&2
