@@ -3,7 +3,9 @@ using System.IO.Compression;
 using System.Net;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
+using System.Text;
 using System.Text.Json;
+using OrleansKv.Redis;
 using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo.Released;
@@ -11,6 +13,8 @@ namespace OrleansKv.Silo.Released;
 /// <summary>Data directories of earlier releases, and beside each what must be read from it.</summary>
 public sealed class ReleasedDataTests
 {
+    private static readonly TimeSpan LongestRetention = TimeSpan.FromDays(365);
+
     public static TheoryData<string> Releases => [.. Directory.GetFiles(Here(), "*.tar.gz").Select(static file => Path.GetFileName(file)[..^".tar.gz".Length])];
 
     [Theory]
@@ -21,12 +25,24 @@ public sealed class ReleasedDataTests
         await ExtractAsync(release, data.Info.FullName);
         using var expected = JsonDocument.Parse(await File.ReadAllBytesAsync(Path.Combine(Here(), $"{release}.json")));
 
-        await using var up = await UpApplication.StartAsync(new UpSettings(5, 0, data.Settings), CancellationToken.None);
+        var sections = expected.RootElement.EnumerateObject().ToDictionary(static each => each.Name, static each => each.Value);
+        Assert.Empty(sections.Keys.Except(["buckets", "keys", "redis", "revisions", "cursor"]));
+        var madeAt = data.Info.EnumerateFiles("*.log", SearchOption.AllDirectories).Min(static file => file.LastWriteTimeUtc);
+        var settings = new UpSettings(5, 0, data.Settings)
+        {
+            Redis = new() { Port = sections.ContainsKey("redis") ? TestPorts.Free(5) : 0 },
+            Configure = static node => node with { Changes = new() { Retention = LongestRetention } },
+        };
+
+        await using var up = await UpApplication.StartAsync(settings, CancellationToken.None);
         using var http = new HttpClient { BaseAddress = new Uri(up.Url) };
-        foreach (var bucket in expected.RootElement.GetProperty("buckets").EnumerateObject())
+        foreach (var bucket in sections["buckets"].EnumerateObject())
             Assert.Equal(bucket.Value.ToString(), await http.GetStringAsync($"/v1/buckets/{bucket.Name}"), AreSameJson);
-        foreach (var key in expected.RootElement.GetProperty("keys").EnumerateArray())
+        foreach (var key in sections["keys"].EnumerateArray())
             Assert.Equal(key[2].ToString(), await ReadAsync(http, key[0].GetString()!, key[1].GetString()!), AreSameJson);
+        if (sections.TryGetValue("redis", out var commands)) await AssertRepliesAsync(settings.Redis.Port, commands);
+        if (sections.TryGetValue("revisions", out var revisions)) await AssertRevisionsAsync(http, revisions);
+        if (sections.TryGetValue("cursor", out var cursor)) await AssertFeedResumesAsync(http, cursor.GetString()!, madeAt);
     }
 
     /// <summary>Puts the data of an earlier release into a directory.</summary>
@@ -34,6 +50,48 @@ public sealed class ReleasedDataTests
     {
         await using var archive = new GZipStream(File.OpenRead(Path.Combine(Here(), $"{release}.tar.gz")), CompressionMode.Decompress);
         await TarFile.ExtractToDirectoryAsync(archive, directory, overwriteFiles: false);
+    }
+
+    private static async Task AssertRepliesAsync(int port, JsonElement commands)
+    {
+        using var redis = await RespClient.ConnectAsync(port);
+        foreach (var pair in commands.EnumerateArray())
+            Assert.Equal(RespOf(pair[1]), await redis.CallAsync([.. pair[0].EnumerateArray().Select(Bytes)]));
+
+        static string Bytes(JsonElement word) => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(word.ToString()));
+
+        static string RespOf(JsonElement reply) => reply.ValueKind switch
+        {
+            JsonValueKind.Null => "$-1\r\n",
+            JsonValueKind.Number => $":{reply}\r\n",
+            JsonValueKind.Array => $"*{reply.GetArrayLength()}\r\n{string.Concat(reply.EnumerateArray().Select(RespOf))}",
+            _ => $"${Bytes(reply).Length}\r\n{Bytes(reply)}\r\n",
+        };
+    }
+
+    private static async Task AssertRevisionsAsync(HttpClient http, JsonElement revisions)
+    {
+        foreach (var key in revisions.EnumerateObject())
+        {
+            using var answer = await http.GetAsync($"/v1/buckets/one/keys/{Uri.EscapeDataString(key.Name)}");
+            Assert.Equal(key.Value.GetString(), answer.Headers.TryGetValues("X-Kv-Revision", out var values) ? values.Single() : null);
+        }
+    }
+
+    /// <summary>The release gave out the cursor before it wrote the key "late". No setting keeps a cursor for more than a year.</summary>
+    private static async Task AssertFeedResumesAsync(HttpClient http, string cursor, DateTime madeAt)
+    {
+        var changed = new HashSet<string>();
+        for (var hasMore = true; hasMore;)
+        {
+            using var answer = await http.GetAsync($"/v1/buckets/fed/changes?since={cursor}");
+            if (answer.StatusCode == HttpStatusCode.Gone && DateTime.UtcNow > madeAt.AddDays(-1) + LongestRetention) return;
+            var page = JsonElement.Parse(await answer.EnsureSuccessStatusCode().Content.ReadAsStringAsync());
+            changed.UnionWith(page.GetProperty("changes").EnumerateArray().Select(static change => change.GetProperty("key").GetString()!));
+            (cursor, hasMore) = (page.GetProperty("next").GetString()!, page.GetProperty("more").GetBoolean());
+        }
+
+        Assert.Equal("late", string.Join(' ', changed));
     }
 
     private static bool AreSameJson(string expected, string actual) => JsonElement.DeepEquals(JsonElement.Parse(expected), JsonElement.Parse(actual));
