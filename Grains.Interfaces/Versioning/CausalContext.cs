@@ -37,7 +37,7 @@ public sealed record CausalContext(
 /// <summary>One entry of a version vector: every event of the actor up to the counter is known.</summary>
 /// <param name="Actor">The actor.</param>
 /// <param name="Counter">The highest counter known without a gap.</param>
-/// <param name="TouchedAt">When the entry last rose, in Unix milliseconds: what pruning goes by.</param>
+/// <param name="TouchedAt">When a write last touched the entry, in Unix milliseconds: what pruning goes by.</param>
 [GenerateSerializer, Immutable, Alias("kv.VectorEntry")]
 public readonly record struct VectorEntry(
     [property: Id(0)] Actor Actor,

@@ -40,7 +40,7 @@ public sealed partial class CoordinatorGrain
             if (known?.Live(now) is not [var value]) return new PutResult(null, null, null) { RingVersion = RingVersion };
             var tag = VersionSetTag.Of(known, now)!;
             if (LivesAsLong(value.Content, request.Ttl, now))
-                return new PutResult(null, _tokens.Encode(target.Key, known.Context), tag) { RingVersion = RingVersion };
+                return new PutResult(null, _tokens.Encode(target.Key, known.Context, known.Siblings), tag) { RingVersion = RingVersion };
 
             var outcome = await RewriteAsync(target, value.Content, request.Ttl, tag, known);
             if (outcome.Error is null) return Written(target.Key, CausalContext.Empty, outcome.Set!, outcome.Dot);

@@ -122,7 +122,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
             tag = version is null ? null : VersionSetTag.Of(set, shown, now);
         }
 
-        var token = context.IsEmpty ? null : _tokens.Encode(request.Key, context);
+        var token = context.IsEmpty ? null : _tokens.Encode(request.Key, context, set.Siblings);
         // What is left of a value's life is told from when it was read, whatever the client's clock says.
         DateTimeOffset? readAt = live.Any(static version => version.Content.ExpiresAt is not null) ? now : null;
         return new GetResult(null, live, token, tag) { RingVersion = RingVersion, ReadAt = readAt };
@@ -213,10 +213,10 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     private PutResult Written(ObjectKey key, CausalContext context, VersionSet set, Dot dot)
     {
         var next = set.Siblings.Length == 1 && set.Siblings[0].Dot == dot
-            ? ContextPruning.LimitDots(set.Context, set.Context, [dot], _writer.Versioning.MaxSingleDots)
+            ? ContextPruning.LimitDots(set.Context, [dot], _writer.Versioning.MaxSingleDots)
             : context.ReplyContext(dot, set.Siblings.First(sibling => sibling.Dot == dot).Written, _writer.Versioning);
         var tag = VersionSetTag.Of(set, dot, _peers.Time.GetUtcNow());
-        return new PutResult(null, _tokens.Encode(key, next), tag) { RingVersion = RingVersion };
+        return new PutResult(null, _tokens.Encode(key, next, set.Siblings), tag) { RingVersion = RingVersion };
     }
 
     /// <summary>A value over the limit is refused for that.</summary>

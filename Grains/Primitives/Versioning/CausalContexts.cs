@@ -8,6 +8,9 @@ namespace OrleansKv.Versioning;
 /// </summary>
 public static class CausalContexts
 {
+    /// <summary>Most vectors have no more entries, and need no binary search.</summary>
+    private const int ScannedEntries = 8;
+
     /// <summary>Tells whether the context has seen a dot.</summary>
     public static bool Contains(this CausalContext context, Dot dot) =>
         EntryOf(context.Vector.AsSpan(), dot.Actor).Counter >= dot.Counter || context.Dots.AsSpan().BinarySearch(dot) >= 0;
@@ -72,7 +75,7 @@ public static class CausalContexts
     public static CausalContext ReplyContext(this CausalContext clientContext, Dot dot, HybridTimestamp written, VersioningOptions options)
     {
         var context = clientContext.With(dot, written);
-        return ContextPruning.LimitDots(context, context, [dot], options.MaxSingleDots - 1);
+        return ContextPruning.LimitDots(context, [dot], options.MaxSingleDots - 1);
     }
 
     internal static HybridTimestamp Later(HybridTimestamp left, HybridTimestamp right) => left.Value >= right.Value ? left : right;
@@ -90,9 +93,15 @@ public static class CausalContexts
         return addition.Dots.IsEmpty || addition.Dots.All(context.Contains);
     }
 
-    /// <summary>The entry of an actor; the default, with the counter 0, for none. Vectors are short.</summary>
+    /// <summary>The entry of an actor; the default, with the counter 0, for none.</summary>
     internal static VectorEntry EntryOf(ReadOnlySpan<VectorEntry> vector, Actor actor)
     {
+        while (vector.Length > ScannedEntries)
+        {
+            var middle = vector.Length / 2;
+            vector = actor.CompareTo(vector[middle].Actor) < 0 ? vector[..middle] : vector[middle..];
+        }
+
         foreach (ref readonly var entry in vector)
             if (entry.Actor == actor) return entry;
         return default;

@@ -3,40 +3,52 @@ namespace OrleansKv.Versioning;
 /// <summary>
 /// Bounds the size of contexts. Forgetting a dot never loses a value: it can only let a replaced version that survives
 /// on a stale replica come back as a sibling. So the choice is what is least likely to be still about: vector entries
-/// that have not risen for the longest time, and of the single dots those lowest in their actor's order.
+/// that no write has touched for the longest time, and of the single dots those lowest in their actor's order.
 /// </summary>
 internal static class ContextPruning
 {
     /// <summary>
-    /// Prunes the context of a set that a write has just made. The dots of the siblings before and after the write stay,
-    /// as single dots if need be: those after it because a set contains its siblings, those before it because the other
-    /// replicas still hold them and are to drop them when this set reaches them.
+    /// The vector entries, and the single dots, that a version set keeps. It is no setting, because replicas with different limits would
+    /// never become equal.
     /// </summary>
+    internal const int MaxStored = 256;
+
+    internal static bool IsTooLongToStore(CausalContext context) => context.Vector.Length > MaxStored || context.Dots.Length > MaxStored;
+
+    /// <summary>Prunes a context. The versions that it covers stay covered, as single dots if need be.</summary>
     internal static CausalContext Prune(
-        CausalContext context, VersionSet before, ImmutableArray<VersionedValue> after, VersioningOptions options)
+        CausalContext context, ImmutableArray<VersionedValue> versions, int maxEntries = MaxStored, int maxDots = MaxStored)
     {
-        if (context.Vector.Length <= options.MaxVectorEntries && context.Dots.Length <= options.MaxSingleDots) return context;
-        var kept = before.Siblings.Concat(after).Select(static version => version.Dot).ToHashSet();
-        var limited = LimitVector(context, after, options.MaxVectorEntries);
+        var kept = versions.Select(static version => version.Dot).Where(context.Contains).ToHashSet();
+        var limited = LimitVector(context, versions, maxEntries);
         foreach (var dot in kept) limited = limited.With(dot, default);
-        return LimitDots(limited, before.Context, kept, options.MaxSingleDots);
+        return LimitDots(limited, kept, maxDots);
+    }
+
+    /// <summary>
+    /// Makes the entries of a write's versions, old and new, the youngest of the vector. So an entry ages from when its last version was
+    /// replaced, not from when that was written. A new actor is younger than all others, whatever its clock says.
+    /// </summary>
+    internal static CausalContext Refresh(CausalContext context, ImmutableArray<VersionedValue> versions, bool hasNewActor)
+    {
+        var latest = context.Vector.Max(static entry => entry.TouchedAt);
+        if (hasNewActor && latest < long.MaxValue) latest++;
+        var actors = versions.Select(static version => version.Dot.Actor).ToHashSet();
+        var vector = context.Vector.Select(entry => actors.Contains(entry.Actor) ? entry with { TouchedAt = latest } : entry);
+        return context with { Vector = [.. vector] };
     }
 
     /// <summary>Cuts a context to a size, whatever it belongs to.</summary>
     internal static CausalContext Limit(CausalContext context, int maxVectorEntries, int maxDots) =>
-        LimitDots(LimitVector(context, [], maxVectorEntries), context, [], maxDots);
+        LimitDots(LimitVector(context, [], maxVectorEntries), [], maxDots);
 
-    /// <summary>
-    /// Keeps at most <paramref name="maxDots"/> single dots besides <paramref name="kept"/>: first those that
-    /// <paramref name="known"/> does not have (nobody here had heard of them, so a stale replica most likely still holds
-    /// their versions), then the highest of each actor.
-    /// </summary>
-    internal static CausalContext LimitDots(CausalContext context, CausalContext known, ICollection<Dot> kept, int maxDots)
+    /// <summary>Keeps at most <paramref name="maxDots"/> single dots besides <paramref name="kept"/>: each actor's highest.</summary>
+    internal static CausalContext LimitDots(CausalContext context, ICollection<Dot> kept, int maxDots)
     {
         if (context.Dots.Length <= maxDots) return context;
         var others = context.Dots
             .GroupBy(static dot => dot.Actor)
-            .SelectMany(dots => dots.Reverse().Select((dot, depth) => (IsKnown: known.Contains(dot), depth, dot)))
+            .SelectMany(dots => dots.Reverse().Select((dot, depth) => (depth, dot)))
             .Where(other => !kept.Contains(other.dot))
             .Order()
             .Take(maxDots)

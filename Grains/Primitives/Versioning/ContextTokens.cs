@@ -19,6 +19,9 @@ public sealed class ContextTokens
     /// <summary>The longest token, in characters: what fits into a request header of common servers and proxies.</summary>
     public const int MaxLength = 8192;
 
+    /// <summary>A longer token is pruned. Some proxies allow only 4 KiB for all headers of a response.</summary>
+    internal const int PrunedAbove = 2048;
+
     private const byte FormatVersion = 1;
     private const int SignatureBytes = 12;
     private const int MinBytes = 1 + SignatureBytes;
@@ -27,14 +30,16 @@ public sealed class ContextTokens
 
     private static readonly string TooLong = $"The context is longer than {MaxLength} characters.";
 
+    private readonly VersioningOptions _options;
     private readonly byte[] _signingKey;
     private readonly ConcurrentQueue<IncrementalHash> _signers = new();
 
     /// <summary>Derives the signing key.</summary>
-    /// <param name="options">Where the secret is.</param>
+    /// <param name="options">The secret, and the limits.</param>
     /// <param name="clusterName">The cluster's name, the same on every node; part of the key, and all of it without a secret.</param>
     public ContextTokens(VersioningOptions options, string clusterName)
     {
+        _options = options;
         _signingKey = HKDF.DeriveKey(
             HashAlgorithmName.SHA256,
             ikm: Encoding.UTF8.GetBytes(options.ContextSecret),
@@ -55,7 +60,16 @@ public sealed class ContextTokens
         return token;
     }
 
-    /// <summary>Reads a token that <see cref="Encode"/> made for the same object. Never throws for a bad token.</summary>
+    /// <summary>
+    /// Makes a client's token. A long one is pruned, but still replaces the same siblings. It lacks only versions that were replaced before
+    /// the read, and the replicas remember those.
+    /// </summary>
+    internal string Encode(ObjectKey key, CausalContext context, ImmutableArray<VersionedValue> siblings) =>
+        EncodeIfFitting(key, context) is { Length: <= PrunedAbove } whole
+            ? whole
+            : Encode(key, ContextPruning.Prune(context, siblings, _options.MaxVectorEntries, _options.MaxSingleDots));
+
+    /// <summary>Reads a token that <c>Encode</c> made for the same object. Never throws for a bad token.</summary>
     /// <param name="key">The object.</param>
     /// <param name="token">The token.</param>
     /// <param name="context">The context; empty when the token is refused.</param>

@@ -14,6 +14,7 @@ public static class VersionSets
     /// when the one that lacks it has never seen it. Returns <paramref name="left"/> itself when <paramref name="right"/>
     /// adds nothing to it, and the other way round, so a reference comparison tells whether anything changed.
     /// </summary>
+    /// <remarks>A context of over 256 actors is pruned alike on every replica. Only then can the order of joins matter.</remarks>
     public static VersionSet Sync(VersionSet left, VersionSet right)
     {
         if (ReferenceEquals(left, right)) return left;
@@ -23,7 +24,10 @@ public static class VersionSets
         var siblings = SameDots(left.Siblings, right.Siblings) ? left.Siblings : Survivors(left, right);
         if (ReferenceEquals(context, left.Context) && SameDots(siblings, left.Siblings)) return left;
         if (ReferenceEquals(context, right.Context) && SameDots(siblings, right.Siblings)) return right;
-        return new VersionSet(context, siblings);
+        if (!ContextPruning.IsTooLongToStore(context)) return new VersionSet(context, siblings);
+        // Only a new set is pruned. A longer one from an earlier release is taken as it is, or the two replicas would never be equal.
+        var pruned = new VersionSet(ContextPruning.Prune(context, siblings), siblings);
+        return AreEqual(pruned, left) ? left : AreEqual(pruned, right) ? right : pruned;
     }
 
     /// <summary>
@@ -45,7 +49,7 @@ public static class VersionSets
 
     /// <summary>
     /// Makes a client's write: replaces exactly the siblings that the client's context covers, adds the new version, and
-    /// prunes the context to its limits. This is the only place that prunes: a join that forgot would not be a join.
+    /// prunes the context to its limits.
     /// </summary>
     /// <param name="set">What the minting replica knows of the key.</param>
     /// <param name="dot">A new dot of that replica; see <see cref="IDotCounter"/> for what its counter promises.</param>
@@ -91,8 +95,11 @@ public static class VersionSets
         var touchedAt = timestamp.UnixMilliseconds;
         // With only its own dot, a value shows that it replaced nothing. Once it has expired, reaping need not wait for late messages.
         var seen = known.IsEmpty && content.ExpiresAt is not null ? known.With(dot, written) : known.WithAllUpTo(dot, written, touchedAt);
-        var pruned = ContextPruning.Prune(seen, set, siblings, options);
-        return new VersionSet(pruned, siblings);
+        if (seen.Vector.Length > options.MaxVectorEntries)
+            seen = ContextPruning.Refresh(seen, set.Siblings.Add(version), hasNewActor: seen.Vector.Length > known.Vector.Length);
+        // The other replicas still hold the replaced siblings, and drop only those that this context covers.
+        if (ContextPruning.IsTooLongToStore(seen)) seen = ContextPruning.Prune(seen, set.Siblings.Add(version));
+        return new VersionSet(seen, siblings);
     }
 
     /// <summary>

@@ -24,10 +24,10 @@ public sealed record VersioningOptions
     /// <summary>The longest <see cref="MaxClockDrift"/>.</summary>
     public static readonly TimeSpan MaxClockDriftLimit = TimeSpan.FromDays(1);
 
-    /// <summary>Entries in a key's version vector. A write prunes the oldest. 1 to 100; default 10.</summary>
+    /// <summary>Vector entries to which a client's context is pruned if it exceeds 2,048 characters. 1 to 100; default 10.</summary>
     public int MaxVectorEntries { get; init; } = 10;
 
-    /// <summary>Dots outside the vector that a context keeps, not counting those of siblings. 1 to 100; default 8.</summary>
+    /// <summary>Dots outside the vector that a writer's context keeps, not counting those of siblings. 1 to 100; default 8.</summary>
     public int MaxSingleDots { get; init; } = 8;
 
     /// <summary>Siblings at which a write that would add another is refused. 1 to 10,000; default 100.</summary>

@@ -51,8 +51,10 @@ internal sealed class TestReplica
     public void LoseStore()
     {
         Set = VersionSet.Empty;
-        _counter = new InMemoryDotCounter(_counter.Actor with { Epoch = _counter.Actor.Epoch + 1 });
+        BeginEpoch();
     }
+
+    public void BeginEpoch() => _counter = new InMemoryDotCounter(_counter.Actor with { Epoch = _counter.Actor.Epoch + 1 });
 
     public static ValueContent Content(string value) => ValueChecksum.Create([.. Encoding.UTF8.GetBytes(value)], "text/plain");
 

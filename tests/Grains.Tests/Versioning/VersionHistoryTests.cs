@@ -34,7 +34,7 @@ public sealed class VersionHistoryTests
         });
 
     [Fact]
-    public void Pruning_never_loses_a_value() =>
+    public void Pruning_the_contexts_of_clients_never_loses_a_value() =>
         Histories.Check(new HistorySettings { Options = HardPruning }, history =>
         {
             var set = TestReplica.Converge(history.Replicas);
@@ -45,7 +45,7 @@ public sealed class VersionHistoryTests
     public void Sync_is_a_join() => Histories.Check(Exact, AssertJoin);
 
     [Fact]
-    public void Sync_is_a_join_when_writes_prune() => Histories.Check(new HistorySettings { Options = HardPruning }, AssertJoin);
+    public void Sync_is_a_join_with_the_lowest_limits() => Histories.Check(new HistorySettings { Options = HardPruning }, AssertJoin);
 
     [Fact]
     public void Sync_is_a_join_when_replicas_lose_their_stores() => Histories.Check(Exact with { LoseStores = true }, AssertJoin);
@@ -54,7 +54,7 @@ public sealed class VersionHistoryTests
     public void Last_write_wins_over_sync_is_a_join() => Histories.Check(LastWriteWins, AssertLastWriteWinsJoin);
 
     [Fact]
-    public void Last_write_wins_over_sync_is_a_join_when_writes_prune() =>
+    public void Last_write_wins_over_sync_is_a_join_with_the_lowest_limits() =>
         Histories.Check(LastWriteWins with { Options = HardPruning }, AssertLastWriteWinsJoin);
 
     [Fact]
@@ -62,7 +62,7 @@ public sealed class VersionHistoryTests
         Histories.Check(LastWriteWins, AssertLatestWins);
 
     [Fact]
-    public void Last_write_wins_keeps_the_latest_of_all_writes_when_writes_prune() =>
+    public void Last_write_wins_keeps_the_latest_of_all_writes_with_the_lowest_limits() =>
         Histories.Check(LastWriteWins with { Options = HardPruning }, AssertLatestWins);
 
     private static void AssertLatestWins(VersionHistory history)

@@ -10,32 +10,32 @@ public sealed class ClockSizeTests
     [Fact]
     public void Contexts_up_to_the_limits_are_small_enough()
     {
-        var builder = Written(vector: Options.MaxVectorEntries - 1, dots: Options.MaxSingleDots, out _);
+        var builder = Written(vector: ContextPruning.MaxStored - 1, dots: ContextPruning.MaxStored, out _);
         Assert.Empty(builder.End().Judge<ClockSize>());
     }
 
     [Fact]
     public void One_more_vector_entry_is_too_much()
     {
-        var builder = Written(vector: Options.MaxVectorEntries, dots: 0, out var written);
-        Assert.Equal(written.At, Assert.Single(builder.End().Judge<ClockSize>()).At);
+        var builder = Written(vector: ContextPruning.MaxStored, dots: 0, out var written);
+        Assert.Equal(written.At, Assert.Single(builder.End(repair: false).Judge<ClockSize>()).At);
     }
 
     [Fact]
     public void One_more_single_dot_is_too_much()
     {
-        var builder = Written(vector: 1, dots: Options.MaxSingleDots + 1, out var written);
-        Assert.Equal(written.At, Assert.Single(builder.End().Judge<ClockSize>()).At);
+        var builder = Written(vector: 1, dots: ContextPruning.MaxStored + 1, out var written);
+        Assert.Equal(written.At, Assert.Single(builder.End(repair: false).Judge<ClockSize>()).At);
     }
 
     [Fact]
     public void Dots_of_siblings_are_not_counted()
     {
         var builder = new HistoryBuilder();
-        for (var i = 0; i < 2 * Options.MaxSingleDots; i++) builder.PutEverywhere();
+        for (var i = 0; i < ContextPruning.MaxStored + 1; i++) builder.PutEverywhere();
         builder.Store(1, HistoryBuilder.Set([.. builder.History.Minted]));
         builder.Mint(builder.Put(), 1);
-        Assert.True(builder[1].Context.Dots.Length > Options.MaxSingleDots);
+        Assert.True(builder[1].Context.Dots.Length > ContextPruning.MaxStored);
         Assert.Empty(builder.End().Judge<ClockSize>());
     }
 

@@ -65,24 +65,6 @@ public sealed class NoFalseMergeTests
         Assert.Single(OnCondition(isUnseenDeleted: false).Judge<NoFalseMerge>());
     }
 
-    [Theory]
-    [InlineData(10, true, 0)]
-    [InlineData(9, true, 1)]
-    [InlineData(10, false, 1)]
-    public void A_version_stays_replaced_when_what_replaced_it_is_cut_from_a_full_context(int actors, bool isReplaced, int breaches)
-    {
-        var builder = new HistoryBuilder();
-        var first = builder.PutEverywhere();
-        var second = builder.PutEverywhere(isReplaced ? HistoryBuilder.Context(first) : null);
-        // Its client has read one sibling: the context names that, and not what that had replaced.
-        var third = builder.PutEverywhere(HistoryBuilder.Context(second));
-        var cut = HistoryBuilder.Set([third], first);
-        for (var i = 0; i < actors; i++)
-            cut = cut with { Context = cut.Context.WithAllUpTo(new Dot(new Actor($"a{i}", 1), 1), default, 1) };
-        builder.Store(0, cut);
-        Assert.Equal(breaches, builder.End(repair: false).Judge<NoFalseMerge>().Count);
-    }
-
     /// <summary>A write on the condition that a tag is that of a value which its client has seen takes another version along.</summary>
     private static HistoryBuilder OnCondition(bool isUnseenDeleted)
     {

@@ -3,13 +3,13 @@ using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Checks;
 
-/// <summary>Contexts stay small: <see cref="VersioningOptions.MaxVectorEntries"/> and <see cref="VersioningOptions.MaxSingleDots"/>.</summary>
+/// <summary>Contexts stay small: <see cref="ContextPruning.MaxStored"/> and <see cref="VersioningOptions.MaxSingleDots"/>.</summary>
 internal sealed class ClockSize : ICheck
 {
     public string Name => "clock-size";
 
     public string Promise =>
-        "The context that a client's write leaves, in its replica's store and with the client, has at most so many vector entries and single dots, those of siblings before and after the write not counted, as the options say; "
+        "Every stored context, and every context that a writer gets, stays within its limits, not counting the dots of siblings; "
         + "and no context names more actors than have written the key.";
 
     public IEnumerable<(TimeSpan At, string Detail)> Judge(History history, Lineages lineages)
@@ -18,11 +18,11 @@ internal sealed class ClockSize : ICheck
         foreach (var lineage in lineages.All)
         {
             var actors = lineage.Minted.Select(static version => version.Dot.Actor).Distinct().Count();
-            foreach (var breach in Stored(lineage, actors, options).Concat(Returned(lineage, actors, options))) yield return breach;
+            foreach (var breach in Stored(lineage, actors).Concat(Returned(lineage, actors, options))) yield return breach;
         }
     }
 
-    private static IEnumerable<(TimeSpan At, string Detail)> Stored(Lineage lineage, int actors, VersioningOptions options)
+    private static IEnumerable<(TimeSpan At, string Detail)> Stored(Lineage lineage, int actors)
     {
         var last = new Dictionary<string, VersionSet>();
         var durable = new Dictionary<string, VersionSet>();
@@ -35,22 +35,12 @@ internal sealed class ClockSize : ICheck
             if (stored.Completed is not null) durable[stored.Node] = stored.Set;
             var context = stored.Set.Context;
             if (context.Vector.Length > actors) yield return (stored.At, $"{stored.Node} stored {Describe(lineage, context)}; {actors} have written the key");
-            if (!IsWrite(lineage, stored)) continue;
-            if (context.Vector.Length > options.MaxVectorEntries)
-                yield return (stored.At, $"{stored.Node} wrote {Describe(lineage, context)}; {options.MaxVectorEntries} entries are the limit");
-            if (context.Dots.Length <= options.MaxSingleDots) continue;
-            var counted = context.Dots.Count(dot => !Lineage.Holds(stored.Set, dot) && !Lineage.Holds(before, dot) && !Lineage.Holds(durableBefore, dot));
-            if (counted > options.MaxSingleDots)
-                yield return (stored.At, $"{stored.Node} wrote {Describe(lineage, context)}, {counted} of them not of siblings; {options.MaxSingleDots} are the limit");
+            if (!ContextPruning.IsTooLongToStore(context)) continue;
+            var counted = context.Dots.Count(
+                dot => !Lineage.Holds(stored.Set, dot) && !Lineage.Holds(before, dot) && !Lineage.Holds(durableBefore, dot));
+            if (Math.Max(context.Vector.Length, counted) > ContextPruning.MaxStored)
+                yield return (stored.At, $"{stored.Node} stored {Describe(lineage, context)}; the limit is {ContextPruning.MaxStored}");
         }
-    }
-
-    /// <summary>Only writes prune; what merges leave may be larger for a while.</summary>
-    private static bool IsWrite(Lineage lineage, StoredSet stored)
-    {
-        foreach (var sibling in stored.Set.Siblings)
-            if (sibling.Dot.Actor.Node == stored.Node && lineage.Find(sibling.Dot) is { } version && version.Node == stored.Node && lineage.MintingOf(version) == stored) return true;
-        return false;
     }
 
     private static IEnumerable<(TimeSpan At, string Detail)> Returned(Lineage lineage, int actors, VersioningOptions options)

@@ -8,7 +8,7 @@ internal sealed class NoFalseSiblings : ICheck
     public string Name => "no-false-siblings";
 
     public string Promise =>
-        "No replica ever stores a version beside the knowledge of a write whose context covered it, unless its context had to be cut. "
+        "No replica ever stores a version beside the knowledge of a write whose context covered it, unless a client's context was cut. "
         + "Unlike `survivors` it is judged by dots and at every write to a store, not by values and in the end.";
 
     public IEnumerable<(TimeSpan At, string Detail)> Judge(History history, Lineages lineages) =>

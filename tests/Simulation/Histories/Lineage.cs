@@ -199,22 +199,10 @@ internal sealed class Lineage
     public bool TookEffect(MintedVersion version) => IndexOf(version.Dot) is { } index && _tookEffect[index];
 
     /// <summary>
-    /// True when some write replaced the dot and then a context was cut that had it: <see cref="VersioningOptions"/> bound contexts, and a replica
-    /// that forgot a dot takes a replaced version for a new one. Slow: for versions that something seems to be wrong with.
+    /// True when some write replaced the dot, and the context that its client got back was pruned of it. A replica that hears of that write
+    /// only from this client keeps the replaced version. Nothing that a replica prunes is excused.
     /// </summary>
-    public bool WasForgotten(Dot dot)
-    {
-        if (!Minted.Any(version => version.Operation?.Context.Contains(dot) == true)) return false;
-        // By nodes, whatever their lives: a replica cuts the context that it found on its disk at its start like any other.
-        var known = new HashSet<string>();
-        foreach (var stored in Stored)
-        {
-            if (stored.Set.Context.Contains(dot)) known.Add(stored.Node);
-            else if (IsFull(stored.Set.Context) && known.Contains(stored.Node)) return true;
-        }
-        return Operations.Any(write => write.Context.Contains(dot)
-            && (WasCut(write.Returned, dot) || Of(write).Any(version => WasCut(MintingOf(version)?.Set.Context, dot))));
-    }
+    public bool WasForgotten(Dot dot) => Operations.Any(write => write.Context.Contains(dot) && WasCut(write.Returned, dot));
 
     /// <summary>
     /// True when a write replaced the dot, was replaced in turn, and was then cut from a full context. What was seen then has the dot and
@@ -244,9 +232,7 @@ internal sealed class Lineage
         return false;
     }
 
-    private bool WasCut(CausalContext? context, Dot dot) => context is not null && IsFull(context) && !context.Contains(dot);
-
-    private bool IsFull(CausalContext context) => context.Vector.Length >= _limits.MaxVectorEntries || context.Dots.Length >= _limits.MaxSingleDots;
+    private bool WasCut(CausalContext? context, Dot dot) => context?.Dots.Length >= _limits.MaxSingleDots && !context.Contains(dot);
 
     /// <summary>True for a set of which nothing will be read any more.</summary>
     public static bool MayEnd(VersionSet set)
@@ -259,13 +245,12 @@ internal sealed class Lineage
     private static bool HasAnEnd(VersionedValue sibling) => sibling.Content.IsTombstone || sibling.Content.ExpiresAt is not null;
 
     /// <summary>
-    /// By all that a replica had known of the key until then: its last context may have been cut. What was last written may have been cut off by a crash: then what was durable before it
-    /// is what there is.
+    /// By all that a replica had known of the key until then. What was last written may have been cut off by a crash: then what was
+    /// durable before it is what there is.
     /// </summary>
     private void NoteReaped()
     {
         var replicas = new Dictionary<string, (VersionSet Last, VersionSet Durable, Coverage Known)>();
-        var hasCut = Stored.Any(stored => IsFull(stored.Set.Context));
         foreach (var stored in Stored)
         {
             var (last, durable, known) = replicas.GetValueOrDefault(stored.Node, (VersionSet.Empty, VersionSet.Empty, new Coverage()));
@@ -285,10 +270,6 @@ internal sealed class Lineage
             }
 
             known.Add(stored.Set.Context);
-            // What knows all that another one's set says has, in effect, all that the other one knew, though contexts were cut on the way.
-            if (hasCut && !stored.Set.IsNothing)
-                foreach (var (node, other) in replicas)
-                    if (node != stored.Node && !other.Last.IsNothing && known.Covers(other.Last.Context)) known.Add(other.Known);
             replicas[stored.Node] = (stored.Set, stored.Completed is null ? durable : stored.Set, known);
         }
     }
