@@ -24,7 +24,7 @@ public sealed class CheckCatalogTests
     [MemberData(nameof(Names))]
     public void An_ordinary_history_keeps_every_promise(string name)
     {
-        foreach (var bucket in new[] { "plain", "last", "strong" })
+        foreach (var bucket in new[] { "plain", "last", "strong", "strong-last" })
         {
             var builder = Ordinary(bucket);
             Assert.Empty(CheckCatalog.All.Single(check => check.Name == name).Judge(builder.History, new(builder.History)));

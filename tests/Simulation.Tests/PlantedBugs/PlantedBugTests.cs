@@ -65,6 +65,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
             FixedRing = bug is not { RingChanges: true },
             Faults = bug?.Faults,
             Linearizable = false,
+            Defaults = false,
             Changes = bug?.Changes,
         })).GetAwaiter().GetResult();
 

@@ -51,6 +51,11 @@ public sealed class SeedTests(FixedSeeds fixedSeeds, ITestOutputHelper output)
     }
 
     [Fact]
+    public void Some_fixed_seeds_run_with_the_default_settings() => Assert.Contains(fixedSeeds.Results.Values, static result =>
+        result.Plan is { HasDefaults: true, NodeOptions: var node, Store: var store } && store == new Storage.Log.LogStoreOptions()
+        && node == new Hosting.KvNodeOptions { Members = node.Members, Merges = node.Merges });
+
+    [Fact]
     public void Some_fixed_seeds_have_linearizable_histories() =>
         Assert.InRange(FixedSeeds.Sum(fixedSeeds.Results.Values).LinearizableRuns, 5, FixedSeeds.Count - 5);
 

@@ -35,7 +35,7 @@ internal sealed class Scenario(SimulatedWorld world)
                 DataTypes = limits ?? new(),
                 Changes = changes ?? new(),
             };
-            var plan = SimulationPlan.Create(new SimulationOptions { Seed = 1, Faults = ImmutableSortedSet<string>.Empty }) with
+            var plan = SimulationPlan.Create(new SimulationOptions { Seed = 1, Faults = [], Defaults = false }) with
             {
                 NodeOptions = options,
                 Ring = new HashRing(options.Members, options.Ring),

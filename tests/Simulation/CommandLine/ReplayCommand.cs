@@ -15,6 +15,7 @@ internal static class ReplayCommand
         if (options.FixedRing) command.Append(" --fixed-ring");
         if (options.Linearizable is { } only) command.Append(only ? " --linearizable" : " --linearizable false");
         if (options.Changes is { } changes) command.Append(changes ? " --changes" : " --changes false");
+        if (options.Defaults is { } defaults) command.Append(defaults ? " --defaults" : " --defaults false");
         Append("--scenario", options.Scenario);
         Append("--nodes", options.Nodes);
         Append("--clients", options.Clients);

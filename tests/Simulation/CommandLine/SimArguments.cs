@@ -33,6 +33,10 @@ internal sealed class SimArguments
     {
         Description = "Every run has mirrors that follow change feeds; with 'false', none has. Otherwise half of the runs have some.",
     };
+    private readonly Option<bool?> _defaults = new("--defaults")
+    {
+        Description = "Every run has the default settings; with 'false', none has. Otherwise one run in eight has them.",
+    };
     private readonly Option<string> _scenario = new("--scenario")
     {
         Description = "Runs fixed steps in place of random clients and faults. A planted bug of consensus chooses its own by default.",
@@ -70,7 +74,7 @@ internal sealed class SimArguments
         _root = new RootCommand("Runs and checks whole clusters in a simulated world, seed by seed. See docs/internals/simulation.md.")
         {
             _seed, _runs, _minutes, _faults, _fixedRing, _linearizable, _changes, _scenario, _nodes, _clients, _operations, _injections,
-            _planted, _trace, _hashes, _shrink, _shrinkMinutes, _jobs, _replication,
+            _planted, _trace, _hashes, _shrink, _shrinkMinutes, _jobs, _replication, _defaults,
         };
     }
 
@@ -107,6 +111,7 @@ internal sealed class SimArguments
                 FixedRing = parsed.GetValue(_fixedRing),
                 Linearizable = parsed.GetValue(_linearizable),
                 Changes = parsed.GetValue(_changes),
+                Defaults = parsed.GetValue(_defaults),
                 Scenario = parsed.GetValue(_scenario) ?? (ShapesRandomRun(parsed) ? null : DirectedScenario.Finding(planted)?.Name),
                 Nodes = parsed.GetValue(_nodes),
                 Clients = parsed.GetValue(_clients),
@@ -132,7 +137,7 @@ internal sealed class SimArguments
     }
 
     private bool ShapesRandomRun(ParseResult parsed) =>
-        new Option[] { _faults, _fixedRing, _linearizable, _changes, _nodes, _clients, _operations, _injections, _shrink }
+        new Option[] { _faults, _fixedRing, _linearizable, _changes, _defaults, _nodes, _clients, _operations, _injections, _shrink }
             .Any(option => parsed.GetResult(option) is { Implicit: false });
 
     private List<string> ErrorsTogether(ParseResult parsed)
@@ -152,6 +157,8 @@ internal sealed class SimArguments
         if (parsed.GetValue(_replication)
             && new Option[] { _scenario, _linearizable, _changes }.Any(option => parsed.GetResult(option) is { Implicit: false }))
             errors.Add("--replication has its own clients: leave out --scenario, --linearizable and --changes.");
+        if (parsed.GetValue(_replication) && parsed.GetValue(_defaults) == true)
+            errors.Add("--replication needs a short grace period: leave out --defaults.");
         if (seed > ulong.MaxValue - (ulong)(runs - 1)) errors.Add("--seed and --runs go beyond the last seed.");
         return errors;
     }

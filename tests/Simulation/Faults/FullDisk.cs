@@ -5,7 +5,9 @@ namespace OrleansKv.Simulation.Faults;
 /// <summary>A disk has no space left for a while: for nothing new, or for nothing at all.</summary>
 internal sealed class FullDisk : IFault
 {
-    public string Name => "full-disk";
+    public const string FaultName = "full-disk";
+
+    public string Name => FaultName;
 
     public string Description => "a node's disk refuses new files, or all writes, for a while; sometimes the node starts again meanwhile";
 

@@ -27,7 +27,10 @@ internal sealed class IoError : IFault
             await context.HoldAsync(context.Duration());
             disk.FailingWrites = disk.FailingSyncs = 0;
             if (disk.Failed > before) context.Injected($"{disk.Failed - before} times {kind} of {node.Name}", node.Name);
-            if (node.HasFailed) await RestartAsync(node);
+            if (!node.HasFailed) continue;
+            // A real node stops itself in order, unless its supervisor is faster.
+            if (context.Random.Chance(0.5)) await node.StopAsync();
+            await RestartAsync(node);
         }
     }
 

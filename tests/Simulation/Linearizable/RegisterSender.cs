@@ -91,7 +91,7 @@ internal sealed class RegisterSender(SimulatedWorld world)
         var (key, request, id, timeout) = (call.Key, call.Request, call.IdempotencyKey, call.Timeout);
         if (request.Kind == CallKind.Read)
         {
-            var read = await node.Coordinator.GetAsync(new GetRequest(key, null, timeout), default);
+            var read = await node.AnyCoordinator().GetAsync(new GetRequest(key, null, timeout), default);
             var values = read.Siblings.Select(static version => Encoding.UTF8.GetString(version.Content.Value.AsSpan()));
             return new Reply(read.Error, read.Revision, read.Siblings.IsEmpty ? null : string.Join('|', values));
         }
@@ -106,9 +106,9 @@ internal sealed class RegisterSender(SimulatedWorld world)
         ImmutableArray<byte> value = [.. Encoding.UTF8.GetBytes(request.Value ?? "")];
         var written = await (request.Kind switch
         {
-            CallKind.Delete => node.Coordinator.DeleteAsync(new(key, null, condition, null, timeout) { IdempotencyKey = id }, default),
+            CallKind.Delete => node.AnyCoordinator().DeleteAsync(new(key, null, condition, null, timeout) { IdempotencyKey = id }, default),
             CallKind.Touch => node.Coordinator.TouchAsync(new(key, call.Ttl!.Value, null, timeout) { IdempotencyKey = id }, default),
-            _ => node.Coordinator.PutAsync(
+            _ => node.AnyCoordinator().PutAsync(
                 new(key, value, null, null, condition, null, timeout, Ttl: call.Ttl) { IdempotencyKey = id }, default),
         });
         return new Reply(written.Error, written.Revision, null);

@@ -85,17 +85,16 @@ internal sealed class ReplicationRun
         };
     }
 
-    /// <summary>Contexts are not pruned, since pruning may revive a value by design.</summary>
     private SimulationPlan PlanOf(SimulationOptions options, SimulationPlan? first)
     {
-        var plan = SimulationPlan.Create(options with { Linearizable = false });
+        var plan = SimulationPlan.Create(options with { Linearizable = false, Defaults = false });
         var (node, shared) = (plan.NodeOptions, first ?? plan);
         node = node with
         {
             Ring = node.Ring with { KeyRanges = first is null ? _random.Pick([8, 16]) : 24 - first.Ring.KeyRanges },
             Coordination = shared.NodeOptions.Coordination,
             DataTypes = shared.NodeOptions.DataTypes,
-            Versioning = shared.NodeOptions.Versioning with { MaxVectorEntries = 100 },
+            Versioning = shared.NodeOptions.Versioning,
             Handoff = node.Handoff with { MaxAge = TimeSpan.FromSeconds(4), SweepInterval = TimeSpan.FromSeconds(10) },
             Reaping =
                 node.Reaping with { Grace = TimeSpan.FromSeconds(15), ConfirmedFor = TimeSpan.FromSeconds(15), MaxKeysPerRange = 100 },

@@ -54,7 +54,7 @@ internal sealed class FinalReads(SimulatedWorld world, ImmutableArray<SimulatedC
         var replicas = await AskAllAsync(keys);
         for (var round = 0; round < LongestRounds && (round == 0 || replicas.Any(static each => each.Any(static replica => replica.Set is null))); round++)
         {
-            await world.DelayAsync(SimulationPlan.ConvergenceLimit);
+            await world.DelayAsync(world.Plan.RepairLimit);
             replicas = await AskAllAsync(keys);
         }
 

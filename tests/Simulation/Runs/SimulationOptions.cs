@@ -17,6 +17,9 @@ internal sealed record SimulationOptions
     /// <summary>Whether mirrors follow change feeds. Null: the seed decides, unless <see cref="Linearizable"/> is given.</summary>
     public bool? Changes { get; init; }
 
+    /// <summary>Whether nodes and stores have the default settings. Null: the seed decides.</summary>
+    public bool? Defaults { get; init; }
+
     /// <summary>The directed scenario that takes the place of random clients and faults; null for none.</summary>
     public string? Scenario { get; init; }
 

@@ -25,6 +25,12 @@ internal sealed record SimulationPlan
 
     public required KvNodeOptions NodeOptions { get; init; }
 
+    /// <summary>Whether all settings and sizes are those that ship.</summary>
+    public bool HasDefaults { get; init; }
+
+    /// <summary>How long replicas may differ if nobody reads. With the defaults, the next exchange may be a minute away.</summary>
+    public TimeSpan RepairLimit => ConvergenceLimit + (HasDefaults ? NodeOptions.AntiEntropy.Interval : TimeSpan.Zero);
+
     /// <summary>The ring of the nodes.</summary>
     public required HashRing Ring { get; init; }
 
@@ -155,10 +161,18 @@ internal sealed record SimulationPlan
         if (!plan.Faults.Overlaps([StaleRing.FaultName, ChangedRing.FaultName]))
             plan = plan with { NodeOptions = nodeOptions with { Handoff = nodeOptions.Handoff with { SweepInterval = TimeSpan.FromHours(1) } } };
         plan = options.Linearizable == true ? OnlyLinearizable(plan, options) : AddRegisterClients(ChooseForgetting(plan), options);
+        if (options.Defaults ?? Randomness.Stream(options.Seed, "defaults").Chance(0.125)) plan = WithDefaults(plan);
         // Nodes that may join are there only where the ring changes.
         return !plan.Faults.Contains(ChangedRing.FaultName)
             ? plan
             : plan with { Spares = [.. Enumerable.Range(nodes + 1, changes.Next(1, 4)).Select(i => new RingMember($"n{i}", changes.Next(1, 3), $"zone-{i % zones}"))] };
+    }
+
+    private static SimulationPlan WithDefaults(SimulationPlan plan)
+    {
+        var node = new KvNodeOptions { Members = plan.NodeOptions.Members, Merges = plan.NodeOptions.Merges };
+        var ring = new HashRing(node.Members, node.Ring);
+        return plan with { HasDefaults = true, ForgetsSoon = false, NodeOptions = node, Ring = ring, Store = new() };
     }
 
     /// <summary>They repeat requests much later, so nodes must not forget ids.</summary>
@@ -295,6 +309,7 @@ internal sealed record SimulationPlan
         buckets.Add("plain", new BucketProperties(3, QuorumSize.Quorum, QuorumSize.Quorum, ConflictPolicy.Siblings, Consistency.Eventual));
         buckets.Add("strong", new BucketProperties(3, Count(random.Next(2, 4)), QuorumSize.Quorum, ConflictPolicy.Siblings, Consistency.Strong));
         buckets.Add("last", new BucketProperties(3, QuorumSize.Quorum, QuorumSize.Quorum, ConflictPolicy.LastWriteWins, Consistency.Eventual));
+        buckets.Add("strong-last", buckets["last"] with { Consistency = Consistency.Strong });
         var n = random.Next(1, Math.Min(nodes, 5) + 1);
         buckets.Add("odd", new BucketProperties(
             n, Count(random.Next(1, n + 1)), Count(random.Next(1, n + 1)), random.Pick([ConflictPolicy.Siblings, ConflictPolicy.LastWriteWins]), Consistency.Eventual, ttl));

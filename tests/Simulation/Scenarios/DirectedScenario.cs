@@ -80,7 +80,7 @@ internal sealed record DirectedScenario(string Name, Func<Stage, Task> RunAsync,
             Handoff = new() { MaxAge = 4 * second, DropDelay = second },
             Reaping = new() { Grace = 5 * second, ConfirmedFor = second, Interval = second },
         };
-        return Adjust(SimulationPlan.Create(new SimulationOptions { Seed = seed, Faults = [], Linearizable = true }) with
+        return Adjust(SimulationPlan.Create(new SimulationOptions { Seed = seed, Faults = [], Linearizable = true, Defaults = false }) with
         {
             NodeOptions = options,
             Ring = new HashRing(options.Members, options.Ring),

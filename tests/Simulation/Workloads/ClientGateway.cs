@@ -39,7 +39,7 @@ internal sealed class ClientGateway(SimulatedWorld world, string client)
             if (world.Network.Send(client, node.Name) is not { } there) return;
             await world.DelayAsync(there);
             if (!node.IsUp) return;
-            var (process, coordinator) = (node.Process!, node.Coordinator);
+            var (process, coordinator) = (node.Process!, operation is null ? node.Coordinator : node.AnyCoordinator());
             var answer = await process.Run(() =>
             {
                 if (operation is not null) RequestContext.Set(ObservedNodeStore.OperationEntry, operation.Id);

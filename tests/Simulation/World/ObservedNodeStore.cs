@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using OrleansKv.Consensus;
 using OrleansKv.Replicas;
+using OrleansKv.Ring;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
@@ -63,9 +64,11 @@ internal sealed class ObservedNodeStore : INodeStore
 
     public ValueTask<IReadOnlyList<int>> ListRangesAsync() => _store.ListRangesAsync();
 
-    private sealed class ObservedRange(
+    public ValueTask<IReadOnlyList<RangeSize>> GetSizesAsync() => _store.GetSizesAsync();
+
+    internal sealed class ObservedRange(
         IRangeStore range, SimulatedWorld world, TimeProvider clock, string node, int life, ILookup<ObjectKey, StoredSet> unfinished)
-        : IRangeStore, IDotCounter, IBallotBounds
+        : IRangeStore, IDotCounter, IBallotBounds, IKeyNames
     {
         private readonly HashSet<Dot> _new = [];
 
@@ -94,7 +97,9 @@ internal sealed class ObservedNodeStore : INodeStore
             return set;
         }
 
-        public bool HoldsLower(ObjectKey key, long ballot) => range is IBallotBounds bounds && bounds.HoldsLower(key, ballot);
+        public bool HoldsLower(ObjectKey key, long ballot) => ((IBallotBounds)range).HoldsLower(key, ballot);
+
+        public ObjectKey? NameOf(ulong hash) => ((IKeyNames)range).NameOf(hash);
 
         public uint? FindDigest(ObjectKey key) => range.FindDigest(key);
 

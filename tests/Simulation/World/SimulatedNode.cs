@@ -26,6 +26,7 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
     /// <summary>So often the supervisor tries to start a node before somebody looks at its disk.</summary>
     private const int StartsBeforeReplacement = 5;
 
+    private readonly Random _doors = Randomness.Stream(world.Plan.Seed, $"doors {name}");
     private IHost? _host;
     private LogNodeStore? _store;
     private Task _change = Task.CompletedTask;
@@ -36,6 +37,8 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
     public MachineClock Clock { get; } = new(world.Loop);
 
     public SimulatedDisk Disk { get; } = new(world.Loop, Randomness.Stream(world.Plan.Seed, $"disk {name}"), name);
+
+    public SimulatedHeap Heap { get; } = new();
 
     /// <summary>The present or last life.</summary>
     public SimulatedProcess? Process { get; private set; }
@@ -120,6 +123,9 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
     /// <summary>The coordinator of this node.</summary>
     public ICoordinatorGrain Coordinator => Grains.GetGrain<ICoordinatorGrain>(0);
 
+    /// <summary>Either way to a coordinator: a message, as from an Orleans client, or the direct call of the node's front door.</summary>
+    public ICoordinatorGrain AnyCoordinator() => _doors.Chance(0.5) ? Coordinator : Service<OwnCoordinators>();
+
     /// <summary>Values that merge by themselves, by way of this node.</summary>
     public IDataGrain Data => Grains.GetGrain<IDataGrain>(0);
 
@@ -156,7 +162,7 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
             silo.Services.AddSingleton<IExecutor>(process);
             silo.Services.AddSingleton(new ReadyWork(process));
             silo.Services.AddSingleton(random);
-            silo.Services.AddSingleton<IHeap, EmptyHeap>();
+            silo.Services.AddSingleton<IHeap>(Heap);
             if (world.Links is { } links) silo.Services.AddSingleton(links(clock));
             // By the wall clock: the supervisor has a limit by the world's.
             silo.Services.Configure<HostOptions>(static options => options.ShutdownTimeout = Timeout.InfiniteTimeSpan);

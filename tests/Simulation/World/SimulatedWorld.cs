@@ -26,6 +26,7 @@ internal sealed class SimulatedWorld
     public SimulatedWorld(SimulationPlan plan, Action<string>? sink, SimulatedWorld? beside = null)
     {
         Plan = plan;
+        Sizes.AreShipped = plan.HasDefaults;
         _readTimes = Randomness.Stream(plan.Seed, "read times");
         Trace = beside?.Trace ?? new Trace(sink);
         Loop = beside?.Loop ?? new EventLoop(Randomness.Stream(plan.Seed, "schedule"), Trace);
