@@ -3,6 +3,7 @@ using OrleansKv.Access;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Coordination;
+using OrleansKv.Time;
 
 namespace OrleansKv.Client.Api.Access;
 
@@ -100,6 +101,8 @@ internal sealed class AccessAnswers(ICoordinators coordinators, ClusterGrains gr
         var answer = IsOfEarlierRelease()
             ? new AccessAnswer(AccessState.Off, null)
             : await coordinators.AskAsync((IAccessGrain access, CancellationToken _) => access.CheckAsync(presented), cancellationToken);
+        if (coordinators is GatewayCoordinators && time is ClusterClock clock)
+            clock.Follow(answer.Clock, at);
         if (answer.State == AccessState.Unknown)
             return answer;
         if (text is null)

@@ -84,6 +84,9 @@ internal sealed record NodeDocument(string Node, string Zone, int Weight, NodeRo
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public TransferStatus? Transfer { get; init; }
 
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public double? ClockOffsetSeconds { get; init; }
+
     /// <summary>Makes the document of a view, without what nodes say.</summary>
     public static NodeDocument Of(NodeView node) => new(node.Node, node.Zone, node.Weight, node.Role, node.Status, node.Address) { Belief = node.Belief };
 
@@ -98,6 +101,7 @@ internal sealed record NodeDocument(string Node, string Zone, int Weight, NodeRo
         ReadRepairs = node.Report?.ReadRepairs,
         Load = node.Report?.Load,
         Transfer = node.Report?.AntiEntropy.Transfer,
+        ClockOffsetSeconds = node.Report?.ClockOffset is { } offset ? Math.Round(offset.TotalSeconds, 3) : null,
     };
 }
 

@@ -22,6 +22,7 @@ using OrleansKv.Client.Api.Repair;
 using OrleansKv.Client.Api.Replication;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Logging;
+using OrleansKv.Time;
 
 namespace OrleansKv.Client.Api.Hosting;
 
@@ -119,6 +120,7 @@ public static class KvApiServiceCollectionExtensions
     /// <summary>Has the front door reach the cluster through its gateways, any of which may fail. Goes ahead of <see cref="AddKvApi"/>.</summary>
     internal static IServiceCollection AddFailover(this IServiceCollection services, FailoverOptions options)
     {
+        ClusterClock.AddTo(services);
         services.AddSingleton(options);
         services.AddSingleton(provider => new Lanes(Lanes.ForManyGateways, options.SuspicionTime, provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton<ICoordinators, GatewayCoordinators>();

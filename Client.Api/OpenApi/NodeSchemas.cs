@@ -63,6 +63,7 @@ internal static class NodeSchemas
         schema.Properties["readRepairs"] = Reference("NodeReadRepairs", document);
         schema.Properties["load"] = Reference("NodeLoad", document);
         schema.Properties["transfer"] = Reference("NodeTransfer", document);
+        schema.Properties["clockOffsetSeconds"] = Number("How far its own clock is ahead of the cluster time; negative if behind.");
         return schema;
     }
 

@@ -1,4 +1,5 @@
 using OrleansKv.Coordination;
+using OrleansKv.Time;
 
 namespace OrleansKv.Access;
 
@@ -54,7 +55,12 @@ public enum AccessState
 /// <param name="State">Whether keys are in force.</param>
 /// <param name="Key">The caller's key; null where it has none that is in force, for whatever reason.</param>
 [GenerateSerializer, Immutable, Alias("kv.AccessAnswer")]
-public sealed record AccessAnswer([property: Id(0)] AccessState State, [property: Id(1)] AccessKey? Key);
+public sealed record AccessAnswer([property: Id(0)] AccessState State, [property: Id(1)] AccessKey? Key)
+{
+    /// <summary>The node's clocks. A front door asks before its first request and then each second, and so keeps its time.</summary>
+    [Id(2)]
+    internal ClockReading? Clock { get; init; }
+}
 
 /// <summary>The answer to a change of the keys, or to a question for them.</summary>
 /// <param name="Error">Why the cluster could not do it; null when it could.</param>

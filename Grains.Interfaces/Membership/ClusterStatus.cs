@@ -141,6 +141,10 @@ public sealed record NodeReport(
     /// <summary>What it has to do, and what it holds; null of a node of an earlier release.</summary>
     [Id(5)]
     public NodeLoad? Load { get; init; }
+
+    /// <summary>How far its machine's clock is ahead of the cluster time; null if it does not know.</summary>
+    [Id(6)]
+    internal TimeSpan? ClockOffset { get; init; }
 }
 
 /// <summary>What a node has to do, and what it holds.</summary>

@@ -1,4 +1,5 @@
 using Orleans.Concurrency;
+using OrleansKv.Time;
 
 namespace OrleansKv.Membership;
 
@@ -53,7 +54,12 @@ public readonly record struct MemberDigest(
 public sealed record GossipReply(
     [property: Id(0)] ImmutableArray<MemberDigest> Newer,
     [property: Id(1)] ImmutableArray<MemberRecord> Records,
-    [property: Id(2)] ImmutableArray<string> Wanted);
+    [property: Id(2)] ImmutableArray<string> Wanted)
+{
+    /// <summary>The answering node's clocks; null from release f102031 and earlier.</summary>
+    [Id(3)]
+    internal ClockReading? Clock { get; init; }
+}
 
 /// <summary>Ends an exchange: the records that the other node wanted.</summary>
 /// <param name="Records">The records.</param>

@@ -8,6 +8,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Connections;
 using OrleansKv.Security;
+using OrleansKv.Time;
 
 namespace OrleansKv.Seeds;
 
@@ -190,9 +191,10 @@ internal sealed record ClusterIdentity(string Id, string Founders = "", int Form
 /// <param name="Known">In a reply: other nodes; null if the digest shows that the caller knows them.</param>
 /// <param name="IsAlone">In a reply to a client: the sender's gossip hears from no other member.</param>
 /// <param name="Refusal">In a reply: why the caller is refused, as a sentence.</param>
+/// <param name="Clock">In a reply to a node: the sender's clocks.</param>
 internal sealed record AddressMessage(
     ClusterIdentity Cluster, NodeAddress? Sender = null, string? Digest = null, NodeAddress[]? Known = null, bool IsAlone = false,
-    string? Refusal = null)
+    string? Refusal = null, ClockReading? Clock = null)
 {
     /// <summary>The sender's address and those that it passes on.</summary>
     internal IEnumerable<NodeAddress> Addresses => Sender is null ? Known ?? [] : [Sender, .. Known ?? []];

@@ -11,7 +11,7 @@ using OrleansKv.Telemetry;
 namespace OrleansKv.DataTypes;
 
 /// <summary>Runs requests for values that merge by themselves, as <see cref="CoordinatorGrain"/> does all others.</summary>
-[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
+[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
 public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IExtendedDataGrain, IOpenToClients
 {
     private readonly Peers _peers = services.GetRequiredService<Peers>();

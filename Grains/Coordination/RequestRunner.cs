@@ -2,12 +2,14 @@ using OrleansKv.Configuration;
 using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
+using OrleansKv.Time;
 
 namespace OrleansKv.Coordination;
 
 /// <summary>What all coordinators of client requests do alike: they let one in while the node has room, and note how it ends.</summary>
 internal sealed class RequestRunner(
-    WorkUnderWay requests, CoordinationOptions options, TimeProvider time, BucketLookup buckets, ForegroundLatency latency)
+    WorkUnderWay requests, CoordinationOptions options, TimeProvider time, BucketLookup buckets, ForegroundLatency latency,
+    ClockSync clocks)
 {
     private static readonly RequestError TooLate =
         new(KvErrorCode.DeadlineExceeded, "The deadline passed before the request began; nothing was asked or written.");
@@ -87,6 +89,7 @@ internal sealed class RequestRunner(
         ObjectKey key, QuorumSize? r, QuorumSize? w, TimeSpan? timeout, bool? sloppy, DateTimeOffset? notAfter = null)
     {
         if ((RequestRules.Check(key) ?? RequestRules.CheckTimeout(timeout, options)) is { } badRequest) return (badRequest.NotDone(), null);
+        if (!clocks.IsChecked) await Waits.EndsWithinAsync(clocks.CheckAsync(), (timeout ?? options.RequestTimeout) / 4, time);
         var deadline = DeadlineOf(timeout);
         if (notAfter < deadline) deadline = notAfter.Value;
         var found = await buckets.FindAsync(key.Bucket, deadline);

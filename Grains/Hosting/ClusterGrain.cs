@@ -19,7 +19,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Membership;
 
 /// <summary>Answers questions about the cluster, and starts deletions, on the silo that took the call.</summary>
-[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
+[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
 internal sealed class ClusterGrain(
     CurrentRing currentRing, IOptions<ClusterOptions> cluster, IMemberStates states, Peers peers, BucketLookup buckets,
     DeletionRequests deletions, AccessLookup access, RequestRunner runner, RangeCompleteness completeness)

@@ -29,6 +29,7 @@ using OrleansKv.Storage.Log;
 using OrleansKv.Storage.Postgres;
 using OrleansKv.Storage.States;
 using OrleansKv.Telemetry;
+using OrleansKv.Time;
 using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
@@ -90,7 +91,10 @@ public static class KvSiloBuilderExtensions
     /// <summary>What the node is, keeps and knows of the others.</summary>
     private static void AddNode(this IServiceCollection services, KvNodeOptions options)
     {
-        services.TryAddSingleton(TimeProvider.System);
+        ClusterClock.AddTo(services);
+        services.AddSingleton<ClockReports>().AddSingleton(static provider =>
+            MembershipMetrics.Clocks.Add(NodeOf(provider), ActivatorUtilities.CreateInstance<ClockSync>(provider)));
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<ClockSync>());
         services.TryAddSingleton<Random>();
         services.AddSingleton(options);
         services.AddSingleton(options.Versioning);

@@ -18,6 +18,7 @@ using OrleansKv.Replicas;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
 using OrleansKv.Telemetry;
+using OrleansKv.Time;
 using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
@@ -165,6 +166,7 @@ internal sealed class RingGrain(
         return new NodeReport(hints.View(), await antiEntropy, await reaping, readRepair.Counts, members.Current.Opinions())
         {
             Load = new NodeLoad(requests.Pieces, requests.Ended, store.DataBytes),
+            ClockOffset = peers.Time is ClusterClock { IsChecked: true } clock ? clock.Read().Offset : null,
         };
     }
 

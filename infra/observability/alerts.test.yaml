@@ -78,6 +78,19 @@ tests:
           - exp_labels: { cluster: c, instance: "node-1:8080", kv_certificate: https, severity: ticket }
             exp_annotations: { summary: "The certificate for https of node-1:8080 in c expires in 10d 0h 0m 0s." }
 
+  - name: one clock is three seconds behind
+    interval: 15s
+    input_series:
+      - { series: 'kv_clock_offset_seconds{cluster="c", kv_node="node-1"}', values: "0.9+0x40" }
+      - { series: 'kv_clock_offset_seconds{cluster="c", kv_node="node-2"}', values: "-3+0x40" }
+    alert_rule_test:
+      - { alertname: KvClockWrong, eval_time: 30s, exp_alerts: [] }
+      - alertname: KvClockWrong
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { cluster: c, kv_node: node-2, severity: ticket }
+            exp_annotations: { summary: "The clock of node-2 in c is off by 3s." }
+
   - name: one link is cut, and another has a record rejected
     interval: 15s
     input_series:

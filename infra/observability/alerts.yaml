@@ -62,6 +62,12 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "The certificate for {{ $labels.kv_certificate }} of {{ $labels.instance }} in {{ $labels.cluster }} expires in {{ $value | humanizeDuration }}."
+      - alert: KvClockWrong
+        expr: abs(kv_clock_offset_seconds) >= 1
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The clock of {{ $labels.kv_node }} in {{ $labels.cluster }} is off by {{ $value | humanizeDuration }}."
       - alert: KvNodesDisagree
         expr: >-
           max by (cluster) (kv_members{kv_membership_status="alive"})

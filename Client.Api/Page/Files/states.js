@@ -18,6 +18,8 @@ export const badge = ({ word, level }) => el('span', { class: `badge ${level}` }
 /** What other nodes keep for one. */
 export const hintsFor = (nodes, target) => nodes.flatMap(node => node.hints ?? []).filter(hint => hint.target === target);
 
+const clockOf = ({ node, clockOffsetSeconds: seconds }) => `${node} (${span(Math.abs(seconds))} ${seconds > 0 ? 'ahead' : 'behind'})`;
+
 /** What is wrong, the worst first; nothing where all is well. */
 export function troublesOf(nodes) {
   const names = word => nodes.filter(node => stateOf(node).word === word).map(node => node.node);
@@ -28,6 +30,11 @@ export function troublesOf(nodes) {
   add('bad', names('down'), found => `${some(found)} ${found.length === 1 ? 'is' : 'are'} down. Other nodes take the writes.`);
   add('bad', names('silent'), found => `${some(found)} ${found.length === 1 ? 'runs, but does' : 'run, but do'} not answer in time.`);
   add('watch', names('suspected'), found => `${some(found)} may be down: nothing was heard for a while.`);
+  add(
+    'watch',
+    nodes.filter(node => Math.abs(node.clockOffsetSeconds ?? 0) >= 1).map(clockOf),
+    found => `The clock is wrong on ${some(found)}. The cluster time is used instead.`,
+  );
   const transfers = nodes.flatMap(node => node.transfer ?? []);
   add(
     'watch',

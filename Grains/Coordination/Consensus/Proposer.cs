@@ -147,6 +147,12 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
         if (!term.ReachesQuorum()) return ConsensusStatus.Down;
         var found = await term.FindAsync(key, accepted => OnlyReads(batch, accepted));
         if (found.Status != ConsensusStatus.Ok) return found.Status;
+        // An expiry is final. Without a checked time, only a lone replica may go on, with a value that never expires.
+        if (range.Peers.Clocks is { IsChecked: false } clocks && (batch[0].Request.N > 1 || found.Accepted?.Content.ExpiresAt is not null))
+        {
+            await clocks.JoinVoteAsync();
+            if (!clocks.IsChecked) return ConsensusStatus.Conflict;
+        }
         if (found.Accepted is null && !range.Acceptor.Memory.Admits(key, mayUseReserve: false) && RefuseCreators(batch))
             return ConsensusStatus.Ok;
         if (found.Accepted is null && range.Acceptor.Memory.PauseBefore(batch[0].Operation.Deadline) is { Ticks: > 0 } pause

@@ -4,6 +4,7 @@ using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Replication;
 using OrleansKv.Ring;
+using OrleansKv.Time;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
@@ -12,7 +13,7 @@ namespace OrleansKv.Coordination;
 internal sealed record Peers(
     CurrentRing Ring, ActiveNodes Nodes, IMemberStates Members, OwnZone Zone, OwnReplicas OwnReplicas, IGrainFactory Grains,
     CoordinationOptions Options, TimeProvider Time, RingSync? Sync = null, DeletionTable? Deletions = null,
-    ReplicationTable? Replication = null)
+    ReplicationTable? Replication = null, ClockSync? Clocks = null)
 {
     /// <summary>Until now the others took the place of the node itself.</summary>
     private readonly ConcurrentDictionary<string, NodeCalls> _calls =

@@ -35,5 +35,8 @@ public sealed class HybridLogicalClock(TimeProvider time, TimeSpan maxDrift)
         while (last < value && Interlocked.CompareExchange(ref _last, value, last) != last) last = Volatile.Read(ref _last);
     }
 
+    /// <summary>Forgets all readings, as a restart does.</summary>
+    internal void Rewind() => Volatile.Write(ref _last, 0);
+
     private static long Pack(DateTimeOffset instant) => Math.Max(0, instant.ToUnixTimeMilliseconds()) << HybridTimestamp.LogicalBits;
 }

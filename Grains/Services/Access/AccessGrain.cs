@@ -4,21 +4,23 @@ using Orleans.GrainDirectory;
 using OrleansKv.Access.Clients;
 using OrleansKv.Coordination;
 using OrleansKv.Pinning;
+using OrleansKv.Time;
 
 namespace OrleansKv.Access;
 
 /// <summary>Answers questions about access keys, and changes them, on the silo that took the call.</summary>
-[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
+[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
 public sealed class AccessGrain(IServiceProvider services) : Grain, IAccessGrain, IOpenToClients
 {
     private readonly AccessLookup _lookup = services.GetRequiredService<AccessLookup>();
     private readonly BucketCatalog _catalog = services.GetRequiredService<BucketCatalog>();
+    private readonly ClockSync _clocks = services.GetRequiredService<ClockSync>();
 
     /// <inheritdoc/>
     public async ValueTask<AccessAnswer> CheckAsync(PresentedKey? presented)
     {
         var answer = await _lookup.CheckAsync(presented?.Text);
-        return answer with { Key = Shown(answer.Key) };
+        return answer with { Key = Shown(answer.Key), Clock = _clocks.Read() };
     }
 
     /// <inheritdoc/>

@@ -11,7 +11,7 @@ using OrleansKv.Transfer;
 namespace OrleansKv.AntiEntropy;
 
 /// <summary>Asks the anti-entropy of every node, each for as long as one call may take, all at once.</summary>
-[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
+[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
 public sealed class RepairGrain(
     CurrentRing ring, ActiveNodes nodes, AntiEntropyOptions options, TimeProvider time, Random random, ILogger<RepairGrain> logger)
     : Grain, IRepairGrain, IPaceGrain, IOpenToClients

@@ -19,7 +19,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Backup;
 
 /// <summary>Stores what a backup has, by the calls that repair uses.</summary>
-[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
+[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
 public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGrain, IOpenToClients
 {
     private const int RegistersAtOnce = 128;

@@ -7,7 +7,7 @@ using OrleansKv.Pinning;
 namespace OrleansKv.Changes;
 
 /// <summary>The clients' door to the feeds, on the silo that took the request.</summary>
-[StatelessWorker(1), Reentrant, GrainDirectory(PinnedPlacement.Directory)]
+[StatelessWorker(1), Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
 internal sealed class ChangesGrain(FeedReader reader) : Grain, IChangesGrain, IOpenToClients
 {
     public async ValueTask<ChangePage> ReadAsync(string bucket, ChangesRequest request, CancellationToken cancellationToken)

@@ -10,7 +10,7 @@ using OrleansKv.Ring;
 namespace OrleansKv.Redis;
 
 /// <summary>Creates, scans, counts and flushes Redis databases, on the node that took the command.</summary>
-[StatelessWorker(1), Reentrant, GrainDirectory(PinnedPlacement.Directory)]
+[StatelessWorker(1), Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
 internal sealed class KeyspaceGrain(
     Peers peers, NodeLinks links, NodeScan own, Registers registers, BucketLookup buckets, BucketCatalog catalog, BucketDecisions decisions)
     : Grain, IKeyspaceGrain

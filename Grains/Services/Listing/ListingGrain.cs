@@ -16,7 +16,7 @@ namespace OrleansKv.Listing;
 /// Lists on the silo that took the request. Not reentrant: a node makes as many pages at once as there may be activations, and the others
 /// wait. Each page is made at a pace that leaves other clients what they need.
 /// </summary>
-[StatelessWorker(MaxPagesAtOnce), GrainDirectory(PinnedPlacement.Directory)]
+[StatelessWorker(MaxPagesAtOnce), GrainDirectory(PinnedPlacement.Directory), KeepAlive]
 public sealed class ListingGrain(IServiceProvider services) : Grain, IListingGrain, IOpenToClients
 {
     private const int MaxPagesAtOnce = 4;

@@ -119,7 +119,7 @@ internal static partial class ListLog
 }
 
 /// <summary>Knows the buckets of its node; pinned to it. Reentrant: nothing is kept from one question to the next.</summary>
-[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable]
+[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 public sealed class NodeListGrain(INodeStore store, CurrentRing ring, IServiceProvider services) : Grain, INodeListGrain
 {
     private readonly BucketCatalog _catalog = services.GetRequiredService<BucketCatalog>();

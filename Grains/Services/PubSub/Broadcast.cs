@@ -28,7 +28,10 @@ internal sealed class Broadcast(Peers peers, NodeLinks links) : IBroadcast
         var (node, stamp) = (call.From.Node, (call.From.Generation, call.Losses));
         lock (_latest)
         {
-            if (stamp.CompareTo(_latest.GetValueOrDefault(node)) < 0) return Nothing;
+            // A node that restarts after its clock went back has a lower generation than before.
+            var latest = _latest.GetValueOrDefault(node);
+            var isNewProcess = stamp.Generation != latest.Generation && stamp.Generation == peers.Nodes.AddressOf(node)?.Generation;
+            if (stamp.CompareTo(latest) < 0 && !isNewProcess) return Nothing;
             _latest[node] = stamp;
             return _receiver(call.Command.Items);
         }

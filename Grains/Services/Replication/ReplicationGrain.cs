@@ -10,7 +10,7 @@ using OrleansKv.Pinning;
 namespace OrleansKv.Replication;
 
 /// <summary>Takes the requests of operators and the batches of other clusters, on the silo that took the call.</summary>
-[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory)]
+[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
 internal sealed class ReplicationGrain(LinkRequests links, LinkReceiver receiver, RequestRunner runner, WorkUnderWay requests)
     : Grain, IReplicationGrain, IOpenToClients
 {

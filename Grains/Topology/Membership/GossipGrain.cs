@@ -7,6 +7,7 @@ using OrleansKv.Pinning;
 using OrleansKv.Ring;
 using OrleansKv.Storage.States;
 using OrleansKv.Telemetry;
+using OrleansKv.Time;
 
 namespace OrleansKv.Membership;
 
@@ -18,7 +19,7 @@ namespace OrleansKv.Membership;
 internal sealed class GossipGrain(
     GossipOptions options, CoordinationOptions coordination, OwnZone own,
     CurrentRing ring, ActiveNodes nodes, RangeCompleteness completeness, MemberStates beliefs,
-    NodeStates states, ILocalSiloDetails silo, TimeProvider time, Random random, ILogger<GossipGrain> logger)
+    NodeStates states, ILocalSiloDetails silo, TimeProvider time, ClockSync clocks, Random random, ILogger<GossipGrain> logger)
     : Grain, IGossipGrain
 {
     private readonly int _n = coordination.DefaultBucketAmong(ring.Snapshot.Ring.Members.Length).N;
@@ -60,7 +61,7 @@ internal sealed class GossipGrain(
     {
         var reply = _state.Answer(digest, Now);
         Settle(isRound: false);
-        return ValueTask.FromResult(reply);
+        return ValueTask.FromResult(reply with { Clock = clocks.Answer() });
     }
 
     public ValueTask DeliverAsync(GossipDelta delta)
@@ -79,6 +80,7 @@ internal sealed class GossipGrain(
         _timer!.Change(options.Round * (1 + jitter), options.Round);
         TellOfRing();
         _state.Tick(Now);
+        clocks.Tick();
         foreach (var peer in _state.ChoosePeers(IsCallable)) _ = ExchangeAsync(peer);
         Settle(isRound: true);
         foreach (var peer in nodes.Names.Where(IsInDoubt)) _ = ProbeAsync(peer);
@@ -116,8 +118,10 @@ internal sealed class GossipGrain(
         try
         {
             var grain = GrainFactory.GetGrain<IGossipGrain>(peer);
+            var askedAt = time.GetTimestamp();
             var reply = await grain.ExchangeAsync(_state.Digest()).AsTask().WaitAsync(options.CallTimeout, time);
             isAnswered = true;
+            clocks.Heard(peer, reply.Clock, askedAt);
             var delta = _state.Receive(reply, Now);
             Settle(isRound: false);
             if (delta is not null) await grain.DeliverAsync(delta);

@@ -26,4 +26,15 @@ internal static partial class MembershipLog
 
     [LoggerMessage(1407, LogLevel.Debug, "An exchange with node {Node} came to nothing: {Reason}")]
     public static partial void ExchangeFailed(this ILogger logger, string node, string reason);
+
+    [LoggerMessage(
+        1420, LogLevel.Warning,
+        "The clock of node {Node} is {Seconds} s {Direction} the cluster time, which the node uses instead. Check its time service")]
+    public static partial void ClockWrong(this ILogger logger, string node, double seconds, string direction);
+
+    [LoggerMessage(1421, LogLevel.Information, "The clock of node {Node} agrees with the cluster time again")]
+    public static partial void ClockRight(this ILogger logger, string node);
+
+    [LoggerMessage(1422, LogLevel.Warning, "This node has moved its time by {Seconds} s, to follow the members' clocks")]
+    public static partial void TimeMoved(this ILogger logger, double seconds);
 }

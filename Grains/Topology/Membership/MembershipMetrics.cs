@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using OrleansKv.Telemetry;
+using OrleansKv.Time;
 
 namespace OrleansKv.Membership;
 
@@ -24,6 +25,8 @@ internal static class MembershipMetrics
 
     public static readonly NodeSources<MemberStates> Beliefs = new();
 
+    public static readonly NodeSources<ClockSync> Clocks = new();
+
     static MembershipMetrics()
     {
         KvMetrics.Meter.CreateObservableGauge(
@@ -32,7 +35,13 @@ internal static class MembershipMetrics
         KvMetrics.Meter.CreateObservableGauge(
             "kv.membership.phi", static () => Beliefs.Measure(Phis), null,
             "How unlikely a member's silence is for a node, as -log10 of a probability, by node and member; 1000 at most.");
+        KvMetrics.Meter.CreateObservableGauge(
+            "kv.clock.offset", static () => Clocks.Measure(Offsets), "s",
+            "How far a node's own clock is ahead of the cluster time; negative if it is behind.");
     }
+
+    private static IEnumerable<Measurement<double>> Offsets(string node, ClockSync clock) =>
+        [new(Math.Round(clock.Read().Offset.TotalSeconds, 3), KvMetrics.Of(node))];
 
     private static IEnumerable<Measurement<long>> Counts(string node, MemberStates states)
     {

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using OrleansKv.Membership;
 using OrleansKv.Ring;
 using OrleansKv.Seeds;
+using OrleansKv.Time;
 
 namespace OrleansKv.Silo.Seeds;
 
@@ -46,7 +47,10 @@ internal sealed class AddressExchange(
         if (target.Equals(book.Own.Silo)) return null;
         try
         {
+            var askedAt = time.GetTimestamp();
             var reply = await wire.AskAsync(target, new AddressMessage(cluster, book.Own, book.Digest()), cancellationToken);
+            // So a node that starts has the cluster time before any call reaches it.
+            if (time is ClusterClock clock && reply.Clock?.Trust > clock.Trust) clock.Follow(reply.Clock, askedAt);
             MembershipMetrics.AddressExchanges.Add(1, reply.Refusal is null ? "done" : "refused");
             if (reply.Refusal is { } refusal) logger.RefusedBy(target.ToString(), refusal);
             else await LearnAsync(reply.Addresses);
@@ -76,7 +80,8 @@ internal sealed class AddressExchange(
         await LearnAsync([sender]);
         var book = table.Book;
         Met(sender, book.Own);
-        return new AddressMessage(cluster, book.Own, Known: request.Digest == book.Digest() ? null : [.. book.Others.Values]);
+        NodeAddress[]? known = request.Digest == book.Digest() ? null : [.. book.Others.Values];
+        return new AddressMessage(cluster, book.Own, Known: known, Clock: (time as ClusterClock)?.Read());
     }
 
     /// <summary>Takes in addresses, and drops obsolete ones. Returns when Orleans uses the result.</summary>

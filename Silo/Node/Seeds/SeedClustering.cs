@@ -58,7 +58,8 @@ internal static class SeedClustering
         var own = new NodeAddress(
             silo.Name, silo.SiloAddress.Endpoint.ToString(), silo.SiloAddress.Generation, silo.GatewayAddress.Endpoint.Port,
             time.GetUtcNow().ToUnixTimeMilliseconds(), ProcessState.Starting);
-        return new NodeMembershipTable(new AddressBook(own), time);
+        // Orleans compares the rows' times with the machine's clock.
+        return new NodeMembershipTable(new AddressBook(own), TimeProvider.System);
     }
 
     private static AddressWire WireOf(IServiceProvider services)

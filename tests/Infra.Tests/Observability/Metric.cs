@@ -19,6 +19,7 @@ public sealed record Metric(string Name, string Type, string Meaning, IReadOnlyD
         ("kv_transfer_.*", ["kv_node"]),
         ("kv_hints_(outstanding|data_bytes)", ["kv_node", "kv_target"]),
         ("kv_members", ["kv_node", "kv_membership_status"]),
+        ("kv_clock_offset_seconds", ["kv_node"]),
         ("kv_membership_phi", ["kv_node", "kv_member"]),
         ("kv_certificate_remaining_seconds", ["kv_certificate"]),
         ("kv_client_retries_total", ["kv_operation", "kv_code"]),

@@ -102,7 +102,7 @@ public sealed class DeletionTests
         Assert.Null(Start(kv));
         for (var i = 5; i < 9; i++) kv.Write(2, Scenario.Put("b", i));
         Assert.Equal(["k5", "k6", "k7", "k8"], Keys(kv, 0));
-    });
+    }, hasOwnClocks: true);
 
     [Fact]
     public Task A_minority_deletes_nothing_and_neither_does_a_majority_beside_an_absent_old_node() => Scenario.RunAsync(3, kv =>
@@ -183,7 +183,7 @@ public sealed class DeletionTests
         Assert.Empty(Buckets(kv));
         kv.MakeBucket("b", Properties(kv, 0));
         Assert.Equal(["b"], Buckets(kv));
-    });
+    }, hasOwnClocks: true);
 
     [Fact]
     public Task A_bulk_put_if_absent_writes_keys_that_are_not_swept_yet() => Scenario.RunAsync(3, kv =>

@@ -23,7 +23,7 @@ internal sealed class Scenario(SimulatedWorld world)
     /// <summary>Starts the nodes n0, n1 and so on, dealt out to the zones in turn and followed by the spares, and runs a test.</summary>
     public static Task RunAsync(
         int nodes, Action<Scenario> test, int zones = 1, int spares = 0, TimeSpan? removeAfter = null, DataTypeOptions? limits = null,
-        ChangesOptions? changes = null, LogStoreOptions? store = null) =>
+        ChangesOptions? changes = null, LogStoreOptions? store = null, bool hasOwnClocks = false) =>
         WorldThread.Start(() =>
         {
             RingMember[] all = [.. Enumerable.Range(0, nodes + spares).Select(i => new RingMember($"n{i}", 1, $"zone-{i % zones}"))];
@@ -41,6 +41,7 @@ internal sealed class Scenario(SimulatedWorld world)
                 Ring = new HashRing(options.Members, options.Ring),
                 Spares = [.. all[nodes..]],
                 Store = store ?? new(),
+                HasOwnClocks = hasOwnClocks,
                 ValueBytesPerSecond = null,
             };
             var scenario = new Scenario(new SimulatedWorld(plan, null));

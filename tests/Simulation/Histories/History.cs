@@ -43,6 +43,18 @@ internal sealed class History(SimulationPlan plan)
     /// <summary>By how much the time of day of any node was ahead of the true time at most.</summary>
     public TimeSpan ClocksAhead { get; set; }
 
+    /// <summary>How wrong a node's time may be by the machines' offsets and drift; null for no limit.</summary>
+    public TimeSpan? ClocksMayErr { get; set; }
+
+    /// <summary>Whether a node has started with a wrong clock, no stored time, and nobody to ask.</summary>
+    public bool TimeMayBeUnknown { get; set; }
+
+    public void NoteClocks(TimeSpan behind, TimeSpan ahead)
+    {
+        if (behind > ClocksBehind) ClocksBehind = behind;
+        if (ahead > ClocksAhead) ClocksAhead = ahead;
+    }
+
     /// <summary>When the faults stopped and the liveness phase began.</summary>
     public TimeSpan Healed { get; set; }
 

@@ -53,7 +53,7 @@ internal sealed class RegisterWorkload(SimulatedWorld world)
         var put = new KeyCall(CallKind.Put) { Value = "last" };
         await ForKeysOfAsync(world.History.LinearizableCalls(), put);
         // A bucket whose creation failed must take plain writes again. Their deadlines need clocks that roughly agree.
-        foreach (var node in world.Nodes) node.Clock.Correct();
+        foreach (var node in world.Plan.HasOwnClocks ? world.Nodes : []) node.Clock.Correct();
         await ForKeysOfAsync(world.History.Registers.Except(world.History.LinearizableCalls()), put);
     }
 

@@ -220,6 +220,15 @@ internal static class PlantedBug
     /// <summary>A value is reaped when one clock says that it has expired.</summary>
     public const string ReapedByOwnClock = "reaped-by-own-clock";
 
+    /// <summary>A node takes its own clock for a majority.</summary>
+    public const string OwnClockWins = "own-clock-wins";
+
+    /// <summary>A node that starts with a fast clock keeps its timestamps in the future.</summary>
+    public const string TimestampsStayAhead = "timestamps-stay-ahead";
+
+    /// <summary>A proposer expires values by a clock that it has compared with no other.</summary>
+    public const string UncheckedClockExpires = "unchecked-clock-expires";
+
     /// <summary>A deleted key is reaped as early as an expired one.</summary>
     public const string ReapedWithoutGrace = "reaped-without-grace";
 

@@ -52,6 +52,9 @@ internal sealed record SimulationPlan
 
     public TimeSpan MaxClockOffset { get; init; } = TimeSpan.FromSeconds(4);
 
+    /// <summary>Whether each node goes by its machine's clock. Nodes that are cut off may differ so, and must stay safe.</summary>
+    public bool HasOwnClocks { get; init; }
+
     /// <summary>
     /// Whether nodes forget the ids of operations within the run. Clients then send each operation once: more is promised only for as long
     /// as ids are remembered.
@@ -205,6 +208,7 @@ internal sealed record SimulationPlan
             DataClients = 0,
             RegisterClients = clients,
             MaxClockOffset = TimeSpan.FromSeconds(random.Pick([4, 120])),
+            HasOwnClocks = plan.Faults.Contains(ClockOffset.FaultName) && !plan.Faults.Contains(WrongClock.FaultName),
             Store = random.Chance(0.25) ? plan.Store with { Fsync = FsyncPolicy.Never } : plan.Store,
         };
     }
@@ -235,9 +239,10 @@ internal sealed record SimulationPlan
     private static ImmutableSortedSet<string> ChooseFaults(Random random, SimulationOptions options)
     {
         var (share, losesNothing) = (random.Pick([0.15, 0.4, 0.67, 1]), random.Chance(0.2));
-        var chosen = FaultCatalog.All
+        var chosen = FaultCatalog.All.Where(static fault => fault.Name != WrongClock.FaultName)
             .Where(fault => random.Chance(share) && (fault.LosesNothing || !losesNothing) && !(options.FixedRing && fault.Name == ChangedRing.FaultName))
             .Select(static fault => fault.Name).ToImmutableSortedSet(StringComparer.Ordinal);
+        if (Randomness.Stream(options.Seed, "wrong clock").Chance(0.5)) chosen = chosen.Add(WrongClock.FaultName);
         return options.Faults ?? chosen;
     }
 

@@ -24,7 +24,7 @@ internal sealed record DirectedScenario(string Name, Func<Stage, Task> RunAsync,
         new("condition-finishes", stage => RoundScenarios.FinishAsync(stage, Stage.Put("never") with { IfAbsent = true }),
             PlantedBug.ConditionSkipsAccept),
         new("same-value", RoundScenarios.SameValueAsync, PlantedBug.ReadByHash, PlantedBug.ReadNotConfirmed),
-        new("fast-clock", RoundScenarios.FastClockAsync, PlantedBug.ExpiryNotAgreed),
+        new("fast-clock", RoundScenarios.FastClockAsync, PlantedBug.ExpiryNotAgreed) { HasOwnClocks = true },
         new("old-repeats", RoundScenarios.OldRepeatsAsync, PlantedBug.AnswerPagesIgnored),
         new("three-proposers", RoundScenarios.ThreeProposersAsync,
             PlantedBug.NoBackOff, PlantedBug.BallotAlwaysStale, PlantedBug.RetryAppliedTwice) { Nodes = 5 },
@@ -37,15 +37,19 @@ internal sealed record DirectedScenario(string Name, Func<Stage, Task> RunAsync,
         new("restored-after-reaping", DiskScenarios.RestoredAfterReapingAsync, PlantedBug.OldDiskRevivesKey),
         new("power-loss", DiskScenarios.PowerLossAsync, PlantedBug.VoteNotSynced) { Fsync = FsyncPolicy.Never },
         new("busy-move", CopyScenarios.BusyMoveAsync, PlantedBug.NoJointQuorum, PlantedBug.HandOverIgnoresBallots) { Spares = 3 },
-        new("idle-move", CopyScenarios.IdleMoveAsync, PlantedBug.PromisesStayBehind) { Spares = 3 },
+        new("idle-move", CopyScenarios.IdleMoveAsync, PlantedBug.PromisesStayBehind) { Spares = 3, HasOwnClocks = true },
         new("stale-replica", CopyScenarios.StaleReplicaAsync, PlantedBug.RepairIgnoresBallots, PlantedBug.CeilingIgnored),
         new("old-backup", CopyScenarios.OldBackupAsync, PlantedBug.RestoreIgnoresBallots),
         new("late-messages", CopyScenarios.LateMessagesAsync, PlantedBug.NoBallotFloor, PlantedBug.LateRepairTaken),
         new("repeat-after-grace", CopyScenarios.RepeatAfterGraceAsync),
-        new("fast-reaper", ReapScenarios.FastReaperAsync, PlantedBug.ReapedByOwnClock),
+        new("fast-reaper", ReapScenarios.FastReaperAsync, PlantedBug.ReapedByOwnClock) { HasOwnClocks = true },
         new("deleted-key", ReapScenarios.DeletedKeyAsync, PlantedBug.ReapedWithoutGrace),
         new("stalled-move", ReapScenarios.StalledMoveAsync, PlantedBug.ReapedDuringMove) { Spares = 1 },
-        new("copied-back", ReapScenarios.CopiedBackAsync, PlantedBug.ReapedWhileCopied),
+        new("copied-back", ReapScenarios.CopiedBackAsync, PlantedBug.ReapedWhileCopied) { HasOwnClocks = true },
+        new("clock-jumps", ClockScenarios.JumpsAsync, PlantedBug.OwnClockWins),
+        new("two-clocks", ClockScenarios.JumpsAsync) { Nodes = 2 },
+        new("clock-reboots", ClockScenarios.RebootsAsync),
+        new("lonely-clock", ClockScenarios.LonelyStartAsync, PlantedBug.UncheckedClockExpires, PlantedBug.TimestampsStayAhead),
         new("unaware-nodes", CreationScenarios.UnawareNodesAsync, PlantedBug.CreatedByMajority) { Nodes = 5 },
         new("creation-race", CreationScenarios.RaceAsync, PlantedBug.ReservationIgnored),
     ];
@@ -54,6 +58,9 @@ internal sealed record DirectedScenario(string Name, Func<Stage, Task> RunAsync,
     public int Nodes { get; init; } = 3;
 
     public int Spares { get; init; }
+
+    /// <inheritdoc cref="SimulationPlan.HasOwnClocks"/>
+    public bool HasOwnClocks { get; init; }
 
     public FsyncPolicy Fsync { get; init; } = FsyncPolicy.Always;
 
@@ -87,6 +94,7 @@ internal sealed record DirectedScenario(string Name, Func<Stage, Task> RunAsync,
             Spares = [.. all[Nodes..]],
             Store = new LogStoreOptions { Fsync = Fsync, CacheBytes = 0, SegmentBytes = 256 * 1_024 },
             RegisterClients = 0,
+            HasOwnClocks = HasOwnClocks,
             ValueBytesPerSecond = null,
         });
     }

@@ -1,7 +1,9 @@
+using OrleansKv.Time;
+
 namespace OrleansKv.Simulation.World;
 
 /// <summary>A machine's clock: it runs a little fast or slow, and shows a wrong time. It goes on while processes come and go.</summary>
-internal sealed class MachineClock(EventLoop loop)
+internal sealed class MachineClock(EventLoop loop) : IUptime
 {
     private static readonly DateTimeOffset Start = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
@@ -10,6 +12,16 @@ internal sealed class MachineClock(EventLoop loop)
     private TimeSpan _offset;
     private TimeSpan _behind;
     private TimeSpan _ahead;
+    private TimeSpan _drift;
+    private int _boots;
+
+    public string BootId => $"boot {_boots}";
+
+    /// <summary>An error besides <see cref="Offset"/>, which the cluster must hide: no check allows for it.</summary>
+    public TimeSpan Error { get; set; }
+
+    /// <summary>All that the rate has added or taken away.</summary>
+    public TimeSpan Drift => _drift + ((loop.Now - _since) * Math.Abs(Rate - 1));
 
     /// <summary>By how much the time of day is wrong, but for what comes of the rate.</summary>
     public TimeSpan Offset
@@ -49,7 +61,11 @@ internal sealed class MachineClock(EventLoop loop)
     /// <summary>What a stopwatch shows that was started with the world.</summary>
     public TimeSpan Elapsed => _elapsed + ((loop.Now - _since) * Rate);
 
-    public DateTimeOffset UtcNow => Start + Offset + Elapsed;
+    public DateTimeOffset UtcNow => Start + Offset + Error + Elapsed;
+
+    TimeSpan IUptime.Read() => Elapsed;
+
+    public void Reboot() => _boots++;
 
     /// <summary>The virtual instant at which a clock that is right shows a time of day.</summary>
     public static TimeSpan ToWorld(DateTimeOffset time) => time - Start;
@@ -67,7 +83,7 @@ internal sealed class MachineClock(EventLoop loop)
     public void ChangeRate(double rate)
     {
         NoteError();
-        (_elapsed, _since) = (Elapsed, loop.Now);
+        (_elapsed, _drift, _since) = (Elapsed, Drift, loop.Now);
         Rate = rate;
     }
 

@@ -158,7 +158,7 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
             silo.UseSimulatedCluster(world.Cluster);
             silo.Configure<ClusterOptions>(static options => options.ClusterId = SimulatedWorld.ClusterName);
             silo.Configure<SiloOptions>(options => options.SiloName = name);
-            silo.Services.AddSingleton<TimeProvider>(clock);
+            silo.Services.AddSingleton<TimeProvider>(world.Plan.HasOwnClocks ? clock : new ObservedClusterClock(world, this, clock));
             silo.Services.AddSingleton<IExecutor>(process);
             silo.Services.AddSingleton(new ReadyWork(process));
             silo.Services.AddSingleton(random);

@@ -164,8 +164,10 @@ internal sealed class SimulatedWorld
     /// <summary>Writes into the history how wrong clocks have been.</summary>
     public void RecordClocks()
     {
-        History.ClocksBehind = Nodes.Max(static node => node.Clock.Behind);
-        History.ClocksAhead = Nodes.Max(static node => node.Clock.Ahead);
+        var (behind, ahead) = (Nodes.Max(static node => node.Clock.Behind), Nodes.Max(static node => node.Clock.Ahead));
+        History.NoteClocks(behind, ahead);
+        if (!History.TimeMayBeUnknown)
+            History.ClocksMayErr = (behind > ahead ? behind : ahead) + Nodes.Max(static node => node.Clock.Drift);
     }
 
     public Task DelayAsync(TimeSpan time) => Clock.DelayAsync(time);

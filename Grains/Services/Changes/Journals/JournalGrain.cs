@@ -152,8 +152,10 @@ internal sealed class JournalGrain(
         {
             foreach (var journal in journals.All)
             {
-                await NumberExpiredAsync(journal);
-                journal.Trim(JournalEntry.NumberAt(peers.Time.GetUtcNow() - options.Retention), _maxBytes);
+                // An unchecked clock may be far ahead, and would empty the journal.
+                var knowsTime = peers.Clocks?.IsChecked != false;
+                if (knowsTime) await NumberExpiredAsync(journal);
+                journal.Trim(knowsTime ? JournalEntry.NumberAt(peers.Time.GetUtcNow() - options.Retention) : 0, _maxBytes);
             }
             await store.FlushAsync();
             await store.CollectGarbageAsync();

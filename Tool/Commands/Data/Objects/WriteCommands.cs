@@ -35,9 +35,11 @@ internal static class PutCommand
                 ReadOnlyMemory<byte> bytes;
                 if (parsed.GetValue(choose) is { } id)
                 {
-                    var chosen = Siblings.Find((await cluster.Client.GetAsync(into, name, null, cancellationToken)).Siblings, id);
+                    var read = await cluster.Client.GetAsync(into, name, null, cancellationToken);
+                    var chosen = Siblings.Find(read.Siblings, id);
+                    var left = LeftOf(chosen, read.ReadAt ?? DateTimeOffset.UtcNow);
                     bytes = chosen.Bytes;
-                    options = options with { ContentType = options.ContentType ?? chosen.ContentType, Ttl = options.Ttl ?? LeftOf(chosen) };
+                    options = options with { ContentType = options.ContentType ?? chosen.ContentType, Ttl = options.Ttl ?? left };
                 }
                 else
                 {
@@ -107,9 +109,9 @@ internal static class PutCommand
     }
 
     /// <summary>What is left of a value's life, so that it does not begin anew.</summary>
-    private static TimeSpan LeftOf(KvValue value) =>
+    private static TimeSpan LeftOf(KvValue value, DateTimeOffset now) =>
         value.ExpiresAt is not { } expires ? TimeSpan.Zero
-            : TimeSpan.FromSeconds(Math.Max(1, Math.Ceiling((expires - DateTimeOffset.UtcNow).TotalSeconds)));
+            : TimeSpan.FromSeconds(Math.Max(1, Math.Ceiling((expires - now).TotalSeconds)));
 
     /// <summary>What stands on the command line, or else on standard input.</summary>
     public static async Task<ReadOnlyMemory<byte>> ReadTextAsync(

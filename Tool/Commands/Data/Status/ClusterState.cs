@@ -33,6 +33,9 @@ internal sealed record NodeState(string Node, string Zone, string Role, string S
 
     /// <summary>Null when it did not answer, or runs an earlier release.</summary>
     public TransferStatus? Transfer { get; init; }
+
+    /// <summary>How far its clock is ahead of the cluster time; null if that is not known.</summary>
+    public double? ClockOffsetSeconds { get; init; }
 }
 
 /// <summary>What a node believes of another one.</summary>

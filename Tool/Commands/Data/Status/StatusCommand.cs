@@ -3,6 +3,7 @@ using OrleansKv.Client.Api;
 using OrleansKv.Silo.Data.Replication;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Plans;
+using OrleansKv.Time;
 using Spectre.Console;
 using static System.FormattableString;
 
@@ -122,6 +123,9 @@ internal static class StatusText
         }
 
         screen.WriteLine(Invariant($"deletes: {summary.Tombstones} deleted keys wait to be forgotten"));
+        var wrong = nodes.Where(static node => Math.Abs(node.ClockOffsetSeconds ?? 0) >= ClusterClock.WrongFrom.TotalSeconds);
+        foreach (var node in wrong.Take(MostNodes))
+            screen.WriteLine(TerminalText.OneLine($"clock:   {node.Node} is {OffsetOf(node.ClockOffsetSeconds!.Value)} the cluster time"));
         var open = plans.Plans.Where(
             static plan => plan.Status is "staged" or "committed" || (plan.Status == "cancelled" && plan.Moving.Length > 0)).ToList();
         screen.WriteLine(open.Count == 0 ? "plans:   nothing is under way" : "plans:");
@@ -154,6 +158,14 @@ internal static class StatusText
 
         return table;
     }
+
+    private static string OffsetOf(double seconds) => Math.Abs(seconds) switch
+    {
+        < 120 and var size => Invariant($"{size:0.#} s"),
+        < 7_200 and var size => Invariant($"{size / 60:0} min"),
+        < 172_800 and var size => Invariant($"{size / 3_600:0} h"),
+        var size => Invariant($"{size / 86_400:0} days"),
+    } + (seconds > 0 ? " ahead of" : " behind");
 
     private static bool IsUp(NodeState node) => node is { Status: "up", Belief: null or { Status: "alive" } };
 

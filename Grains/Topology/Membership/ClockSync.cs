@@ -1,0 +1,136 @@
+using OrleansKv.Membership;
+using OrleansKv.Ring;
+using OrleansKv.Storage.States;
+using OrleansKv.Telemetry;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Time;
+
+/// <summary>
+/// Keeps a node's <see cref="ClusterClock"/> right. Gossip shows whether clocks differ, and only then are members asked for a vote. A
+/// vote uses fresh readings alone: an old one may be from before a jump. It does nothing in a host with a clock of its own.
+/// </summary>
+internal sealed class ClockSync(
+    TimeProvider time, HybridLogicalClock timestamps, CurrentRing ring, ActiveNodes nodes, NodeStates states, IGrainFactory grains,
+    ILocalSiloDetails silo, GossipOptions options, ClockReports reports, ILogger<ClockSync> logger) : ILifecycleParticipant<ISiloLifecycle>
+{
+    /// <summary>Bounds the cost of a vote in a large cluster.</summary>
+    private const int MaxVoters = 9;
+
+    private static readonly TimeSpan SaveInterval = TimeSpan.FromMinutes(10);
+    private static readonly GossipDigest NoNews = new([], IsWhole: false);
+
+    private readonly ClusterClock? _clock = time as ClusterClock;
+    private readonly StateKeeper<StoredClock> _keeper = states.KeeperOf<StoredClock>("clock", GrainId.Create("gossip", silo.Name));
+    private readonly Lock _lock = new();
+    private Task _voting = Task.CompletedTask;
+    private Task _saving = Task.CompletedTask;
+    private volatile string[] _asked = [];
+
+    /// <summary>False while the node's time rests on its own machine alone.</summary>
+    public bool IsChecked => _clock?.IsChecked != false;
+
+    /// <summary>Whether a restarted process would go on with this time.</summary>
+    public bool IsStored => _keeper.Stored?.BootId is not null;
+
+    public void Participate(ISiloLifecycle lifecycle)
+    {
+        if (_clock is null) return;
+        _clock.Stepped += OnStep;
+        // As soon as the store is open.
+        lifecycle.Subscribe(nameof(ClockSync), ServiceLifecycleStage.RuntimeInitialize + 1, _ => ResumeAsync());
+        // With a shared membership table the others can be asked before they call. With seeds they tell their time with their address.
+        lifecycle.Subscribe(nameof(ClockSync), ServiceLifecycleStage.BecomeActive - 1, _ => VoteUnlessAsync(ClockTrust.Shared));
+        lifecycle.Subscribe(nameof(ClockSync), ServiceLifecycleStage.Active + 1, _ => VoteUnlessAsync(ClockTrust.Agreed));
+    }
+
+    public ClockReading Read() => _clock?.Read() ?? new ClockReading(time.GetUtcNow(), TimeSpan.Zero, ClockTrust.Alone);
+
+    /// <summary>For work that should not rest on an unchecked time. It waits for a vote if any member answers gossip.</summary>
+    public Task CheckAsync() => Others().Any(node => !nodes.IsSilent(node)) ? JoinVoteAsync() : Task.CompletedTask;
+
+    /// <summary>Waits for the vote that is under way, or for a new one.</summary>
+    public Task JoinVoteAsync()
+    {
+        lock (_lock) return _voting.IsCompleted ? _voting = VoteAsync() : _voting;
+    }
+
+    /// <summary>The reading for a gossip reply. The caller may be the new member that completes a majority.</summary>
+    public ClockReading Answer()
+    {
+        if (_clock is { Trust: < ClockTrust.Agreed } && _asked.Length < MaxVoters - 1 && Others().Except(_asked).Any()) _ = VoteAsync();
+        return Read();
+    }
+
+    /// <summary>Takes the reading of a gossip reply. In the gossip grain's turns.</summary>
+    public void Heard(string node, ClockReading? reading, long askedAt)
+    {
+        if (_clock is null || reading is null) return;
+        reports.Note(node, reading);
+        if (_clock.DiffersFrom(_clock.Measure(reading, askedAt))) _ = JoinVoteAsync();
+    }
+
+    /// <summary>Once a gossip round, in that grain's turns.</summary>
+    public void Tick()
+    {
+        if (_clock is null) return;
+        var own = _clock.Read();
+        reports.Note(silo.Name, own);
+        if (own is not { Trust: ClockTrust.Agreed, Offset.Ticks: 0 }) _ = JoinVoteAsync();
+        if (own.Trust == ClockTrust.Agreed && _saving.IsCompleted) _saving = _keeper.SaveAsync(Renew);
+    }
+
+    private Task VoteUnlessAsync(ClockTrust enough) => _clock!.Trust >= enough ? Task.CompletedTask : VoteAsync();
+
+    private async Task ResumeAsync() => _clock!.Resume(await _keeper.ReadAsync());
+
+    private StoredClock Renew(StoredClock stored)
+    {
+        var now = _clock!.Save();
+        var isSame = now.BootId == stored.BootId && Math.Abs(now.Boot - stored.Boot) <= ClockVote.Tolerance;
+        return isSame && now.Time - stored.Time < SaveInterval ? stored : now;
+    }
+
+    private void OnStep(TimeSpan step, ClockTrust before)
+    {
+        // Timestamps from a clock that nobody agreed with must not keep all later ones in the future.
+        if (step < -ClusterClock.WrongFrom && before < ClockTrust.Agreed) timestamps.Rewind();
+        if (step.Duration() >= ClusterClock.WrongFrom && before == ClockTrust.Agreed) logger.TimeMoved(Math.Round(step.TotalSeconds, 1));
+    }
+
+    private IEnumerable<string> Others() => nodes.Names.Where(node => node != silo.Name && ring.Snapshot.Ring.Contains(node));
+
+    private async Task VoteAsync()
+    {
+        var members = ring.Snapshot.Ring;
+        var (voters, hasVote) = (Math.Min(members.Members.Length, MaxVoters), members.Contains(silo.Name));
+        var asked = _asked = [.. Others().OrderBy(nodes.IsSilent).Take(hasVote ? voters - 1 : voters)];
+        // A silent node is not waited for while others answer.
+        var calls = asked.Where(node => !nodes.IsSilent(node) || nodes.IsSilent(asked[0])).Select(AskAsync).ToList();
+        var samples = new List<ClockSample>();
+        while (!_clock!.Vote(samples, (voters / 2) + 1, hasVote, isComplete: calls.Count == 0))
+        {
+            var call = await Task.WhenAny(calls);
+            calls.Remove(call);
+            if (await call is { } sample) samples.Add(sample);
+        }
+    }
+
+    private async Task<ClockSample?> AskAsync(string node)
+    {
+        try
+        {
+            var askedAt = time.GetTimestamp();
+            return _clock!.Measure(await ReadAsync(node).WaitAsync(options.CallTimeout, time), askedAt);
+        }
+        catch (Exception exception)
+        {
+            logger.ExchangeFailed(node, exception.Reason());
+            return null;
+        }
+    }
+
+    /// <summary>Release f102031 and earlier ones tell their time only in an introduction.</summary>
+    private async Task<ClockReading> ReadAsync(string node) => (await grains.GetGrain<IGossipGrain>(node).ExchangeAsync(NoNews)).Clock
+        ?? new ClockReading((await grains.GetGrain<IRingAgreementGrain>(node).IntroduceAsync()).Now, TimeSpan.Zero, ClockTrust.Alone);
+}
