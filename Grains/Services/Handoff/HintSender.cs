@@ -39,7 +39,8 @@ internal sealed class HintSender(
         foreach (var (target, queue) in hints.Queues)
         {
             queue.Follow(ring);
-            if (!peers.IsReachable(target) && peers.Clocks?.IsChecked != false) queue.DropOlderThan(peers.Time.GetUtcNow() - options.MaxAge);
+            if (!peers.IsReachable(target) && peers.Clocks?.IsChecked != false)
+                queue.DropOlderThan(peers.Time.GetUtcNow() - options.MaxAge);
             else if (!queue.IsEmpty && _busy.Add(target)) _ = SendAllAsync(target, queue);
         }
 
