@@ -35,7 +35,7 @@ internal static partial class ProgramArguments
                 if (value.Length == 0 && InSection().IsMatch(name) && next is [not '-', ..] && !IsSetting(next)) throw NoValue(position);
                 CheckName(name, position, warnings);
             }
-            else if (argument == Verbose && (next is null || IsSetting(next)))
+            else if (argument == Verbose && (next is null || IsSetting(next) || (next is ['-', '-', ..] && MayBeSetting(next))))
             {
                 warnings.WriteLine($"Argument {position} is not a setting, and is ignored. For more logs, set Logging:LogLevel:Default.");
                 args = [.. args[..i], "", .. args[position..]];

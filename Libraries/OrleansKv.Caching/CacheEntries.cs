@@ -33,8 +33,10 @@ internal sealed class CacheEntries(
     public static KvValue Latest(KvGetResult read) =>
         read.HasSiblings ? read.Siblings.OrderBy(static value => value.WrittenAt ?? value.LastModified).Last() : read.Siblings[0];
 
-    public FeatureCheck CreateCheck(string name, bool deletes) => new(name, client, async token =>
+    public FeatureCheck CreateCheck(string name, bool deletes, Task? watchPrepared = null) => new(name, client, async token =>
     {
+        // Preparing a new bucket at the same time as the watch could switch its feed off again.
+        if (watchPrepared is not null) await watchPrepared.WaitAsync(token);
         await _bucket.PrepareAsync(token);
         await BucketProbe.RunAsync(client, options.Bucket, deletes, token);
     });

@@ -27,7 +27,8 @@ public static class KvCacheServiceCollectionExtensions
         this IServiceCollection services, Func<KvCacheOptions, KvCacheOptions>? configure = null)
     {
         Prepare(services, "", new KvCacheOptions(), configure);
-        services.AddSingleton(static provider => EntriesOf(provider, "").CreateCheck("The cache", deletes: true));
+        services.AddSingleton(static provider =>
+            EntriesOf(provider, "").CreateCheck("The cache", deletes: true, provider.GetService<CacheInvalidation>()?.Prepared));
         return services.AddSingleton<IDistributedCache>(
             provider => new KvDistributedCache(EntriesOf(provider, ""), provider.GetRequiredService<TimeProvider>()));
     }

@@ -53,8 +53,8 @@ internal static class UnknownOptions
         if (args is [['[', ..], ..] || (command.Subcommands.Count > 0 && parsed.UnmatchedTokens is [[not '-', ..], ..])) return null;
         var options = OptionsOf(command).ToList();
         // Released scripts pass a node flags that it only warns of. They are older than the short flags.
-        if (command.Name == ServeCommand.Name && !command.Options.Any(option => !option.Hidden && parsed.GetResult(option) is not null))
-            return null;
+        var flags = command.Options.Where(static option => !option.Hidden).ToList();
+        var refusesOnlyTypos = command.Name == ServeCommand.Name && flags.TrueForAll(flag => parsed.GetResult(flag) is null);
         for (var i = 0; i < args.Length && args[i] != "--"; i++)
         {
             if (args[i] is not ['-', '-', var first, ..] || !char.IsLetterOrDigit(first)) continue;
@@ -71,6 +71,7 @@ internal static class UnknownOptions
             else if (command.Name != ServeCommand.Name || args[i] != ProgramArguments.Verbose)
             {
                 var word = name.Split(' ')[0];
+                if (refusesOnlyTypos && flags.TrueForAll(flag => Distance(word, flag.Name) > 2)) continue;
                 var nearest = options.Where(static option => !option.Hidden).Select(static option => option.Name)
                     .MinBy(option => (!option.Contains(word[2..], StringComparison.OrdinalIgnoreCase), Distance(word, option)));
                 var takesWords = command is { Arguments.Count: > 0, TreatUnmatchedTokensAsErrors: true };

@@ -11,7 +11,9 @@ public sealed class UnknownOptionsTests
     [InlineData("keys add --admn", "is --admin.")]
     [InlineData("plan leave --prot", "is --port.")]
     [InlineData("backup --dat", "is --data.")]
-    [InlineData("serve --members a --nmae a", "is --name.")]
+    [InlineData("serve --nmae a", "is --name.")]
+    [InlineData("serve --dta a", "is --data.")]
+    [InlineData("serve --name a --debug", "unknown option")]
     public void A_mistyped_option_is_refused_with_the_nearest_one(string line, string refusal) =>
         Assert.Contains(refusal, Find(line), StringComparison.Ordinal);
 

@@ -84,7 +84,7 @@ internal sealed partial class KvXmlRepository(IKvClient client, string bucket, I
     {
         await _bucket.PrepareAsync(token);
         // A listing asks every key range, which is too much for each check.
-        _checkedKey ??= await client.ListKeysAsync(bucket).FirstOrDefaultAsync(token) ?? "none";
+        _checkedKey ??= await client.ListKeysAsync(bucket, null, token).FirstOrDefaultAsync(token) ?? "none";
         await client.GetAsync(bucket, _checkedKey, Strict, token);
     }
 

@@ -27,6 +27,7 @@ internal sealed class CacheInvalidation : IDisposable
         var shared = new SharedEntries(new KvDistributedCache(entries, time), _copies, started, options, new(logger, time), time);
         Cache = ContextOverload.Wrap((HybridCache)create(new Services(services, _copies, shared)), _copies);
         Check = new FeatureCheck("Cache invalidation", client, watch.CheckAsync);
+        Prepared = watch.Prepared;
 
         // The loops must not keep the trace and the state of the request that happens to be first.
         using (ExecutionContext.SuppressFlow())
@@ -39,6 +40,8 @@ internal sealed class CacheInvalidation : IDisposable
     public HybridCache Cache { get; }
 
     public FeatureCheck Check { get; }
+
+    public Task Prepared { get; }
 
     public void Dispose() => _stop.Cancel();
 

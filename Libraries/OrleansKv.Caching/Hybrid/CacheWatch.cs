@@ -13,16 +13,20 @@ internal sealed class CacheWatch(IKvClient client, LocalCopies copies, KvCacheOp
     private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(20);
 
     private readonly TaskCompletionSource _tried = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _prepared = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _heardAt = time.GetTimestamp();
     private volatile Exception? _failure;
 
     /// <summary>Completes when the first attempt has a cursor, or has failed.</summary>
     public Task Tried => _tried.Task;
 
+    /// <summary>Completes when the first attempt to switch the feed on has ended.</summary>
+    public Task Prepared => Task.WhenAny(_prepared.Task, Tried);
+
     /// <summary>Throws if changes do not arrive.</summary>
     public async Task CheckAsync(CancellationToken token)
     {
-        await Tried.WaitAsync(options.Timeout, time, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Prepared.WaitAsync(token);
         if (_failure is { } failure) throw new InvalidOperationException(failure.Message, failure);
         // The watch itself retries transient failures without a word.
         await client.ReadChangesAsync(options.Bucket, new() { Since = KvWatchOptions.Now }, TimeSpan.Zero, token);
@@ -39,6 +43,7 @@ internal sealed class CacheWatch(IKvClient client, LocalCopies copies, KvCacheOp
             try
             {
                 await SwitchFeedOnAsync(stop);
+                _prepared.TrySetResult();
                 await foreach (var page in client.WatchPagesAsync(options.Bucket, watch, stop))
                 {
                     // Nobody knows what has changed before the first cursor.

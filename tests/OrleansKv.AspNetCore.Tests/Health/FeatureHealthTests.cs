@@ -17,7 +17,7 @@ public sealed class FeatureHealthTests(WebCluster cluster) : IClassFixture<WebCl
     [InlineData("Cache invalidation", "/changes", 503)]
     [InlineData("The cache", "DELETE .*/cache/keys", 403)]
     [InlineData("The output cache", "PUT .*/output-cache/keys", 403)]
-    [InlineData("Data protection", "/data-protection-keys/keys$", 403)]
+    [InlineData("Data protection", "/data-protection-keys/keys(?!/)", 403)]
     public async Task An_application_is_unhealthy_while_one_of_its_features_is_refused(string feature, string requests, int status)
     {
         var network = new Refuses((HttpStatusCode)status) { Requests = requests };
@@ -52,6 +52,21 @@ public sealed class FeatureHealthTests(WebCluster cluster) : IClassFixture<WebCl
         Assert.Equal(failing, Assert.Single(report.Entries, static entry => entry.Value.Status != HealthStatus.Healthy).Key);
     }
 
+    [Fact]
+    public async Task A_new_cache_is_healthy_at_once_and_unhealthy_when_only_its_watch_is_refused()
+    {
+        var network = new Refuses(HttpStatusCode.Forbidden);
+        var services = new ServiceCollection().AddOrleansKvCache(static options => options with { Bucket = "new", KeyPrefix = "app" })
+            .AddOrleansKvHttp(options => cluster.Options(options) with { CreateHttpHandler = () => network });
+        services.AddHybridCache();
+        await using var app = services.AddOrleansKvCacheInvalidation().AddHealthChecks().AddOrleansKv().Services.BuildServiceProvider();
+        Assert.Equal(HealthStatus.Healthy, await HealthCheckTests.CheckAsync(app));
+
+        network.Requests = "/changes.*prefix=app";
+        await cluster.Client.PutAsync("new", "app-wakes-the-watch", default);
+        await Eventually.TrueAsync(async () => await HealthCheckTests.CheckAsync(app) == HealthStatus.Unhealthy, "it is unhealthy");
+    }
+
     private static IServiceCollection Silo(string? client) => new ServiceCollection().AddLogging()
         .AddOrleans(silo => silo.UseLocalhostClustering().AddOrleansKvGrainStorageAsDefault(options => options.Client = client));
 
@@ -60,7 +75,7 @@ public sealed class FeatureHealthTests(WebCluster cluster) : IClassFixture<WebCl
         public string? Requests { get; set; }
 
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
-            Requests is { } pattern && Regex.IsMatch($"{request.Method} {request.RequestUri!.AbsolutePath}", pattern)
+            Requests is { } pattern && Regex.IsMatch($"{request.Method} {request.RequestUri!.PathAndQuery}", pattern)
                 ? Task.FromResult(new HttpResponseMessage(status))
                 : base.SendAsync(request, cancellationToken);
     }

@@ -83,6 +83,7 @@ public sealed class ProgramSettingsTests : IDisposable
     [Theory]
     [InlineData("Argument 2 is not a setting, and is ignored", "a", "--Kv:ClusterId=a", "--verbose")]
     [InlineData("Argument 1 is not a setting, and is ignored", "a", "--verbose", "--Kv:ClusterId=a")]
+    [InlineData("Argument 1 is not a setting, and is ignored", "a", "--verbose", "--Foo:Bar=1", "--Kv:ClusterId=a")]
     [InlineData("Argument 1 is not a setting, and is ignored", "a", "-v", "--Kv:ClusterId=a")]
     [InlineData("Argument 1 is not a setting, and is ignored", "a", "start", "--Kv:ClusterId", "a")]
     [InlineData("Argument 2 is not a setting, and is ignored", "a", "--Kv:ClusterId=a", "/data")]
