@@ -60,21 +60,6 @@ internal sealed partial class Replica(
     /// <summary>The keys whose writes have begun and are not committed yet.</summary>
     public ICollection<ObjectKey> InFlight => _inFlight.Keys;
 
-    /// <summary>Null for a replica without rivals.</summary>
-    public IMintLock? MintLock { get; init; }
-
-    /// <summary>
-    /// Writes in a turn of this replica. It may be called on any thread. Where the store allows it, <paramref name="early"/> gets the
-    /// version before it is durable.
-    /// </summary>
-    public Task<WriteReply> MintAsync(WriteCommand command, bool isOperation, TaskCompletionSource<WriteReply>? early) =>
-        MintLock is not null && IMintLock.IsFor(command, isOperation)
-            ? MintLockedAsync(command, early)
-            : MintNowAsync(command, isOperation, early);
-
-    private Task<WriteReply> MintLockedAsync(WriteCommand command, TaskCompletionSource<WriteReply>? early) =>
-        MintLock!.MintAsync(command, informed => MintNowAsync(informed, isOperation: false, early));
-
     private async Task<WriteReply> MintNowAsync(WriteCommand command, bool isOperation, TaskCompletionSource<WriteReply>? early)
     {
         await _turns;
