@@ -10,6 +10,9 @@ internal sealed record HistorySettings
     public VersioningOptions Options { get; init; } = new();
 
     public bool LoseStores { get; init; }
+
+    /// <summary>What every replica holds at the start.</summary>
+    public VersionSet Start { get; init; } = VersionSet.Empty;
 }
 
 /// <summary>
@@ -29,6 +32,7 @@ internal sealed class VersionHistory
         _settings = settings;
         Replicas = [.. Enumerable.Range(1, ReplicaCount).Select(i => new TestReplica($"n{i}", settings.Policy, settings.Options))];
         _model = [.. Replicas.Select(_ => (ImmutableHashSet<Dot>.Empty, ImmutableHashSet<Dot>.Empty))];
+        foreach (var replica in Replicas) replica.Merge(settings.Start);
         foreach (var step in steps) Play((uint)step);
     }
 
@@ -111,7 +115,8 @@ internal sealed class VersionHistory
     private void Read(int[] at)
     {
         var set = at.Select(i => Replicas[i].Set).Aggregate((a, b) => VersionSets.Sync(a, b, _settings.Policy));
-        _clientContexts.Add((set.Context, [.. set.Siblings.Select(v => v.Dot)]));
+        var pruned = ContextPruning.Prune(set.Context, set.Siblings, _settings.Options.MaxVectorEntries, _settings.Options.MaxSingleDots);
+        _clientContexts.Add((pruned, [.. set.Siblings.Select(v => v.Dot)]));
     }
 
     private void Sync(int at, int with)

@@ -65,6 +65,24 @@ public sealed class VersionHistoryTests
     public void Last_write_wins_keeps_the_latest_of_all_writes_with_the_lowest_limits() =>
         Histories.Check(LastWriteWins with { Options = HardPruning }, AssertLatestWins);
 
+    [Theory]
+    [InlineData(ConflictPolicy.Siblings)]
+    [InlineData(ConflictPolicy.LastWriteWins)]
+    public void Replicas_whose_vectors_are_full_lose_no_value_and_stay_within_the_limit(ConflictPolicy policy)
+    {
+        var old = Enumerable.Range(1, ContextPruning.MaxStored).Select(static epoch => new VectorEntry(new("old", (ulong)epoch), 1, epoch));
+        var full = new VersionSet(CausalContext.Empty with { Vector = [.. old] }, []);
+        for (var seed = 0; seed < 30; seed++)
+        {
+            var random = new Random(seed);
+            var history = new VersionHistory(new() { Policy = policy, Start = full }, Enumerable.Range(0, 60).Select(_ => random.Next()));
+            var set = TestReplica.Converge(history.Replicas);
+            Assert.Equal(ContextPruning.MaxStored, set.Context.Vector.Length);
+            if (policy == ConflictPolicy.LastWriteWins) AssertLatestWins(history);
+            else Assert.Subset(set.Siblings.Select(static v => v.Dot).ToHashSet(), history.NeverReplaced.ToHashSet());
+        }
+    }
+
     private static void AssertLatestWins(VersionHistory history)
     {
         var set = TestReplica.Converge(history.Replicas);
