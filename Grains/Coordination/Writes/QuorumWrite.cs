@@ -80,7 +80,8 @@ internal sealed class QuorumWrite
             entrusted.Begin(0);
             var (reply, storing) = await MintAsync(i, command, wait, storesFirst);
             // The next minter must have this version before this one stops.
-            entrusted.EndAfter(reply?.Status == WriteStatus.Stored && IMintLock.IsFor(command, _policy.IsOperation) ? _quorum.Settled : null, 0);
+            var mustSpread = reply?.Status == WriteStatus.Stored && IMintLock.IsFor(command, _policy.IsOperation);
+            entrusted.EndAfter(mustSpread ? _quorum.Settled : null, 0);
             if (reply is { Status: WriteStatus.Stored })
             {
                 _late?.Add(reply, isKept: true);

@@ -20,7 +20,8 @@ internal sealed class LatestStates(Peers peers, JournalCalls calls, VersioningOp
     {
         var now = peers.Time.GetUtcNow().ToUnixTimeMilliseconds();
         var latest = Math.Max(latestEntry, cursor.Nodes.Values.Max(static node => node.Position.Number)) / 1_000;
-        return Math.Clamp(latest, now, now + (long)versioning.MaxClockDrift.TotalMilliseconds);
+        // Numbers never fall, so one from a wrong clock may stay ahead for a year. Its node is within a second of this one by now.
+        return latest > now + (long)versioning.MaxClockDrift.TotalMilliseconds ? now + 1_000 : Math.Max(latest, now);
     }
 
     public async Task<bool> HasQuorumAsync(FeedQuery query, int range)
