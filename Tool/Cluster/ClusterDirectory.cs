@@ -145,7 +145,8 @@ internal static class ShellFiles
     public static async Task<Dictionary<string, string>> ReadAsync(string path)
     {
         if (!File.Exists(path)) return [];
-        var start = Programs.Piped("bash", "--norc", "-ac", """. "$0" 2>/dev/null && env -0 -u PWD -u SHLVL -u _""", path);
+        // With the option -a, bash would also export its own defaults, such as a PATH that may lack dotnet.
+        var start = Programs.Piped("bash", "--norc", "-c", """set -a; . "$0" 2>/dev/null && env -0 -u PWD -u SHLVL -u _""", path);
         start.Environment.Clear();
         var (code, said) = await Programs.RunAsync(start);
         if (code != 0) throw new IOException($"bash cannot read {path}. {said}");
