@@ -84,7 +84,8 @@ public sealed partial class ComposeFileTests
         var servers = ServerLine().Matches(RepositoryFiles.Read("infra/compose/haproxy.cfg")).Select(static match => match.Groups[1].Value).ToList();
 
         Assert.Equal(["front-door-1", "front-door-2"], FrontDoors);
-        Assert.Equal(FrontDoors.Select(static name => $"{name}:8080"), servers);
+        // Once for the writable ones, and once for the fallback.
+        Assert.Equal(FrontDoors.Concat(FrontDoors).Select(static name => $"{name}:8080"), servers);
     }
 
     [GeneratedRegex(@"^\s+server \S+ (\S+)", RegexOptions.Multiline)]
