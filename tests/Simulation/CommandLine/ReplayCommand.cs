@@ -13,6 +13,7 @@ internal static class ReplayCommand
         if (options.Replication) command.Append(" --replication");
         if (options.Faults is { } faults) Append("--faults", FaultNames.Format(faults));
         if (options.FixedRing) command.Append(" --fixed-ring");
+        if (options.WrongClock) command.Append(" --wrong-clock");
         if (options.Linearizable is { } only) command.Append(only ? " --linearizable" : " --linearizable false");
         if (options.Changes is { } changes) command.Append(changes ? " --changes" : " --changes false");
         if (options.Defaults is { } defaults) command.Append(defaults ? " --defaults" : " --defaults false");

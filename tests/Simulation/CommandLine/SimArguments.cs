@@ -25,6 +25,7 @@ internal sealed class SimArguments
     private readonly Option<double?> _minutes = Minutes("--minutes", "As many runs as begin within so many minutes.");
     private readonly Option<string?> _faults = new("--faults") { Description = "The kinds of faults, with commas between them; 'all': the seed chooses among all (default); 'none'.", HelpName = "LIST|all|none" };
     private readonly Option<bool> _fixedRing = new("--fixed-ring") { Description = "Has no seed choose changes of the ring, which make a run longer." };
+    private readonly Option<bool> _wrongClock = new("--wrong-clock") { Description = "Adds a wrong clock to the faults of every seed." };
     private readonly Option<bool?> _linearizable = new("--linearizable")
     {
         Description = "All clients use linearizable buckets; with 'false', none does. Otherwise the seed may add some that do.",
@@ -74,7 +75,7 @@ internal sealed class SimArguments
         _root = new RootCommand("Runs and checks whole clusters in a simulated world, seed by seed. See docs/internals/simulation.md.")
         {
             _seed, _runs, _minutes, _faults, _fixedRing, _linearizable, _changes, _scenario, _nodes, _clients, _operations, _injections,
-            _planted, _trace, _hashes, _shrink, _shrinkMinutes, _jobs, _replication, _defaults,
+            _planted, _trace, _hashes, _shrink, _shrinkMinutes, _jobs, _replication, _defaults, _wrongClock,
         };
     }
 
@@ -109,6 +110,7 @@ internal sealed class SimArguments
                 Seed = seed ?? (ulong)RandomNumberGenerator.GetInt32(1, int.MaxValue),
                 Faults = faults,
                 FixedRing = parsed.GetValue(_fixedRing),
+                WrongClock = parsed.GetValue(_wrongClock),
                 Linearizable = parsed.GetValue(_linearizable),
                 Changes = parsed.GetValue(_changes),
                 Defaults = parsed.GetValue(_defaults),
@@ -138,7 +140,7 @@ internal sealed class SimArguments
 
     private bool ShapesRandomRun(ParseResult parsed) =>
         new Option[] { _faults, _fixedRing, _linearizable, _changes, _defaults, _nodes, _clients, _operations, _injections, _shrink }
-            .Any(option => parsed.GetResult(option) is { Implicit: false });
+            .Append(_wrongClock).Any(option => parsed.GetResult(option) is { Implicit: false });
 
     private List<string> ErrorsTogether(ParseResult parsed)
     {

@@ -11,6 +11,9 @@ internal sealed record SimulationOptions
     /// <summary>True for a run whose seed may choose all faults but changes of the ring; the rest of it is as with them.</summary>
     public bool FixedRing { get; init; }
 
+    /// <summary>True if a wrong clock is added to the faults that the seed chooses.</summary>
+    public bool WrongClock { get; init; }
+
     /// <summary>True if all clients use linearizable buckets, and false if none does. Null: the seed may add some that do.</summary>
     public bool? Linearizable { get; init; }
 

@@ -242,8 +242,8 @@ internal sealed record SimulationPlan
         var chosen = FaultCatalog.All.Where(static fault => fault.Name != WrongClock.FaultName)
             .Where(fault => random.Chance(share) && (fault.LosesNothing || !losesNothing) && !(options.FixedRing && fault.Name == ChangedRing.FaultName))
             .Select(static fault => fault.Name).ToImmutableSortedSet(StringComparer.Ordinal);
-        if (Randomness.Stream(options.Seed, "wrong clock").Chance(0.5)) chosen = chosen.Add(WrongClock.FaultName);
-        return options.Faults ?? chosen;
+        if (options.WrongClock || Randomness.Stream(options.Seed, "wrong clock").Chance(0.5)) chosen = chosen.Add(WrongClock.FaultName);
+        return (options.WrongClock ? options.Faults?.Add(WrongClock.FaultName) : options.Faults) ?? chosen;
     }
 
     /// <summary>Digests for all keys, large ones or none, and hedges after as few answers as a run has.</summary>
