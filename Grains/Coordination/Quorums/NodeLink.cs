@@ -40,6 +40,9 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
 
     public bool IsGathering => Volatile.Read(ref _open) is not null;
 
+    /// <summary>Whether the node has ever said that it has links.</summary>
+    public bool HasAnswered => _release.HasLinks;
+
     /// <summary>Of a proven link: whether the node takes a <see cref="YieldCall"/> and a <see cref="ReturnCall"/>.</summary>
     public bool KnowsRoles => _release.KnowsRoles;
 

@@ -29,6 +29,9 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
 
     private bool _hasStarted;
 
+    /// <summary>When the first node answered this one's start. Until then, silence may be due to this node's own slowness.</summary>
+    private long? _answeredAt;
+
     private ILinkGrain Own => peers.Grains.GetGrain<ILinkGrain>(peers.Node);
 
     private LinkSender Self => links.To(peers.Node).Self;
@@ -100,7 +103,11 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
         var answers = Task.WhenAll(peers.Nodes.Names.Where(node => node != peers.Node).Select(async node =>
         {
             var link = links.To(node);
+            // A node that restarts behind a partition must not wait until gossip suspects the others.
+            if (call is ReturnCall && _answeredAt is { } at && peers.Time.GetElapsedTime(at) >= LongestStep && !link.HasAnswered)
+                return true;
             if (!await link.ProveAsync()) return peers.Nodes.IsAway(node);
+            _answeredAt ??= peers.Time.GetTimestamp();
             return (call is ReturnCall && !link.KnowsRoles) || await link.CallAsync(call, LongestStep) is RoleReply { IsAhead: false };
         }));
         return await Waits.EndsWithinAsync(answers, LongestStep, peers.Time) && !(await answers).Contains(false);

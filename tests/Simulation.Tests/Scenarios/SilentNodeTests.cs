@@ -70,6 +70,18 @@ public sealed class SilentNodeTests
         foreach (var put in puts[20..]) kv.Write(0, put, Soon);
     });
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public Task A_node_that_cannot_reach_some_others_starts_within_five_seconds(int unreachable) => Scenario.RunAsync(5, kv =>
+    {
+        for (var other = 0; other < unreachable; other++) kv.Link(4, other).Cut();
+        kv.Nodes[4].Kill();
+        kv.Run(() => Task.FromResult(kv.Nodes[4].StartAsync()));
+        kv.Pass(5);
+        Assert.True(kv.Nodes[4].IsUp);
+    });
+
     [Fact]
     public Task Nobody_waits_for_a_killed_node_and_it_is_up_as_soon_as_it_has_started_again() => Scenario.RunAsync(3, kv =>
     {
