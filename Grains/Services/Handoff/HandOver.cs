@@ -38,8 +38,6 @@ internal sealed class HandOver(
     /// <summary>So often a range is looked at whose keys wait for a node that is away, and the store while ranges move.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan CopiesFirst = TimeSpan.FromSeconds(30);
-
     private readonly SortedDictionary<int, HeldRange> _ranges = [];
     private bool _isRunning;
     private bool _hasRun;
@@ -235,7 +233,6 @@ internal sealed class HandOver(
     {
         if (IsEarly(range, held))
         {
-            if (Now >= held.Since + handoff.DropDelay) return "other ranges are copied first";
             held.Due = held.Since + handoff.DropDelay;
             return $"what it holds is dropped {handoff.DropDelay.TotalSeconds:0.#} s after the others have it";
         }
@@ -256,12 +253,7 @@ internal sealed class HandOver(
         return null;
     }
 
-    /// <summary>Drops and copies share the pace, and only copies make data safer. A copy that is stuck delays no drop for long.</summary>
-    private bool IsEarly(int range, HeldRange held)
-    {
-        var isCopying = ring.Snapshot.State.Ranges.Any(static run => run.Phase == MovePhase.Filling);
-        return IsDrained(range) && Now < held.Since + handoff.DropDelay + (isCopying ? CopiesFirst : TimeSpan.Zero);
-    }
+    private bool IsEarly(int range, HeldRange held) => IsDrained(range) && Now < held.Since + handoff.DropDelay;
 
     /// <summary>True for a range that has moved away from the node, and that its new home replicas hold.</summary>
     private bool IsDrained(int range)
