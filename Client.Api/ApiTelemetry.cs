@@ -69,7 +69,7 @@ internal static class ApiMeter
 
     internal static readonly KnownCounter Denials = new(
         Meter, "kv.http.denied", "{request}",
-        "Requests that the front door denied to their clients: for want of a key in force, or of a right, or because they send too much.",
+        "Requests that the front door denied to their clients: no valid access key, a missing right, or a rate limit.",
         "kv.outcome", "unauthorized", "forbidden", "too_many_requests");
 
     internal static readonly KnownCounter Repeats = new(

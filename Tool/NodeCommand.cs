@@ -16,7 +16,7 @@ internal static partial class NodeCommand
         ("pause", "Lets a node stand still. Needs `up --faults`."),
         ("resume", "Lets it go on."),
         ("cut", "Cuts a node off from all others. Needs `up --faults`."),
-        ("heal", "Mends that."),
+        ("heal", "Ends a cut."),
         ("wipe", "Empties the disk of a node that was killed. Needs `up --faults`."),
         ("start", "Starts one more node, which `join` then makes a member."),
     ];

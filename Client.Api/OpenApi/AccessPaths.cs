@@ -75,7 +75,7 @@ internal static class AccessPaths
     private static OpenApiSchema New(OpenApiDocument document)
     {
         var schema = Object(("name", Text("What people call it.")), ("grants", Array(Reference("AccessGrant", document))));
-        schema.Properties!["expires"] = Nullable(Text("How long it is taken, such as 90d; null, or left out: for ever."));
+        schema.Properties!["expires"] = Nullable(Text("How long it is valid, such as 90d; null, or left out: for ever."));
         schema.AdditionalPropertiesAllowed = false;
         return schema;
     }

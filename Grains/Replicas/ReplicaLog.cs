@@ -26,7 +26,7 @@ internal static partial class ReplicaLog
     [LoggerMessage(1111, LogLevel.Information, "This node uses {UsedMiB} of {LimitMiB} MiB of memory and takes new keys again")]
     public static partial void MemoryFreed(this ILogger logger, long usedMiB, long limitMiB);
 
-    [LoggerMessage(1602, LogLevel.Error, "Replica {Replica}: its tree did not say of {Keys} keys what the store has; it was made anew")]
+    [LoggerMessage(1602, LogLevel.Error, "Replica {Replica}: its Merkle tree differed from the store in {Keys} keys, and was rebuilt")]
     public static partial void TreeRebuilt(this ILogger logger, KeyRangeId replica, int keys);
 
     [LoggerMessage(1603, LogLevel.Error, "Replica {Replica}: the store could not be read for an exchange: {Reason}")]

@@ -6,7 +6,7 @@ internal static class ReplicaMetrics
 {
     public static readonly KnownCounter FailedMerges = new(
         KvMetrics.Meter, "kv.merges.failed", "{merge}",
-        "Values that the application's own merge has thrown over, and that were kept as siblings.");
+        "Values that were kept as siblings because a custom merge threw an exception.");
 
     public static readonly NodeSources<NodeMemory> Memories = new();
 

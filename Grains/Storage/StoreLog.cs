@@ -45,7 +45,7 @@ internal static partial class StoreLog
     [LoggerMessage(1211, LogLevel.Warning, "Segment {Segment} was removed from the log, but its file could not be deleted; the next start tries again")]
     public static partial void SegmentNotDeleted(this ILogger logger, string segment, Exception exception);
 
-    [LoggerMessage(1212, LogLevel.Debug, "Store {Directory}: removed {Segments} segments in which nothing mattered any more, {Bytes} bytes")]
+    [LoggerMessage(1212, LogLevel.Debug, "Store {Directory}: removed {Segments} segments without live records, {Bytes} bytes")]
     public static partial void SegmentsRemoved(this ILogger logger, string directory, int segments, long bytes);
 
     [LoggerMessage(1213, LogLevel.Debug, "Store {Directory}: {Bytes} bytes of live records were moved out of {Segments} segments")]
@@ -77,7 +77,7 @@ internal static partial class StoreLog
     [LoggerMessage(1221, LogLevel.Warning, "Key range {Range}: the record at byte {Offset} of segment {Segment} is damaged; its value is in memory still, and nothing is lost")]
     public static partial void RecordMadeAgain(this ILogger logger, int range, int segment, int offset);
 
-    [LoggerMessage(1222, LogLevel.Warning, "Segment {Segment} is not prepared any further ahead of its records: syncs take longer")]
+    [LoggerMessage(1222, LogLevel.Warning, "Segment {Segment} could not be zero-filled ahead of its records: syncs take longer")]
     public static partial void SegmentNotPrepared(this ILogger logger, string segment, Exception exception);
 
     [LoggerMessage(1250, LogLevel.Information, "Store {Schema} opened, epoch {Epoch:x}")]

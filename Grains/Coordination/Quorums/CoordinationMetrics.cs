@@ -17,7 +17,7 @@ internal static class CoordinationMetrics
 
     public static readonly KnownCounter Hedges = new(
         KvMetrics.Meter, "kv.hedges", "{hedge}",
-        "Extra requests because a replica was slower than its node lately was, by kind: value, from another home replica, or fallback.",
+        "Extra requests because a replica was slower than usual, by kind: value, from another home replica, or fallback.",
         "kv.kind", "value", "fallback");
 
     public static readonly KnownCounter DigestReads = new(
@@ -59,7 +59,7 @@ internal static class CoordinationMetrics
             "Client requests that a node runs at the moment.");
         KvMetrics.Meter.CreateObservableGauge(
             "kv.requests.writing", static () => Nodes.Measure(static requests => requests.Bytes), "By",
-            "Bytes of the values that those requests write.");
+            "Bytes of values that running requests write.");
     }
 
     public static void RequestEnded(KvOperation operation, string outcome, TimeSpan duration)

@@ -27,7 +27,7 @@ internal static partial class AntiEntropyLog
     [LoggerMessage(1608, LogLevel.Information, "Repair round {Id} of {Node} has ended: {Done} exchanges done, {Failed} failed")]
     public static partial void RoundEnded(this ILogger logger, string id, string node, int done, int failed);
 
-    [LoggerMessage(1609, LogLevel.Warning, "The tree of range {Range} could not be held against the store: {Reason}")]
+    [LoggerMessage(1609, LogLevel.Warning, "The tree of range {Range} could not be checked against the store: {Reason}")]
     public static partial void VerificationFailed(this ILogger logger, int range, string reason);
 
     [LoggerMessage(1611, LogLevel.Warning, "Node {Node} could not be asked about repair: {Reason}")]
@@ -39,7 +39,7 @@ internal static partial class AntiEntropyLog
     [LoggerMessage(1613, LogLevel.Information, "Node {Node} has all ranges filled again")]
     public static partial void FillingEnded(this ILogger logger, string node);
 
-    [LoggerMessage(1617, LogLevel.Warning, "Node {Node} could not have {Other} remember it: {Reason}; it tries again")]
+    [LoggerMessage(1617, LogLevel.Warning, "Node {Node} could not register with {Other}: {Reason}; it tries again")]
     public static partial void NotMet(this ILogger logger, string node, string other, string reason);
 
     [LoggerMessage(1618, LogLevel.Warning, "Node {Node} found damage in {Ranges} key ranges: its replicas of them count in no strict read until they are filled by the others")]
@@ -79,15 +79,15 @@ internal static class AntiEntropyMetrics
         KvMetrics.Meter, "kv.antientropy.moved", "By", "Bytes of the messages of exchanges that a node began.");
 
     public static readonly KnownCounter RebuiltTrees = new(
-        KvMetrics.Meter, "kv.antientropy.rebuilt", "{tree}", "Merkle trees that did not say what the store has, and were made anew.");
+        KvMetrics.Meter, "kv.antientropy.rebuilt", "{tree}", "Merkle trees that were rebuilt because they did not match the store.");
 
     public static readonly Gauge<double> OldestExchange = KvMetrics.Meter.CreateGauge<double>(
         "kv.antientropy.oldest", "s",
-        "Age of the last exchange of that range and peer whose last one is the oldest, by node; since the start where there was none.");
+        "The longest time for which a range has not been compared with a peer, by node; since the start where there was none.");
 
     public static readonly Gauge<long> RangesOutOfDate = KvMetrics.Meter.CreateGauge<long>(
         "kv.antientropy.outofdate", "{range}",
-        "Home ranges of which a node does not know that all home replicas hold the same, because the last exchange failed or there was "
+        "Ranges whose home replicas may differ, because the last exchange failed or there was "
         + "none, by node.");
 
     public static void Exchanged(string outcome, ExchangeResult result)

@@ -26,7 +26,7 @@ internal static class DeletionMetrics
         "kv.kind", "prefix", "keys", "bucket");
 
     public static readonly KnownCounter Removed = new(
-        KvMetrics.Meter, "kv.deletions.removed", "{key}", "Copies of keys that sweeps for such deletions have removed.");
+        KvMetrics.Meter, "kv.deletions.removed", "{key}", "Copies of keys removed by an empty, prefix deletion or drop.");
 
     public static readonly Gauge<long> Unfinished = KvMetrics.Meter.CreateGauge<long>(
         "kv.deletions.unfinished", "{deletion}", "Deletions that some node has yet to finish, by the node that knows them.");

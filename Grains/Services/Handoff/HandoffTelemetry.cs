@@ -7,7 +7,8 @@ namespace OrleansKv.Handoff;
 /// <summary>Log messages of hinted handoff.</summary>
 internal static partial class HandoffLog
 {
-    [LoggerMessage(1500, LogLevel.Warning, "More than {MaxBytes} bytes wait for node {Target}: what comes now is kept, but found again only when the rest is handed over")]
+    [LoggerMessage(1500, LogLevel.Warning,
+        "More than {MaxBytes} bytes wait for node {Target}: further writes are stored without hints, and delivered after the others")]
     public static partial void HintsDropped(this ILogger logger, string target, long maxBytes);
 
     [LoggerMessage(1502, LogLevel.Debug, "Handing over to node {Target} failed, and is tried again: {Reason}")]
@@ -25,7 +26,7 @@ internal static partial class HandoffLog
     [LoggerMessage(1507, LogLevel.Information, "Dropped {Dropped} of {Keys} keys of range {Range}, which other nodes hold now")]
     public static partial void Dropped(this ILogger logger, int range, int dropped, int keys);
 
-    [LoggerMessage(1508, LogLevel.Warning, "What the node holds of range {Range}, and other nodes hold now, was not dropped yet: {Reason}")]
+    [LoggerMessage(1508, LogLevel.Warning, "Range {Range} has moved to other nodes, but the local copy is not deleted yet: {Reason}")]
     public static partial void NotDrained(this ILogger logger, int range, string reason);
 }
 

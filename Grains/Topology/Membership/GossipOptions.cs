@@ -38,7 +38,7 @@ public sealed record GossipOptions
     /// <summary>Heartbeat intervals that the failure detector remembers. 10 to 1,000; default 100.</summary>
     public int WindowSize { get; init; } = 100;
 
-    /// <summary>Their least assumed deviation. It lets a small cluster tolerate a 3 s pause. 1 ms to 10 s; default 450 ms.</summary>
+    /// <summary>Minimum heartbeat deviation. It lets a small cluster tolerate a 3 s pause. 1 ms to 10 s; default 450 ms.</summary>
     public TimeSpan MinStandardDeviation { get; init; } = TimeSpan.FromMilliseconds(450);
 
     /// <summary>The heartbeat interval assumed before any was measured. 50 ms to 30 s; default 2 s.</summary>

@@ -15,7 +15,7 @@ internal static partial class RingLog
     [LoggerMessage(1457, LogLevel.Critical, "Node {Node} was removed from the cluster in version {Version} of the ring. Its data is left as it is. Take it out of service; to use the machine again, start it under another name with an empty directory")]
     public static partial void Removed(this ILogger logger, string node, long version);
 
-    [LoggerMessage(1458, LogLevel.Warning, "The progress of the ring's change was not looked at: {Reason}")]
+    [LoggerMessage(1458, LogLevel.Warning, "The ring change's progress could not be checked: {Reason}")]
     public static partial void ProgressFailed(this ILogger logger, string reason);
 
     [LoggerMessage(1459, LogLevel.Warning, "Node {Node} has been down for {After}: it is removed from the ring, as the options say")]

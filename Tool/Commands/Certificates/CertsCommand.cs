@@ -26,7 +26,7 @@ internal static partial class CertsCommand
             Description = "Makes another authority in the place of the one that is there. Nodes go on trusting both.",
         };
 
-        var command = new Command("certs", "Makes an authority and certificates for a cluster; run again, new certificates.")
+        var command = new Command("certs", "Makes an authority and certificates for a cluster. Run it again to renew them.")
         {
             directory, nodes, days, newAuthority,
         };

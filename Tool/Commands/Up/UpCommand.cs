@@ -17,7 +17,7 @@ internal static class UpCommand
         var fsync = new Option<string>("--fsync") { Description = $"When the log store syncs: {FsyncText.Forms}.", DefaultValueFactory = _ => "always" };
         fsync.Refusing(static text => FsyncText.Parse(text) is null, FsyncText.Forms);
         var faults = new Option<bool>("--faults") { Description = "Lets `kv node` pause and cut off running nodes too, and wipe the disks of killed ones. Each node is a process of its own then." };
-        var keys = new Option<bool>("--keys") { Description = "Has everybody need an access key, and makes the first one." };
+        var keys = new Option<bool>("--keys") { Description = "Requires access keys, and creates the first one." };
         var https = new Option<bool>("--https")
         {
             Description =

@@ -33,7 +33,7 @@ internal static class KeysCommand
             HelpName = "BUCKETS",
         }).ToArray();
         var admin = new Option<bool>("--admin") { Description = "Lets it administer the cluster: nodes, plans, metrics, and access keys." };
-        var expires = Symbols.Value<string?>("--expires", "TIME", "How long it is taken, such as 90d; for ever when left out.");
+        var expires = Symbols.Value<string?>("--expires", "TIME", "How long it is valid, such as 90d; for ever when left out.");
         expires.Validators.Add(static result =>
         {
             if (result.Tokens is [var token] && !TtlText.TryParse(token.Value, out _))
