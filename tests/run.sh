@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the tests that `./kv test` has built, several processes at once, and ends with one line for all.
-# Usage: run.sh [quick|real|slow|FILTER]. KV_TEST_JOBS is the number of test processes that run clusters at the same time.
+# Usage: run.sh [core|rest|quick|real|slow|FILTER]. KV_TEST_JOBS is the number of test processes that run clusters at the same time.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -9,30 +9,70 @@ export DOTNET_TieredPGO=0
 # A process with a low priority may take long to start.
 export VSTEST_CONNECTION_TIMEOUT=600
 
-# A job is PROJECT, or PROJECT:FILTER for a part of it. Prints its log in one piece when it has ended.
-run_job() {
-  local project=${1%%:*} chosen=$KV_TEST_FILTER log
-  [[ "$1" != *:* ]] || chosen="${chosen:+($chosen)&}(${1#*:})"
-  log=$(mktemp "$KV_TEST_LOGS/$project.XXXXXX")
-  # A crash of the test process counts as a failure, although no test reports one.
-  dotnet test "artifacts/bin/$project.Tests/release/OrleansKv.${project#OrleansKv.}.Tests.dll" --nologo \
-    ${chosen:+--filter "$chosen"} >"$log" 2>&1 || grep -q '^Failed! ' "$log" || echo "Failed! $1 was aborted. Failed: 1" >>"$log"
-  sed -E '/^(VSTest version|Starting test execution|Test run for|A total of|No test matches|$)/d' "$log"
-}
-export -f run_job
-
-# NICENESS COUNT JOBS: runs so many jobs at once, in the background. They get a process group of their own, since `dotnet test` does
-# not pass a signal on to the tests.
-start() {
-  set -m
-  printf '%s\0' "${@:3}" | nice -n "$1" xargs -0 -n 1 -P "$2" bash -c 'run_job "$0"' &
-  set +m
-}
-
 # Filters for the tests that have one of these words in their full names, and for all others.
 any_of() { local IFS='|'; echo "${*/#/FullyQualifiedName~}"; }
 none_of() { local IFS='&'; echo "${*/#/FullyQualifiedName!~}"; }
 
+# The core tests of a project have one of these words in their full names. They need only the .NET SDK, and core.slnf builds them.
+core_words() {
+  case "$1" in
+    Grains) echo .Versioning. .Membership. .HashRingTests. .Quorum .CasPaxosTests. .MerkleTreeTests. .CompactionTests. .DamageTests. \
+      .ObjectTests. .FailureTests. .LinearizableKeyTests. ;;
+    Client.Api) echo .Objects. .Buckets. .Listing. .Problems. ;;
+    Simulation) echo .Checks. .FewSeedsTests. ;;
+  esac
+}
+
+# A job is PROJECT, or PROJECT:FILTER for a part of it. Prints its log in one piece when it has ended.
+run_job() {
+  local project=${1%%:*} chosen=$KV_TEST_FILTER words log
+  [[ "$1" != *:* ]] || chosen="${chosen:+($chosen)&}(${1#*:})"
+  # One list of words makes both filters, so each quick test is in exactly one of the two suites.
+  read -ra words <<<"$(core_words "$project")"
+  case "$KV_TEST_SUITE" in
+    core) chosen+="&($(any_of "${words[@]}"))" ;;
+    rest) [ ${#words[@]} -eq 0 ] || chosen+="&$(none_of "${words[@]}")" ;;
+  esac
+  # The simulator makes much garbage and does not mind pauses. One thread collects it, after every 256 MiB.
+  [ "$project" != Simulation ] || export DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=0x10000000
+  log=$(mktemp "$KV_TEST_LOGS/running/$project.XXXXXX")
+  # A crash of the test process counts as a failure, although no test reports one.
+  dotnet test "artifacts/bin/$project.Tests/release/OrleansKv.${project#OrleansKv.}.Tests.dll" --nologo \
+    ${chosen:+--filter "$chosen"} >"$log" 2>&1 || grep -q '^Failed! ' "$log" || echo "Failed! $1 was aborted. Failed: 1" >>"$log"
+  sed -E '/^(VSTest version|Starting test execution|Test run for|A total of|No test matches|$)/d' "$log"
+  mv "$log" "$KV_TEST_LOGS/ended"
+}
+export -f any_of none_of core_words run_job
+
+# NICENESS COUNT JOBS: runs so many jobs at once, in the background. They get a process group of their own, since `dotnet test` does
+# not pass a signal on to the tests.
+start() {
+  [ $# -gt 2 ] || return 0
+  set -m
+  printf '%s\0' "${@:3}" | nice -n "$1" xargs -0 -n 1 -P "$2" bash -c 'run_job "$0"' &
+  set +m
+  started+=($!)
+}
+
+# Waits for all jobs that were started.
+finish() {
+  local group
+  for group in "${started[@]}"; do wait "$group"; done
+  started=()
+}
+
+show_progress() {
+  local all=$((${#alone[@]} + ${#clusters[@]} + ${#computing[@]})) ended running
+  while sleep 30 && kill -0 $$ 2>/dev/null; do
+    ended=$(ls "$KV_TEST_LOGS/ended" | wc -l)
+    running=$(ls "$KV_TEST_LOGS/running" | sed 's/\.[^.]*$//' | sort -u | xargs)
+    echo "kv: testing for $SECONDS s, $ended of $all jobs done. Running: ${running// /, }"
+  done
+}
+
+# Each node of these tests is a process in a session of its own. Their start would starve other clusters. And Linux shares the processors
+# between sessions first, so even a job with the lowest priority would slow them.
+alone=(Cluster)
 # The two large projects are cut in parts, so that one part computes while another waits. Each process takes seconds to warm up,
 # so there are few. The longest jobs come first.
 repair=(.Handoff. .AntiEntropy. .Reaping. .Listing.) faults=(.Drill. .Up. .Page. Tour) storage=(.Storage.Log. .Versioning.)
@@ -54,27 +94,35 @@ computing=(
   Grains.Interfaces
 )
 
-case "${1:-quick}" in
-  quick) KV_TEST_FILTER='Part!=slow' at_once=3 ;;
-  real) KV_TEST_FILTER='Part=real' at_once=2 clusters=(Tool Silo) computing=() ;;
+KV_TEST_SUITE=${1:-core}
+case "$KV_TEST_SUITE" in
+  core) KV_TEST_FILTER='Part!=slow' at_once=2 alone=() clusters=(Grains Client.Api) computing=(Simulation) ;;
+  rest|quick) KV_TEST_FILTER='Part!=slow' at_once=3 ;;
+  # The drill in Silo must not run beside the compiler, which Tool starts.
+  real) KV_TEST_FILTER='Part=real' at_once=1 alone=(Cluster Tool Silo) clusters=() computing=() ;;
   # Slow tests put their clusters under load.
   slow) KV_TEST_FILTER='' at_once=2 ;;
   *) KV_TEST_FILTER=$1 at_once=2 ;;
 esac
 KV_TEST_LOGS=$(mktemp -d)
-export KV_TEST_FILTER KV_TEST_LOGS DOTNET_CLI_UI_LANGUAGE=en
+mkdir "$KV_TEST_LOGS"/{running,ended}
+export KV_TEST_SUITE KV_TEST_FILTER KV_TEST_LOGS DOTNET_CLI_UI_LANGUAGE=en
 trap 'for group in $(jobs -p); do kill -- "-$group" 2>/dev/null || true; done; rm -rf "$KV_TEST_LOGS"' EXIT
 trap 'exit 130' INT
 
+set -m
+show_progress >&2 &
+progress=$!
+set +m
+
+started=()
+start 0 1 "${alone[@]}"
+finish
 # These take the processor time that all others leave.
-[ ${#computing[@]} -eq 0 ] || start 19 2 "${computing[@]}"
-background=${!:-}
-# Each node of these tests is a process of its own. Their start would starve other clusters.
-start 0 1 Cluster
-wait $!
+start 19 2 "${computing[@]}"
 start 0 "${KV_TEST_JOBS:-$at_once}" "${clusters[@]}"
-wait $!
-[ -z "$background" ] || wait "$background"
+finish
+kill -- "-$progress"
 
 awk '
   /^(Passed|Failed|Skipped)! / {
@@ -85,4 +133,4 @@ awk '
     }
   }
   END { if (skipped) printf "%d left out\n", skipped; printf "%d passed, %d failed\n", passed, failed; exit (failed > 0 || passed == 0) }
-' "$KV_TEST_LOGS"/*
+' "$KV_TEST_LOGS"/ended/*

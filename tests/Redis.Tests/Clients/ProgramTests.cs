@@ -2,7 +2,7 @@ using OrleansKv.Infra;
 
 namespace OrleansKv.Redis.Clients;
 
-/// <summary>Clients in other languages. <c>./kv test</c> installs them; a missing one fails its test.</summary>
+/// <summary>Clients in other languages. <c>./kv test rest</c> installs them; a missing one fails its test.</summary>
 [Collection(RedisCluster.Name)]
 public sealed class ProgramTests(RedisCluster cluster)
 {

@@ -93,6 +93,7 @@ public sealed class DrillCommandTests
 
     [Fact]
     [Trait("Part", "slow")]
+    [Trait("Part", "real")]
     public async Task A_short_drill_of_a_real_cluster_in_another_process_sees_no_error_and_loses_nothing()
     {
         var settings = new DrillSettings

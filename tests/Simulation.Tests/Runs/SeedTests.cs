@@ -33,15 +33,6 @@ public sealed class SeedTests(FixedSeeds fixedSeeds, ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Fixed_seeds_keep_every_promise_while_the_ring_changes()
-    {
-        var faults = System.Collections.Immutable.ImmutableSortedSet.Create(StringComparer.Ordinal, ChangedRing.FaultName, "delay");
-        var results = (await FixedSeeds.RunAsync(first: 1, count: 6, Environment.ProcessorCount, faults)).Values;
-        AssertKept(results);
-        Assert.True(results.Sum(static result => result.Faults.GetValueOrDefault(ChangedRing.FaultName)) > 6);
-    }
-
-    [Fact]
     public void Fixed_seeds_have_work_and_most_of_it_is_acknowledged()
     {
         var summary = FixedSeeds.Sum(fixedSeeds.Results.Values);
@@ -59,24 +50,9 @@ public sealed class SeedTests(FixedSeeds fixedSeeds, ITestOutputHelper output)
     public void Some_fixed_seeds_have_linearizable_histories() =>
         Assert.InRange(FixedSeeds.Sum(fixedSeeds.Results.Values).LinearizableRuns, 5, FixedSeeds.Count - 5);
 
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    public async Task A_run_with_only_linearizable_clients_passes_and_is_the_same_each_time(ulong seed)
-    {
-        var options = new SimulationOptions { Seed = seed, Linearizable = true };
-        var result = await WorldThread.Start(() => SimulationRun.Execute(options));
-
-        AssertKept([result]);
-        Assert.True(result.LinearizableCalls > 50, $"{result.LinearizableCalls} answers");
-        Assert.Equal(result.TraceHash, (await WorldThread.Start(() => SimulationRun.Execute(options))).TraceHash);
-    }
-
-    private void AssertKept(IEnumerable<SimulationResult> results)
+    internal static void AssertKept(IEnumerable<SimulationResult> results)
     {
         var failures = string.Join('\n', FixedSeeds.Sum(results).Failures.Values.Select(SummaryText.Format));
-        output.WriteLine(failures);
         Assert.True(failures.Length == 0, failures);
     }
 }

@@ -1,0 +1,31 @@
+using OrleansKv.Simulation.Faults;
+using OrleansKv.Simulation.Runs;
+
+namespace OrleansKv.Simulation.Tests.Runs;
+
+/// <summary>The whole simulations among the core tests. They do not wait for the many runs of <see cref="FixedSeeds"/>.</summary>
+public sealed class FewSeedsTests
+{
+    [Fact]
+    public async Task Fixed_seeds_keep_every_promise_while_the_ring_changes()
+    {
+        var faults = System.Collections.Immutable.ImmutableSortedSet.Create(StringComparer.Ordinal, ChangedRing.FaultName, "delay");
+        var results = (await FixedSeeds.RunAsync(first: 1, count: 6, Environment.ProcessorCount, faults)).Values;
+        SeedTests.AssertKept(results);
+        Assert.True(results.Sum(static result => result.Faults.GetValueOrDefault(ChangedRing.FaultName)) > 6);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task A_run_with_only_linearizable_clients_passes_and_is_the_same_each_time(ulong seed)
+    {
+        var options = new SimulationOptions { Seed = seed, Linearizable = true };
+        var result = await WorldThread.Start(() => SimulationRun.Execute(options));
+
+        SeedTests.AssertKept([result]);
+        Assert.True(result.LinearizableCalls > 50, $"{result.LinearizableCalls} answers");
+        Assert.Equal(result.TraceHash, (await WorldThread.Start(() => SimulationRun.Execute(options))).TraceHash);
+    }
+}
