@@ -49,6 +49,10 @@ internal sealed record ConsensusRequest(
     [Id(8)]
     public RegisterOperation? Operation { get; init; }
 
+    /// <summary>In an accept: the version of the bucket's <see cref="BucketCopy"/> at the proposer, or 0.</summary>
+    [Id(9)]
+    public long? CopyVersion { get; init; }
+
     public override long Bytes() => Proposal?.Bytes() ?? Operation?.Bytes() ?? 0;
 }
 

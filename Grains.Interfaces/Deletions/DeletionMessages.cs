@@ -23,7 +23,7 @@ internal interface ISweepGrain : IGrainWithStringKey
     [Alias("Start")]
     ValueTask StartAsync();
 
-    /// <summary>Stores deletions durably. Reports on them, on the unfinished ones, and on all of one bucket.</summary>
+    /// <summary>Starts the sweep for decided deletions. Reports on them, on the unfinished ones, and on all of one bucket.</summary>
     [Alias("Sync")]
     ValueTask<SweepReport> SyncAsync(ImmutableArray<Deletion> deletions, long forgottenUpTo, string? bucket);
 }
@@ -80,7 +80,7 @@ internal sealed record SweepProgress([property: Id(0)] Deletion Deletion, [prope
 /// <summary>A node's answer about deletions.</summary>
 /// <param name="Sweeps">100 percent means that the sweep is durable.</param>
 /// <param name="Clock">No earlier than any timestamp that the node has made or seen since it started, in Unix milliseconds.</param>
-/// <param name="OldNodes">The nodes that ran a release without deletions when this one last met them.</param>
+/// <param name="OldNodes">Empty. Only the last release reads it.</param>
 [GenerateSerializer, Immutable, Alias("kv.SweepReport")]
 internal sealed record SweepReport(
     [property: Id(0)] ImmutableArray<SweepProgress> Sweeps,

@@ -111,7 +111,12 @@ public sealed record MemberFacts(
     [property: Id(2)] int Weight,
     [property: Id(3)] long RingVersion,
     [property: Id(4)] int CompleteRanges,
-    [property: Id(5)] ImmutableArray<Suspicion> Suspicions);
+    [property: Id(5)] ImmutableArray<Suspicion> Suspicions)
+{
+    /// <summary>The version of its catalog.</summary>
+    [Id(6)]
+    internal long CatalogVersion { get; init; }
+}
 
 /// <summary>A node's opinion that another one may be down.</summary>
 /// <param name="Node">The node that is suspected.</param>

@@ -242,6 +242,10 @@ public sealed record ReadReply(
     /// <summary>An unfinished deletion that covers the key. The coordinator may have missed it.</summary>
     [Id(3)]
     internal Deletion? Deletion { get; init; }
+
+    /// <summary>The replica takes no plain writes of the key. A coordinator that expects plain values has another catalog.</summary>
+    [Id(4)]
+    internal bool IsFenced { get; init; }
 }
 
 /// <summary>How a replica answered a read.</summary>

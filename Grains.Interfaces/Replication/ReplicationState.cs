@@ -10,7 +10,7 @@ internal interface IReplicatorGrain : IGrainWithStringKey
     [Alias("Start")]
     ValueTask StartAsync();
 
-    /// <summary>Stores links and copies durably, and returns all that the node knows.</summary>
+    /// <summary>Takes over checkpoints, and returns all that the node knows.</summary>
     [Alias("Sync")]
     ValueTask<ReplicatorReport> SyncAsync(ReplicationState news);
 
@@ -29,9 +29,18 @@ internal interface IReplicatorGrain : IGrainWithStringKey
 /// <summary>What a node knows, its clock, and a random name of its process.</summary>
 [GenerateSerializer, Immutable, Alias("kv.ReplicatorReport")]
 internal sealed record ReplicatorReport(
-    [property: Id(0)] ReplicationState State, [property: Id(1)] DateTimeOffset Clock, [property: Id(2)] string Instance);
+    [property: Id(0)] ReplicationState State, [property: Id(1)] DateTimeOffset Clock, [property: Id(2)] string Instance)
+{
+    /// <summary>The node runs on a copy of a store, and does not know yet whether the whole cluster is a clone.</summary>
+    [Id(3)]
+    public bool IsCopy { get; init; }
 
-/// <summary>What every node keeps about replication: three maps, in which the later entry wins.</summary>
+    /// <summary>The node's store is new, so it does not show that the cluster is the original.</summary>
+    [Id(4)]
+    public bool IsNew { get; init; }
+}
+
+/// <summary>The links and copies of the catalog, and the latest checkpoints that a node knows.</summary>
 [GenerateSerializer, Immutable, Alias("kv.ReplicationState")]
 internal sealed record ReplicationState
 {

@@ -1,3 +1,6 @@
+using System.Text.Json.Serialization;
+using OrleansKv.Catalog;
+
 namespace OrleansKv.Ring;
 
 /// <summary>A node's part in the agreement on the ring: the same grain as <see cref="IRingGrain"/>, as other nodes call it. Key: the node's name; pinned to it.</summary>
@@ -37,7 +40,16 @@ public sealed record RingState(
     [property: Id(1)] ImmutableArray<RingMembership> Memberships,
     [property: Id(2)] ImmutableArray<RangePlacement> Ranges,
     [property: Id(3)] ImmutableArray<RingPlan> Plans,
-    [property: Id(4)] ImmutableArray<FormerMember> Former);
+    [property: Id(4)] ImmutableArray<FormerMember> Former)
+{
+    /// <summary>The last step of the catalog. Each decision raises either its version or the ring's.</summary>
+    [Id(5), JsonInclude, JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal CatalogRecord? Catalog { get; init; }
+
+    internal long CatalogVersion => Catalog?.Version ?? 0;
+
+    internal bool IsAfter(RingState other) => Version > other.Version || CatalogVersion > other.CatalogVersion;
+}
 
 /// <summary>The members that a ring is computed from. Key ranges that move go by two of them for a while.</summary>
 /// <param name="Id">Rises with every membership; never used twice.</param>
@@ -105,7 +117,12 @@ public sealed record RingVote(
     [property: Id(2)] RingBallot? Promised,
     [property: Id(3)] RingBallot? AcceptedBallot,
     [property: Id(4)] RingState? Accepted,
-    [property: Id(5)] string? Refusal);
+    [property: Id(5)] string? Refusal)
+{
+    /// <summary>The member has stored this vote, but may have lost earlier ones with its disk.</summary>
+    [Id(6)]
+    internal bool IsUnsure { get; init; }
+}
 
 /// <summary>What a node says of itself to a cluster that is to take it in.</summary>
 /// <param name="Cluster">The cluster's name that it is configured for.</param>
@@ -147,7 +164,17 @@ public sealed record NodeIntroduction(
     [Id(14)]
     internal bool KnowsChanges { get; init; }
 
-    /// <summary>False from releases without mint locks, whose nodes do not announce their return.</summary>
+    /// <summary>The highest feature level of the node's release; 0 from releases before the catalog.</summary>
     [Id(17)]
-    internal bool KnowsRoles { get; init; }
+    internal int ReleaseLevel { get; init; }
+
+    /// <summary>The highest level that the node's settings allow.</summary>
+    [Id(18)]
+    internal int AllowedLevel { get; init; }
+
+    /// <summary>The level that the node runs at; 0 while it does not know.</summary>
+    [Id(19)]
+    internal int ClusterLevel { get; init; }
+
+    internal int SupportedLevel => Math.Max(ReleaseLevel, KnowsChanges ? FeatureLevel.Oldest : 0);
 }

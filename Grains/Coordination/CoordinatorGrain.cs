@@ -30,7 +30,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
     private readonly RequestRunner _runner = services.GetRequiredService<RequestRunner>();
     private readonly LinearizableRequests _linearizable = services.GetRequiredService<LinearizableRequests>();
-    private readonly BucketDecisions _decisions = services.GetRequiredService<BucketDecisions>();
+    private readonly BucketChanges _changes = services.GetRequiredService<BucketChanges>();
     private readonly DataValues _data = services.GetRequiredService<DataValues>();
     private readonly OwnCoordinators _own = services.GetRequiredService<OwnCoordinators>();
 
@@ -78,9 +78,9 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     public ValueTask<BucketResult> PutBucketAsync(string bucket, BucketProperties properties, CancellationToken cancellationToken)
     {
         var refusal = RequestRules.CheckBucket(bucket);
-        if (refusal is null && BucketRules.Check(properties, _decisions.MostReplicasOf(bucket), _peers.Options.MaxTtl) is { } reason)
+        if (refusal is null && BucketRules.Check(properties, _changes.MostReplicasOf(bucket), _peers.Options.MaxTtl) is { } reason)
             refusal = RequestRules.Invalid(reason);
-        return RunAsync(refusal, () => _decisions.WriteAsync(bucket, properties, _runner.DeadlineOf(null)), cancellationToken);
+        return RunAsync(refusal, () => _changes.WriteAsync(bucket, properties, _runner.DeadlineOf(null)), cancellationToken);
     }
 
     private async ValueTask<BucketResult> RunAsync(RequestError? refusal, Func<Task<BucketResult>> run, CancellationToken cancellationToken)
@@ -97,9 +97,9 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         }
     }
 
-    private async Task<GetResult> GetCoreAsync(GetRequest request)
+    private async Task<GetResult> GetCoreAsync(GetRequest request, DateTimeOffset? notAfter = null)
     {
-        var (refusal, target) = await _runner.PrepareAsync(request.Key, request.R, w: null, request.Timeout, request.Sloppy);
+        var (refusal, target) = await _runner.PrepareAsync(request.Key, request.R, w: null, request.Timeout, request.Sloppy, notAfter);
         if (refusal is not null) return Failed(refusal);
         var bucket = target!.Bucket;
         if (target.IsLinearizable) return await _linearizable.GetAsync(target);
@@ -107,7 +107,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
 
         var started = _peers.Time.GetTimestamp();
         var (error, read) = await _reader.ReadAsync(target);
-        if (error is not null) return Failed(error);
+        if (error is not null) return target.IsOutdated(_peers.Catalog) ? await GetCoreAsync(request, target.Deadline) : Failed(error);
         await _siblingPace.WaitAsync(read!, started, target.Deadline);
         var (set, now) = (read!, _peers.Time.GetUtcNow());
         var live = set.Live(now);
@@ -163,7 +163,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         if (precondition is not null || (isDelete && token is null))
         {
             (var error, known) = await _reader.ReadAsync(target, isForCondition: precondition is not null);
-            if (error is not null) return Refused(error);
+            if (error is not null) return await RetryIfOutdatedAsync(request, isDelete, target, error);
             if (keepsExpiry)
             {
                 // The replica checks the condition again. This check makes sure that the expiry is that of the replaced versions.
@@ -181,10 +181,16 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         }
 
         var outcome = await _writer.WriteAsync(target, new(content, context, precondition, precondition is null ? null : known));
-        if (outcome.Error is not null) return Refused(outcome.Error);
+        if (outcome.Error is not null) return await RetryIfOutdatedAsync(request, isDelete, target, outcome.Error);
         await _siblingPace.WaitAsync(outcome.Set!, started, target.Deadline);
         return Written(key, context, outcome.LacksDelete && !isDelete ? await ReadBackAsync(target, outcome) : outcome.Set!, outcome.Dot);
     }
+
+    /// <summary>The replicas have told this node of the bucket's new kind. The first try cannot take effect in such a bucket.</summary>
+    private Task<PutResult> RetryIfOutdatedAsync(PutRequest request, bool isDelete, DataTarget target, RequestError error) =>
+        target.IsOutdated(_peers.Catalog)
+            ? WriteAsync(request with { NotAfter = target.Deadline }, isDelete)
+            : Task.FromResult(Refused(error));
 
     /// <summary>
     /// The version set of a write, joined with what a read quorum knows. The replica that made the version had not got an earlier delete

@@ -19,7 +19,7 @@ public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IE
     private readonly LinearizableRequests _linearizable = services.GetRequiredService<LinearizableRequests>();
     private readonly DataValues _values = services.GetRequiredService<DataValues>();
     private readonly PartReads _parts = services.GetRequiredService<PartReads>();
-    private readonly ExpirySupport _support = services.GetRequiredService<ExpirySupport>();
+    private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
 
     /// <inheritdoc/>
     public ValueTask<DataResult> UpdateAsync(DataUpdate request, CancellationToken cancellationToken) =>
@@ -71,7 +71,6 @@ public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IE
         }
 
         var ttl = request.Ttl ?? target.Bucket.Ttl;
-        if (ttl is not null && await _support.CheckAsync(target.Deadline) is { } unsupported) return Answer(unsupported);
         var (error, value) = await _values.UpdateAsync(target, operation, request.Id, request.WithValue, ttl);
         return Answer(error, value);
     }
@@ -96,7 +95,7 @@ public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IE
     private async Task<GetResult> GetPartCoreAsync(GetRequest request, DataPart part)
     {
         var (refusal, target) = await FindAsync(request.Key, request.R, null, request.Timeout, request.Sloppy);
-        refusal ??= PartReads.Check(target!.Bucket.Type, part) ?? await _support.CheckAsync(target.Deadline);
+        refusal ??= PartReads.Check(target!.Bucket.Type, part);
         return _values.ResultOf(refusal is null ? await _parts.ReadAsync(target!, part) : (refusal, null));
     }
 
@@ -105,7 +104,10 @@ public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IE
     {
         if (CheckKey(key) is { } badKey) return (badKey, null);
         var (refusal, target) = await _runner.PrepareAsync(key, r, w, timeout, sloppy);
-        return target is { Bucket.Type: null, IsLinearizable: false }
+        // The node may have been away when the bucket got its type.
+        if (target is { IsPlain: true } && (await _buckets.ReadAsync(key.Bucket, target.Deadline)).Error is null)
+            (refusal, target) = await _runner.PrepareAsync(key, r, w, timeout, sloppy, target.Deadline);
+        return target is { IsPlain: true }
             ? (RequestRules.Invalid(
                 "The bucket has no type: its values are bytes. One with 'conflict' \"merge\" and a 'type' has counters, registers, sets or "
                 + "maps."), null)

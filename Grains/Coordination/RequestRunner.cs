@@ -1,3 +1,4 @@
+using OrleansKv.Catalog;
 using OrleansKv.Configuration;
 using OrleansKv.Pacing;
 using OrleansKv.Replicas;
@@ -93,9 +94,6 @@ internal sealed class RequestRunner(
         var deadline = DeadlineOf(timeout);
         if (notAfter < deadline) deadline = notAfter.Value;
         var found = await buckets.FindAsync(key.Bucket, deadline);
-        // A strict request goes by what a quorum has confirmed.
-        if (found.Properties is { Consistency: not Consistency.Linearizable } known && !(sloppy ?? known.Consistency != Consistency.Strong))
-            found = await buckets.FindAsync(key.Bucket, deadline, isStrict: true);
         if (found.Properties?.Consistency != Consistency.Linearizable && buckets.StateOf(key.Bucket) != BucketState.Plain)
             found = await buckets.FindDecidedAsync(key.Bucket, deadline);
         if (found.Properties is not { } bucket) return (found.Error!.NotDone(), null);

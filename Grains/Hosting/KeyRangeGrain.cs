@@ -53,6 +53,7 @@ public sealed class KeyRangeGrain(
         var node = new ReplicaNode(store, failure, completeness, ring, clock, time, options, buckets.StateOf, Get<NodeMemory>())
         {
             Deletions = Get<Peers>().Deletions,
+            Catalog = Get<Peers>().Catalog,
             Journal = services.GetService<NodeJournals>(),
         };
         var merging = new ReplicaMerging(

@@ -6,6 +6,7 @@ using Orleans.Runtime.Hosting;
 using OrleansKv.Access;
 using OrleansKv.Access.Clients;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Catalog;
 using OrleansKv.Changes;
 using OrleansKv.Configuration;
 using OrleansKv.Consensus;
@@ -31,6 +32,7 @@ using OrleansKv.Storage.States;
 using OrleansKv.Telemetry;
 using OrleansKv.Time;
 using OrleansKv.Transfer;
+using OrleansKv.Upgrade;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Hosting;
@@ -54,6 +56,8 @@ public static class KvSiloBuilderExtensions
         silo.Services.AddCoordination(options);
         silo.Services.AddChanges(options.Changes);
         silo.Services.AddReplication(options.Replication);
+        silo.Services.AddCatalog();
+        silo.Services.AddUpgrade();
         silo.Services.AddSparingLogs();
         silo.Configure<SiloMessagingOptions>(static messaging => messaging.MaxMessageBodySize = MessageSize.Most);
         ClientCalls.AddTo(silo);
@@ -62,6 +66,10 @@ public static class KvSiloBuilderExtensions
         silo.AddPlacementDirector<PinnedPlacement, PinnedPlacementDirector>();
         silo.AddGrainDirectory(PinnedPlacement.Directory, static (_, _) => new PinnedGrainDirectory());
         silo.AddStartupTask((provider, _) => CheckName(NodeOf(provider), options), ServiceLifecycleStage.First);
+        silo.AddStartupTask(
+            static (provider, _) =>
+                provider.GetRequiredService<IGrainFactory>().GetGrain<ICatalogGrain>(NodeOf(provider)).StartAsync().AsTask(),
+            ServiceLifecycleStage.Active + 1);
         return silo.AddStartupTask(StartGrainsAsync);
     }
 
@@ -139,13 +147,6 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton(options.Coordination);
         services.AddSingleton<ForegroundLatency>();
         services.AddSingleton<RingSync>();
-        services.AddSingleton(provider =>
-        {
-            var (catalog, time) = (ActivatorUtilities.CreateInstance<BucketCatalog>(provider), provider.GetRequiredService<TimeProvider>());
-            if (provider.GetRequiredService<AccessOptions>().Key is { } key) catalog.Access.Join([key], time.GetUtcNow());
-            provider.GetRequiredService<DeletionTable>().Dropped += bucket => catalog.ForgetIfDropped(bucket);
-            return catalog;
-        });
         services.AddSingleton(provider => CoordinationMetrics.Nodes.Add(
             NodeOf(provider), new WorkUnderWay(options.Coordination.MaxConcurrentRequests, options.Coordination.MaxRequestBytesInFlight)));
         services.AddSingleton<ReadRepair>();
@@ -156,7 +157,6 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<OwnCoordinators>();
         services.AddSingleton<ICoordinatorGrain>(static provider => provider.GetRequiredService<OwnCoordinators>());
         services.AddSingleton<Redis.ICommandRunner>(static provider => provider.GetRequiredService<OwnCoordinators>());
-        services.AddSingleton<BucketLookup>().AddSingleton<BucketDecisions>();
         services.AddSingleton<ConsensusCalls>().AddSingleton<AnswerPages>().AddSingleton<Registers>().AddSingleton<LinearizableRequests>();
         services.AddSingleton<Resignation>();
         services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<Resignation>());
@@ -165,12 +165,20 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton(provider => new ValueMerges(
             options.Merges, options.Coordination.MaxValueBytes, provider.GetRequiredService<ILogger<ValueMerges>>()));
         services.AddSingleton<OperationIds>();
-        services.AddSingleton<DataValues>().AddSingleton<PartReads>().AddSingleton<ExpirySupport>();
+        services.AddSingleton<DataValues>().AddSingleton<PartReads>();
         services.AddSingleton<NodeScan>().LogSparingly<NodeScan>();
         services.AddSingleton<Broadcast>().AddSingleton<IBroadcast>(static provider => provider.GetRequiredService<Broadcast>());
         services.AddSingleton(options.Access);
         services.AddSingleton<AccessLookup>();
         services.AddSingleton(provider => new ContextTokens(options.Versioning, provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId));
+    }
+
+    private static void AddCatalog(this IServiceCollection services)
+    {
+        KvMetrics.Start(typeof(CatalogMetrics));
+        services.AddSingleton<NodeCatalog>().AddSingleton<CatalogJournal>().AddSingleton<CatalogSync>().AddSingleton<ClusterCatalog>();
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<CatalogJournal>());
+        services.AddSingleton<BucketLookup>().AddSingleton<BucketChanges>().AddSingleton<StrayWrites>().LogSparingly<ClusterCatalog>();
     }
 
     private static void AddChanges(this IServiceCollection services, ChangesOptions options)
@@ -198,7 +206,6 @@ public static class KvSiloBuilderExtensions
     private static void AddSparingLogs(this IServiceCollection services) => services
         .LogSparingly<ReadRepair>()
         .LogSparingly<ConsensusCalls>()
-        .LogSparingly<BucketLookup>()
         .LogSparingly<AccessLookup>()
         .LogSparingly<KeyRangeGrain>()
         .LogSparingly<ValueMerges>()

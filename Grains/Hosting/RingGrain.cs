@@ -6,6 +6,7 @@ using Orleans.GrainDirectory;
 using Orleans.Placement;
 using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Catalog;
 using OrleansKv.Changes;
 using OrleansKv.Configuration;
 using OrleansKv.Coordination;
@@ -20,30 +21,26 @@ using OrleansKv.Storage.States;
 using OrleansKv.Telemetry;
 using OrleansKv.Time;
 using OrleansKv.Transfer;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Ring;
 
 /// <summary>A node's place in the ring; pinned to the node. Reentrant, so that no query waits for the store but the one that asks what is in it.</summary>
 [Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
-internal sealed class RingGrain(
-    CurrentRing ring, RingAgreement agreement, RingChanges changes, PlanViews plans, Peers peers, BucketLookup lookup,
+internal sealed partial class RingGrain(
+    CurrentRing ring, RingAgreement agreement, RingChanges changes, PlanViews plans, Peers peers, ClusterCatalog catalog,
     AccessLookup access, HintTable hints, IMemberStates members, INodeStore store, NodeStates states, KvNodeOptions options,
-    BucketCatalog buckets, ReadRepair readRepair, WorkUnderWay requests, BucketDecisions decisions, OwnReplicas replicas,
-    ExpirySupport expiry, NodeJournals journals, IOptions<ClusterOptions> cluster, ILogger<RingGrain> logger,
-    IHostApplicationLifetime? lifetime = null)
+    BucketChanges buckets, StrayWrites strays, ReadRepair readRepair, WorkUnderWay requests, NodeJournals journals,
+    IOptions<ClusterOptions> cluster, ILogger<RingGrain> logger, IHostApplicationLifetime? lifetime = null)
     : Grain, IRingGrain, IRingAgreementGrain
 {
-    private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly RingHistory _history =
         new(states.KeeperOf<RingHistoryState>("ring", GrainId.Create("ring", peers.Node)), peers.Time);
-    private readonly StateKeeper<BucketCatalogState> _bucketKeeper =
-        states.KeeperOf<BucketCatalogState>("buckets", GrainId.Create("ring", peers.Node));
+    private readonly HashSet<string> _jobs = [];
     private IGrainTimer? _asking;
-    private Task _deciding = Task.CompletedTask;
-    private Task _askingForExpiry = Task.CompletedTask;
+    private Task _following = Task.CompletedTask;
     private bool _isEnding;
     private (RingSnapshot Snapshot, RingView View)? _view;
 
@@ -52,13 +49,11 @@ internal sealed class RingGrain(
     public override async Task OnActivateAsync(CancellationToken cancellationToken)
     {
         _ = Current();
-        await KeepBucketsAsync();
+        await catalog.AttachAsync();
         // At once: until the data directory can be told from others, the node cannot show itself to them. What fails is tried again by each look.
         _ = agreement.KeepAsync();
         this.RegisterGrainTimer(LookAsync, new GrainTimerCreationOptions(LookInterval, LookInterval) { Interleave = true });
-        if (!buckets.IsAll)
-            _asking = this.RegisterGrainTimer(
-                AskForBucketsAsync, new GrainTimerCreationOptions(TimeSpan.Zero, AskInterval) { Interleave = true });
+        _asking = this.RegisterGrainTimer(JoinAsync, new GrainTimerCreationOptions(AskInterval, AskInterval) { Interleave = true });
     }
 
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken) => _history.KeepAsync().WaitAsync(cancellationToken);
@@ -89,6 +84,7 @@ internal sealed class RingGrain(
     {
         var asked = GrainFactory.GetGrain<IRingAgreementGrain>(node).SyncAsync(agreement.State).AsTask();
         await LearnAsync(await asked.WaitAsync(peers.Options.ReplicaTimeout, peers.Time));
+        if (agreement.State.Catalog is not null) await agreement.ExchangeAsync(node).WaitAsync(peers.Options.ReplicaTimeout, peers.Time);
     }
 
     public async ValueTask<ImmutableArray<RangeSize>> GetSizesAsync()
@@ -135,8 +131,7 @@ internal sealed class RingGrain(
     public async ValueTask<NodeIntroduction> IntroduceAsync()
     {
         await agreement.KeepAsync();
-        // A spare may have been away when a bucket became linearizable.
-        if (!ring.Snapshot.Contains(Node) && await lookup.LearnFromOthersAsync()) await KeepBucketsAsync();
+        if (!ring.Snapshot.Contains(Node)) await CatchUpAsSpareAsync();
         var identity = agreement.Identity ?? throw new IOException("Its data directory cannot be written.");
         var own = options.Joining ?? options.Members.FirstOrDefault(member => member.Node == Node) ?? new RingMember(Node);
         var holdsKeys = (await store.ListRangesAsync()).Any(range => range < options.Ring.KeyRanges);
@@ -147,8 +142,9 @@ internal sealed class RingGrain(
             KnowsConsensus = true,
             KnowsExpiry = true,
             KnowsChanges = true,
-            KnowsRoles = true,
-            AllKnowExpiry = buckets.AllKnowExpiry,
+            ReleaseLevel = FeatureLevel.Latest,
+            AllowedLevel = peers.Options.MaxFeatureLevel,
+            ClusterLevel = peers.Catalog.State.Level,
         };
     }
 
@@ -170,80 +166,43 @@ internal sealed class RingGrain(
         };
     }
 
-    public ValueTask<KnownBuckets> FindBucketAsync(string bucket) => new(buckets.Tell(bucket));
+    public async ValueTask<bool> HasKeysAsync(string bucket) => await peers.HasOwnKeysAsync(store, bucket);
 
-    public ValueTask<KnownBuckets> ListBucketsAsync() =>
-        new(buckets.Tell() with { AccessKeys = buckets.Access.IsOn ? buckets.Access.All : null });
-
-    public async ValueTask<bool> HasKeysAsync(string bucket)
+    /// <summary>A node whose store is new, because it lost its disk perhaps, asks until it has the catalog.</summary>
+    private async Task JoinAsync()
     {
-        foreach (var range in (await store.ListRangesAsync()).Union(replicas.Ranges))
-            if (range < ring.Snapshot.KeyRanges && await GrainFactory.Replica<IReplicaExchangeGrain>(range, Node).HasKeysAsync(bucket))
-                return true;
-        return false;
+        if (peers.Catalog.Known.IsCompleted) _asking!.Dispose();
+        else if (catalog.Starting.IsCompleted) await catalog.JoinAsync();
     }
 
-    public ValueTask<bool> KnowsAsync(BucketProperties properties) =>
-        ValueTask.FromResult(Enum.IsDefined(properties.Conflict) && (properties.Type is not { } type || Enum.IsDefined(type)));
-
-    /// <exception cref="IOException">The store did not take the reservation.</exception>
-    public async ValueTask<bool> ReserveBucketAsync(BucketReservation reservation)
+    /// <summary>Runs a job unless its last run is still under way. Jobs wait for other nodes, but not for each other.</summary>
+    private async Task RunAsync(string name, Func<Task> job, CancellationToken stopping)
     {
-        if (reservation.Attempt > 0)
+        if (!peers.Catalog.Known.IsCompleted || !_jobs.Add(name)) return;
+        try
         {
-            buckets.Reserve(reservation);
-            if (!await _bucketKeeper.SaveAsync(buckets.Join)) throw new IOException("The store did not take the reservation.");
+            await job();
         }
-        if (!await HasKeysAsync(reservation.Bucket)) return true;
-        // The keys may be the first ones of a bucket that another caller has just made linearizable.
-        if (buckets.StateOf(reservation.Bucket) == BucketState.Reserved)
-            await lookup.ReadAsync(reservation.Bucket, peers.Time.GetUtcNow() + peers.Options.ReplicaTimeout);
-        return buckets.StateOf(reservation.Bucket) == BucketState.Linearizable;
+        catch (Exception exception)
+        {
+            if (!stopping.IsCancellationRequested) logger.CatalogWorkFailed(exception.Reason());
+        }
+        _jobs.Remove(name);
     }
 
-    public async ValueTask ReleaseBucketAsync(BucketReservation reservation)
+    private Task LookAsync(CancellationToken cancellationToken)
     {
-        buckets.Release(reservation);
-        await KeepBucketsAsync();
-    }
-
-    public async ValueTask BucketChangedAsync(string bucket, BucketProperties properties, HybridTimestamp written)
-    {
-        buckets.Learn(bucket, properties, written);
-        await KeepBucketsAsync();
-        if (properties.Type is not null && !buckets.AllKnowExpiry) await AskForExpiryAsync();
-    }
-
-    public async ValueTask AccessChangedAsync(ImmutableArray<AccessKey> keys)
-    {
-        buckets.Access.Join(keys, peers.Time.GetUtcNow());
-        await KeepBucketsAsync();
-    }
-
-    /// <summary>
-    /// Keeps what the node knows of bucket properties and access keys, so that after a restart it can coordinate while their home replicas cannot be
-    /// reached, and learns what earlier lives of it have kept.
-    /// </summary>
-    private Task KeepBucketsAsync() => _bucketKeeper.SaveAsync(buckets.Join);
-
-    /// <summary>Asks before the first request with a ttl, which may come while a node is down.</summary>
-    private async Task AskForExpiryAsync()
-    {
-        await expiry.AskAsync(peers.Options.ReplicaTimeout / 2);
-        if (buckets.AllKnowExpiry && _bucketKeeper.Stored?.AllKnowExpiry != true) await KeepBucketsAsync();
-    }
-
-    /// <summary>A node whose store is new, because it lost its disk perhaps, knows of no bucket until another has told it of all.</summary>
-    private async Task AskForBucketsAsync()
-    {
-        if (buckets.IsAll || !await lookup.LearnFromOthersAsync()) return;
-        buckets.IsAll = true;
-        await KeepBucketsAsync();
-        _asking?.Dispose();
+        _ = RunAsync("follow", catalog.FollowAsync, cancellationToken);
+        _ = RunAsync("maintain", catalog.MaintainAsync, cancellationToken);
+        _ = RunAsync("key", () => access.ShareConfiguredAsync(peers.Time.GetUtcNow() + peers.Options.RequestTimeout), cancellationToken);
+        _ = RunAsync("reservations", buckets.EndOldReservationsAsync, cancellationToken);
+        _ = RunAsync("strays", () => strays.SetAsideAsync(cancellationToken), cancellationToken);
+        if (_following.IsCompleted) _following = FollowRingAsync();
+        return Task.CompletedTask;
     }
 
     /// <summary>Learns of a newer ring that somebody gossips about, and has a change of the ring go on.</summary>
-    private async Task LookAsync(CancellationToken cancellationToken)
+    private async Task FollowRingAsync()
     {
         try
         {
@@ -253,13 +212,8 @@ internal sealed class RingGrain(
             var newest = others.Where(other => other.Node != Node && members.IsReachable(other.Node)).MaxBy(static other => other.Facts.RingVersion);
             if (newest?.Facts.RingVersion > agreement.State.Version) await FollowAsync(newest.Node);
             await agreement.KeepAsync();
+            _ = Current();
             await _history.KeepAsync();
-            var keepsDropped = _bucketKeeper.Stored?.Buckets
-                .Any(each => buckets.IsDropped(each.Bucket, new(each.Written)) && !each.Read().IsDropped) == true;
-            if (_bucketKeeper.HasFailed || keepsDropped) await KeepBucketsAsync();
-            if (_deciding.IsCompleted) _deciding = decisions.FinishOldAsync();
-            if (_askingForExpiry.IsCompleted && buckets.HasTypes) _askingForExpiry = AskForExpiryAsync();
-            if (access.IsStale) _ = access.ReadAsync();
             End();
             await agreement.FinishAsync(peers.Time.GetUtcNow() + peers.Options.RequestTimeout);
             await changes.ContinueAsync();

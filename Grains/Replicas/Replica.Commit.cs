@@ -34,7 +34,8 @@ internal sealed partial class Replica
 
     /// <summary>Whether an accept can do without the stored record. The change feed compares the two.</summary>
     private bool ReplacesUnread(ObjectKey key, VersionSet record) =>
-        node.Journal?.Follows(key.Bucket) != true && (store as IBallotBounds)?.HoldsLower(key, RegisterRecords.BallotOf(record)) == true;
+        node.Journal?.Follows(key.Bucket) != true && node.Catalog?.MayHoldPlain(key.Bucket) != true
+        && (store as IBallotBounds)?.HoldsLower(key, RegisterRecords.BallotOf(record)) == true;
 
     /// <summary>The one step by which anything reaches the store. Later writes of the key build on the set from this turn on.</summary>
     private async ValueTask CommitAsync(

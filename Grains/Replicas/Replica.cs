@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Catalog;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
@@ -21,16 +22,8 @@ internal sealed record ReplicaNode(
     public DeletionTable Deletions { get; init; } = new();
 
     public ICommitJournal? Journal { get; init; }
-}
 
-/// <summary>Whether a bucket takes writes that are not decided by consensus.</summary>
-internal enum BucketState
-{
-    Plain,
-
-    /// <summary>An attempt to make it linearizable is not decided yet.</summary>
-    Reserved,
-    Linearizable,
+    public NodeCatalog? Catalog { get; init; }
 }
 
 /// <summary>
@@ -55,10 +48,13 @@ internal sealed partial class Replica(
     public IDotCounter Counter => store.Counter;
 
     public ReplicaReads Reads { get; } =
-        new(id, store, node.Ring, node.Completeness, observers, node.Failure, node.StateOf, node.Deletions, logger);
+        new(id, store, node.Ring, node.Completeness, observers, node.Failure, node.StateOf, hasType, node.Deletions, logger);
 
     /// <summary>The keys whose writes have begun and are not committed yet.</summary>
     public ICollection<ObjectKey> InFlight => _inFlight.Keys;
+
+    /// <summary>Without the catalog, a plain value in a linearizable bucket can only come from an old disk, and is dropped.</summary>
+    private bool SetsAside => node.Catalog?.State.Level != FeatureLevel.Oldest;
 
     private async Task<WriteReply> MintNowAsync(WriteCommand command, bool isOperation, TaskCompletionSource<WriteReply>? early)
     {
@@ -80,6 +76,8 @@ internal sealed partial class Replica(
         {
             var around = command.Conflict == ConflictPolicy.Merge ? await merging.LookAroundAsync(command, ReadNewestAsync) : default;
             var current = flight.Newest ?? await LoadAsync(command.Key, flight);
+            // A node votes on linearizable keys before it hears of their bucket.
+            if (current.IsRegister()) return Refused(WriteStatus.NeedsConsensus);
             // Looked at last: once the coordinator has given this replica up, it has another one mint the write's dot.
             if (command.Deadline <= node.Time.GetUtcNow()) return Refused(WriteStatus.DeadlinePassed);
             if (command.KnownDigest is { } digest && RecordCodec.DigestOf(id.Range, command.Key, current) != digest)
@@ -125,11 +123,12 @@ internal sealed partial class Replica(
         var isRepair = command.RepairTicket == RepairTicket;
         var cause = isRepair ? CommitCause.Exchange : CommitCause.Write;
         if (command.Set.IsRegister()) return isRepair ? await AcceptAsync(command.Key, command.Set, cause) : WriteStatus.NeedsConsensus;
-        // A plain version from an old disk is dropped, so that it does not fail each exchange.
         if (node.StateOf(command.Key.Bucket) is not BucketState.Plain and var state)
-            return isRepair && state == BucketState.Linearizable ? WriteStatus.Stored : WriteStatus.NeedsConsensus;
-        // Who knows of the type may spread what was there before.
-        if (command.Conflict != ConflictPolicy.Merge && hasType(command.Key.Bucket)) return WriteStatus.BucketHasType;
+            return isRepair && state == BucketState.Linearizable && !SetsAside ? WriteStatus.Stored : WriteStatus.NeedsConsensus;
+        // Values from before the type are spread as they are, unless their nodes set them aside.
+        if (hasType(command.Key.Bucket)
+            && (command.Conflict != ConflictPolicy.Merge || node.Catalog?.Find(command.Key.Bucket)?.KindSince > 0))
+            return WriteStatus.BucketHasType;
         if (!command.Set.Verify())
         {
             logger.ContentDamagedOnArrival(id);
@@ -140,6 +139,7 @@ internal sealed partial class Replica(
         try
         {
             var current = flight.Newest ?? await LoadAsync(command.Key, flight);
+            if (current.IsRegister()) return WriteStatus.NeedsConsensus;
             current = node.Deletions.Apply(command.Key, current);
             if (node.Deletions.Apply(command.Key, command.Set) is var left && !ReferenceEquals(left, command.Set))
                 command = command with { Set = left };
@@ -180,6 +180,8 @@ internal sealed partial class Replica(
         try
         {
             var held = flight.Newest ?? (ReplacesUnread(key, record) ? VersionSet.Empty : await LoadAsync(key, flight));
+            // This may be the only copy of an acknowledged write. The replica has no vote on the key until that is set aside.
+            if (SetsAside && !held.Siblings.IsEmpty && !held.IsRegister()) return WriteStatus.NeedsConsensus;
             if (flight.IsNewKey && !node.Memory.Admits(key, mayUseReserve: true)) return WriteStatus.MemoryFull;
             var highest = RegisterRecords.BallotOf(held) >= RegisterRecords.BallotOf(record) ? held : record;
             await CommitAsync(key, flight, highest, standIn: null, cause);
@@ -220,6 +222,7 @@ internal sealed partial class Replica(
     /// </summary>
     public async Task<bool> RemoveAsync(ObjectKey key, long? ballot = null)
     {
+        await _turns;
         var flight = Enter(key);
         try
         {

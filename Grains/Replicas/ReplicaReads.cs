@@ -1,4 +1,6 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Catalog;
+using OrleansKv.Consensus;
 using OrleansKv.Deletions;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
@@ -10,7 +12,7 @@ namespace OrleansKv.Replicas;
 /// <summary>Reads what a <see cref="Replica"/> has committed. It never serves a value that fails its checksum.</summary>
 internal sealed class ReplicaReads(
     KeyRangeId id, IRangeStore store, CurrentRing ring, RangeCompleteness completeness, ICommitObserver[] observers, StoreFailure failure,
-    Func<string, BucketState> stateOf, DeletionTable deletions, ILogger logger)
+    Func<string, BucketState> stateOf, Func<string, bool> hasType, DeletionTable deletions, ILogger logger)
 {
     /// <summary>Registers that are being reaped here, and are gone on all other replicas. Nothing may copy them any more.</summary>
     public HashSet<ObjectKey> LastCopies { get; } = [];
@@ -66,7 +68,8 @@ internal sealed class ReplicaReads(
     {
         // As of before and after the look, as with a read.
         var before = CompleteUpTo(key, ringVersion);
-        if (IsStale(ringVersion) || store.FindDigest(key) != digest || deletions.FindUnfinished(key) is not null) return null;
+        if (IsStale(ringVersion) || store.FindDigest(key) != digest || deletions.FindUnfinished(key) is not null || IsFenced(key))
+            return null;
         var upTo = Math.Min(before, CompleteUpTo(key, ringVersion));
         return upTo == int.MaxValue ? Replies.Same : new ReadReply(ReadStatus.Same, null, upTo);
     }
@@ -151,9 +154,12 @@ internal sealed class ReplicaReads(
     private int CompleteUpTo(ObjectKey key, long ringVersion) => completeness.CompleteUpTo(
         id.Range, ringVersion, stateOf(key.Bucket) == BucketState.Linearizable ? RecordKinds.Votes : RecordKinds.Plain);
 
+    private bool IsFenced(ObjectKey key) => stateOf(key.Bucket) != BucketState.Plain || hasType(key.Bucket);
+
     private ReadReply? ReplyOf(ObjectKey key, VersionSet? set, int upTo)
     {
         var reply = ReplyOf(set, upTo);
+        if (reply is not null && (IsFenced(key) || set?.IsRegister() == true)) reply = reply with { IsFenced = true };
         return reply is not null && deletions.FindUnfinished(key) is { } deletion ? reply with { Deletion = deletion } : reply;
     }
 

@@ -127,10 +127,10 @@ internal interface IBatchPrefix
 /// <summary>The writes that a store syncs whatever its settings say, because consensus relies on them.</summary>
 internal static class SyncedWrites
 {
-    /// <summary>The node's own states, such as its ring and its bucket reservations. Clients cannot name this bucket.</summary>
+    /// <summary>The node's own states, such as its ring and its catalog. Clients cannot name this bucket.</summary>
     public const string States = "$states";
 
-    /// <summary>Bucket properties and access keys.</summary>
+    /// <summary>Bucket properties and access keys at feature level 1.</summary>
     public const string Buckets = Deletions.DeletionTable.PropertiesBucket;
 
     public static bool Include(ObjectKey key, VersionSet set) => set.IsRegister() || key.Bucket is States or Buckets;

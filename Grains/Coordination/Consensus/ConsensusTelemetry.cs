@@ -29,7 +29,4 @@ internal static partial class ConsensusLog
 {
     [LoggerMessage(1050, LogLevel.Warning, "The consensus step {Step} failed in key range {Range}: {Reason}")]
     public static partial void StepFailed(this ILogger logger, ConsensusStep step, int range, string reason);
-
-    [LoggerMessage(1052, LogLevel.Warning, "Bucket {Bucket} takes no requests until it is decided whether it is linearizable: {Reason}")]
-    public static partial void BucketUndecided(this ILogger logger, string bucket, string reason);
 }

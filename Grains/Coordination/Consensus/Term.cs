@@ -71,8 +71,14 @@ internal sealed class Term
         return own == ConsensusStatus.Silent ? ConsensusStatus.NoQuorum : own;
     }
 
-    public Task<ConsensusStatus> AcceptAsync(ObjectKey key, Proposal proposal) =>
-        Begin(_prepare with { Step = ConsensusStep.Accept, Key = key, Ballot = proposal.Ballot, Proposal = proposal }).Task;
+    public Task<ConsensusStatus> AcceptAsync(ObjectKey key, Proposal proposal) => Begin(_prepare with
+    {
+        Step = ConsensusStep.Accept,
+        Key = key,
+        Ballot = proposal.Ballot,
+        Proposal = proposal,
+        CopyVersion = _peers.Replication.CopyOf(key.Bucket)?.Version ?? 0,
+    }).Task;
 
     public Task<ConsensusStatus> ConfirmAsync() => Begin(Step(ConsensusStep.Confirm, _prepare.Key)).Task;
 

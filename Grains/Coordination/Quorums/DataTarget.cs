@@ -1,3 +1,4 @@
+using OrleansKv.Catalog;
 using OrleansKv.DataTypes;
 using OrleansKv.Replicas;
 
@@ -12,6 +13,8 @@ internal sealed record DataTarget(ObjectKey Key, BucketProperties Bucket, bool I
 {
     public bool IsLinearizable => Bucket.Consistency == Consistency.Linearizable;
 
+    public bool IsPlain => !IsLinearizable && Bucket.Type is null;
+
     /// <summary>How many replicas a read needs.</summary>
     public NeededReplicas R => NeededReplicas.Of(Bucket.R, Bucket.N);
 
@@ -21,6 +24,9 @@ internal sealed record DataTarget(ObjectKey Key, BucketProperties Bucket, bool I
     /// <summary>For a write without a condition: what a local one reads stays in the zone too, unless the bucket reads all.</summary>
     public DataTarget WithReadsOfWrite() =>
         W.IsLocal && Bucket.R.Kind != QuorumKind.All ? this with { Bucket = Bucket with { R = Bucket.W } } : this;
+
+    /// <summary>True if the node has heard, since the request began, that the bucket has no plain values.</summary>
+    public bool IsOutdated(NodeCatalog catalog) => IsPlain && catalog.Find(Key.Bucket)?.IsFenced() == true;
 
     /// <summary>A cell of a value of a data type.</summary>
     /// <param name="path">Its path.</param>

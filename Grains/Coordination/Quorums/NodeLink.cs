@@ -1,3 +1,4 @@
+using OrleansKv.Catalog;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Telemetry;
@@ -214,7 +215,7 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
         if (answers.TryGetValue(node, out var introduction))
         {
             if (introduction.KnowsConsensus) await PingAsync();
-            lock (_lock) _release = (silo, introduction.KnowsConsensus, introduction.KnowsRoles);
+            lock (_lock) _release = (silo, introduction.KnowsConsensus, introduction.ReleaseLevel >= FeatureLevel.Catalog);
         }
         asking.SetResult();
     }

@@ -1,4 +1,6 @@
+using OrleansKv.AntiEntropy;
 using OrleansKv.Replicas;
+using OrleansKv.Storage;
 
 namespace OrleansKv.Coordination;
 
@@ -15,6 +17,18 @@ internal static class NodeQuestions
         if (peers.OwnReplicas.Find(range) is { } replica) return replica;
         await peers.Grains.Replica<IKeyRangeGrain>(range, peers.Node).CompareBatchAsync(new CallBatch([]));
         return peers.OwnReplicas.Find(range)!;
+    }
+
+    /// <summary>The key ranges of which this node holds something, or may be writing something.</summary>
+    public static async Task<List<int>> ListOwnRangesAsync(this Peers peers, INodeStore store) =>
+        [.. (await store.ListRangesAsync()).Union(peers.OwnReplicas.Ranges).Where(range => range < peers.Ring.Snapshot.KeyRanges)];
+
+    /// <summary>Whether this node holds keys of a bucket. Tombstones count.</summary>
+    public static async Task<bool> HasOwnKeysAsync(this Peers peers, INodeStore store, string bucket)
+    {
+        foreach (var range in await peers.ListOwnRangesAsync(store))
+            if (await peers.Grains.Replica<IReplicaExchangeGrain>(range, peers.Node).HasKeysAsync(bucket)) return true;
+        return false;
     }
 
     /// <summary>

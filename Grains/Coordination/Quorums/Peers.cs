@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OrleansKv.Catalog;
 using OrleansKv.Deletions;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
@@ -13,7 +14,7 @@ namespace OrleansKv.Coordination;
 internal sealed record Peers(
     CurrentRing Ring, ActiveNodes Nodes, IMemberStates Members, OwnZone Zone, OwnReplicas OwnReplicas, IGrainFactory Grains,
     CoordinationOptions Options, TimeProvider Time, RingSync? Sync = null, DeletionTable? Deletions = null,
-    ReplicationTable? Replication = null, ClockSync? Clocks = null)
+    ReplicationTable? Replication = null, ClockSync? Clocks = null, NodeCatalog? Catalog = null)
 {
     /// <summary>Until now the others took the place of the node itself.</summary>
     private readonly ConcurrentDictionary<string, NodeCalls> _calls =
@@ -23,6 +24,12 @@ internal sealed record Peers(
     public DeletionTable Deletions { get; } = Deletions ?? new();
 
     public ReplicationTable Replication { get; } = Replication ?? new(new ReplicationOptions());
+
+    public NodeCatalog Catalog { get; } = Catalog ?? new(new(), new(new ReplicationOptions()));
+
+    /// <summary>True for the first member by name that this node reaches. It does the work that one node is enough for.</summary>
+    public bool IsFirstMember =>
+        Ring.Snapshot.State.Target().Members.FirstOrDefault(member => member.Node == Node || IsReachable(member.Node))?.Node == Node;
 
     /// <summary>True for a node that is worth a call: it has a silo, answers what it is asked, and nothing is heard against it.</summary>
     public bool IsReachable(string node) =>

@@ -1,8 +1,8 @@
 namespace OrleansKv.Coordination;
 
 /// <summary>
-/// The replicas that refused one try of a request because they have another ring. This node exchanges rings with all of them at once, so
-/// that a silent one does not hold up the others. Runs in the turns of one activation.
+/// The replicas that refused one try of a request because they have another ring or catalog. This node exchanges those with all at once,
+/// so that a silent one does not hold up the others. Runs in the turns of one activation.
 /// </summary>
 /// <param name="peers">The nodes to call.</param>
 /// <param name="range">The request's key range.</param>

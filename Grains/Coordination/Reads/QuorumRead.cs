@@ -124,6 +124,7 @@ internal sealed partial class QuorumRead
             if (error.Code == KvErrorCode.DeadlineExceeded) return (missed is null || read.Quorum.IsMet ? error : missed with { Code = error.Code, Detail = error.Detail }, null);
             if (read._refusals is { } refusals && await refusals.IsRingLearnedAsync() && peers.Time.GetUtcNow() < deadline)
             {
+                if (read._target.IsOutdated(peers.Catalog)) return (error, null);
                 if (wait == FillRetry) continue;
                 read.MetIncomplete = true;
             }
@@ -267,6 +268,10 @@ internal sealed partial class QuorumRead
         if (!Quorum.IsOpen(replica)) return;
         switch (reply.Status)
         {
+            case ReadStatus.Found or ReadStatus.Missing when reply.IsFenced && _target.IsPlain:
+                RefusedBy(Quorum.NodeOf(replica));
+                Quorum.Close(replica, ReplicaStatus.Refused, "The replica has another kind of bucket in its catalog.");
+                break;
             case ReadStatus.Found or ReadStatus.Missing when reply.CompleteUpTo < _homes.Length && _fallbacks is null:
                 MetIncomplete = true;
                 Quorum.Close(replica, ReplicaStatus.Refused, "The replica's node is being filled by the others because its disk was lost, or cannot rule out yet that it was.");

@@ -1,4 +1,6 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Catalog;
+using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Telemetry;
@@ -137,7 +139,8 @@ internal sealed class RangeReplicas(
             var isRead = keys[..read].ToHashSet(StringComparer.Ordinal);
             foreach (var (key, set) in replies.SelectMany(static reply => reply.Versions))
             {
-                if (!isRead.Contains(key.Key)) continue;
+                // A plain value in a linearizable bucket is about to be set aside.
+                if (!isRead.Contains(key.Key) || (!set.IsRegister() && peers.Catalog.StateOf(name) == BucketState.Linearizable)) continue;
                 sets[key.Key] = peers.Deletions.Apply(key, sets.TryGetValue(key.Key, out var other) ? VersionSets.Sync(other, set) : set);
             }
             return read;

@@ -173,6 +173,7 @@ internal sealed class QuorumWrite
         if (outcome.Error is not { Code: KvErrorCode.QuorumNotMet } || _refusals is null) return outcome;
         if (_minted is null && _mayBeMinted) return outcome;
         if (!await _refusals.IsRingLearnedAsync() || _peers.Time.GetUtcNow() + syncWait >= _target.Deadline) return outcome;
+        if (_target.IsOutdated(_peers.Catalog)) return outcome;
         if (syncWait > TimeSpan.Zero) await Task.Delay(syncWait, _peers.Time);
         var again = new QuorumWrite(_writer, _target, _intent, _policy) { _minted = _minted, _late = _late };
         return await again.RunAsync(syncWait == TimeSpan.Zero ? SyncRetry : syncWait * 2);
@@ -344,7 +345,7 @@ internal sealed class QuorumWrite
     private void NotTaken(int replica, WriteStatus status)
     {
         if (status != WriteStatus.StaleRing && _quorum.IsOpen(replica)) AskInstead(replica);
-        if (status == WriteStatus.StaleRing)
+        if (status is WriteStatus.StaleRing or WriteStatus.NeedsConsensus or WriteStatus.BucketHasType)
             (_refusals ??= new RingRefusals(_peers, _range, _ringVersion, _target.Deadline)).Add(_quorum.NodeOf(replica));
         if (_quorum.IsOpen(replica) && _quorum.Counts(replica) && status is WriteStatus.StoreFull or WriteStatus.MemoryFull) _full++;
         _lacksMemory |= status == WriteStatus.MemoryFull;
@@ -359,7 +360,7 @@ internal sealed class QuorumWrite
         WriteStatus.StoreOverloaded => "Too much waits for the node's disk.",
         WriteStatus.StoreFailed => "The node's store has failed, or cannot be reached.",
         WriteStatus.BucketHasType => "The bucket has got a type, as far as the node knows: its values are changed by operations.",
-        WriteStatus.NeedsConsensus => "The bucket is being made linearizable.",
+        WriteStatus.NeedsConsensus => "The bucket is linearizable, or its kind is changing.",
         _ => status.ToString(),
     };
 

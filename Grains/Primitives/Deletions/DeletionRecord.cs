@@ -10,6 +10,4 @@ internal sealed record DeletionRecord
     public long ForgottenUpTo { get; init; }
 
     public ImmutableSortedSet<string> Swept { get; init; } = [];
-
-    public ImmutableSortedSet<string> OldNodes { get; init; } = [];
 }

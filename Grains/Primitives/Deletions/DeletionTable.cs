@@ -5,7 +5,10 @@ using OrleansKv.Versioning;
 
 namespace OrleansKv.Deletions;
 
-/// <summary>The deletions that a node knows, and what they leave of a key. Safe for concurrent use; reads take no lock.</summary>
+/// <summary>
+/// The catalog's deletions by bucket, and what they leave of a key. Replicas name a deletion in their replies, so the table may have it
+/// before the node's catalog does. Safe for concurrent use; reads take no lock.
+/// </summary>
 internal sealed class DeletionTable
 {
     /// <summary>No deletion is started while so many are remembered.</summary>
@@ -56,6 +59,10 @@ internal sealed class DeletionTable
 
     /// <summary>Up to when the key's versions are deleted; 0 if none are.</summary>
     public long CutoffOf(ObjectKey key) => Find(key)?.Cutoff ?? 0;
+
+    /// <summary>True for properties that were written before their bucket was dropped.</summary>
+    public bool IsDropped(string bucket, HybridTimestamp written) =>
+        written != default && CutoffOf((PropertiesBucket, bucket)) is > 0 and var cutoff && written.UnixMilliseconds <= cutoff;
 
     /// <summary>The key's last deletion, if some node may not know it or may still hold deleted versions.</summary>
     public Deletion? FindUnfinished(ObjectKey key) => !Unfinished.IsEmpty && Find(key) is { FinishedAt: null } found ? found : null;

@@ -4,11 +4,8 @@ using OrleansKv.Deletions;
 namespace OrleansKv.Replication;
 
 /// <summary>The links, checkpoints and copies that a node knows. Safe for concurrent use; reads take no lock.</summary>
-internal sealed class ReplicationTable(ReplicationOptions options)
+internal class ReplicationTable(ReplicationOptions options)
 {
-    /// <summary>Removed links that are remembered, so that a node which was away does not bring them back.</summary>
-    private const int MaxRemoved = 1_000;
-
     /// <summary>A working link makes a checkpoint more often than this, also when it is idle.</summary>
     private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(5);
 
@@ -31,7 +28,14 @@ internal sealed class ReplicationTable(ReplicationOptions options)
         return end > at.UpTo ? end - at.UpTo : TimeSpan.Zero;
     }
 
-    public void Learn(ReplicationState news) => ImmutableInterlocked.Update(ref _state, Join, news);
+    /// <summary>Begins with what the node has stored.</summary>
+    public void Load(ReplicationState stored) => Volatile.Write(ref _state, stored);
+
+    /// <summary>Takes newer checkpoints, and copies that a replica names before this node's catalog has them.</summary>
+    public virtual void Learn(ReplicationState news) => ImmutableInterlocked.Update(ref _state, Join, news);
+
+    public virtual void SetLinks(ImmutableArray<ClusterLink> links) =>
+        ImmutableInterlocked.Update(ref _state, known => known.Links.SequenceEqual(links) ? known : known with { Links = links });
 
     public BucketCopy? CopyOf(string bucket)
     {
@@ -67,13 +71,7 @@ internal sealed class ReplicationTable(ReplicationOptions options)
 
     private static ReplicationState Join(ReplicationState known, ReplicationState news)
     {
-        var links = Join(known.Links, news.Links, static each => each.Name, static each => (each.Version, each.IsPaused ? 1 : 0));
-        if (links.Length > MaxRemoved)
-        {
-            var removed = links.Where(static each => each.Target is null).OrderByDescending(static each => each.Version);
-            links = links.RemoveRange(removed.Skip(MaxRemoved));
-        }
-
+        var links = known.Links;
         var checkpoints = Join(
             known.Checkpoints, news.Checkpoints,
             static each => $"{each.LinkId}/{each.Bucket}", static each => (each.UpTo.UtcTicks, each.MadeAt.UtcTicks));
@@ -87,7 +85,7 @@ internal sealed class ReplicationTable(ReplicationOptions options)
     }
 
     /// <summary>Returns the known array itself if nothing is new.</summary>
-    private static ImmutableArray<T> Join<T>(
+    protected static ImmutableArray<T> Join<T>(
         ImmutableArray<T> known, ImmutableArray<T> news, Func<T, string> nameOf, Func<T, (long, long)> rankOf)
     {
         if (news.IsEmpty) return known;

@@ -1,3 +1,4 @@
+using OrleansKv.Catalog;
 using OrleansKv.Configuration;
 
 namespace OrleansKv.Coordination;
@@ -72,11 +73,20 @@ public sealed record CoordinationOptions
     /// <summary>From this size, one replica sends the value and the others send digests. 0 to 2,147,483,647; default 4 KiB.</summary>
     public int DigestReadFromBytes { get; init; } = 4 * 1024;
 
-    /// <summary>How long a node caches bucket properties and access keys. 100 ms to 1 hour; default 5 s.</summary>
+    /// <summary>
+    /// How often unknown access keys make a node ask the others. At feature level 1, also how long it caches bucket properties.
+    /// 100 ms to 1 hour; default 5 s.
+    /// </summary>
     public TimeSpan BucketRefreshInterval { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Buckets whose properties a node keeps in memory. 1 to 1,000,000; default 10,000.</summary>
+    /// <summary>Buckets whose properties a node caches at feature level 1. 1 to 1,000,000; default 10,000.</summary>
     public int MaxCachedBuckets { get; init; } = 10_000;
+
+    /// <summary>
+    /// The cluster's feature level does not rise above this while the node is a member. Set 1 during an upgrade to allow a rollback. It
+    /// never lowers the level. 1 to 2; default 2.
+    /// </summary>
+    public int MaxFeatureLevel { get; init; } = FeatureLevel.Latest;
 
     /// <summary>
     /// Properties of a bucket that has none. Set its parts, such as the replication factor <c>DefaultBucket:N=2</c> or
@@ -111,6 +121,7 @@ public sealed record CoordinationOptions
         OptionRange.Check(DigestReadFromBytes, 0, int.MaxValue);
         OptionRange.Check(BucketRefreshInterval, TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1));
         OptionRange.Check(MaxCachedBuckets, 1, 1_000_000);
+        OptionRange.Check(MaxFeatureLevel, FeatureLevel.Oldest, FeatureLevel.Latest);
         if (BucketRules.Check(DefaultBucket, int.MaxValue, MaxTtl) is { } reason)
             throw new ArgumentOutOfRangeException(nameof(DefaultBucket), reason);
         if (DefaultBucket.Consistency == Consistency.Linearizable)

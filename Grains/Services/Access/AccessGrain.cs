@@ -2,7 +2,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using OrleansKv.Access.Clients;
-using OrleansKv.Coordination;
 using OrleansKv.Pinning;
 using OrleansKv.Time;
 
@@ -13,7 +12,6 @@ namespace OrleansKv.Access;
 public sealed class AccessGrain(IServiceProvider services) : Grain, IAccessGrain, IOpenToClients
 {
     private readonly AccessLookup _lookup = services.GetRequiredService<AccessLookup>();
-    private readonly BucketCatalog _catalog = services.GetRequiredService<BucketCatalog>();
     private readonly ClockSync _clocks = services.GetRequiredService<ClockSync>();
 
     /// <inheritdoc/>
@@ -24,12 +22,7 @@ public sealed class AccessGrain(IServiceProvider services) : Grain, IAccessGrain
     }
 
     /// <inheritdoc/>
-    public async ValueTask<AccessReply> ListAsync()
-    {
-        // One that this node has missed is in what a quorum has.
-        if (await _lookup.ReadAsync() is { } error) return new AccessReply(error, null, false, []);
-        return Shown(new AccessReply(null, null, false, [.. _catalog.Access.All.Where(static key => key.WithdrawnAt is null)]));
-    }
+    public async ValueTask<AccessReply> ListAsync() => Shown(await _lookup.ListAsync());
 
     /// <inheritdoc/>
     public async ValueTask<AccessReply> AddAsync(AccessKey key) => Shown(await _lookup.AddAsync(key));

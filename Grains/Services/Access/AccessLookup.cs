@@ -1,255 +1,114 @@
-using System.Runtime.InteropServices;
-using System.Text.Json;
-using System.Text.Json.Serialization;
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
-using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
 
 namespace OrleansKv.Access;
 
-/// <summary>
-/// Reads and changes the access keys. They are one object in the bucket of bucket properties, and go the same ways: each node keeps all of
-/// them, is told of changes, and reads them again when its copy has grown old.
-/// </summary>
-internal sealed class AccessLookup(
-    Peers peers, BucketCatalog catalog, BucketLookup buckets, AccessOptions options, ILogger<AccessLookup> logger)
+/// <summary>Checks access keys against this node's copy of the catalog, and changes them.</summary>
+internal sealed class AccessLookup(Peers peers, ClusterCatalog catalog, AccessOptions options, ILogger<AccessLookup> logger)
 {
-    /// <summary>Where they are; no bucket has a dollar sign.</summary>
-    internal static readonly ObjectKey Object = new(BucketLookup.ReservedBucket, "$access");
-
-    /// <summary>Keys that a cluster remembers, withdrawn ones too: it reads all of them at once.</summary>
-    internal const int MaxKeys = 5_000;
-
     private const int MaxNameLength = 64;
 
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
-
+    /// <summary>It is in force on this node before the catalog has it.</summary>
+    private readonly AccessKey? _configured = options.Key;
     private readonly Lock _lock = new();
-    private Task<RequestError?>? _reading;
-    private Task? _starting;
 
-    /// <summary>When the last reading began; null: there was none.</summary>
-    private long? _readAt;
+    /// <summary>The last time that an unknown key was a reason to ask the others.</summary>
+    private (long At, Task Work)? _sought;
+    private bool _hasWarned;
 
-    /// <summary>When an unknown key was last a reason to read; null: never.</summary>
-    private long? _soughtAt;
+    /// <summary>True since there has been a key. It stays so: a cluster does not fall open by what happens to its keys.</summary>
+    private bool IsOn => _configured is not null || !Keys.IsEmpty;
 
-    /// <summary>Whether a quorum has answered since the node started.</summary>
-    private volatile bool _hasRead;
+    /// <summary>Whether keys are in force. A node that starts first asks what it has missed.</summary>
+    public AccessState State => !peers.Catalog.Known.IsCompleted ? AccessState.Unknown : IsOn ? AccessState.On : AccessState.Off;
 
-    /// <summary>
-    /// Whether keys are in force, as far as this node knows. One with a new store has lost its disk perhaps, and knows nothing at first.
-    /// </summary>
-    public AccessState State =>
-        !catalog.IsAll && !_hasRead ? AccessState.Unknown : Keys.IsOn ? AccessState.On : AccessState.Off;
-
-    /// <summary>
-    /// True when it is time to read the keys again. Each node does so, also one that knows of none: it may have missed the first.
-    /// </summary>
-    public bool IsStale
-    {
-        get
-        {
-            lock (_lock) return !_hasRead || IsOver(_readAt);
-        }
-    }
-
-    private AccessCatalog Keys => catalog.Access;
+    private ImmutableSortedDictionary<string, AccessKey> Keys => peers.Catalog.State.Keys;
 
     private DateTimeOffset Now => peers.Time.GetUtcNow();
+
+    private DateTimeOffset Deadline => Now + peers.Options.RequestTimeout;
 
     /// <summary>What a caller may do with a text, or without one.</summary>
     public async ValueTask<AccessAnswer> CheckAsync(string? text)
     {
-        if (!_hasRead && State != AccessState.Off) await StartedAsync();
-        if (State != AccessState.On || text is null) return new AccessAnswer(State, null);
-        if (Keys.Find(text, Now) is { } key) return new AccessAnswer(AccessState.On, key);
-        if (MayBeNew()) await ReadAsync();
-        return new AccessAnswer(AccessState.On, Keys.Find(text, Now));
+        await Waits.EndsWithinAsync(peers.Catalog.Known, peers.Options.ReplicaTimeout, peers.Time);
+        if (State == AccessState.Unknown) return new AccessAnswer(AccessState.Unknown, null);
+        if (CheckAtOnce(text) is { } answer) return answer;
+        await SeekAsync();
+        return new AccessAnswer(AccessState.On, KnownKey(text!));
     }
 
     /// <summary>The answer of <see cref="CheckAsync"/> if that needs no other node; otherwise null. For use outside grains.</summary>
     public AccessAnswer? CheckAtOnce(string? text)
     {
         var state = State;
-        if (!_hasRead && state != AccessState.Off) return null;
-        if (state != AccessState.On || text is null) return new AccessAnswer(state, null);
+        if (state == AccessState.Unknown) return null;
+        if (state == AccessState.Off || text is null) return new AccessAnswer(state, null);
         return KnownKey(text) is { } key ? new AccessAnswer(state, key) : null;
     }
 
-    public AccessKey? KnownKey(string text) => Keys.Find(text, Now);
+    /// <summary>The key with a text, if it is in force; null for any other text.</summary>
+    public AccessKey? KnownKey(string text) =>
+        text.Length <= AccessKeyText.MaxLength && (Keys.GetValueOrDefault(AccessKeyText.IdOf(text)) ?? _configured) is { } key
+        && key.IsInForce(Now) && AccessKeyText.AreEqual(key.Hash, AccessKeyText.HashOf(text)) ? key : null;
 
-    /// <summary>Reads the keys from a quorum, once for all who ask meanwhile.</summary>
-    public Task<RequestError?> ReadAsync()
-    {
-        lock (_lock)
-        {
-            if (_reading is { IsCompleted: false }) return _reading;
-            _readAt = peers.Time.GetTimestamp();
-            return _reading = ReadAgainAsync();
-        }
-    }
+    public async Task<AccessReply> ListAsync() => ReplyOf(
+        await ReadAsync(Deadline),
+        [.. Keys.Values.Where(key => key.WithdrawnAt is null && !(key.ExpiresAt < Now - CatalogRules.KeyMemory))]);
 
     public async Task<AccessReply> AddAsync(AccessKey key)
     {
-        if (Check(key) is { } problem) return Failed(RequestRules.Invalid(problem));
-        var deadline = Now + peers.Options.RequestTimeout;
-        if (await ReadFromQuorumAsync(deadline) is { } error) return Failed(error);
-        var others = Keys.All;
-        if (!Keys.IsOn && WhyNotFirst(key) is { } early) return Refused(early);
-        if (others.Any(other => other.Id == key.Id || (other.Name == key.Name && other.IsInForce(Now))))
-            return Refused($"There is a key '{key.Name}' already.");
-        if (others.Length >= MaxKeys)
-            return Refused($"The cluster remembers {MaxKeys} keys, as many as it can. Those that expire are forgotten 30 days later.");
-        return await ChangeAsync(key, deadline);
+        if (Check(key) is { } problem) return ReplyOf(RequestRules.Invalid(problem));
+        var (now, deadline) = (Now, Deadline);
+        return ReplyOf(await ReadAsync(deadline) ?? await catalog.ChangeAsync(state => state.AddKey(key, now), deadline), key);
     }
 
     /// <summary>Withdraws a key for good.</summary>
     public async Task<AccessReply> WithdrawAsync(string id)
     {
-        var deadline = Now + peers.Options.RequestTimeout;
-        if (await ReadFromQuorumAsync(deadline) is { } error) return Failed(error);
-        if (Keys.All.FirstOrDefault(key => key.Id == id && key.WithdrawnAt is null) is not { } withdrawn)
-            return new AccessReply(null, null, true, []);
-        if (!Keys.All.Any(key => key.Id != id && IsLasting(key)))
-        {
-            return Refused(
-                "It is the last administrator's key that does not expire: make another one first, or nobody could make any more.");
-        }
-
-        // What it was for need not be known any more.
-        return await ChangeAsync(withdrawn with { Hash = "", Grants = [], WithdrawnAt = Now }, deadline);
+        var (now, deadline) = (Now, Deadline);
+        if (await ReadAsync(deadline) is { } error) return ReplyOf(error);
+        if (Keys.GetValueOrDefault(id) is not { WithdrawnAt: null } key) return new AccessReply(null, null, true, []);
+        return ReplyOf(await catalog.ChangeAsync(state => state.WithdrawKey(id, now), deadline), Keys.GetValueOrDefault(id, key));
     }
 
-    private static bool IsLasting(AccessKey key) =>
-        key is { WithdrawnAt: null, ExpiresAt: null } && key.Allows(AccessNeed.AdministerCluster, null);
+    /// <summary>Brings the key of this node's settings into the catalog, and so to all nodes.</summary>
+    public async Task<RequestError?> ShareConfiguredAsync(DateTimeOffset deadline)
+    {
+        if (_configured is not { } key) return null;
+        if (!Keys.TryGetValue(key.Id, out var known)) return await catalog.ChangeAsync(state => state.AddConfiguredKey(key), deadline);
+        if (known.WithdrawnAt is not null && !Interlocked.Exchange(ref _hasWarned, true)) logger.ConfiguredKeyWithdrawn(key.Id);
+        return null;
+    }
 
     private static string? Check(AccessKey key) =>
         key.Name.Length is 0 or > MaxNameLength || string.IsNullOrWhiteSpace(key.Name) || key.Name.Any(char.IsControl)
             ? $"name must be a text of 1 to {MaxNameLength} characters, none of them a control character."
             : AccessGrant.Check(key.Grants);
 
-    private static AccessReply Failed(RequestError error) => new(error, null, false, []);
+    private static AccessReply ReplyOf(RequestError? error, params ImmutableArray<AccessKey> keys) =>
+        error is { Code: KvErrorCode.PreconditionFailed }
+            ? new(null, error.Detail, false, [])
+            : new(error, null, false, error is null ? keys : []);
 
-    private static AccessReply Refused(string reason) => new(null, reason, false, []);
+    private async Task<RequestError?> ReadAsync(DateTimeOffset deadline) =>
+        (await catalog.SyncAsync(deadline)).Error ?? await ShareConfiguredAsync(deadline);
 
-    /// <summary>From the first key on everybody needs one, on every node.</summary>
-    private string? WhyNotFirst(AccessKey key)
-    {
-        if (!IsLasting(key))
-        {
-            return "The first key must be an administrator's, and not expire: from then on everybody needs a key, "
-                + "and nobody else could make one.";
-        }
-
-        return peers.Replicas.Ring.Nodes.FirstOrDefault(node => !peers.IsReachable(node)) is { } away
-            ? $"Node {away} cannot be reached, and would go on without keys. Make the first one when all nodes are there."
-            : null;
-    }
-
-    private async Task<AccessReply> ChangeAsync(AccessKey changed, DateTimeOffset deadline)
-    {
-        var outcome = await buckets.WriteObjectAsync(Object.Key, AccessDocument.Write(Keys.With(changed, Now)), deadline);
-        if (outcome.Error is not null) return Failed(outcome.Error);
-        Keys.Join([changed], Now);
-        await buckets.TellAllAsync(Object.Key, ring => ring.AccessChangedAsync([changed]), deadline);
-        return new AccessReply(null, null, false, [changed]);
-    }
-
-    /// <summary>
-    /// Completes once the node has asked the others after its start, who tell it within milliseconds what it missed. One that is cut off
-    /// goes on with what it knows.
-    /// </summary>
-    private Task StartedAsync()
-    {
-        lock (_lock) return _starting ??= StartAsync();
-
-        async Task StartAsync()
-        {
-            var patience = Now + peers.Options.ReplicaTimeout;
-            await ReadAsync();
-            while (State == AccessState.Unknown && Now < patience) await Task.Delay(Look, peers.Time);
-        }
-    }
-
-    /// <summary>
-    /// Whether an unknown key is worth a look: the node may have missed that it was made. All wrong keys together cause one in an interval.
-    /// </summary>
-    private bool MayBeNew()
+    /// <summary>The node may have missed that a key was made. All wrong keys together cause one look in an interval.</summary>
+    private Task SeekAsync()
     {
         lock (_lock)
         {
-            if (_reading is { IsCompleted: false }) return true;
-            if (!IsOver(_soughtAt)) return false;
-            _soughtAt = peers.Time.GetTimestamp();
-            return true;
+            if (_sought is not var (at, _) || peers.Time.GetElapsedTime(at) > peers.Options.BucketRefreshInterval)
+                _sought = (peers.Time.GetTimestamp(), catalog.SyncAsync(Now + peers.Options.ReplicaTimeout));
+            return _sought.Value.Work;
         }
     }
-
-    private bool IsOver(long? since) => since is not { } at || peers.Time.GetElapsedTime(at) > peers.Options.BucketRefreshInterval;
-
-    private async Task<RequestError?> ReadAgainAsync()
-    {
-        var isWhole = buckets.IsWhole;
-        RequestError? error;
-        try
-        {
-            error = await ReadFromQuorumAsync(Now + peers.Options.ReplicaTimeout);
-        }
-        catch (Exception exception)
-        {
-            error = new RequestError(KvErrorCode.QuorumNotMet, $"The access keys could not be read: {exception.Reason()}");
-        }
-
-        if (error is not null && isWhole && buckets.IsWhole) logger.AccessNotRead(error.Detail);
-        return error;
-    }
-
-    /// <summary>
-    /// Reads the keys from a quorum. Of two changes at once the later one has replaced the other there: who knows of more writes it again.
-    /// </summary>
-    private async Task<RequestError?> ReadFromQuorumAsync(DateTimeOffset deadline)
-    {
-        var (error, stored) = await buckets.ReadObjectAsync(Object.Key, deadline);
-        if (error is not null) return error;
-        var read = stored is null ? [] : AccessDocument.Read(stored.Content.Value.AsSpan());
-        // The node keeps what it has learnt, for a start at which it is cut off.
-        if (Keys.Join(read, Now)) _ = buckets.TellAsync(peers.Node, Object.Key, ring => ring.AccessChangedAsync([.. read]), deadline);
-        if (options.Key is { } configured && Keys.Find(options.AdminKey!, Now) is null) logger.ConfiguredKeyWithdrawn(configured.Id);
-        var news = Keys.Beyond(read);
-        if (!news.IsEmpty)
-        {
-            if ((await buckets.WriteObjectAsync(Object.Key, AccessDocument.Write(Keys.All), deadline)).Error is { } refusal) return refusal;
-            await buckets.TellAllAsync(Object.Key, ring => ring.AccessChangedAsync(news), deadline);
-        }
-
-        _hasRead = true;
-        return null;
-    }
-}
-
-/// <summary>The stored form of the access keys: a list in JSON.</summary>
-internal static partial class AccessDocument
-{
-    public static ImmutableArray<byte> Write(ImmutableArray<AccessKey> keys) =>
-        ImmutableCollectionsMarshal.AsImmutableArray(JsonSerializer.SerializeToUtf8Bytes([.. keys], AccessJson.Default.AccessKeyArray));
-
-    /// <exception cref="JsonException">The bytes are not such a list.</exception>
-    public static AccessKey[] Read(ReadOnlySpan<byte> bytes) =>
-        JsonSerializer.Deserialize(bytes, AccessJson.Default.AccessKeyArray)
-        ?? throw new JsonException("The stored access keys are not readable.");
-
-    [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
-    [JsonSerializable(typeof(AccessKey[]))]
-    private sealed partial class AccessJson : JsonSerializerContext;
 }
 
 /// <summary>Log messages about access keys: event ids 1800 to 1849. No text of a key is ever logged.</summary>
 internal static partial class AccessLog
 {
-    [LoggerMessage(1800, LogLevel.Warning, "The access keys could not be read again: {Reason}; the known ones stay in force")]
-    public static partial void AccessNotRead(this ILogger logger, string reason);
-
     [LoggerMessage(
         1801,
         LogLevel.Warning,

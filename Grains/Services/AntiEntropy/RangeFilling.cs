@@ -156,6 +156,7 @@ internal sealed class RangeFilling(
         (_isFilled, _since, _ring) = (false, Now, null);
         completeness.Set(null);
         completeness.Suspect = suspect;
+        completeness.MayHaveLostVotes |= suspect.HasFlag(RecordKinds.Votes);
         if (suspect == RecordKinds.Votes) logger.StoreIsCopy(node);
         else logger.FillingBegan(node);
     }

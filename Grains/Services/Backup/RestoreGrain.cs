@@ -4,6 +4,7 @@ using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using OrleansKv.Access.Clients;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Catalog;
 using OrleansKv.Configuration;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
@@ -23,6 +24,7 @@ namespace OrleansKv.Backup;
 public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGrain, IOpenToClients
 {
     private const int RegistersAtOnce = 128;
+    private const int BucketsAtOnce = 32;
 
     /// <summary>As long as replicas may take for a call: nobody waits for an answer here but the restore.</summary>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
@@ -35,10 +37,9 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
     private readonly RestoreActivity _activity = services.GetRequiredService<RestoreActivity>();
     private readonly WorkUnderWay _requests = services.GetRequiredService<WorkUnderWay>();
     private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
-    private readonly BucketDecisions _decisions = services.GetRequiredService<BucketDecisions>();
+    private readonly BucketChanges _changes = services.GetRequiredService<BucketChanges>();
     private readonly Registers _registers = services.GetRequiredService<Registers>();
     private readonly RequestRunner _runner = services.GetRequiredService<RequestRunner>();
-    private readonly ExpirySupport _expiry = services.GetRequiredService<ExpirySupport>();
 
     /// <inheritdoc/>
     public async ValueTask<RequestError?> RestoreAsync(BackupRecords records)
@@ -49,7 +50,6 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
         sets.RemoveAll(static held => RegisterRecords.IsInternal(held.Key.Bucket));
         foreach (var (key, set) in sets)
             if (Check(key, set) is { } refusal) return refusal;
-        if (sets.Exists(UsesExpiry) && await _expiry.CheckAsync(Deadline) is { } unsupported) return unsupported;
         if (_runner.Enter(records.Value.Length) is { } overload) return overload;
         try
         {
@@ -63,10 +63,6 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
 
     private DateTimeOffset Deadline => _peers.Time.GetUtcNow() + CallTimeout;
 
-    private static bool UsesExpiry(KeyVersions held) => held.Set.Siblings.Any(version => held.Key.Bucket == BucketLookup.ReservedBucket
-        ? BucketDocument.Read(version.Content.Value.AsSpan()) is { Type: not null, Ttl: not null }
-        : CellNames.IsBucket(held.Key.Bucket) && CellExpiry.IsIn(version.Content));
-
     private RequestError? Check(ObjectKey key, VersionSet set)
     {
         if (!set.Verify()) return RequestRules.Invalid("A value does not match its checksum.");
@@ -74,6 +70,7 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
         if (CellNames.IsBucket(key.Bucket)) return Cells.Check(key, set);
         if (key.Bucket != BucketLookup.ReservedBucket) return RequestRules.Check(key);
         if (RequestRules.CheckBucket(key.Key) is { } refusal) return refusal;
+        if (set.Siblings.IsEmpty) return RequestRules.Invalid($"The record of the bucket '{key.Key}' has no properties.");
         var reason = set.Siblings.Select(sibling => CheckProperties(sibling.Content)).FirstOrDefault(static reason => reason is not null);
         return reason is null ? null : RequestRules.Invalid($"The bucket '{key.Key}' cannot be restored to this cluster: {reason}");
     }
@@ -98,7 +95,7 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
         {
             var properties = BucketDocument.Read(content.Value.AsSpan());
             // A small cluster must take its own backup, with the N of its Redis databases.
-            var least = properties.Consistency == Consistency.Linearizable ? _decisions.OfDatabase.N : 0;
+            var least = properties.Consistency == Consistency.Linearizable ? _changes.OfDatabase.N : 0;
             return BucketRules.Check(properties, Math.Max(least, _peers.Replicas.Ring.Ring.Members.Length), _peers.Options.MaxTtl);
         }
         catch (JsonException exception)
@@ -109,13 +106,15 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
 
     private async Task<RequestError?> StoreAsync(List<KeyVersions> sets)
     {
+        foreach (var some in sets.Where(IsProperties).Chunk(BucketsAtOnce))
+            if (Array.Find(await Task.WhenAll(some.Select(SetAsync)), static each => each.Error is not null) is { } bad) return bad.Error;
+        sets.RemoveAll(IsProperties);
         var merges = new Dictionary<KeyRangeId, List<MergeCommand>>();
         var registers = new List<(ObjectKey Key, int N, RegisterOperation Restore)>();
         foreach (var (key, set) in sets)
         {
             var bucket = await _buckets.FindAsync(key.Bucket, Deadline);
             if (bucket.Properties is not { } properties) return bucket.Error;
-            if (key.Bucket == BucketLookup.ReservedBucket && await DecideAsync(key.Key, set) is { } undecided) return undecided;
             if (set.IsRegister() != (properties.Consistency == Consistency.Linearizable))
                 return RequestRules.Invalid($"The bucket '{key.Bucket}' is linearizable in only one of the backup and this cluster.");
             if (RegisterRecords.ProposalOf(set) is { } record)
@@ -143,24 +142,21 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
             if (results.FirstOrDefault(static result => result.Error is not null).Error is { } failure) return failure;
         }
         var refusals = await Task.WhenAll(merges.Select(of => StoreAsync(of.Key, [.. of.Value])));
-        if (refusals.FirstOrDefault(static refusal => refusal is not null) is { } first) return first;
-        foreach (var (key, _) in sets.Where(static held => held.Key.Bucket == BucketLookup.ReservedBucket))
-            if (await _buckets.TakeRestoredAsync(key.Key, Deadline) is { } error) return error;
-        return null;
+        return refusals.FirstOrDefault(static refusal => refusal is not null);
+
+        static bool IsProperties(KeyVersions held) => held.Key.Bucket == BucketLookup.ReservedBucket;
     }
 
-    /// <summary>A restored bucket becomes linearizable by the same decision as any other.</summary>
-    private async Task<RequestError?> DecideAsync(string bucket, VersionSet documents)
+    /// <summary>Later properties stay, unless a drop has left them or a Redis listener has created them.</summary>
+    private Task<BucketResult> SetAsync(KeyVersions held)
     {
-        var wanted = documents.Siblings.Select(static version => BucketDocument.Read(version.Content.Value.AsSpan()))
-            .FirstOrDefault(static properties => properties.Consistency == Consistency.Linearizable);
-        if (wanted is null) return null;
-        if ((await _decisions.CreateAsync(bucket, wanted, Deadline) ?? _buckets.RefuseIfLinearizable(bucket, wanted)) is { } refusal)
-            return refusal;
-        // What a drop has left, or a Redis listener has created, is newer than the backup, and would win the merge.
-        var (error, present) = await _buckets.ReadAsync(bucket, Deadline);
-        var isReplaced = present is { IsDropped: true } || present == _decisions.OfDatabase;
-        return isReplaced ? (await _buckets.WriteAsync(bucket, wanted, Deadline)).Error : error;
+        var version = held.Set.Siblings.MaxBy(static each => each.Written.Value)!;
+        var (wanted, written) = (BucketDocument.Read(version.Content.Value.AsSpan()), version.Written.Value);
+        return _changes.SetAsync(held.Key.Key, wanted, entry => Stays(entry.Properties!, entry.Written > written), Deadline, written);
+
+        bool Stays(BucketProperties present, bool isLater) => wanted.Kind().IsLinearizable
+            ? isLater && present.Kind() == wanted.Kind() && !present.IsDropped && present != _changes.OfDatabase
+            : isLater || present.Kind().IsLinearizable;
     }
 
     private async Task<RequestError?> StoreAsync(KeyRangeId replica, ImmutableArray<MergeCommand> merges)

@@ -1,11 +1,11 @@
 using System.Text;
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
-using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Catalog;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
-using OrleansKv.Deletions;
+using OrleansKv.Replicas;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;
@@ -26,14 +26,19 @@ public sealed class StoreCopyReader : IAsyncDisposable
     /// <summary>Records with no more than this between them are read together.</summary>
     private const int GapBytes = 64 * 1024;
 
+    private const int BucketsPerPiece = 256;
+
+    /// <summary>Where stores from before the catalog have them.</summary>
+    private static readonly ObjectKey AccessKeys = new(BucketLookup.ReservedBucket, "$access");
+
     private readonly List<Segment> _segments;
     private readonly List<Found> _found;
     private readonly ulong _storeId;
-    private readonly DeletionTable _deletions;
+    private readonly BackupMetadata _metadata;
 
-    private StoreCopyReader(List<Segment> segments, ulong storeId, List<Found> found, long damaged, DeletionTable deletions)
+    private StoreCopyReader(List<Segment> segments, ulong storeId, List<Found> found, long damaged, BackupMetadata metadata)
     {
-        (_segments, _storeId, _found, Damaged, _deletions) = (segments, storeId, found, damaged, deletions);
+        (_segments, _storeId, _found, Damaged, _metadata) = (segments, storeId, found, damaged, metadata);
         Bytes = found.Sum(static record => (long)record.Place.Length);
     }
 
@@ -46,10 +51,10 @@ public sealed class StoreCopyReader : IAsyncDisposable
     /// <summary>Opens a copy.</summary>
     /// <exception cref="StoreUnusableException">It is none that this program can read; the message says why.</exception>
     /// <exception cref="IOException">It cannot be read.</exception>
-    public static ValueTask<StoreCopyReader> OpenAsync(IStoreDirectory directory) => OpenAsync(directory, new DeletionTable());
+    public static ValueTask<StoreCopyReader> OpenAsync(IStoreDirectory directory) => OpenAsync(directory, new BackupMetadata());
 
-    /// <summary>The copies of a backup share a table: a node that was down holds keys whose deletion only the others know.</summary>
-    internal static async ValueTask<StoreCopyReader> OpenAsync(IStoreDirectory directory, DeletionTable deletions)
+    /// <summary>Opens one of the copies that share the metadata. All must be open before the first is read.</summary>
+    internal static async ValueTask<StoreCopyReader> OpenAsync(IStoreDirectory directory, BackupMetadata metadata)
     {
         var segments = await SegmentCatalog.OpenAsync(directory, node: null);
         try
@@ -70,16 +75,19 @@ public sealed class StoreCopyReader : IAsyncDisposable
                 {
                     if (place.IsDamaged) damaged++;
                     // The new cluster has its own access keys, promises and decisions.
-                    else if (!Removal.Is(key, place) && key != AccessLookup.Object && !RegisterRecords.IsInternal(key.Bucket))
+                    else if (!Removal.Is(key, place) && key != AccessKeys && !RegisterRecords.IsInternal(key.Bucket))
                         found.Add(new Found(KeyHash.Of(key), place, key.Bucket == BucketLookup.ReservedBucket));
                 }
             }
 
             found.Sort(static (left, right) => left.Place.Position.CompareTo(right.Place.Position));
-            var reader = new StoreCopyReader(segments, header.StoreId, found, damaged, deletions);
+            var reader = new StoreCopyReader(segments, header.StoreId, found, damaged, metadata);
             var states = log.Indexes.Values.Where(static index => index.Range >= NodeStates.FirstRange);
+            var read = new List<(string Name, ImmutableArray<byte> Json)>();
             foreach (var (key, place) in states.SelectMany(static index => index.Where(static _ => true)))
-                if (key.Key.StartsWith($"{DeletionRecord.Name}/", StringComparison.Ordinal)) await reader.LearnDeletionsAsync(place);
+                if (key.Key.Split('/')[0] is var name && BackupMetadata.Needs(name) && await reader.ReadStateAsync(place) is { } json)
+                    read.Add((name, json));
+            metadata.Learn(read.ToLookup(static each => each.Name, static each => each.Json));
             return reader;
         }
         catch
@@ -97,6 +105,17 @@ public sealed class StoreCopyReader : IAsyncDisposable
     /// <param name="now">When the restore began: it decides which keys have ended.</param>
     public async IAsyncEnumerable<byte[]> ReadAsync(BackupPart part, IDictionary<ulong, uint> known, DateTimeOffset now)
     {
+        if (part == BackupPart.Buckets && _metadata.HasCatalog)
+        {
+            foreach (var some in _metadata.Properties.Where(each => known.TryAdd(KeyHash.Of(each.Key), 0)).Chunk(BucketsPerPiece))
+            {
+                var records = new MemoryStream();
+                LooseRecords.Write(some, records);
+                yield return records.ToArray();
+            }
+            yield break;
+        }
+
         var wanted = _found.FindAll(
             record => IsIn(part, record) && !(known.TryGetValue(record.Key, out var digest) && digest == record.Place.Digest));
         var piece = new MemoryStream();
@@ -122,7 +141,7 @@ public sealed class StoreCopyReader : IAsyncDisposable
                 }
 
                 if (part != BackupPart.Buckets && HasEnded(record.Span, head, place, now) != (part == BackupPart.Ended)) continue;
-                record = WithoutDeleted(record, head);
+                record = Settle(record, head);
                 if (record.IsEmpty) continue;
                 if (piece.Length > 0 && piece.Length + record.Length > PieceBytes)
                 {
@@ -155,25 +174,27 @@ public sealed class StoreCopyReader : IAsyncDisposable
         && VersionSetCodec.TryRead(head.BodyOf(record), out var set)
         && set.Live(now).IsEmpty;
 
-    private async ValueTask LearnDeletionsAsync(RecordPlace place)
+    private async ValueTask<ImmutableArray<byte>?> ReadStateAsync(RecordPlace place)
     {
         var record = new byte[place.Length];
         await FillAsync(place, record);
         if (TryOpen(record, place, out var head) && VersionSetCodec.TryRead(head.BodyOf(record), out var set)
             && set.Siblings is [var state])
-            _deletions.Learn(JsonSerializer.Deserialize<DeletionRecord>(state.Content.Value.AsSpan())!.Deletions);
-        else Damaged++;
+            return state.Content.Value;
+        Damaged++;
+        return null;
     }
 
-    /// <summary>The record as a finished sweep would have left it; empty for nothing.</summary>
-    private Memory<byte> WithoutDeleted(Memory<byte> record, RecordHead head)
+    /// <summary>The record as its node would have left it after sweeping and setting aside; empty for nothing.</summary>
+    private Memory<byte> Settle(Memory<byte> record, RecordHead head)
     {
-        if (_deletions.All.IsEmpty || !RecordCodec.TryReadKey(head.KeyOf(record.Span), out var range, out var key)) return record;
-        var cutoff = _deletions.CutoffOf(key);
-        if (cutoff == 0 || !VersionSetCodec.TryRead(head.BodyOf(record.Span), out var set)) return record;
-        var left = _deletions.Apply(key, set);
-        if (left.IsNothing || RegisterRecords.ProposalOf(left)?.Written.UnixMilliseconds <= cutoff) return default;
-        if (ReferenceEquals(left, set)) return record;
+        if (!RecordCodec.TryReadKey(head.KeyOf(record.Span), out var range, out var key)) return record;
+        var (cutoff, isFenced) = (_metadata.Deletions.CutoffOf(key), _metadata.Catalog.EntryOf(key.Bucket).IsFenced());
+        if ((cutoff == 0 && !isFenced) || !VersionSetCodec.TryRead(head.BodyOf(record.Span), out var set)) return record;
+        var left = _metadata.Deletions.Apply(key, set);
+        if (left.IsNothing || (cutoff > 0 && RegisterRecords.ProposalOf(left)?.Written.UnixMilliseconds <= cutoff)) return default;
+        if (isFenced && !set.IsRegister()) key = (StrayWrites.BucketBeside(key.Bucket), key.Key);
+        else if (ReferenceEquals(left, set)) return record;
         var (buffer, length) = RecordCodec.Set(range, key, left, Array.MaxLength);
         record = buffer[..length];
         RecordBuffers.Return(buffer);

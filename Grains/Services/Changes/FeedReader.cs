@@ -1,3 +1,4 @@
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Listing;
 
@@ -8,7 +9,7 @@ namespace OrleansKv.Changes;
 /// turns of its journal grain, so together they use one processor at most.
 /// </summary>
 internal sealed class FeedReader(
-    Peers peers, BucketLookup buckets, BucketCatalog catalog, NodeJournals journals, FeedListing listing, FeedFollowing following,
+    Peers peers, BucketLookup buckets, NodeCatalog catalog, NodeJournals journals, FeedListing listing, FeedFollowing following,
     Watchers watchers, ChangesOptions options)
 {
     /// <summary>Bounds the memory of the pages that are being made.</summary>

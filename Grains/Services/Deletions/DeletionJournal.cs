@@ -4,8 +4,8 @@ using OrleansKv.Storage.States;
 namespace OrleansKv.Deletions;
 
 /// <summary>
-/// Keeps a node's deletions in its store. They are read before the silo takes calls, so that a replica never takes back what it has swept.
-/// Used in the turns of the sweep grain.
+/// Keeps a node's sweeps in its store, with their deletions. They are read before the silo takes calls, so that a replica never takes back
+/// what it has swept. Used in the turns of the sweep grain.
 /// </summary>
 internal sealed class DeletionJournal(NodeStates states, DeletionTable table, ILocalSiloDetails silo)
     : ILifecycleParticipant<ISiloLifecycle>
@@ -15,9 +15,6 @@ internal sealed class DeletionJournal(NodeStates states, DeletionTable table, IL
 
     /// <summary>The ids of the deletions for which this node has swept its store.</summary>
     public ImmutableSortedSet<string> Swept { get; set; } = [];
-
-    /// <summary>See <see cref="SweepReport.OldNodes"/>.</summary>
-    public ImmutableSortedSet<string> OldNodes { get; set; } = [];
 
     public DeletionRecord Durable => _keeper.Stored!;
 
@@ -33,7 +30,7 @@ internal sealed class DeletionJournal(NodeStates states, DeletionTable table, IL
     {
         var all = table.All;
         if (table.ForgottenUpTo != stored.ForgottenUpTo) Swept = Swept.Intersect(all.Select(static each => each.Id));
-        var record = new DeletionRecord { Deletions = all, ForgottenUpTo = table.ForgottenUpTo, Swept = Swept, OldNodes = OldNodes };
+        var record = new DeletionRecord { Deletions = all, ForgottenUpTo = table.ForgottenUpTo, Swept = Swept };
         return record == stored ? stored : record;
     });
 
@@ -41,6 +38,6 @@ internal sealed class DeletionJournal(NodeStates states, DeletionTable table, IL
     {
         var stored = await _keeper.ReadAsync();
         table.Learn(stored.Deletions, stored.ForgottenUpTo);
-        (Swept, OldNodes) = (stored.Swept, stored.OldNodes);
+        Swept = stored.Swept;
     }
 }

@@ -1,3 +1,4 @@
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 
 namespace OrleansKv.Deletions;
@@ -10,7 +11,7 @@ internal sealed partial class DeletionRequests
     {
         if (deletions.Any(each => each.Bucket != bucket || each.Cutoff <= 0 || CheckScope(each.Scope, each.Prefix) is not null))
             return RequestRules.Invalid("A deletion is not valid, or is of another bucket.");
-        var (unknown, properties) = await buckets.FindDecidedAsync(bucket, peers.Time.GetUtcNow() + StepTime);
+        var (unknown, properties) = await buckets.FindDecidedAsync(bucket, StepEnd);
         if (properties is null) return unknown;
         var clocks = await SyncAsync(peers.MembersAndSpares, [], bucket);
         if (!AreEnough(clocks, properties)) return TooFew;
@@ -18,21 +19,18 @@ internal sealed partial class DeletionRequests
         if (deletions.Any(each => each.Cutoff > latest))
             return RequestRules.Invalid("The source's clock is more than MaxClockDrift ahead.");
 
-        var (known, now) = (table.All.ToDictionary(static each => each.Id), clocks.Values.Max(static report => report.Clock));
-        var fresh = deletions.Where(each => !known.ContainsKey(each.Id)).ToList();
-        // Both tables may be full, and each waits for the other side to take its deletions.
-        if (known.Count + fresh.Count > 4 * DeletionTable.Capacity) return TooMany;
-        if (properties.Consistency == Consistency.Linearizable
-            && fresh.FindLast(static each => each.Scope == DeletionScope.Bucket) is { } drop
-            && await buckets.ResetAsync(
-                bucket, properties, DeletionTable.After(drop.Cutoff), peers.Time.GetUtcNow() + StepTime) is not null)
-            return NotReset;
+        var now = clocks.Values.Max(static report => report.Clock);
+        var fresh = deletions.ExceptBy(table.All.Select(static each => each.Id), static each => each.Id)
+            .Select(each => each with { FinishedAt = null, AdoptedAt = now }).ToList();
+        // More than the capacity: both tables may be full, and each waits for the other side to take its deletions.
+        if (await catalog.ChangeAsync(state => state.Delete(fresh, 4 * DeletionTable.Capacity), StepEnd + StepTime) is { } error)
+            return error;
         foreach (var each in fresh) logger.DeletionStarted(each.Id, bucket, each.Scope);
-        var news = deletions.Select(each => known.GetValueOrDefault(each.Id) ?? each with { FinishedAt = null, AdoptedAt = now });
-        return AreEnough(await SyncAsync(clocks.Keys, [.. news], bucket: null), properties) ? null : InDoubt;
+        var adopted = table.All.IntersectBy(deletions.Select(static each => each.Id), static each => each.Id);
+        return AreEnough(await SyncAsync(clocks.Keys, [.. adopted], bucket: null), properties) ? null : InDoubt;
     }
 
-    /// <summary>Forgets a bucket's deletions up to a time without their grace. Fails until all nodes can do so.</summary>
+    /// <summary>Forgets a bucket's deletions up to a time without their grace. Fails until they are finished.</summary>
     public async Task<RequestError?> ForgetAsync(string bucket, DateTimeOffset upTo)
     {
         var (nodes, now) = (peers.Ring.Snapshot.Nodes.ToList(), peers.Time.GetUtcNow());
@@ -44,8 +42,8 @@ internal sealed partial class DeletionRequests
         if (last == 0) return null;
         var forgettable = table.Forgettable(
             (now - reaping.ConfirmedFor).ToUnixTimeMilliseconds(), each => peers.Replication.Holds(each, now, reaping.ConfirmedFor));
-        var isForgotten = reports.Count == nodes.Count && last <= Math.Max(forgettable, table.ForgottenUpTo)
-            && (await AskAsync(nodes, (ISweepGrain node) => node.SyncAsync([], last, null))).Count == nodes.Count;
+        var isForgotten = last <= Math.Max(forgettable, table.ForgottenUpTo)
+            && await catalog.ChangeAsync(state => state.Forget(last), StepEnd + StepTime) is null;
         return isForgotten ? null : new RequestError(
             KvErrorCode.LinkRefused,
             $"The target has deleted many keys of the bucket. The copy begins {reaping.ConfirmedFor.TotalSeconds:0} s after all its nodes "

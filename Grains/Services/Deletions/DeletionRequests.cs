@@ -1,17 +1,17 @@
 using System.Globalization;
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Reaping;
 using OrleansKv.Replication;
-using OrleansKv.Ring;
 using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Deletions;
 
-/// <summary>Starts a deletion: reads the clocks of the nodes, and gives them a range tombstone with the latest one as its cutoff.</summary>
+/// <summary>Starts a deletion: reads the clocks of the nodes, and adds a range tombstone at the latest one to the catalog.</summary>
 internal sealed partial class DeletionRequests(
     Peers peers, DeletionTable table, BucketLookup buckets, VersioningOptions versioning, ReapingOptions reaping, Random random,
-    ILogger<DeletionRequests> logger)
+    ClusterCatalog catalog, ILogger<DeletionRequests> logger)
 {
     private static readonly RequestError TooFew = new(KvErrorCode.QuorumNotMet, "Too few nodes answered. Nothing was deleted.");
 
@@ -21,38 +21,30 @@ internal sealed partial class DeletionRequests(
             Outcome = FailureOutcome.Unknown,
         };
 
-    private static readonly RequestError NotReset =
-        InDoubt with { Detail = "Too few nodes answered. No key was deleted, but the bucket's ttl may be gone. Drop it again." };
-
-    private static readonly RequestError TooMany = new(
-        KvErrorCode.Overloaded,
-        $"The cluster remembers {DeletionTable.Capacity} deletions, which is the limit. It forgets finished ones while all nodes are up.");
-
     /// <summary>A start has up to five steps.</summary>
     private TimeSpan StepTime => peers.Options.RequestTimeout / 5;
+
+    private DateTimeOffset StepEnd => peers.Time.GetUtcNow() + StepTime;
 
     public async ValueTask<DeletionsResult> StartAsync(string bucket, DeletionScope scope, string? prefix)
     {
         if ((RequestRules.CheckBucket(bucket) ?? CheckScope(scope, prefix)) is { } invalid) return Refused(invalid);
+        var deadline = peers.Time.GetUtcNow() + (4 * StepTime);
+        await catalog.SyncAsync(StepEnd);
         if (peers.Replication.CopyOf(bucket)?.LinkId is not null) return Refused(ReplicationTable.ReadOnly);
-        var (unknown, properties) = await buckets.FindDecidedAsync(bucket, peers.Time.GetUtcNow() + StepTime);
+        var (unknown, properties) = await buckets.FindDecidedAsync(bucket, StepEnd);
         if (properties is null) return Refused(unknown!);
-
-        var known = await AskAsync(peers.MembersAndSpares, (IRingGrain node) => node.FindBucketAsync(bucket));
-        if (known.FirstOrDefault(static each => each.Value.Deletions is null).Key is { } old) return Refused(NotUpgraded(old));
-        var clocks = await SyncAsync(known.Keys, [], bucket: null);
+        var clocks = await SyncAsync(peers.MembersAndSpares, [], bucket: null);
         if ((AreEnough(clocks, properties) ? Check(clocks) : TooFew) is { } refusal) return Refused(refusal);
 
-        var cutoff = clocks.Values.Max(static report => report.Clock);
-        // First, so that stores and backups never lack the record that makes the bucket linearizable.
-        if (scope == DeletionScope.Bucket && properties.Consistency == Consistency.Linearizable
-            && await buckets.ResetAsync(bucket, properties, DeletionTable.After(cutoff), peers.Time.GetUtcNow() + StepTime) is not null)
-            return new(NotReset, []);
+        var written = scope == DeletionScope.Bucket ? peers.Catalog.FindWritten(bucket)?.Written.UnixMilliseconds : null;
+        var cutoff = Math.Max(clocks.Values.Max(static report => report.Clock), written ?? 0);
         var deletion = new Deletion(random.NextInt64().ToString("x16", CultureInfo.InvariantCulture), bucket, scope, prefix, cutoff);
+        if (await catalog.ChangeAsync(state => state.Delete([deletion], DeletionTable.Capacity), deadline) is { } error)
+            return error.Outcome == FailureOutcome.Unknown ? new(InDoubt, []) : Refused(error);
         logger.DeletionStarted(deletion.Id, bucket, scope);
         DeletionMetrics.Started.Add(1, EnumText.Of(scope));
-        var stored = (await SyncAsync(clocks.Keys, [deletion], bucket: null))
-            .Where(report => report.Value.Sweeps.Any(each => each.Deletion.Id == deletion.Id)).ToDictionary();
+        var stored = await SyncAsync(clocks.Keys, [deletion], bucket: null);
         if (!AreEnough(stored, properties)) return new(InDoubt, []);
         // An absent node's writes are judged by its clock, and its increments in whole seconds. Later ones must be past the cutoff.
         if (!peers.Ring.Snapshot.Nodes.All(stored.ContainsKey))
@@ -69,9 +61,6 @@ internal sealed partial class DeletionRequests(
 
     private static DeletionsResult Refused(RequestError error) => new(error.NotDone(), []);
 
-    private static RequestError NotUpgraded(string node) =>
-        new(KvErrorCode.QuorumNotMet, $"Node {node} runs an earlier release, which cannot delete many keys. Upgrade or remove it first.");
-
     private static RequestError? CheckScope(DeletionScope scope, string? prefix) => (scope, prefix) switch
     {
         (DeletionScope.Prefix, null or "") => RequestRules.Invalid("The prefix is empty. To delete all keys, empty the bucket."),
@@ -82,9 +71,6 @@ internal sealed partial class DeletionRequests(
 
     private RequestError? Check(Dictionary<string, SweepReport> reports)
     {
-        var absent = peers.Ring.Snapshot.Nodes.Except(reports.Keys);
-        if (absent.Intersect(reports.Values.SelectMany(static each => each.OldNodes)).FirstOrDefault() is { } old) return NotUpgraded(old);
-        if (table.All.Length >= DeletionTable.Capacity) return TooMany;
         var (slow, fast) = (reports.MinBy(static each => each.Value.Clock), reports.MaxBy(static each => each.Value.Clock));
         return fast.Value.Clock - slow.Value.Clock <= versioning.MaxClockDrift.TotalMilliseconds ? null : new RequestError(
             KvErrorCode.QuorumNotMet, $"The clock of node {fast.Key} is more than MaxClockDrift ahead of {slow.Key}. Nothing was deleted.");
@@ -113,12 +99,10 @@ internal sealed partial class DeletionRequests(
 
     private async Task<Dictionary<string, SweepReport>> SyncAsync(IEnumerable<string> nodes, ImmutableArray<Deletion> news, string? bucket)
     {
-        var reports = await AskAsync(nodes, (ISweepGrain node) => node.SyncAsync(news, 0, bucket));
+        var reports = await peers.AskAllAsync(
+            nodes, (ISweepGrain node) => node.SyncAsync(news, 0, bucket), StepTime,
+            (node, exception) => logger.DeletionsNotSynced(node, exception.Reason()));
         table.Learn([.. reports.Values.SelectMany(static report => report.Sweeps).Select(static each => each.Deletion)]);
         return reports;
     }
-
-    private Task<Dictionary<string, T>> AskAsync<TGrain, T>(IEnumerable<string> nodes, Func<TGrain, ValueTask<T>> ask)
-        where TGrain : IGrainWithStringKey =>
-        peers.AskAllAsync(nodes, ask, StepTime, (node, exception) => logger.DeletionsNotSynced(node, exception.Reason()));
 }

@@ -39,8 +39,7 @@ internal sealed class StoreSweep(
         (_running, _percent) = (deletions, 0);
         _failedBuckets.Clear();
         var byBucket = deletions.ToLookup(static each => each.Bucket);
-        var ranges = (await store.ListRangesAsync()).Union(peers.OwnReplicas.Ranges)
-            .Where(range => range < peers.Ring.Snapshot.KeyRanges).ToList();
+        var ranges = await peers.ListOwnRangesAsync(store);
         foreach (var (done, range) in ranges.Index())
         {
             _percent = 100 * done / ranges.Count;

@@ -1,29 +1,27 @@
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Pinning;
 using OrleansKv.Reaping;
-using OrleansKv.Ring;
 using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Deletions;
 
 /// <summary>
-/// Spreads deletions, sweeps this node's store for them, and forgets them in the end. Every node does all of this, so a deletion does not
-/// depend on the node that took the call. Without deletions it sends one message to each silo that starts.
+/// Sweeps this node's store for the catalog's deletions. It notes in the catalog when all nodes have done so, and forgets the deletions in
+/// the end. Every node does all of this, so a deletion does not depend on the node that took the call.
 /// </summary>
 [Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 internal sealed class SweepGrain(
     Peers peers, DeletionTable table, DeletionJournal journal, StoreSweep sweep, HybridLogicalClock clock, ReapingOptions reaping,
-    ILogger<SweepGrain> logger) : Grain, ISweepGrain
+    ClusterCatalog catalog, ILogger<SweepGrain> logger) : Grain, ISweepGrain
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(16);
 
-    private readonly Dictionary<string, Peer> _met = [];
-    private readonly HashSet<string> _calling = [];
     private IGrainTimer? _sweeper;
     private TimeSpan _pause = Interval;
 
@@ -50,71 +48,36 @@ internal sealed class SweepGrain(
         var sweeps = durable.Deletions.Where(each => each.FinishedAt is null || each.Bucket == bucket || asked.Contains(each.Id))
             .Select(each => new SweepProgress(each, durable.Swept.Contains(each.Id) ? 100 : sweep.PercentOf(each)));
         var latest = Math.Max(table.All is [.., var last] ? last.Cutoff : 0, table.ForgottenUpTo);
-        return new SweepReport([.. sweeps], Math.Max(clock.Next().UnixMilliseconds, latest + 1), [.. journal.OldNodes]);
+        return new SweepReport([.. sweeps], Math.Max(clock.Next().UnixMilliseconds, latest + 1), OldNodes: []);
     }
 
     private async Task TickAsync()
     {
         StartSweep();
-        foreach (var node in peers.Nodes.Names)
-            if (node != peers.Node && !peers.Nodes.IsSilent(node) && _calling.Add(node)) _ = TellAsync(node);
-        var finished = table.Unfinished.Where(each => peers.Ring.Snapshot.Nodes.All(node => HasSwept(node, each)));
-        table.Learn([.. finished.Select(each => each with { FinishedAt = Now })]);
         DeletionMetrics.Unfinished.Record(table.Unfinished.Length, KvMetrics.Of(peers.Node));
-        await ForgetAsync();
         await journal.SaveAsync();
+        if (await AdvanceAsync() is { } error) logger.DeletionsNotSynced(peers.Node, error.Detail);
     }
 
-    private bool HasSwept(string node, Deletion deletion) => node == peers.Node
-        ? journal.Durable.Swept.Contains(deletion.Id)
-        : _met.TryGetValue(node, out var peer) && peer.Swept.Contains(deletion.Id);
-
-    /// <summary>Tells a node each deletion until it has swept for it. A restarted node is told all again: its disk may be new.</summary>
-    private async Task TellAsync(string node)
+    /// <summary>Both steps need every node's word. One that has found damage sweeps again, also for finished deletions.</summary>
+    private async Task<RequestError?> AdvanceAsync()
     {
-        try
-        {
-            var (address, wait) = (peers.Nodes.AddressOf(node), peers.Options.RequestTimeout);
-            if (!_met.TryGetValue(node, out var peer) || !Equals(peer.Address, address))
-            {
-                // Earlier releases answer this call too.
-                var known = await GrainFactory.GetGrain<IRingGrain>(node).FindBucketAsync("").AsTask().WaitAsync(wait, peers.Time);
-                journal.OldNodes = known.Deletions is null ? journal.OldNodes.Add(node) : journal.OldNodes.Remove(node);
-                table.Learn(known.Deletions ?? []);
-                _met[node] = peer = new Peer(address);
-            }
-            var (news, upTo) = (table.All.RemoveAll(each => peer.Swept.Contains(each.Id)), table.ForgottenUpTo);
-            if (journal.OldNodes.Contains(node) || (news.IsEmpty && peer.ForgottenUpTo == upTo)) return;
-            var report = await GrainFactory.GetGrain<ISweepGrain>(node).SyncAsync(news, upTo, null).AsTask().WaitAsync(wait, peers.Time);
-            Learn(report);
-            peer.Swept.UnionWith(report.Sweeps.Where(static each => each.Percent == 100).Select(static each => each.Deletion.Id));
-            peer.Swept.IntersectWith(table.All.Select(static each => each.Id));
-            peer.ForgottenUpTo = upTo;
-        }
-        catch (Exception exception)
-        {
-            logger.DeletionsNotSynced(node, exception.Reason());
-        }
-        finally
-        {
-            _calling.Remove(node);
-        }
-    }
-
-    private void Learn(SweepReport report) => table.Learn([.. report.Sweeps.Select(static each => each.Deletion)]);
-
-    /// <summary>Every node is asked first: one may know an earlier deletion that is not finished.</summary>
-    private async Task ForgetAsync()
-    {
-        if (Forgettable() == 0 || !peers.Ring.Snapshot.Nodes.All(peers.IsReachable)) return;
+        var own = table.Unfinished.RemoveAll(each => !journal.Swept.Contains(each.Id));
+        if (own.IsEmpty && Forgettable() == 0) return null;
         var nodes = peers.Ring.Snapshot.Nodes.ToList();
+        if (!nodes.TrueForAll(peers.IsReachable)) return null;
         var reports = await peers.AskAllAsync(
-            nodes, static (ISweepGrain node) => node.SyncAsync([], 0, null), peers.Options.ReplicaTimeout,
+            nodes, (ISweepGrain node) => node.SyncAsync(own, 0, null), peers.Options.ReplicaTimeout,
             (node, exception) => logger.DeletionsNotSynced(node, exception.Reason()));
-        foreach (var report in reports.Values) Learn(report);
-        var isSweptAgain = reports.Values.SelectMany(static report => report.Sweeps)
-            .Any(static each => each is { Deletion.FinishedAt: not null, Percent: < 100 });
-        if (reports.Count == nodes.Count && !isSweptAgain) table.Learn([], Forgettable());
+        if (reports.Count < nodes.Count) return null;
+        var open = reports.Values.SelectMany(static report => report.Sweeps).Where(static each => each.Percent < 100)
+            .Select(static each => each.Deletion).ToList();
+        var swept = own.ExceptBy(open.Select(static each => each.Id), static each => each.Id).ToList();
+        var (now, upTo, deadline) = (Now, Forgettable(), peers.Time.GetUtcNow() + peers.Options.RequestTimeout);
+        if (swept.Count > 0) return await catalog.ChangeAsync(state => state.Finish(swept, now), deadline);
+        return upTo == 0 || open.Exists(each => each.KnownSince() <= upTo)
+            ? null
+            : await catalog.ChangeAsync(state => state.Forget(upTo), deadline);
     }
 
     /// <summary>A finished deletion stays as long as a tombstone. In a crowded table it only outlasts the messages in flight.</summary>
@@ -152,13 +115,5 @@ internal sealed class SweepGrain(
         _pause = swept.Count > 0 ? Interval : _pause < LongestPause ? 2 * _pause : _pause;
         _sweeper!.Dispose();
         _sweeper = null;
-    }
-
-    /// <summary>What one silo has confirmed.</summary>
-    private sealed record Peer(SiloAddress? Address)
-    {
-        public HashSet<string> Swept { get; } = [];
-
-        public long ForgottenUpTo { get; set; }
     }
 }

@@ -1,4 +1,5 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
@@ -174,6 +175,12 @@ internal sealed class HandOver(
         if (held.WaitsFor is null && !IsDrained(range)) _ranges.Remove(range);
     }
 
+    /// <summary>A node that has missed a bucket's larger N takes its own keys for those of others. The home replicas know.</summary>
+    private async Task<bool> IsStillForeignAsync(CatalogState listedBy, IEnumerable<string> homes) =>
+        (peers.Sync is not { } sync || !(await Task.WhenAll(homes.Select(sync.WithAsync))).Contains(false))
+        && (peers.Catalog.State.Version == listedBy.Version
+            || !peers.Catalog.State.Buckets.Values.Any(each => each.KindSince > listedBy.Version));
+
     /// <summary>Returns why something is left of a range; null when nothing is, or nothing but what hints see to.</summary>
     private async Task<string?> HandOverAsync(int range, HeldRange held)
     {
@@ -187,6 +194,7 @@ internal sealed class HandOver(
         {
             // While it is too early, it only matters whether there is anything to drop.
             var (begun, most) = (Now, IsEarly(range, held) ? KeysPerDrop : ListsPerPage * options.MaxListedKeys);
+            var listedBy = peers.Catalog.State;
             var page = await WaitAsync(own.AsReference<IReplicaTransferGrain>().ListForeignPageAsync(
                 held.Version, place, [.. homes[false]], isFound, leaf, most));
             if (page.Status != ExchangeStatus.Ok) throw new ExchangeFailedException($"its replica cannot list its keys: {page.Status}");
@@ -198,6 +206,7 @@ internal sealed class HandOver(
             if (!page.Keys.IsEmpty || (page.Waiting > 0 && mayLack))
             {
                 if (await ShareAsync(range, held, layout, homes[true], (leaf, page.NextLeaf)) is { } delay) return delay;
+                if (!await IsStillForeignAsync(listedBy, homes[true])) return "the catalog is not confirmed yet";
                 // Few of a fallback's at once: what it minted itself is looked for among them.
                 foreach (var some in page.Keys.Chunk(isDrained ? KeysPerDrop : ReplicaHandOver.MaxReadToDrop))
                 {

@@ -1,18 +1,18 @@
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
+using OrleansKv.Catalog;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Replication;
-using OrleansKv.Ring;
 
 namespace OrleansKv.Redis;
 
 /// <summary>Creates, scans, counts and flushes Redis databases, on the node that took the command.</summary>
 [StatelessWorker(1), Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
 internal sealed class KeyspaceGrain(
-    Peers peers, NodeLinks links, NodeScan own, Registers registers, BucketLookup buckets, BucketCatalog catalog, BucketDecisions decisions)
+    Peers peers, NodeLinks links, NodeScan own, Registers registers, BucketLookup buckets, NodeCatalog catalog, BucketChanges changes)
     : Grain, IKeyspaceGrain
 {
     private const int KeysAtOnce = 256;
@@ -25,9 +25,8 @@ internal sealed class KeyspaceGrain(
     public async ValueTask<RequestError?> CreateAsync(string bucket)
     {
         if (buckets.StateOf(bucket) == BucketState.Linearizable) return null;
-        if ((RequestRules.CheckBucket(bucket) ?? (await buckets.ReadAsync(bucket, Deadline)).Error) is { } unread) return unread.NotDone();
-        var error = IsSetUp(bucket) ? null
-            : await CheckReleasesAsync() ?? await decisions.CreateAsync(bucket, decisions.OfDatabase, Deadline);
+        if (RequestRules.CheckBucket(bucket) is { } invalid) return invalid.NotDone();
+        var error = IsCopy(bucket) ? null : (await changes.SetAsync(bucket, changes.OfDatabase, static _ => true, Deadline)).Error;
         if (buckets.StateOf(bucket) == BucketState.Linearizable) return null;
         return error is { Code: not KvErrorCode.BucketInUse }
             ? error.NotDone() with { Detail = $"The bucket '{bucket}' of this database is not created yet. {error.Detail}" }
@@ -36,8 +35,11 @@ internal sealed class KeyspaceGrain(
 
     public async ValueTask<KeyspaceStep> FindAsync(ImmutableArray<string> names)
     {
-        // Every node takes part in making a bucket linearizable, so only one with a new store has to ask.
-        var found = names.Where(name => !catalog.IsAll || buckets.StateOf(name) != BucketState.Plain).ToList();
+        // The node may have been away when a database was created. One read brings the whole catalog.
+        if (names.FirstOrDefault(name => buckets.StateOf(name) != BucketState.Linearizable) is { } unknown
+            && (await buckets.ReadAsync(unknown, Deadline)).Error is { } unread && !catalog.Known.IsCompleted)
+            return Failed(unread);
+        var found = names.Where(name => buckets.StateOf(name) != BucketState.Plain).ToList();
         foreach (var (error, _) in await Task.WhenAll(found.Select(name => buckets.FindDecidedAsync(name, Deadline))))
             if (error is not null) return Failed(error);
         found.RemoveAll(name => buckets.StateOf(name) != BucketState.Linearizable);
@@ -118,16 +120,6 @@ internal sealed class KeyspaceGrain(
 
     private bool HasTime(long began) => peers.Time.GetElapsedTime(began) < peers.Options.RequestTimeout / 2;
 
-    /// <summary>The creation would fail anyway. But it is retried often, and an older node logs an error for each unknown call.</summary>
-    private async Task<RequestError?> CheckReleasesAsync()
-    {
-        var nodes = await peers.AskAllAsync(
-            peers.MembersAndSpares, static (IRingAgreementGrain node) => node.IntroduceAsync(), peers.Options.ReplicaTimeout);
-        return nodes.FirstOrDefault(static node => !node.Value.KnowsConsensus).Key is { } old
-            ? new RequestError(KvErrorCode.QuorumNotMet, $"Node {old} runs an earlier release. Upgrade or remove it first.")
-            : null;
-    }
-
     /// <summary>A bucket cannot become plain again, so one that somebody has set up is left alone even without keys.</summary>
     private bool IsSetUp(string bucket) => catalog.FindWritten(bucket) is not null || IsCopy(bucket);
 
@@ -137,7 +129,8 @@ internal sealed class KeyspaceGrain(
     private async ValueTask<(QuorumScan? Scan, KeyspaceStep? Instead)> OpenAsync(string bucket)
     {
         if (ScanOf(bucket) is { } known) return (known, null);
-        var hasKeys = await buckets.HasKeysAsync(bucket, Deadline);
+        var (hasKeys, _) = await changes.FindKeysAsync(
+            bucket, static _ => true, peers.Time.GetUtcNow() + (2 * Waits.Half(peers, Deadline)));
         // Afterwards: the keys may be the first ones of a database that was just created.
         if ((await buckets.FindDecidedAsync(bucket, Deadline)).Error is { } error) return (null, Failed(error));
         var instead = hasKeys || IsSetUp(bucket) ? Failed(NotLinearizable(bucket)) : new(null, []);

@@ -3,6 +3,7 @@ using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Deletions;
@@ -122,13 +123,12 @@ internal static partial class ListLog
 [Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 public sealed class NodeListGrain(INodeStore store, CurrentRing ring, IServiceProvider services) : Grain, INodeListGrain
 {
-    private readonly BucketCatalog _catalog = services.GetRequiredService<BucketCatalog>();
     private readonly Peers _peers = services.GetRequiredService<Peers>();
 
     /// <inheritdoc/>
     public async ValueTask<ImmutableArray<string>> ListBucketsAsync(string after, int max)
     {
-        var byDropped = _catalog.ListWritten().ToLookup(static known => known.Properties.IsDropped, static known => known.Bucket);
+        var byDropped = _peers.Catalog.State.Buckets.Values.ToLookup(static each => each.Properties?.IsDropped, static each => each.Name);
         var names = new SortedSet<string>(byDropped[false].Where(IsAfter), StringComparer.Ordinal);
         var dropped = byDropped[true].ToHashSet();
         var searchUntil = _peers.Time.GetUtcNow() + (_peers.Options.RequestTimeout / 2);

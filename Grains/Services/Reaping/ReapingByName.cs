@@ -1,4 +1,5 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Catalog;
 using OrleansKv.Consensus;
 using OrleansKv.Replicas;
 using OrleansKv.Telemetry;

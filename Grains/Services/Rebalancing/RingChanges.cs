@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Handoff;
 using OrleansKv.Membership;
@@ -14,7 +15,7 @@ namespace OrleansKv.Ring;
 /// </summary>
 internal sealed class RingChanges(
     RingAgreement agreement, CurrentRing ring, Peers peers, VersioningOptions versioning, IMemberStates members, HandoffOptions handoff,
-    IOptions<ClusterOptions> cluster, BucketCatalog buckets, Random random, ILogger logger)
+    IOptions<ClusterOptions> cluster, Random random, ILogger logger)
 {
     private static readonly TimeSpan AskTime = TimeSpan.FromSeconds(2);
 
@@ -63,13 +64,10 @@ internal sealed class RingChanges(
         // All look, so that each can say what ranges wait for; one decides.
         var snapshot = ring.Snapshot;
         var reports = Reports = snapshot.State.IsChanging() ? await AskAsync(snapshot.Nodes, static node => node.GetMovesAsync()) : [];
-        if (reports.Count == 0 || !IsFirst(snapshot)) return;
+        if (reports.Count == 0 || !peers.IsFirstMember) return;
         await agreement.ChangeAsync(
             present => ReferenceEquals(present, snapshot) ? RingProgress.Advance(present, reports, Now) : present.State, Deadline);
     }
-
-    private bool IsFirst(RingSnapshot snapshot) => snapshot.State.Target().Members.Select(static member => member.Node)
-        .FirstOrDefault(node => node == peers.Node || peers.IsReachable(node)) == peers.Node;
 
     /// <summary>
     /// A majority of the ring's members that suspects a silent node is enough to give it up. Gossip's own majority counts spares too, and
@@ -97,7 +95,7 @@ internal sealed class RingChanges(
     private async Task RemoveTheDeadAsync()
     {
         var snapshot = ring.Snapshot;
-        if (handoff.RemoveAfter is not { } after || !IsFirst(snapshot)) return;
+        if (handoff.RemoveAfter is not { } after || !peers.IsFirstMember) return;
         if (AutomaticRemoval.Choose(snapshot.State, members.Current, handoff, Now - after) is not { } dead || IsUp(dead)) return;
         logger.RemovingDead(dead, after);
         await CommitAsync(await StageAsync([new RingChange(RingChangeKind.Remove, dead)]));
@@ -110,13 +108,10 @@ internal sealed class RingChanges(
         {
             var (name, asked) = (candidate.GetPrimaryKeyString(), Now);
             var introduction = await candidate.IntroduceAsync();
-            if (!introduction.KnowsConsensus && buckets.LinearizableCount > 0)
-                return (introduction,
-                    $"Node '{name}' runs a release without linearizable buckets, and this cluster has some. Upgrade it first.");
-            if (!introduction.KnowsExpiry && buckets.AllKnowExpiry)
-                return (introduction, $"Node '{name}' runs a release without expiry of data types, which may be in use. Upgrade it first.");
-            if (!introduction.KnowsChanges && (buckets.HasFeeds || !peers.Replication.IsEmpty))
-                return (introduction, $"Node '{name}' runs a release without change feeds, and this cluster has some. Upgrade it first.");
+            // Once the catalog has a version, even its first, older nodes could not vote.
+            var level = Math.Max(peers.Catalog.State.Level, agreement.State.Catalog is null ? 0 : FeatureLevel.Catalog);
+            if (introduction.SupportedLevel < level)
+                return (introduction, $"Node '{name}' runs a release below the cluster's feature level {level}. Upgrade it first.");
             return (introduction, NodeAdmission.Refusal(
                 name, introduction, cluster.Value.ClusterId, ring.Snapshot.Ring.Parameters, (asked, Now), versioning.MaxClockDrift,
                 agreement.State.FindFormer(name)?.Identity));
@@ -132,9 +127,6 @@ internal sealed class RingChanges(
 /// <param name="IsUp">True for a node that can be reached.</param>
 /// <param name="IntroductionOf">What a node that can be reached says of itself, and why it cannot be taken in; null for one that cannot be reached.</param>
 internal sealed record RingCandidates(Func<string, bool> IsUp, Func<string, (NodeIntroduction Introduction, string? Refusal)?> IntroductionOf);
-
-/// <summary>A change of the ring cannot be made; the message says why.</summary>
-internal sealed class RingChangeRefusedException(string message) : Exception(message);
 
 /// <summary>Whether a node that is down is removed without anybody's command. Pure.</summary>
 internal static class AutomaticRemoval

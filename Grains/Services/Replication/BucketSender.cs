@@ -1,4 +1,5 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Catalog;
 using OrleansKv.Changes;
 using OrleansKv.Coordination;
 using OrleansKv.Deletions;
@@ -11,7 +12,7 @@ namespace OrleansKv.Replication;
 /// values may be deleted and forgotten. Runs in the replicator grain's turns.
 /// </summary>
 internal sealed class BucketSender(
-    Peers peers, ReplicationTable table, RecordFeed feed, LinkedBuckets buckets, BucketCatalog catalog, ILinkTransport transport,
+    Peers peers, ReplicationTable table, RecordFeed feed, LinkedBuckets buckets, NodeCatalog catalog, ILinkTransport transport,
     ReplicationOptions options, ILogger<ReplicatorGrain> logger)
 {
     /// <summary>The pause between batches, in which changes gather.</summary>

@@ -6,8 +6,8 @@ namespace OrleansKv.Replication;
 
 /// <summary>The target's side of a link. Any node takes any batch, and a repeat does no harm.</summary>
 internal sealed class LinkReceiver(
-    Peers peers, ReplicationTable table, ReplicationSync sync, LinkedBuckets buckets, BucketLookup lookup, BucketCatalog catalog,
-    DeletionRequests deletions, RecordMerger merger)
+    Peers peers, ReplicationTable table, ReplicationSync sync, LinkedBuckets buckets, BucketLookup lookup, DeletionRequests deletions,
+    RecordMerger merger)
 {
     private const int MaxCopies = 4_096;
 
@@ -15,14 +15,13 @@ internal sealed class LinkReceiver(
     {
         var clock = sync.Clock;
         // This node may have missed a change. Of a promotion it must know for sure.
-        if (table.CopyOf(bucket) is not { Since: null } known || known.Generation != batch.Generation || HasExpired(bucket))
+        if (table.CopyOf(bucket) is not { Since: null } known || known.Generation != batch.Generation || HasExpired(bucket)
+            || !sync.IsConfirmed)
         {
             (var error, clock, _) = await sync.RunAsync();
             if (error is not null) return new(error);
         }
 
-        if (table.IsEmpty && await ChangesSupport.CheckAsync(peers, peers.Time.GetUtcNow() + peers.Options.RequestTimeout) is { } old)
-            return new(old);
         if (HasExpired(bucket))
             return Refused($"The target's own link for the bucket '{bucket}' has expired, so these records could revive deleted keys.");
         if (table.CopyOf(bucket) is null && table.State.Copies.Length >= MaxCopies)
@@ -58,29 +57,24 @@ internal sealed class LinkReceiver(
     /// <summary>Two histories of a linearizable key cannot be merged. A link that was added again may take its copy over.</summary>
     private async Task<RequestError?> CheckClaimAsync(string bucket, LinkBatch batch)
     {
-        if ((await sync.RunAsync(needsAll: true)).Error is { } absent) return absent;
         var reason = table.CopyOf(bucket) is { LinkId: not null } copy
             ? copy.LinkName == batch.LinkName ? null : $"is a copy of the link '{copy.LinkName}' at the target already"
             : table.CheckpointsOf(bucket).Any() ? "goes one way only, and the target sends it itself. Remove that link first"
-            : await buckets.HasKeysAsync(bucket) != false ? "has values at the target. Empty it there first"
+            : await buckets.HasKeysAsync(bucket) is not { } hasKeys ? "may have values on nodes of the target that are down"
+            : hasKeys ? "has values at the target. Empty it there first"
             : null;
         return reason is null ? null : LinkRules.Refused($"The linearizable bucket '{bucket}' {reason}.");
     }
 
     private async Task<RequestError?> ClaimAsync(string bucket, LinkBatch batch)
     {
-        var (error, clock, _) = await sync.RunAsync(needsAll: true);
-        var copy = NextCopy(bucket) with { LinkId = batch.LinkId, LinkName = batch.LinkName, Since = clock };
-        return error ?? (await sync.RunAsync(new() { Copies = [copy] }, needsAll: true)).Error;
+        var (error, clock, _) = await sync.RunAsync();
+        return error ?? await sync.StoreAsync(NextCopy(bucket) with { LinkId = batch.LinkId, LinkName = batch.LinkName, Since = clock });
     }
 
-    private async Task<RequestError?> RenewAsync(string bucket) => (await sync.RunAsync(new() { Copies = [NextCopy(bucket)] })).Error;
+    private Task<RequestError?> RenewAsync(string bucket) => sync.StoreAsync(NextCopy(bucket));
 
-    private BucketCopy NextCopy(string bucket)
-    {
-        var copy = table.CopyOf(bucket) ?? new BucketCopy(bucket, 0, "");
-        return copy with { Version = sync.VersionAfter(copy.Version), Generation = sync.NewId() };
-    }
+    private BucketCopy NextCopy(string bucket) => (table.CopyOf(bucket) ?? new(bucket, 0, "")) with { Generation = sync.NewId() };
 
     private async Task<ReceiveReply> StoreAsync(string bucket, LinkBatch batch)
     {
@@ -98,7 +92,7 @@ internal sealed class LinkReceiver(
         if (buckets.FindOwn(bucket) is null || !LinkedBuckets.Match(own, source)
             || (own.Consistency == Consistency.Linearizable && copy.LinkId is null))
         {
-            if (buckets.FindOwn(bucket) is null && catalog.IsDropped(bucket, new HybridTimestamp(batch.PropertiesWritten)))
+            if (buckets.FindOwn(bucket) is null && peers.Deletions.IsDropped(bucket, new HybridTimestamp(batch.PropertiesWritten)))
                 return Refused($"The bucket '{bucket}' was dropped at the target.");
             var opened = await OpenAsync(bucket, batch, sync.Clock);
             if (opened.Error is not null || opened.Receipt!.Generation != batch.Generation) return opened;

@@ -1,8 +1,9 @@
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 
 namespace OrleansKv.Replication;
 
-/// <summary>Adds, changes and lists links, and promotes copies. A change reads from a majority of the nodes, and writes to one.</summary>
+/// <summary>Adds, changes and lists links, and promotes copies.</summary>
 internal sealed class LinkRequests(
     Peers peers, ReplicationTable table, ReplicationSync sync, LinkedBuckets buckets, ILinkTransport transport,
     ILogger<ReplicatorGrain> logger)
@@ -11,10 +12,6 @@ internal sealed class LinkRequests(
 
     public async Task<LinkReply> RunAsync(LinkRequest request)
     {
-        // Each 'kv status' lists the links, also during an upgrade. A node of an earlier release could not read the call.
-        if (request.Action == LinkAction.List && table.IsEmpty
-            && await ChangesSupport.CheckAsync(peers, peers.Time.GetUtcNow() + peers.Options.ReplicaTimeout) is not null && table.IsEmpty)
-            return new LinkReply(null, new ReplicationView(sync.Clock, [], [], ["Not all nodes were asked, so this may be out of date."]));
         var (synced, warnings) = (await sync.RunAsync(), new List<string>());
         if (request.Action != LinkAction.List)
         {
@@ -83,8 +80,9 @@ internal sealed class LinkRequests(
     private async Task<RequestError?> StoreAsync(ClusterLink link, IEnumerable<Checkpoint> fresh)
     {
         var version = sync.VersionAfter(table.State.Links.FirstOrDefault(each => each.Name == link.Name)?.Version);
-        return (await sync.RunAsync(
-            new() { Links = [link with { Version = version }], Checkpoints = [.. table.State.Checkpoints, .. fresh] })).Error;
+        var starts = table.State.Checkpoints.Concat(fresh).Where(each => each.LinkId == link.Id && link.Buckets.Contains(each.Bucket));
+        var entry = new LinkEntry(link with { Version = version }, [.. starts.DistinctBy(static each => each.Bucket)]);
+        return await sync.ChangeAsync(state => state.SetLink(link.Version, entry));
     }
 
     /// <summary>Checks all buckets before it changes any, here or at the target.</summary>
@@ -156,8 +154,7 @@ internal sealed class LinkRequests(
             : all.RemoveAll(copy => copy.LinkName != name);
         if (named.IsEmpty)
             return new RequestError(KvErrorCode.LinkNotFound, "No read-only copy has this name, or follows a link of this name.");
-        var promoted = named.Select(
-            copy => copy.LinkId is null ? copy : copy with { Version = sync.VersionAfter(copy.Version), LinkId = null, Since = clock });
-        return (await sync.RunAsync(new() { Copies = [.. promoted] })).Error;
+        return await sync.StoreAsync(
+            named.Where(static copy => copy.LinkId is not null).Select(copy => copy with { LinkId = null, Since = clock }));
     }
 }

@@ -1,4 +1,5 @@
 using OrleansKv.Access;
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Security;
 
@@ -7,7 +8,7 @@ namespace OrleansKv.Replication;
 /// <summary>What a link must satisfy. No message repeats a URL that may hold a secret.</summary>
 internal static class LinkRules
 {
-    public const int MaxLinks = 16;
+    public const int MaxLinks = CatalogRules.MaxLinks;
     public const int MaxBuckets = 64;
     public const int MaxUrls = 16;
     public const int MaxUrlLength = 256;

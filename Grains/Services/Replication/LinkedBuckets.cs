@@ -1,12 +1,12 @@
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
-using OrleansKv.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replication;
 
 /// <summary>Reads and writes the properties of buckets at both ends of a link.</summary>
 internal sealed class LinkedBuckets(
-    Peers peers, BucketLookup lookup, BucketCatalog catalog, BucketDecisions decisions, ReplicationSync sync)
+    Peers peers, BucketLookup lookup, NodeCatalog catalog, BucketChanges changes, ReplicationSync sync)
 {
     private DateTimeOffset Deadline => peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
 
@@ -25,7 +25,7 @@ internal sealed class LinkedBuckets(
     {
         var (error, properties) = await ReadAsync(bucket);
         return properties is { Changes: false }
-            ? (await decisions.WriteAsync(bucket, properties with { Changes = true }, Deadline)).Error
+            ? (await changes.WriteAsync(bucket, properties with { Changes = true }, Deadline)).Error
             : error;
     }
 
@@ -33,16 +33,22 @@ internal sealed class LinkedBuckets(
     public async Task<bool?> IsUnusedAsync(string bucket) =>
         FindOwn(bucket) is not null || !peers.Ring.Snapshot.Nodes.All(peers.IsReachable) ? false
         : peers.Deletions.FindUnfinished((BucketLookup.ReservedBucket, bucket)) is not null ? null
-        : await HasKeysAsync(bucket) == false;
+        : await HasKeysAsync(bucket, needsAll: true) == false;
 
-    /// <summary>Null if a node that does not answer may have some. Tombstones of a linearizable bucket do not count.</summary>
-    public async Task<bool?> HasKeysAsync(string bucket)
+    /// <summary>Null if the absent nodes could form a write quorum. Tombstones of a linearizable bucket do not count.</summary>
+    public async Task<bool?> HasKeysAsync(string bucket, bool needsAll = false)
     {
-        var (nodes, wait) = (peers.Ring.Snapshot.Nodes.ToList(), peers.Options.RequestTimeout);
-        var answers = catalog.FindWritten(bucket)?.Properties.Consistency == Consistency.Linearizable
-            ? await sync.AskAsync(node => node.HasValuesAsync(bucket), wait)
-            : await peers.AskAllAsync(nodes, (IRingGrain node) => node.HasKeysAsync(bucket), wait);
-        return answers.ContainsValue(true) ? true : nodes.TrueForAll(answers.ContainsKey) ? false : null;
+        var own = catalog.FindWritten(bucket)?.Properties ?? lookup.Defaults;
+        var w = needsAll ? 1 : QuorumArithmetic.Resolve(own.W, own.N);
+        var (hasKeys, absent) = await changes.FindKeysAsync(bucket, nodes => nodes.Count < w, Deadline);
+        if (hasKeys && own.Consistency == Consistency.Linearizable)
+        {
+            var nodes = peers.Ring.Snapshot.Nodes;
+            var answers = await sync.AskAsync(node => node.HasValuesAsync(bucket), peers.Options.RequestTimeout, nodes.Except(absent));
+            (hasKeys, absent) = (answers.ContainsValue(true), [.. nodes.Except(answers.Keys)]);
+        }
+
+        return hasKeys ? true : absent.Count < w ? false : null;
     }
 
     /// <summary>The properties with which this cluster would take a source's records, or why it cannot.</summary>
@@ -68,7 +74,7 @@ internal sealed class LinkedBuckets(
     }
 
     public async Task<RequestError?> CreateAsync(string bucket, BucketProperties planned) =>
-        (await decisions.WriteAsync(bucket, planned, Deadline)).Error;
+        (await changes.WriteAsync(bucket, planned, Deadline)).Error;
 
     private static string KindOf(BucketProperties bucket) =>
         bucket.Consistency == Consistency.Linearizable ? "consistency 'linearizable'"

@@ -13,13 +13,13 @@ using OrleansKv.Telemetry;
 namespace OrleansKv.Replication;
 
 /// <summary>
-/// Spreads the table, and runs this node's share of the linked buckets. Nodes may disagree on who runs one: two senders only repeat work.
-/// Without links it sends nothing.
+/// Spreads checkpoints, and runs this node's share of the linked buckets. Nodes may disagree on who runs one: two senders only repeat
+/// work. Without links it sends nothing.
 /// </summary>
 [Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 internal sealed class ReplicatorGrain(
     Peers peers, ReplicationTable table, ReplicationJournal journal, ReplicationSync sync, INodeStore store,
-    ILogger<ReplicatorGrain> logger) : Grain, IReplicatorGrain
+    RangeCompleteness completeness, ILogger<ReplicatorGrain> logger) : Grain, IReplicatorGrain
 {
     private const int TicksPerSave = 20;
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
@@ -28,7 +28,7 @@ internal sealed class ReplicatorGrain(
     private readonly HashSet<string> _calling = [];
     private readonly Dictionary<(string LinkId, string Bucket), IGrainTimer> _running = [];
     private Task _saving = Task.CompletedTask;
-    private bool _wasLinked = !table.IsEmpty;
+    private Task _confirming = Task.CompletedTask;
     private int _expired;
     private long _ticks;
 
@@ -44,15 +44,9 @@ internal sealed class ReplicatorGrain(
     public async ValueTask<ReplicatorReport> SyncAsync(ReplicationState news)
     {
         table.Learn(news);
-        if (!_wasLinked && !table.IsEmpty)
-        {
-            // A store cannot tell that it is a block-level clone.
-            _wasLinked = true;
-            await journal.RenewEpochAsync();
-        }
-
         if (journal.IsSaveDue && !await journal.SaveAsync()) throw new IOException("The store did not take the links.");
-        return new ReplicatorReport(table.State, sync.Clock, sync.Instance);
+        var isNew = completeness.LostDisk != false && !sync.IsConfirmed;
+        return new ReplicatorReport(table.State, sync.Clock, sync.Instance) { IsCopy = journal.IsCopy, IsNew = isNew };
     }
 
     public ValueTask AdvanceAsync(ImmutableArray<Checkpoint> checkpoints)
@@ -65,7 +59,7 @@ internal sealed class ReplicatorGrain(
     {
         var (ring, held) = (peers.Ring.Snapshot, ImmutableArray.CreateBuilder<ObjectKey>());
         var byRange = keys.ToLookup(key => KeySpace.RangeOf(key.Bucket, key.Key, ring.KeyRanges));
-        foreach (var range in await ListRangesAsync())
+        foreach (var range in await peers.ListOwnRangesAsync(store))
         {
             var replica = GrainFactory.Replica<IKeyRangeGrain>(range, peers.Node);
             foreach (var key in byRange[range])
@@ -77,13 +71,10 @@ internal sealed class ReplicatorGrain(
 
     public async ValueTask<bool> HasValuesAsync(string bucket)
     {
-        foreach (var range in await ListRangesAsync())
+        foreach (var range in await peers.ListOwnRangesAsync(store))
             if (await (await peers.OpenOwnAsync(range)).HasValuesAsync(bucket)) return true;
         return false;
     }
-
-    private async Task<List<int>> ListRangesAsync() =>
-        [.. (await store.ListRangesAsync()).Where(range => range < peers.Ring.Snapshot.KeyRanges)];
 
     private Task TickAsync()
     {
@@ -92,16 +83,17 @@ internal sealed class ReplicatorGrain(
         if (_saving.IsCompleted && (isRound || journal.IsSaveDue)) _saving = journal.SaveAsync();
         var lag = checkpoints.Select(each => ReplicationTable.LagOf(each, now)).DefaultIfEmpty().Max();
         ReplicationMetrics.Lag.Record(lag.TotalSeconds, KvMetrics.Of(peers.Node));
-        if (table.IsEmpty) return Task.CompletedTask;
+        // After a start, a link may have been paused or removed meanwhile.
+        if (!sync.IsConfirmed && (journal.IsCopy || !table.IsEmpty) && _confirming.IsCompleted) _confirming = sync.RunAsync();
+        if (table.IsEmpty && _running.Count == 0) return Task.CompletedTask;
 
         // Now and then one node is asked for all, in case this one cannot hear a sender.
         var others = peers.Nodes.Names.Where(node => node != peers.Node && !peers.Nodes.IsSilent(node)).ToList();
         foreach (var (i, node) in others.Index())
             if (_calling.Add(node)) _ = TellAsync(node, isWhole: isRound && i == _ticks / TicksPerSave % others.Count);
 
-        // After a start, a link may have been paused or removed meanwhile.
         var ring = peers.Ring.Snapshot.Nodes.Order(StringComparer.Ordinal).ToList();
-        if (2 * ring.Count(node => node == peers.Node || _met.ContainsKey(node)) < ring.Count) return Task.CompletedTask;
+        if (!sync.IsConfirmed) return Task.CompletedTask;
         var own = checkpoints.Where(each => SenderOf(each, ring) == peers.Node).ToList();
         Run([.. own.Where(each => table.FindActive(each, now) is not null).Select(static each => (each.LinkId, each.Bucket))]);
         var expired = own.Count(each => table.HasExpired(each, now));

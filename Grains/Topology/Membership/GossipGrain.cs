@@ -2,6 +2,7 @@ using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Pinning;
 using OrleansKv.Ring;
@@ -18,7 +19,7 @@ namespace OrleansKv.Membership;
 [Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive, Reentrant]
 internal sealed class GossipGrain(
     GossipOptions options, CoordinationOptions coordination, OwnZone own,
-    CurrentRing ring, ActiveNodes nodes, RangeCompleteness completeness, MemberStates beliefs,
+    CurrentRing ring, ActiveNodes nodes, RangeCompleteness completeness, MemberStates beliefs, NodeCatalog catalog,
     NodeStates states, ILocalSiloDetails silo, TimeProvider time, ClockSync clocks, Random random, ILogger<GossipGrain> logger)
     : Grain, IGossipGrain
 {
@@ -155,7 +156,9 @@ internal sealed class GossipGrain(
             _state.Forget(snapshot.State.Former.Where(static former => former.WasRemoved).Select(static former => former.Node));
         }
 
-        _state.Tell(snapshot.Version, _homes.Count(range => !snapshot.LayoutOf(range).IsFilled(Node, _n) && completeness.CompleteUpTo(range, snapshot.VersionOf(range)) >= _n));
+        var complete = _homes.Count(
+            range => !snapshot.LayoutOf(range).IsFilled(Node, _n) && completeness.CompleteUpTo(range, snapshot.VersionOf(range)) >= _n);
+        _state.Tell(snapshot.Version, complete, catalog.State.Version);
     }
 
     /// <summary>Passes on what changed, and once a round how things stand.</summary>

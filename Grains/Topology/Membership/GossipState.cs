@@ -58,11 +58,11 @@ public sealed partial class GossipState
     /// <summary>States what the node says of itself; gossiped from the next round on.</summary>
     /// <param name="ringVersion">The version of the ring that it goes by.</param>
     /// <param name="completeRanges">How many key ranges it holds complete.</param>
-    public void Tell(long ringVersion, int completeRanges)
+    /// <param name="catalogVersion">The version of its catalog.</param>
+    public void Tell(long ringVersion, int completeRanges, long catalogVersion = 0)
     {
-        var facts = Own.Facts;
-        if (facts.RingVersion == ringVersion && facts.CompleteRanges == completeRanges) return;
-        _self.Record = Own with { Facts = facts with { Version = facts.Version + 1, RingVersion = ringVersion, CompleteRanges = completeRanges } };
+        var facts = Own.Facts with { RingVersion = ringVersion, CompleteRanges = completeRanges, CatalogVersion = catalogVersion };
+        if (facts != Own.Facts) _self.Record = Own with { Facts = facts with { Version = facts.Version + 1 } };
     }
 
     /// <summary>

@@ -39,6 +39,9 @@ public sealed class RangeCompleteness
     /// <summary>Whether the node had another store before this one; null while that is not known.</summary>
     public bool? LostDisk { get; internal set; }
 
+    /// <summary>Whether the store was found to be new, damaged or a copy since the node started.</summary>
+    internal bool MayHaveLostVotes { get; set; }
+
     /// <summary>
     /// Whether most of the other nodes have kept that this one is there. Until then it counts for nothing: if it lost its disk, it might find nobody who remembers it, and take itself for new.
     /// </summary>

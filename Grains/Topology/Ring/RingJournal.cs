@@ -1,4 +1,5 @@
 using System.Globalization;
+using OrleansKv.Catalog;
 using OrleansKv.Storage.States;
 
 namespace OrleansKv.Ring;
@@ -16,6 +17,9 @@ internal sealed class RingJournal(NodeStates states, CurrentRing ring, Random ra
 
     /// <summary>What tells the data directory from others of the same name; null until it is durable: nobody may rely on one that the next start does not know.</summary>
     public string? DurableIdentity => _keeper.Stored is { Identity: { Length: > 0 } identity } ? identity : null;
+
+    /// <summary>The newest version of the catalog that the node knows to be decided after a restart as well.</summary>
+    public long DurableCatalog => _keeper.Stored?.Catalog?.Version ?? 0;
 
     /// <inheritdoc/>
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(nameof(RingJournal), ServiceLifecycleStage.RuntimeServices, _ => LoadAsync());
@@ -55,6 +59,12 @@ internal sealed record RingRecord
 {
     /// <summary>The newest state that it knows; null until it has heard of another than the one that it was configured with.</summary>
     public RingState? State { get; init; }
+
+    /// <inheritdoc cref="RingState.Catalog"/>
+    public CatalogRecord? Catalog { get; init; }
+
+    /// <summary>The store has had the catalog up to this version. If a start finds less, some of it is damaged.</summary>
+    public long CatalogStored { get; init; }
 
     /// <summary>Tells the node's data directory from others of the same name; empty in a record that was never written.</summary>
     public string Identity { get; init; } = "";

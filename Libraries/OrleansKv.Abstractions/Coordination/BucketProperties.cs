@@ -37,6 +37,10 @@ public sealed record BucketProperties(
     [Id(9)]
     public bool Changes { get; init; }
 
+    /// <summary>Part of a write of properties, never stored: the nodes that the operator knows to be dead, with commas between.</summary>
+    [Id(10)]
+    internal string? DeadNodes { get; init; }
+
     internal BucketProperties AfterDrop() =>
         new(N, QuorumSize.Quorum, QuorumSize.Quorum, Conflict, Consistency) { IsDropped = true };
 }

@@ -1,7 +1,6 @@
 using System.Net.Http.Headers;
 using OrleansKv.Backup;
 using OrleansKv.Client.Api.Backup;
-using OrleansKv.Deletions;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Plans;
 using OrleansKv.Storage.Files;
@@ -38,14 +37,14 @@ internal static class RestoreCommand
         var progress = new ProgressLine(output);
         using var client = new RestoreClient(door);
         await client.CheckAsync(cancellationToken);
-        var (copies, deletions) = (new List<StoreCopyReader>(), new DeletionTable());
+        var (copies, metadata) = (new List<StoreCopyReader>(), new BackupMetadata());
         try
         {
             var watch = Stopwatch.StartNew();
             foreach (var (name, path, _) in nodes)
             {
                 progress.Show(() => $"reading the copy of {name}");
-                copies.Add(await StoreCopyReader.OpenAsync(new SystemStoreDirectory(path, isReadOnly: true), deletions));
+                copies.Add(await StoreCopyReader.OpenAsync(new SystemStoreDirectory(path, isReadOnly: true), metadata));
             }
 
             var (keys, buckets, bytes) = await SendAsync(copies, client, progress, cancellationToken);

@@ -1,7 +1,10 @@
 using Microsoft.Extensions.DependencyInjection;
+using OrleansKv.Catalog;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
+using OrleansKv.Ring;
 
 namespace OrleansKv.Access;
 
@@ -93,30 +96,39 @@ public sealed class AccessTests
     [Fact]
     public async Task A_node_that_missed_the_first_key_finds_it_by_itself()
     {
-        await using var kv = await StartAsync(TimeSpan.FromMilliseconds(200));
-        await WriteUntoldAsync(kv, New("root", Admin).Key);
+        await using var kv = await StartWithDeafNodeAsync(deafToGossip: false);
+        Assert.Null((await AccessOf(kv).AddAsync(New("root", Admin).Key)).Error);
         await Eventually.TrueAsync(
-            () => Task.FromResult(Enumerable.Range(0, 2).All(i => kv.ServiceOf<AccessLookup>($"Silo_{i}").State == AccessState.On)),
-            "all nodes ask clients for a key");
+            () => Task.FromResult(kv.ServiceOf<AccessLookup>("Silo_2").State == AccessState.On), "it asks clients for a key");
+        kv.EntersByNode = null;
         await Assert.ThrowsAsync<AccessRefusedException>(() => kv.GetAsync(new ObjectKey("b", "k")));
     }
 
     [Fact]
     public async Task A_new_key_works_at_once_where_it_was_missed_and_wrong_keys_cause_one_look_in_an_interval()
     {
-        await using var kv = await StartAsync(TimeSpan.FromHours(1));
-        kv.EntersByNode = "Silo_1";
-        // Each node reads the keys soon after its start. A check that joined that read would not use up the look.
-        await Eventually.TrueAsync(
-            () => Task.FromResult(Enumerable.Range(0, 2).All(i => !kv.ServiceOf<AccessLookup>($"Silo_{i}").IsStale)),
-            "all nodes have read the keys");
-        var (root, made, late) = (New("root", Admin), New("made", Admin), New("late", Admin));
-        Assert.Null((await AccessOf(kv).AddAsync(root.Key)).Refusal);
-        Assert.Null((await AccessOf(kv).CheckAsync(null)).Key);
-        await WriteUntoldAsync(kv, root.Key, made.Key);
-        Assert.Equal("made", (await AccessOf(kv).CheckAsync(new PresentedKey(made.Text))).Key?.Name);
-        await WriteUntoldAsync(kv, root.Key, made.Key, late.Key);
-        Assert.Null((await AccessOf(kv).CheckAsync(new PresentedKey(late.Text))).Key);
+        await using var kv = await StartWithDeafNodeAsync(deafToGossip: true);
+        var (made, late, deaf) = (New("made", Admin), New("late", Admin), kv.ServiceOf<IGrainFactory>("Silo_2").GetGrain<IAccessGrain>(0));
+        Assert.Null((await AccessOf(kv).AddAsync(New("root", Admin).Key)).Error);
+        Assert.Single((await deaf.ListAsync()).Keys);
+        Assert.Null((await AccessOf(kv).AddAsync(made.Key)).Error);
+        Assert.Equal("made", (await deaf.CheckAsync(new PresentedKey(made.Text))).Key?.Name);
+        Assert.Null((await AccessOf(kv).AddAsync(late.Key)).Error);
+        Assert.Null((await deaf.CheckAsync(new PresentedKey(late.Text))).Key);
+    }
+
+    [Fact]
+    public async Task A_key_is_found_by_its_text_alone_and_only_while_it_is_in_force()
+    {
+        await using var kv = await KvTestCluster.StartAsync(1);
+        kv.EntersByNode = "Silo_0";
+        var ((root, text), past, lookup) = (New("root", Admin), New("past", Admin), kv.Service<AccessLookup>());
+        foreach (var key in new[] { root, past.Key with { ExpiresAt = DateTimeOffset.UtcNow.AddMinutes(-1) } })
+            Assert.Single((await AccessOf(kv).AddAsync(key)).Keys);
+        Assert.NotNull(lookup.KnownKey(text));
+        Assert.All(
+            [past.Text, text[..^1] + (text[^1] == '0' ? '1' : '0'), AccessKeyText.Create(), root.Id],
+            other => Assert.Null(lookup.KnownKey(other)));
     }
 
     [Theory]
@@ -164,13 +176,20 @@ public sealed class AccessTests
         RequestContext.Clear();
     }
 
-    private static Task<KvTestCluster> StartAsync(TimeSpan refresh) => KvTestCluster.StartAsync(
-        2, options => options with { Coordination = options.Coordination with { BucketRefreshInterval = refresh } });
-
-    /// <summary>Has the cluster keep keys, as if no node had got the message.</summary>
-    private static async Task WriteUntoldAsync(KvTestCluster kv, params AccessKey[] keys) => Assert.Null(
-        (await kv.ServiceOf<BucketLookup>("Silo_0")
-            .WriteObjectAsync(AccessLookup.Object.Key, AccessDocument.Write([.. keys]), DateTimeOffset.UtcNow.AddSeconds(20))).Error);
+    /// <summary>Nobody can tell Silo_2 of a change. It can still ask.</summary>
+    private static async Task<KvTestCluster> StartWithDeafNodeAsync(bool deafToGossip)
+    {
+        var isDeaf = false;
+        var kv = await KvTestCluster.StartAsync(
+            3,
+            static options => options with { Coordination = options.Coordination with { BucketRefreshInterval = TimeSpan.FromHours(1) } },
+            configureSilo: (node, silo) => silo.AddIncomingGrainCallFilter(call =>
+                isDeaf && (call.Grain is IGossipGrain ? deafToGossip : node == "Silo_2" && call.Grain is ICatalogGrain or IRingGrain)
+                    ? throw new IOException("The call was lost.")
+                    : call.Invoke()));
+        (isDeaf, kv.EntersByNode) = (true, "Silo_0");
+        return kv;
+    }
 
     private static Task<AccessAnswer[]> CheckAllAsync(KvTestCluster kv, string? text)
     {

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 using OrleansKv.Storage;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
+using OrleansKv.Catalog;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
@@ -26,7 +27,6 @@ internal sealed class TestReplica : IReplicaExchangeGrain, IReplicaTransferGrain
     private readonly NodeMemory _memory;
     private readonly Replica _inner;
     private ulong _minted;
-    private bool _packs;
 
     public TestReplica(string node, AntiEntropyOptions? options = null, params (string Name, int N)[] buckets)
         : this(node, new MemoryNodeStore(new Actor(node, 1)), options, buckets)
@@ -38,11 +38,13 @@ internal sealed class TestReplica : IReplicaExchangeGrain, IReplicaTransferGrain
         _actor = store.Actor;
         var (fakes, own) = (new FakeReplicas(7), new OwnReplicas());
         var coordination = fakes.Services;
-        foreach (var (name, n) in buckets.DefaultIfEmpty(("b", 3))) fakes.Catalog.Learn(name, FakeReplicas.Bucket(n), default);
+        var entries = buckets.DefaultIfEmpty(("b", 3)).Select(static each => new BucketEntry(each.Item1, FakeReplicas.Bucket(each.Item2)));
+        coordination.Catalog.Update(state => state.Apply(new CatalogChange { Buckets = [.. entries] }), []);
+        coordination.Catalog.SetKnown();
         var (silo, time) = (new LocalNode(node), coordination.Time);
         var states = new NodeStates(store, new HybridLogicalClock(time, TimeSpan.FromMinutes(1)), time, NullLogger<NodeStates>.Instance);
         var services = new ServiceCollection()
-            .AddSingleton(fakes.Buckets())
+            .AddSingleton(new BucketLookup(coordination, null!))
             .AddSingleton(coordination)
             .AddSingleton(fakes.Reader)
             .AddSingleton(fakes.Links)
@@ -87,7 +89,7 @@ internal sealed class TestReplica : IReplicaExchangeGrain, IReplicaTransferGrain
     /// <summary>Says that it is about to fetch the range by itself.</summary>
     public bool AwaitsCopy { get; set; }
 
-    private RecordChannel Channel => new(this, TimeProvider.System, () => _packs, packs => _packs = packs);
+    private RecordChannel Channel => new(this, TimeProvider.System, packs: true);
 
     /// <summary>As reaping does.</summary>
     public void RaiseTicket() => _inner.RepairTicket++;

@@ -3,6 +3,7 @@ using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.TestingHost;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Hosting;
 using OrleansKv.Membership;
@@ -83,7 +84,9 @@ internal sealed class KvTestCluster : IAsyncDisposable
             await Eventually.TrueAsync(() => Task.FromResult(silo.ServiceProvider.GetRequiredService<RangeCompleteness>().IsRemembered), $"{silo.Name} is remembered");
             // Until then it answers no client that comes in after most others are gone.
             await Eventually.TrueAsync(
-                () => Task.FromResult(silo.ServiceProvider.GetRequiredService<BucketCatalog>().IsAll), $"{silo.Name} has heard of all buckets and access keys");
+                () => Task.FromResult(
+                    silo.ServiceProvider.GetRequiredService<NodeCatalog>() is { Known.IsCompleted: true, State.Level: > 0 }),
+                $"{silo.Name} has the catalog");
         }
 
         return new KvTestCluster(cluster);

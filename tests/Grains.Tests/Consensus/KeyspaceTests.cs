@@ -22,7 +22,7 @@ public sealed class KeyspaceTests(LinearizableCluster cluster) : IClassFixture<L
     {
         var bucket = cluster.NewName();
         Assert.All(await Task.WhenAll(Nodes.Select(node => At(node).CreateAsync(bucket).AsTask())), Assert.Null);
-        Assert.Equal(BucketLookup.OfDecisions, (await _kv.Coordinator.GetBucketAsync(bucket, default)).Properties);
+        Assert.Equal(BucketLookup.Linearizable, (await _kv.Coordinator.GetBucketAsync(bucket, default)).Properties);
     }
 
     [Theory]
@@ -30,7 +30,7 @@ public sealed class KeyspaceTests(LinearizableCluster cluster) : IClassFixture<L
     [InlineData(Consistency.Strong, KvErrorCode.BucketInUse)]
     public async Task A_bucket_keeps_the_properties_that_it_was_given(Consistency consistency, KvErrorCode? refusal)
     {
-        var (bucket, given) = (cluster.NewName(), BucketLookup.OfDecisions with { N = 2, Consistency = consistency });
+        var (bucket, given) = (cluster.NewName(), BucketLookup.Linearizable with { N = 2, Consistency = consistency });
         await _kv.Coordinator.PutBucketAsync(bucket, given, default);
         Assert.Equal(refusal, (await At().CreateAsync(bucket))?.Code);
         Assert.Equal(given, (await _kv.Coordinator.GetBucketAsync(bucket, default)).Properties);
@@ -147,8 +147,8 @@ public sealed class KeyspaceTests(LinearizableCluster cluster) : IClassFixture<L
             nodes, static options => options with { Ring = new() { KeyRanges = 8 } });
         _kv.EntersByNode = Nodes[0];
         var keys = await FillAsync("db", 50);
-        var changed = await _kv.Coordinator.PutBucketAsync("db", BucketLookup.OfDecisions with { N = nodes, Changes = true }, default);
-        Assert.Equal(BucketLookup.OfDecisions with { Changes = true }, changed.Properties);
+        var changed = await _kv.Coordinator.PutBucketAsync("db", BucketLookup.Linearizable with { N = nodes, Changes = true }, default);
+        Assert.Equal(BucketLookup.Linearizable with { Changes = true }, changed.Properties);
 
         var joining = Enumerable.Range(nodes, 4 - nodes).Select(static i => $"Silo_{i}").ToList();
         foreach (var node in joining) await _kv.RestartAsync(node);

@@ -41,7 +41,7 @@ public sealed class LinearizableCluster : IAsyncLifetime
     internal async Task<(ObjectKey Key, string[] Homes)> NewKeyAsync()
     {
         var key = new ObjectKey(NewName(), "key");
-        Assert.Null((await Kv.Coordinator.PutBucketAsync(key.Bucket, BucketLookup.OfDecisions, default)).Error);
+        Assert.Null((await Kv.Coordinator.PutBucketAsync(key.Bucket, BucketLookup.Linearizable, default)).Error);
         return (key, [.. await Kv.HomesAsync(key)]);
     }
 

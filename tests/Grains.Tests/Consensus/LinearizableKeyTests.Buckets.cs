@@ -1,6 +1,6 @@
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Consensus;
@@ -8,7 +8,7 @@ namespace OrleansKv.Consensus;
 /// <summary>How a bucket becomes linearizable, on the same cluster.</summary>
 public sealed partial class LinearizableKeyTests
 {
-    private static readonly BucketProperties Linearizable = BucketLookup.OfDecisions;
+    private static readonly BucketProperties Linearizable = BucketLookup.Linearizable;
 
     [Fact]
     public async Task Callers_that_make_a_bucket_linearizable_at_once_agree_on_one_n()
@@ -59,8 +59,10 @@ public sealed partial class LinearizableKeyTests
     public async Task A_node_ends_a_reservation_that_its_coordinator_has_left()
     {
         var key = new ObjectKey(cluster.NewName(), "key");
-        Assert.True(await _kv.Grains.GetGrain<IRingGrain>("Silo_1").ReserveBucketAsync(new BucketReservation(key.Bucket, 1)));
-        Assert.Equal(BucketState.Reserved, _kv.ServiceOf<BucketCatalog>("Silo_1").StateOf(key.Bucket));
+        Assert.Null((await _kv.PutAsync((key.Bucket, "other"), "plain")).Error);
+        var defaults = _kv.Service<BucketLookup>().Defaults;
+        Assert.Null(await _kv.Service<ClusterCatalog>().ChangeAsync(
+            state => state.SetBucket(new(key.Bucket), defaults, Linearizable, 1), DateTimeOffset.UtcNow.AddSeconds(20)));
 
         var put = await _kv.ServiceOf<ICoordinatorGrain>("Silo_1").PutAsync(new PutRequest(key, [1], null, null, null, 3, null), default);
 

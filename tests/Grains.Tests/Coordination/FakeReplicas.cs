@@ -5,6 +5,7 @@ using OrleansKv.Membership;
 using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Upgrade;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
@@ -42,7 +43,7 @@ internal sealed class FakeReplicas
         Links = new NodeLinks(Services, new ReadyWork(Work), new Random(1), NullLogger<NodeLinks>.Instance);
         Reader = new QuorumReader(Services, ReadRepairs(), new ReplicaCalls(Requests, Links, Process));
         Writer = new QuorumWriter(Services, Reader.Repair, Reader.Calls, new VersioningOptions());
-        Catalog = new BucketCatalog(Options, Time);
+        Catalog = new BucketCache(Options, Time);
         if (justStarted) return;
         foreach (var home in Homes) _ = Services.MayLag(Services.Replicas.Fallback(0, home.Node));
         Time.Advance(Options.CatchUpTime);
@@ -71,9 +72,9 @@ internal sealed class FakeReplicas
 
     public QuorumWriter Writer { get; }
 
-    public BucketCatalog Catalog { get; }
+    public BucketCache Catalog { get; }
 
-    public BucketLookup Buckets() => new(Services, Reader, Writer, Catalog, NullLogger<BucketLookup>.Instance);
+    public BucketObjects Buckets() => new(Services, Reader, Writer, Catalog, NullLogger<BucketLookup>.Instance);
 
     /// <summary>All replicas in the preference order of <see cref="Key"/>.</summary>
     public ImmutableArray<FakeReplica> Homes { get; }

@@ -4,7 +4,6 @@ using OrleansKv.Coordination;
 using OrleansKv.Listing;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.DataTypes;
@@ -83,24 +82,18 @@ public sealed class DataExpiryTests(DataExpiryTests.Nodes nodes) : IClassFixture
     }
 
     [Fact]
-    public async Task All_is_refused_until_the_last_node_is_upgraded_and_then_works_while_one_is_down()
+    public async Task A_coordinator_of_an_earlier_release_refuses_all_and_a_node_that_is_down_does_not_matter()
     {
-        var isOld = true;
         await using var kv = _kv = await KvTestCluster.StartAsync(
             3, configureSilo: (node, silo) => silo.AddIncomingGrainCallFilter(async context =>
             {
-                if (isOld && node == "Silo_2" && context.InterfaceMethod.DeclaringType == typeof(IExtendedDataGrain))
+                if (node == "Silo_2" && context.InterfaceMethod.DeclaringType == typeof(IExtendedDataGrain))
                     throw new TypeLoadException("Unable to parse or load type \"kv.IExtendedDataGrain\".");
                 await context.Invoke();
-                if (isOld && node == "Silo_2" && context.Result is NodeIntroduction said)
-                    context.Result = said with { KnowsExpiry = false, AllKnowExpiry = false };
             }));
         kv.EntersByNode = "Silo_0";
         var key = await KeyAsync("b", DataType.Set);
         var add = new DataUpdate(key, DataOperation.ChangeSet(["a"], []), W: 2) { Ttl = Hour };
-        Assert.All(
-            [(await SendAsync(add)).Error, (await PartAsync(key, new([], "a"))).Error, await PutBucketAsync("b", DataType.Set, Hour)],
-            static error => Assert.Contains("Silo_2 is down, or runs an earlier release", error?.Detail, StringComparison.Ordinal));
         kv.EntersByNode = "Silo_2";
         Assert.All(
             [(await SendAsync(add)).Error, (await PartAsync(key, new([], "a"))).Error],
@@ -108,11 +101,6 @@ public sealed class DataExpiryTests(DataExpiryTests.Nodes nodes) : IClassFixture
         kv.EntersByNode = "Silo_0";
         Assert.Empty(await kv.ValuesAsync(key));
 
-        await kv.KillAsync("Silo_2");
-        Assert.NotNull((await SendAsync(add)).Error);
-        isOld = false;
-        await kv.RestartAsync("Silo_2");
-        await Eventually.TrueAsync(async () => (await SendAsync(add)).Error is null, "the upgrade is noticed");
         await kv.KillAsync("Silo_2");
         Assert.Null((await SendAsync(add)).Error);
     }

@@ -26,7 +26,7 @@ public sealed class FullNodeTests(FullNodeTests.Nodes nodes) : IClassFixture<Ful
     [InlineData(ConflictPolicy.LastWriteWins, Consistency.Linearizable)]
     public async Task Full_nodes_refuse_new_keys_and_go_on_with_the_others(ConflictPolicy conflict, Consistency consistency)
     {
-        var bucket = consistency == Consistency.Linearizable ? BucketLookup.OfDecisions : Plain with { Conflict = conflict };
+        var bucket = consistency == Consistency.Linearizable ? BucketLookup.Linearizable : Plain with { Conflict = conflict };
         var (old, added) = await CreateAsync($"{conflict}-{consistency}", bucket with { Consistency = consistency });
         Assert.Null((await _kv.PutAsync(old, "1")).Error);
         Use(Full, Full, Full);
@@ -47,7 +47,7 @@ public sealed class FullNodeTests(FullNodeTests.Nodes nodes) : IClassFixture<Ful
     [Fact]
     public async Task Full_nodes_refuse_only_the_Redis_commands_that_would_create_a_key()
     {
-        var (old, added) = await CreateAsync("commands", BucketLookup.OfDecisions);
+        var (old, added) = await CreateAsync("commands", BucketLookup.Linearizable);
         Assert.Null(await RunAsync(old, "INCR old"));
         Use(Full, Full, Full);
 
@@ -98,7 +98,7 @@ public sealed class FullNodeTests(FullNodeTests.Nodes nodes) : IClassFixture<Ful
     {
         Use(Exhausted, Exhausted, Exhausted);
 
-        await CreateAsync("late", BucketLookup.OfDecisions);
+        await CreateAsync("late", BucketLookup.Linearizable);
     }
 
     private static void AssertRefused(RequestError? error)

@@ -1,32 +1,26 @@
 using OrleansKv.Backup;
+using OrleansKv.Catalog;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Deletions;
-using OrleansKv.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replication;
 
 public sealed class LinkReceiverTests
 {
-    [Fact]
-    public async Task A_target_waits_for_its_last_upgrade_and_then_stores_the_valid_records_with_a_node_down()
+    [Theory]
+    [InlineData(FeatureLevel.Oldest)]
+    [InlineData(FeatureLevel.Catalog)]
+    public async Task A_target_stores_the_valid_records_with_a_node_down(int level)
     {
-        var (isOld, wasSynced) = (true, false);
-        await using var kv = await KvTestCluster.StartAsync(3, configureSilo: (node, silo) => silo.AddIncomingGrainCallFilter(async call =>
-        {
-            await call.Invoke();
-            if (node == "Silo_2" && call.Result is ReplicatorReport) wasSynced = true;
-            if (isOld && node == "Silo_2" && call.Result is NodeIntroduction said) call.Result = said with { KnowsChanges = false };
-        }));
+        await using var kv = await KvTestCluster.StartAsync(
+            3, options => options with { Coordination = options.Coordination with { MaxFeatureLevel = level } });
         kv.EntersByNode = "Silo_0";
-        Assert.Empty((await kv.Grains.GetGrain<IReplicationGrain>(0).ManageAsync(new(LinkAction.List))).View!.Links);
-        Assert.False(wasSynced);
-        var batch = LinkBatch.Of(BatchKind.Open, new("west", "id", 1, null, []), kv.Service<BucketLookup>().Defaults);
-        Assert.Contains("earlier release", (await SendAsync(batch)).Error?.Detail);
-        isOld = false;
-        batch = batch with { Kind = BatchKind.Data, Generation = (await SendAsync(batch)).Receipt!.Generation };
         await kv.KillAsync("Silo_2");
+        Assert.Empty((await kv.Grains.GetGrain<IReplicationGrain>(0).ManageAsync(new(LinkAction.List))).View!.Links);
+        var batch = LinkBatch.Of(BatchKind.Open, new("west", "id", 1, null, []), kv.Service<BucketLookup>().Defaults);
+        batch = batch with { Kind = BatchKind.Data, Generation = (await SendAsync(batch)).Receipt!.Generation };
 
         var value = new VersionedValue(new Dot(new Actor("Silo_0", 1), 1), new(1), ValueChecksum.Create([.. "far"u8], null));
         var set = new VersionSet(CausalContext.Empty.With(value.Dot, value.Written), [value]);

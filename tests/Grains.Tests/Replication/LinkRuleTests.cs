@@ -1,6 +1,7 @@
 using System.Text;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
+using OrleansKv.Upgrade;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replication;
@@ -82,7 +83,7 @@ public sealed class LinkRuleTests
     {
         var set = Set with { Siblings = [Value with { Content = ValueChecksum.Create([], null, expiry) }] };
 
-        Assert.Equal(isValid, RecordMerger.Check("b", BucketLookup.OfDecisions, new(("b", "k"), set)) is null);
+        Assert.Equal(isValid, RecordMerger.Check("b", BucketLookup.Linearizable, new(("b", "k"), set)) is null);
     }
 
     [Fact]
@@ -100,7 +101,7 @@ public sealed class LinkRuleTests
         ];
         for (var round = 0; round < 50; round++)
         {
-            var table = new ReplicationTable(new());
+            var table = new UpgradingLinks(new());
             random.Shuffle(news);
             foreach (var each in news) table.Learn(each);
             Assert.Equal((5, Start.AddDays(5)), (Assert.Single(table.Links).Version, Assert.Single(table.State.Checkpoints).MadeAt));
@@ -111,6 +112,7 @@ public sealed class LinkRuleTests
     public void Tombstones_wait_for_seven_days_and_no_longer()
     {
         var (table, limit) = (new ReplicationTable(new()), Start.AddDays(7));
+        table.SetLinks([Link]);
         var at = new Checkpoint("id", "b", Start, Start) { UpTo = Start, CompleteAt = Start };
         table.Learn(new() { Links = [Link], Checkpoints = [at] });
         Assert.Equal((TimeSpan.FromDays(7), Link), (table.Backlogs(limit)["b"], table.FindActive(at, limit)));

@@ -1,5 +1,6 @@
 using System.Text;
 using OrleansKv.Backup;
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Deletions;
@@ -105,12 +106,10 @@ public sealed class DeletionTests
     }, hasOwnClocks: true);
 
     [Fact]
-    public Task A_minority_deletes_nothing_and_neither_does_a_majority_beside_an_absent_old_node() => Scenario.RunAsync(3, kv =>
+    public Task A_minority_deletes_nothing() => Scenario.RunAsync(3, kv =>
     {
         kv.Write(0, Scenario.Put("b", 0));
         kv.Nodes[2].Kill();
-        kv.Nodes[1].Service<DeletionJournal>().OldNodes = ["n2"];
-        Assert.Contains("n2 runs an earlier release", Start(kv)!.Detail, StringComparison.Ordinal);
         kv.Nodes[1].Kill();
         Assert.Equal(FailureOutcome.NotDone, Start(kv)!.Outcome);
         kv.Run(kv.Nodes[1].StartAsync);
@@ -122,8 +121,11 @@ public sealed class DeletionTests
     public Task A_full_table_refuses_deletions_until_finished_ones_are_forgotten_and_a_drop_outlasts_that() => Scenario.RunAsync(3, kv =>
     {
         kv.MakeBucket("b", Counters);
-        var (table, now) = (kv.Nodes[0].Service<DeletionTable>(), kv.Nodes[0].Clock.UtcNow.ToUnixTimeMilliseconds());
-        table.Learn([.. Enumerable.Range(1, DeletionTable.Capacity - 1).Select(i => new Deletion($"{i}", "x", default, $"{i}", now))]);
+        var now = kv.Nodes[0].Clock.UtcNow;
+        var others = Enumerable.Range(1, DeletionTable.Capacity - 1)
+            .Select(i => new Deletion($"{i}", "x", default, $"{i}", now.ToUnixTimeMilliseconds()));
+        Assert.Null(kv.Run(() => kv.Nodes[0].Service<ClusterCatalog>()
+            .ChangeAsync(state => state.Delete(others, DeletionTable.Capacity), now.AddSeconds(5))));
         Assert.Null(Start(kv, DeletionScope.Bucket));
         Assert.Equal(KvErrorCode.Overloaded, Start(kv)!.Code);
         kv.Pass(3);

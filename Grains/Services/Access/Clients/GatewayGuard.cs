@@ -5,6 +5,7 @@ using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 
 namespace OrleansKv.Access.Clients;
@@ -118,7 +119,8 @@ internal sealed class GatewayGuard(PipeReader messages, Func<ReadOnlySpan<byte>,
 /// The grains that no client may call once access keys are in force: those that the nodes have for each other, and those of Orleans that
 /// look into silos, or steer them. <see cref="GatewayGuard"/> cuts off who tries.
 /// </summary>
-internal sealed class ClosedGrains(BucketCatalog catalog, GrainTypeResolver types, IGrainFactory grains, ILogger<ClosedGrains> logger)
+internal sealed class ClosedGrains(
+    NodeCatalog catalog, AccessOptions options, GrainTypeResolver types, IGrainFactory grains, ILogger<ClosedGrains> logger)
 {
     private readonly Lazy<List<GrainType>> _closed = new(() =>
     [
@@ -137,7 +139,7 @@ internal sealed class ClosedGrains(BucketCatalog catalog, GrainTypeResolver type
     public bool Refuses(ReadOnlySpan<byte> type)
     {
         // A new cluster without keys serves everybody's programs from its first moment on, before its nodes have heard from each other.
-        if (!catalog.Access.IsOn || !IsClosed(type)) return false;
+        if ((options.AdminKey is null && catalog.State.Keys.IsEmpty) || !IsClosed(type)) return false;
         logger.ClientCutOff(Encoding.UTF8.GetString(type));
         return true;
     }

@@ -18,7 +18,7 @@ namespace OrleansKv.Changes;
 /// <summary>Serves and trims a node's journals, and numbers the keys that expire; pinned to the node.</summary>
 [Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 internal sealed class JournalGrain(
-    NodeJournals journals, JournalStore store, BucketCatalog catalog, Peers peers, RangeCompleteness completeness, ChangesOptions options,
+    NodeJournals journals, JournalStore store, BucketLookup buckets, Peers peers, RangeCompleteness completeness, ChangesOptions options,
     INodeStore nodeStore, ILogger<JournalGrain> logger) : Grain, IJournalGrain
 {
     /// <summary>Bound the work for one call, or for one journal in one tick.</summary>
@@ -41,15 +41,11 @@ internal sealed class JournalGrain(
 
     public async ValueTask<JournalReply> ReadAsync(JournalRequest request)
     {
-        var (bucket, properties, written) = request.Bucket;
+        var bucket = request.Bucket.Bucket;
         var isPoll = request.Wait > TimeSpan.Zero;
-        // A poll outlives its readers, so its properties may be those of a bucket that was dropped since.
+        // This node may have missed that the feed was switched on. A poll is no sign of that, since it outlives its readers.
         if (!isPoll && journals.Find(bucket) is null)
-        {
-            catalog.Learn(bucket, properties, written, isCertain: false);
-            journals.Follow(bucket);
-        }
-
+            await buckets.ReadAsync(bucket, peers.Time.GetUtcNow() + peers.Options.ReplicaTimeout);
         if (journals.Find(bucket) is not { } journal) return new(JournalStatus.Off);
         var acknowledged = journal.LastEnded;
         if (journal.End < 0) _ = store.FlushAsync();

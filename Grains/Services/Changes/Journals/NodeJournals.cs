@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using Microsoft.Extensions.Hosting;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Catalog;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
@@ -17,7 +18,7 @@ namespace OrleansKv.Changes;
 /// after a restart. Safe for concurrent use.
 /// </summary>
 internal sealed class NodeJournals(
-    INodeStore nodeStore, JournalStore store, BucketCatalog catalog, DeletionTable deletions, FirstCopies firstCopies, TimeProvider time,
+    INodeStore nodeStore, JournalStore store, NodeCatalog catalog, DeletionTable deletions, FirstCopies firstCopies, TimeProvider time,
     Random random, IHostApplicationLifetime? lifetime = null) : ICommitJournal, ILifecycleParticipant<ISiloLifecycle>
 {
     private const int MaxExpiries = 65_536;
@@ -84,7 +85,8 @@ internal sealed class NodeJournals(
         {
             var (journal, known) = (Find(bucket), catalog.FindWritten(bucket));
             if (journal is { Head.Written: var written }
-                && (catalog.IsDropped(bucket, new(written)) || (known is { Properties.Changes: false } && known.Written.Value > written)))
+                && (deletions.IsDropped(bucket, new(written))
+                    || (known is { Properties.Changes: false } && known.Written.Value > written)))
             {
                 _journals.TryRemove(bucket, out _);
                 _journals.TryRemove(CellNames.BucketOf(bucket), out _);
@@ -92,7 +94,8 @@ internal sealed class NodeJournals(
                 journal = null;
             }
 
-            if (known is not { Properties: { Changes: true, N: var n }, Written.Value: var at } || catalog.IsDropped(bucket, known.Written))
+            if (known is not { Properties: { Changes: true, N: var n }, Written.Value: var at }
+                || deletions.IsDropped(bucket, known.Written))
                 return;
             if (journal is not null) journal.Update(head => at > head.Written ? head with { Written = at, N = n } : head);
             else Open(new JournalHead(bucket, NextId(), at, n, []), [], JournalEntry.NumberAt(time.GetUtcNow()), isDamaged: false);

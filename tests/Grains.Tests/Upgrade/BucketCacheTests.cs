@@ -1,8 +1,9 @@
+using OrleansKv.Upgrade;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
 
-public sealed class BucketCatalogTests
+public sealed class BucketCacheTests
 {
     private readonly ManualTime _time = new();
     private readonly CoordinationOptions _options = new() { MaxCachedBuckets = 2 };
@@ -56,7 +57,7 @@ public sealed class BucketCatalogTests
         catalog.Learn("b", Bucket(2), new HybridTimestamp(2));
         Assert.False(catalog.IsAll);
         catalog.IsAll = true;
-        var kept = catalog.Join(new BucketCatalogState());
+        var kept = catalog.Join(new BucketCacheState());
 
         catalog = Catalog();
         catalog.Learn("b", Bucket(3), new HybridTimestamp(3));
@@ -106,7 +107,7 @@ public sealed class BucketCatalogTests
         Assert.False(catalog.IsCertain("b"));
     }
 
-    private BucketCatalog Catalog() => new(_options, _time);
+    private BucketCache Catalog() => new(_options, _time);
 
     private static BucketProperties Bucket(int n) => new(n, QuorumSize.Quorum, QuorumSize.Quorum, ConflictPolicy.Siblings, Consistency.Eventual);
 }

@@ -1,10 +1,12 @@
+using OrleansKv.Catalog;
 using OrleansKv.Consensus;
+using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Upgrade;
 
 /// <summary>
 /// Makes a bucket linearizable. Any node takes plain writes alone, so every node must first reserve the bucket: it stops taking them, and
@@ -12,44 +14,12 @@ namespace OrleansKv.Coordination;
 /// reservation can finish an attempt whose coordinator has died.
 /// </summary>
 internal sealed class BucketDecisions(
-    Peers peers, Registers registers, BucketLookup lookup, BucketCatalog catalog, ExpirySupport expiry, ILogger<BucketLookup> logger)
+    Peers peers, Registers registers, BucketObjects lookup, BucketCache catalog, ILogger<BucketLookup> logger)
 {
     /// <summary>
     /// The register's value is the bucket's document, and its media type is one of these. An attempt that fails deletes it.
     /// </summary>
     private const string Proposed = "proposed", Decided = "decided";
-
-    /// <summary>
-    /// The properties of a new Redis database. N can never change, so a small cluster gets the full default too. It keeps a replica on each
-    /// node until it has grown.
-    /// </summary>
-    public BucketProperties OfDatabase => BucketLookup.OfDecisions with { N = peers.Options.DefaultBucket.N };
-
-    /// <summary>The largest N that a bucket may be given: the number of nodes, or the N that a linearizable bucket must keep.</summary>
-    public int MostReplicasOf(string bucket) => Math.Max(
-        peers.Replicas.Ring.Ring.Members.Length,
-        catalog.FindWritten(bucket)?.Properties is { Consistency: Consistency.Linearizable } own ? own.N : 0);
-
-    /// <summary>Writes a bucket's properties, after the decision if they make it linearizable.</summary>
-    public async Task<BucketResult> WriteAsync(string bucket, BucketProperties properties, DateTimeOffset deadline)
-    {
-        // An Orleans client may send back what it has read.
-        properties = properties with { IsDropped = false };
-        if (properties is { Type: not null, Ttl: not null } && await expiry.CheckAsync(deadline) is { } unsupported)
-            return new BucketResult(unsupported, null);
-        // A linked bucket has passed this check before, and must get its feed back while a node is down.
-        if (properties.Changes && !peers.Replication.CheckpointsOf(bucket).Any()
-            && (await lookup.ReadAsync(bucket, deadline)) is { Properties: not { Changes: true } } present
-            && (present.Error ?? await ChangesSupport.CheckAsync(peers, deadline)) is { } refusal)
-            return new BucketResult(refusal, null);
-        if (properties.Consistency != Consistency.Linearizable) return await lookup.WriteAsync(bucket, properties, deadline);
-        properties = properties with { Conflict = ConflictPolicy.LastWriteWins, KeepsConflictUnderKeys = false };
-        // The default N of a small cluster means a replica on each node, as a larger N does.
-        if (properties is { R.Kind: QuorumKind.Quorum, W.Kind: QuorumKind.Quorum } && properties.N == peers.Replicas.Ring.MostMembers)
-            properties = properties with { N = Math.Max(properties.N, MostReplicasOf(bucket)) };
-        if (await CreateAsync(bucket, properties, deadline) is { } error) return new BucketResult(error, null);
-        return await lookup.WriteAsync(bucket, properties, deadline);
-    }
 
     /// <summary>Null when the bucket is linearizable, perhaps with the properties of another caller.</summary>
     public async Task<RequestError?> CreateAsync(string bucket, BucketProperties properties, DateTimeOffset deadline)
@@ -117,7 +87,7 @@ internal sealed class BucketDecisions(
     }
 
     private Task<RegisterResult> RunAsync(string bucket, RegisterOperation operation, DateTimeOffset deadline) =>
-        registers.RunAsync((RegisterRecords.Decisions, bucket), BucketLookup.OfDecisions.N, operation, deadline);
+        registers.RunAsync((RegisterRecords.Decisions, bucket), BucketLookup.Linearizable.N, operation, deadline);
 
     private async Task<RequestError?> ReserveAsync(string bucket, long attempt, DateTimeOffset deadline)
     {
@@ -133,7 +103,7 @@ internal sealed class BucketDecisions(
         }
         return nodes.Find(node => !answers.ContainsKey(node)) is not { } silent ? null : new RequestError(
             KvErrorCode.QuorumNotMet,
-            $"All nodes must take part in making a bucket linearizable. Node {silent} is down, or runs an earlier release. "
-            + "Start, upgrade or remove it first.");
+            $"All nodes must take part in making a bucket linearizable. Node {silent} does not answer. "
+            + "Start or remove it, or finish the upgrade.");
     }
 }

@@ -1,23 +1,10 @@
+using OrleansKv.Upgrade;
 
 namespace OrleansKv.Access;
 
-public sealed class AccessCatalogTests
+public sealed class KnownKeysTests
 {
     private static readonly DateTimeOffset Now = new(2026, 1, 2, 3, 4, 5, TimeSpan.Zero);
-
-    [Fact]
-    public void A_key_is_found_by_its_text_alone_and_only_while_it_is_in_force()
-    {
-        var (catalog, text) = (new AccessCatalog(), AccessKeyText.Create());
-        Assert.False(catalog.IsOn);
-        catalog.Join([Key(text) with { ExpiresAt = Now.AddSeconds(1) }], Now);
-        Assert.True(catalog.IsOn);
-        Assert.NotNull(catalog.Find(text, Now));
-        Assert.Null(catalog.Find(text, Now.AddSeconds(1)));
-        Assert.Null(catalog.Find(text[..^1] + (text[^1] == '0' ? '1' : '0'), Now));
-        Assert.Null(catalog.Find(AccessKeyText.Create(), Now));
-        Assert.Null(catalog.Find(AccessKeyText.IdOf(text), Now));
-    }
 
     [Fact]
     public void A_withdrawn_key_stays_so_in_whatever_order_nodes_hear_of_it()
@@ -27,9 +14,8 @@ public sealed class AccessCatalogTests
         var withdrawn = made with { Hash = "", Grants = [], WithdrawnAt = Now };
         foreach (var news in new[] { new[] { made, withdrawn }, [withdrawn, made], [made, withdrawn, made] })
         {
-            var catalog = new AccessCatalog();
+            var catalog = new KnownKeys();
             foreach (var key in news) catalog.Join([key], Now);
-            Assert.Null(catalog.Find(text, Now));
             // It does not fall open.
             Assert.True(catalog.IsOn);
             Assert.Equal(withdrawn, Assert.Single(catalog.All));
@@ -40,7 +26,7 @@ public sealed class AccessCatalogTests
     public void It_tells_what_others_lack_who_know_less()
     {
         var (a, b) = (Key(AccessKeyText.Create()), Key(AccessKeyText.Create()));
-        var catalog = new AccessCatalog();
+        var catalog = new KnownKeys();
         catalog.Join([a, b with { WithdrawnAt = Now }], Now);
         Assert.Equal(2, catalog.Beyond([]).Length);
         Assert.Equal([b.Id], catalog.Beyond([a, b]).Select(static key => key.Id));
@@ -51,7 +37,7 @@ public sealed class AccessCatalogTests
     public void Keys_that_have_expired_long_ago_are_forgotten_and_not_learnt_again()
     {
         var (lasting, past) = (Key(AccessKeyText.Create()), Key(AccessKeyText.Create()) with { ExpiresAt = Now });
-        var catalog = new AccessCatalog();
+        var catalog = new KnownKeys();
         catalog.Join([lasting, past], Now);
         Assert.Equal(2, catalog.All.Length);
         catalog.Join([past], Now.AddDays(31));

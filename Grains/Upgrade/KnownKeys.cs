@@ -1,16 +1,19 @@
-namespace OrleansKv.Access;
+using OrleansKv.Access;
+using OrleansKv.Catalog;
+
+namespace OrleansKv.Upgrade;
 
 /// <summary>
 /// The access keys that this node has heard of, also those that were withdrawn. A key never changes but by being withdrawn: so what nodes
 /// know can be joined in any order, and a withdrawn key stays withdrawn wherever that was heard.
 /// </summary>
-internal sealed class AccessCatalog
+internal sealed class KnownKeys
 {
-    /// <summary>So long a key is remembered after its end, which all clocks have reached by then.</summary>
-    private static readonly TimeSpan Memory = TimeSpan.FromDays(30);
-
     private ImmutableSortedDictionary<string, AccessKey> _keys =
         ImmutableSortedDictionary.Create<string, AccessKey>(StringComparer.Ordinal);
+
+    /// <summary>Raised on any thread.</summary>
+    public event Action? Changed;
 
     /// <summary>True since there has been a key. It stays so: a cluster does not fall open by what happens to its keys.</summary>
     public bool IsOn => !_keys.IsEmpty;
@@ -18,18 +21,13 @@ internal sealed class AccessCatalog
     /// <summary>All keys, by their ids.</summary>
     public ImmutableArray<AccessKey> All => [.. _keys.Values];
 
-    /// <summary>The key with a text, if it is in force; null for any other text.</summary>
-    public AccessKey? Find(string text, DateTimeOffset now) =>
-        text.Length <= AccessKeyText.MaxLength
-        && _keys.TryGetValue(AccessKeyText.IdOf(text), out var key)
-        && key.IsInForce(now) && AccessKeyText.AreEqual(key.Hash, AccessKeyText.HashOf(text)) ? key : null;
-
     /// <summary>Learns keys, and which of them were withdrawn; true when any of that is new.</summary>
     public bool Join(IEnumerable<AccessKey> known, DateTimeOffset now)
     {
         var news = known.ToList();
-        return news.Count > 0
-            && ImmutableInterlocked.Update(ref _keys, static (keys, news) => Joined(keys, news.news, news.now), (news, now));
+        var isNew = news.Count > 0 && ImmutableInterlocked.Update(ref _keys, keys => Joined(keys, news, now));
+        if (isNew) Changed?.Invoke();
+        return isNew;
     }
 
     /// <summary>What all nodes would know if they heard of a change.</summary>
@@ -52,7 +50,8 @@ internal sealed class AccessCatalog
                 joined[key.Id] = key;
         }
 
-        joined.RemoveRange(joined.Values.Where(key => key.ExpiresAt + Memory < now).Select(static key => key.Id).ToList());
+        joined.RemoveRange(joined.Values.Where(key => key.ExpiresAt < now - CatalogRules.KeyMemory)
+            .Select(static key => key.Id).ToList());
         return joined.ToImmutable();
     }
 }

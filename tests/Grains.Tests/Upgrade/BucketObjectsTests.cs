@@ -1,14 +1,15 @@
 using OrleansKv.Replicas;
+using OrleansKv.Upgrade;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
 
-public sealed class BucketLookupTests
+public sealed class BucketObjectsTests
 {
     private readonly FakeReplicas _replicas = new(3);
-    private readonly BucketLookup _buckets;
+    private readonly BucketObjects _buckets;
 
-    public BucketLookupTests() => _buckets = _replicas.Buckets();
+    public BucketObjectsTests() => _buckets = _replicas.Buckets();
 
     [Fact]
     public void A_lookup_that_met_no_quorum_is_not_repeated_by_each_request_but_soon()
@@ -19,7 +20,7 @@ public sealed class BucketLookupTests
         Assert.Equal(asked, Reads);
 
         foreach (var back in _replicas.Homes.Skip(1)) _replicas.Membership.Set(back.Node, SiloStatus.Active, generation: 2);
-        _replicas.Time.Advance(BucketCatalog.FailurePause - TimeSpan.FromTicks(1));
+        _replicas.Time.Advance(BucketCache.FailurePause - TimeSpan.FromTicks(1));
         Assert.Equal(refusal, Find().Finished().Error);
         _replicas.Time.Advance(TimeSpan.FromTicks(1));
         Assert.False(Find().IsCompleted);

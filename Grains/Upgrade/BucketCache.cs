@@ -1,15 +1,15 @@
 using System.Collections.Concurrent;
-using OrleansKv.Access;
+using OrleansKv.Catalog;
 using OrleansKv.Consensus;
+using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Deletions;
-using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
-namespace OrleansKv.Coordination;
+namespace OrleansKv.Upgrade;
 
 /// <summary>The bucket properties that this node knows, bounded in number. The one written last wins.</summary>
-internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider time, DeletionTable? deletions = null)
+internal sealed class BucketCache(CoordinationOptions options, TimeProvider time, DeletionTable? deletions = null)
 {
     /// <summary>How long a look-up that met no quorum stands for others of the same bucket: requests come by the thousand, and a node that comes back is to be noticed at once.</summary>
     public static readonly TimeSpan FailurePause = TimeSpan.FromMilliseconds(200);
@@ -19,8 +19,8 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
     private readonly ConcurrentDictionary<string, (long Attempt, long Since)> _reserved = new(StringComparer.Ordinal);
     private bool _hasJoined;
 
-    /// <summary>Raised on any thread with the name of a bucket whose properties are news to the node.</summary>
-    public event Action<string>? Learned;
+    /// <summary>Raised on any thread with the name of a bucket whose properties or reservation may have changed.</summary>
+    public event Action<string>? Changed;
 
     /// <summary>
     /// True when the catalog has all that the cluster has ever told the node. False for a new store, which may be that of a node that lost
@@ -29,14 +29,7 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
     public bool IsAll { get; set; }
 
     /// <summary>The access keys, which go the same ways as bucket properties.</summary>
-    public AccessCatalog Access { get; } = new();
-
-    /// <summary>True once all nodes have been seen to support expiry of CRDTs: see <see cref="ExpirySupport"/>.</summary>
-    public bool AllKnowExpiry { get; set; }
-
-    public bool HasTypes => _entries.Any(static entry => entry.Value.Properties.Type is not null);
-
-    public bool HasFeeds => _entries.Any(static entry => entry.Value.Properties.Changes);
+    public KnownKeys Access { get; } = new();
 
     public int LinearizableCount => _entries.Count(static entry => entry.Value.IsLinearizable);
 
@@ -68,13 +61,17 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
     public void Reserve(params IEnumerable<BucketReservation> reservations)
     {
         foreach (var (bucket, attempt) in reservations.Where(each => StateOf(each.Bucket) != BucketState.Linearizable))
+        {
             _reserved.AddOrUpdate(bucket, (attempt, time.GetTimestamp()), (_, held) => (Math.Max(held.Attempt, attempt), held.Since));
+            Changed?.Invoke(bucket);
+        }
     }
 
     public void Release(BucketReservation ended)
     {
         if (_reserved.TryGetValue(ended.Bucket, out var held) && held.Attempt <= ended.Attempt)
             _reserved.TryRemove(KeyValuePair.Create(ended.Bucket, held));
+        Changed?.Invoke(ended.Bucket);
     }
 
     /// <summary>What is known of a bucket.</summary>
@@ -132,14 +129,12 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
             : learnt with { IsCertain = isCertain || (known.IsCertain && known.Written == written) });
         if (learnt.IsLinearizable) _reserved.TryRemove(bucket, out _);
         if (ForgetIfDropped(bucket)) return false;
-        if (learnt.IsWritten && !isKnown) Learned?.Invoke(bucket);
+        if (learnt.IsWritten) Changed?.Invoke(bucket);
         return learnt.IsWritten && !isKnown;
     }
 
     /// <summary>True for properties that were written before their bucket was dropped.</summary>
-    public bool IsDropped(string bucket, HybridTimestamp written) =>
-        written != default && deletions?.CutoffOf((BucketLookup.ReservedBucket, bucket)) is > 0 and var cutoff
-        && written.UnixMilliseconds <= cutoff;
+    public bool IsDropped(string bucket, HybridTimestamp written) => deletions?.IsDropped(bucket, written) == true;
 
     /// <summary>True if the entry is gone. A linearizable bucket keeps one, so that it never takes a plain write.</summary>
     public bool ForgetIfDropped(string bucket)
@@ -148,11 +143,12 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
         var isChanged = entry.IsLinearizable
             ? _entries.TryUpdate(bucket, entry with { Properties = entry.Properties.AfterDrop() }, entry)
             : _entries.TryRemove(KeyValuePair.Create(bucket, entry));
+        Changed?.Invoke(bucket);
         return isChanged ? !entry.IsLinearizable : ForgetIfDropped(bucket);
     }
 
     /// <summary>Learns what the node has kept, and returns what it is to keep.</summary>
-    public BucketCatalogState Join(BucketCatalogState kept)
+    public BucketCacheState Join(BucketCacheState kept)
     {
         foreach (var each in kept.Buckets)
             if (!_entries.TryGetValue(each.Bucket, out var entry) || entry.Written.Value < each.Written) Learn(each.Bucket, each.Read(), new HybridTimestamp(each.Written), isCertain: false);
@@ -160,12 +156,11 @@ internal sealed class BucketCatalog(CoordinationOptions options, TimeProvider ti
         if (!_hasJoined) Reserve(kept.Reservations ?? []);
         _hasJoined = true;
         IsAll |= kept.IsAll;
-        if (kept.AllKnowExpiry) AllKnowExpiry = true;
         Access.Join(kept.AccessKeys ?? [], time.GetUtcNow());
         var reserved = Reservations();
-        return BucketCatalogState.Of(ListWritten(), IsAll, Access.All) with
+        return BucketCacheState.Of(ListWritten(), IsAll, Access.All) with
         {
-            AllKnowExpiry = AllKnowExpiry,
+            AllKnowExpiry = kept.AllKnowExpiry,
             Reservations = reserved.IsEmpty ? null : [.. reserved],
         };
     }

@@ -1,0 +1,54 @@
+using OrleansKv.Ring;
+
+namespace OrleansKv.Catalog;
+
+/// <summary>A node's copy of the catalog, as other nodes call it. Key: the node's name; pinned to it.</summary>
+[Alias("kv.ICatalogGrain")]
+internal interface ICatalogGrain : IGrainWithStringKey
+{
+    /// <summary>Returns when the node has asked the others what it missed, whether they answered or not.</summary>
+    [Alias("Start")]
+    ValueTask StartAsync();
+
+    /// <summary>Stores what is new to the node, and answers with what the caller lacks.</summary>
+    [Alias("Sync")]
+    ValueTask<CatalogNews> SyncAsync(CatalogNews news);
+
+    /// <summary>Whether the node holds keys of a bucket. It first stores the catalog up to the version, which the caller has.</summary>
+    [Alias("HasKeys"), ResponseTimeout("00:01:00")]
+    ValueTask<bool> HasKeysAsync(string bucket, long version, string caller);
+}
+
+/// <summary>The step from one version of the catalog to a later one. A step from version 0 is a snapshot.</summary>
+/// <param name="Cluster">The cluster's identity, drawn with its first version.</param>
+/// <param name="After">The version that the changes apply to.</param>
+/// <param name="Version">The version that they lead to.</param>
+/// <param name="Changes">A list in JSON. It is sent as it is stored.</param>
+[GenerateSerializer, Immutable, Alias("kv.CatalogRecord")]
+internal sealed record CatalogRecord(
+    [property: Id(0)] string Cluster, [property: Id(1)] long After, [property: Id(2)] long Version, [property: Id(3)] byte[] Changes);
+
+/// <summary>What one node tells another about the ring and the catalog.</summary>
+/// <param name="Agreed">The newest decided state that the sender knows.</param>
+/// <param name="Version">The version of the sender's catalog.</param>
+/// <param name="StoredVersion">The version that the sender still has after a crash.</param>
+/// <param name="Records">What the receiver is known to lack.</param>
+[GenerateSerializer, Immutable, Alias("kv.CatalogNews")]
+internal sealed record CatalogNews(
+    [property: Id(0)] RingState Agreed,
+    [property: Id(1)] long Version,
+    [property: Id(2)] long StoredVersion,
+    [property: Id(3)] ImmutableArray<CatalogRecord> Records);
+
+/// <summary>What all nodes of a cluster can do. A feature is used only once the cluster has its level.</summary>
+internal static class FeatureLevel
+{
+    /// <summary>The last release before the catalog.</summary>
+    public const int Oldest = 1;
+
+    /// <summary>The catalog, mint locks and packed transfers.</summary>
+    public const int Catalog = 2;
+
+    /// <summary>The highest level of this release.</summary>
+    public const int Latest = Catalog;
+}

@@ -1,0 +1,153 @@
+using OrleansKv.Catalog;
+using OrleansKv.DataTypes;
+using OrleansKv.Telemetry;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Coordination;
+
+/// <summary>
+/// Changes the properties of buckets. A change of kind takes two changes of the catalog. The first reserves the bucket, so that replicas
+/// stop taking writes. The second follows when the nodes have said whether they hold keys. Any node can make the second.
+/// </summary>
+internal class BucketChanges(
+    Peers peers, ClusterCatalog catalog, BucketLookup lookup, HybridLogicalClock clock, ILogger<ClusterCatalog> logger)
+{
+    private (CatalogState? State, List<BucketEntry> Reserved, long At) _looked = (null, [], 0);
+
+    /// <summary>
+    /// The properties of a new Redis database. N can never change, so a small cluster gets the full default too. It keeps a replica on each
+    /// node until it has grown.
+    /// </summary>
+    public BucketProperties OfDatabase => BucketLookup.Linearizable with { N = peers.Options.DefaultBucket.N };
+
+    private DateTimeOffset Now => peers.Time.GetUtcNow();
+
+    /// <summary>The largest N that a bucket may be given: the number of nodes, or the N that a linearizable bucket must keep.</summary>
+    public int MostReplicasOf(string bucket) => Math.Max(
+        peers.Ring.Snapshot.Ring.Members.Length,
+        peers.Catalog.Find(bucket)?.Properties is { Consistency: Consistency.Linearizable } own ? own.N : 0);
+
+    /// <summary>Gives a bucket the properties that a client asks for.</summary>
+    public Task<BucketResult> WriteAsync(string bucket, BucketProperties wanted, DateTimeOffset deadline)
+    {
+        if (wanted.Kind().IsLinearizable)
+        {
+            wanted = wanted with { Conflict = ConflictPolicy.LastWriteWins, KeepsConflictUnderKeys = false };
+            // The default N of a small cluster means a replica on each node, as a larger N does.
+            if (wanted is { R.Kind: QuorumKind.Quorum, W.Kind: QuorumKind.Quorum } && wanted.N == peers.Ring.Snapshot.MostMembers)
+                wanted = wanted with { N = Math.Max(wanted.N, MostReplicasOf(bucket)) };
+        }
+
+        // An Orleans client may send back what it has read.
+        return SetAsync(bucket, wanted with { IsDropped = false }, static _ => false, deadline);
+    }
+
+    /// <summary>Sets properties, unless the bucket has its own and they are to stay. Returns those in force.</summary>
+    public virtual async Task<BucketResult> SetAsync(
+        string bucket, BucketProperties asked, Func<BucketEntry, bool> stays, DateTimeOffset deadline, long? written = null)
+    {
+        var (wanted, isBegun) = (asked with { KeepsConflictUnderKeys = false, DeadNodes = null }, false);
+        var (error, former) = await lookup.FindAsync(bucket, deadline);
+        while (error is null || (error == CatalogRules.Raced && Now < deadline))
+        {
+            error = (await catalog.SyncAsync(former == wanted ? Now + Waits.Half(peers, deadline) : deadline)).Error;
+            var entry = peers.Catalog.State.EntryOf(bucket);
+            former = entry.Properties ?? lookup.Defaults;
+            if (entry.ReservedFor is not null)
+            {
+                error ??= await EndReservationAsync(entry, deadline, written);
+                continue;
+            }
+
+            if (entry.Properties is null ? former == wanted && error is not null : former == wanted || stays(entry))
+                return new(null, former);
+            if (error is not null) break;
+            // A change that would fail must not stop the writes to a bucket that is in use.
+            if (await CheckAsync(bucket, former, asked, deadline) is { } refusal)
+            {
+                // The keys may be the first ones of the bucket that another caller has just created.
+                await catalog.SyncAsync(Now + Waits.Half(peers, deadline));
+                if (peers.Catalog.State.EntryOf(bucket) == entry) return new(refusal, null);
+                continue;
+            }
+
+            var (seen, now) = (former, written ?? clock.Next().Value);
+            error = await catalog.ChangeAsync(
+                state => state.SetBucket(entry, seen, wanted with { DeadNodes = asked.DeadNodes }, now), deadline);
+            if (error is null && former.Kind() == wanted.Kind()) return new(null, wanted);
+            isBegun |= error is null || error == CatalogRules.Raced;
+        }
+
+        return new(isBegun && error.Code == KvErrorCode.QuorumNotMet ? ClusterCatalog.InDoubt : error, null);
+    }
+
+    /// <summary>Ends the reservations that their coordinators have left. For one caller at a time.</summary>
+    public virtual async Task EndOldReservationsAsync()
+    {
+        var (state, before) = (peers.Catalog.State, _looked);
+        if (before.State is not null && peers.Time.GetElapsedTime(before.At) < peers.Options.ReplicaTimeout) return;
+        var entries = ReferenceEquals(state, before.State) ? before.Reserved : state.Buckets.Values;
+        _looked = (state, [.. entries.Where(static each => each.ReservedFor is not null)], peers.Time.GetTimestamp());
+        await Task.WhenAll(_looked.Reserved.Intersect(before.Reserved).Select(async entry =>
+        {
+            if (await EndReservationAsync(entry, Now + peers.Options.RequestTimeout, null) is { } error)
+                logger.CatalogWorkFailed($"bucket {entry.Name} is still reserved. {error.Detail}");
+        }));
+    }
+
+    /// <summary>
+    /// Asks all nodes for keys of a bucket, since any may keep some for others. It does not wait for silent nodes that it can do without.
+    /// </summary>
+    public virtual async Task<(bool HasKeys, List<string> Absent)> FindKeysAsync(
+        string bucket, Func<List<string>, bool> mayBeAbsent, DateTimeOffset deadline)
+    {
+        var (present, version) = ((await catalog.SyncAsync(deadline, waitsForAll: true)).Nodes, peers.Catalog.State.Version);
+        var nodes = peers.Ring.Snapshot.Nodes.ToList();
+        var answers = await peers.AskAllAsync(
+            mayBeAbsent([.. nodes.Except(present)]) ? present : nodes.Union(present),
+            (ICatalogGrain node) => node.HasKeysAsync(bucket, version, peers.Node), deadline > Now ? (deadline - Now) / 2 : default,
+            (node, exception) => logger.CatalogNotSynced(node, exception.Reason()));
+        return (answers.ContainsValue(true), [.. nodes.Except(answers.Keys)]);
+    }
+
+    private static RequestError InUse(BucketProperties former, BucketProperties wanted)
+    {
+        var (what, present) = former.N != wanted.N
+            ? ("n", $"n={former.N}")
+            : ("type", former.Type is { } type ? $"the type '{OperationPlan.NameOf(type)}'" : "no type");
+        var detail = former.Kind() == wanted.Kind() ? "The bucket has keys, so it keeps its conflict rule."
+            : wanted.Kind().IsLinearizable
+                ? "The bucket has keys. Make another bucket linearizable before its first write, and copy the keys."
+                : $"The bucket has keys, with {present}, which cannot change under them. Give another bucket the {what} that is wanted "
+                    + "before its first write, and copy the keys.";
+        return new(KvErrorCode.BucketInUse, detail);
+    }
+
+    private async Task<RequestError?> EndReservationAsync(BucketEntry entry, DateTimeOffset deadline, long? written)
+    {
+        var wanted = entry.ReservedFor! with { DeadNodes = entry.DeadNodes };
+        var isEmpty = await CheckAsync(entry.Name, entry.Properties ?? lookup.Defaults, wanted, deadline) is null;
+        var now = written ?? clock.Next().Value;
+        return await catalog.ChangeAsync(state => state.EndReservation(entry, isEmpty, now), deadline);
+    }
+
+    /// <summary>Null unless the bucket's keys, or those that absent nodes may hold, forbid the change.</summary>
+    private async Task<RequestError?> CheckAsync(string bucket, BucketProperties former, BucketProperties wanted, DateTimeOffset deadline)
+    {
+        var isSameKind = former.Kind() == wanted.Kind();
+        if (former.Kind().IsLinearizable || (isSameKind && !(wanted.KeepsConflictUnderKeys && former.Conflict != wanted.Conflict)))
+            return null;
+        var (w, losesType) = (QuorumArithmetic.Resolve(former.W, former.N), former.Type is not null && former.Type != wanted.Type);
+        var (hasKeys, absent) = await FindKeysAsync(bucket, MayBeAbsent, deadline);
+        if (hasKeys) return InUse(former, wanted);
+        if (MayBeAbsent(absent)) return null;
+        var remedy = losesType
+            ? "A bucket gives up its type only while all nodes answer. Start or remove them first."
+            : $"They may hold keys of the bucket, which has w={w}. Start or remove them, or state that they are dead with --dead.";
+        return new RequestError(KvErrorCode.QuorumNotMet, $"These nodes do not answer: {string.Join(", ", absent)}. {remedy}").NotDone();
+
+        // Fewer than W nodes cannot acknowledge a write alone. What they take with a lower w is set aside, but a CRDT cannot be.
+        bool MayBeAbsent(List<string> nodes) =>
+            isSameKind || (losesType ? nodes.Count == 0 : nodes.Except(wanted.DeadNodes?.Split(',') ?? []).Count() < w);
+    }
+}

@@ -1,0 +1,34 @@
+using Orleans.Concurrency;
+using Orleans.GrainDirectory;
+using Orleans.Placement;
+using OrleansKv.Coordination;
+using OrleansKv.Pinning;
+using OrleansKv.Ring;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Catalog;
+
+/// <summary>Serves other nodes' calls about the catalog.</summary>
+[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
+internal sealed class CatalogGrain(ClusterCatalog catalog, RingAgreement agreement, CatalogJournal journal, Peers peers, INodeStore store)
+    : Grain, ICatalogGrain
+{
+    public async ValueTask StartAsync() => await catalog.Starting;
+
+    public async ValueTask<CatalogNews> SyncAsync(CatalogNews news) => await catalog.InTurnAsync(async () =>
+    {
+        await Waits.EndsWithinAsync(agreement.LearnAsync(news.Agreed, news.Records), peers.Options.RequestTimeout, peers.Time);
+        return agreement.NewsFor(news.Version);
+    });
+
+    /// <exception cref="IOException">The store cannot be read or written.</exception>
+    public async ValueTask<bool> HasKeysAsync(string bucket, long version, string caller) => await catalog.InTurnAsync(async () =>
+    {
+        if (journal.State.Version < version) await agreement.ExchangeAsync(caller);
+        var entry = journal.State.EntryOf(bucket);
+        if (await peers.HasOwnKeysAsync(store, bucket)) return true;
+        if (journal.State.Version < version || !await journal.SaveAsync()) throw new IOException("The node has not stored the catalog.");
+        if (entry.ReservedFor is not null) peers.Catalog.FoundEmpty[bucket] = entry.ReservedAt;
+        return false;
+    });
+}

@@ -1,0 +1,104 @@
+using OrleansKv.Ring;
+using OrleansKv.Storage.States;
+
+namespace OrleansKv.Catalog;
+
+/// <summary>
+/// Keeps the node's catalog in its store, as a snapshot and the records since. It is read before the silo takes calls, so that no replica
+/// takes a write that the node has promised to refuse. Used in the turns of the ring grain.
+/// </summary>
+internal sealed class CatalogJournal(NodeStates states, NodeCatalog catalog, RingJournal agreed, CurrentRing ring)
+    : ILifecycleParticipant<ISiloLifecycle>
+{
+    public const string Name = "catalog";
+
+    /// <summary>A snapshot follows so many records, plus one for every eight entries. So its amortized cost is constant.</summary>
+    private const int LeastRecords = 64;
+
+    private readonly List<CatalogRecord> _log = [];
+
+    /// <summary>Those whose write has failed. They know when to try again.</summary>
+    private readonly Dictionary<(int Place, int Copy), StateKeeper<Kept>> _keepers = [];
+    private Task<bool> _saving = Task.FromResult(true);
+
+    public CatalogState State { get; private set; } = CatalogState.Empty;
+
+    public long StoredVersion { get; private set; }
+
+    /// <summary>False if the start found no catalog, or less than the node had stored.</summary>
+    public bool WasWhole { get; private set; }
+
+    public void Participate(ISiloLifecycle lifecycle) =>
+        lifecycle.Subscribe(nameof(CatalogJournal), ServiceLifecycleStage.RuntimeServices + 2, _ => LoadAsync());
+
+    /// <summary>What a node with that version lacks.</summary>
+    public ImmutableArray<CatalogRecord> Since(long version) =>
+        version >= State.Version ? [] : [.. _log[(_log.FindLastIndex(each => each.Version <= version) + 1)..]];
+
+    /// <summary>Applies those decided records that continue the log.</summary>
+    public void Learn(params IEnumerable<CatalogRecord?> records)
+    {
+        var taken = new List<CatalogRecord>();
+        foreach (var record in records.OfType<CatalogRecord>().Where(each => State.Takes(each)))
+        {
+            State = State.Apply(record);
+            if (record.After == 0) _log.Clear();
+            _log.Add(record);
+            taken.Add(record);
+        }
+
+        if (taken.Count == 0 || State.Level < FeatureLevel.Catalog) return;
+        var changed = taken.SelectMany(CatalogChange.Read).SelectMany(static change => change.Buckets);
+        catalog.Update(_ => State, changed.Select(static each => each.Name));
+    }
+
+    /// <summary>Waits until the catalog as it is now is durable; false if the store did not take it.</summary>
+    public async Task<bool> SaveAsync()
+    {
+        for (var version = State.Version; StoredVersion < version;)
+            if (!await (_saving.IsCompleted ? _saving = WriteNextAsync() : _saving)) return false;
+        return true;
+    }
+
+    private async Task<bool> WriteNextAsync()
+    {
+        if (_log.Count > LeastRecords + (State.Count / 8) || Since(StoredVersion).Length > LeastRecords)
+        {
+            _log.Clear();
+            _log.Add(State.Snapshot());
+        }
+
+        var place = _log.Count - Since(StoredVersion).Length;
+        var record = _log[place];
+        // A single node has nobody to fetch a damaged record from.
+        for (var copy = 0; copy < (ring.Snapshot.MostMembers == 1 ? 2 : 1); copy++)
+        {
+            _keepers.TryAdd((place, copy), KeeperOf(place, copy));
+            if (!await _keepers[(place, copy)].SaveAsync(_ => new Kept { Record = record })) return false;
+        }
+
+        _keepers.Clear();
+        StoredVersion = record.Version;
+        return true;
+    }
+
+    /// <summary>The places behind the log's end hold records from before the snapshot. They do not continue the log.</summary>
+    private async Task LoadAsync()
+    {
+        for (var place = 0; place == _log.Count; place++)
+            Learn((await KeeperOf(place, 0).ReadAsync()).Record, (await KeeperOf(place, 1).ReadAsync()).Record);
+        StoredVersion = State.Version;
+        Learn(agreed.Record.Catalog);
+        WasWhole = State.Version > 0 && State.Version >= agreed.Record.CatalogStored;
+        // The ring's record was damaged. In a larger cluster, the others bring it back.
+        if (agreed.Record.Catalog is null && _log is [.., var last] && ring.Snapshot.MostMembers == 1)
+            agreed.Change(agreed.Record with { Catalog = last });
+    }
+
+    private StateKeeper<Kept> KeeperOf(int place, int copy) => states.KeeperOf<Kept>(Name, GrainId.Create("record", $"{place}.{copy}"));
+
+    internal sealed record Kept
+    {
+        public CatalogRecord? Record { get; init; }
+    }
+}

@@ -1,0 +1,32 @@
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.Catalog;
+
+/// <summary>Log messages of the catalog: event ids 1900 to 1949.</summary>
+internal static partial class CatalogLog
+{
+    [LoggerMessage(1900, LogLevel.Debug, "Node {Node} did not answer a call about the catalog: {Reason}")]
+    public static partial void CatalogNotSynced(this ILogger logger, string node, string reason);
+
+    [LoggerMessage(
+        1901, LogLevel.Error,
+        "A node has the catalog of cluster {Other}, and this one of {Own}. Two clusters share a name: check data directories and seeds")]
+    public static partial void OtherCluster(this ILogger logger, string other, string own);
+
+    [LoggerMessage(1902, LogLevel.Warning, "Background work on the catalog failed: {Reason}; the node tries again")]
+    public static partial void CatalogWorkFailed(this ILogger logger, string reason);
+
+    [LoggerMessage(
+        1903, LogLevel.Warning,
+        "This node took writes to bucket {Bucket} before it heard that the bucket's kind had changed. It moves them to bucket {Aside}")]
+    public static partial void WritesSetAside(this ILogger logger, string bucket, string aside);
+
+    [LoggerMessage(1904, LogLevel.Information, "All nodes are upgraded: the cluster has feature level {FeatureLevel}")]
+    public static partial void LevelRaised(this ILogger logger, int featureLevel);
+}
+
+internal static class CatalogMetrics
+{
+    public static readonly KnownCounter SetAside = new(
+        KvMetrics.Meter, "kv.catalog.set_aside", "{value}", "Values that were set aside because their bucket had changed its kind.");
+}

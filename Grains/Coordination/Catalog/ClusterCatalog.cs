@@ -1,0 +1,171 @@
+using System.Globalization;
+using OrleansKv.AntiEntropy;
+using OrleansKv.Coordination;
+using OrleansKv.Ring;
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.Catalog;
+
+/// <summary>
+/// Changes the catalog, and keeps this node's copy up to date. Any grain may call it: the work runs in the turns of the ring grain.
+/// Changes that wait together are decided together.
+/// </summary>
+internal class ClusterCatalog(
+    Peers peers, RingAgreement agreement, CatalogJournal journal, CatalogSync sync, RangeCompleteness completeness, Random random,
+    ILogger<ClusterCatalog> logger)
+{
+    private const int MaxBatch = 256;
+    private static readonly TimeSpan Retry = TimeSpan.FromMilliseconds(50);
+
+    private readonly string _newIdentity = random.NextInt64().ToString("x16", CultureInfo.InvariantCulture);
+    private readonly List<Request> _queue = [];
+    private readonly TaskCompletionSource _attached = new();
+    private Turns _turns = null!;
+    private Task _deciding = Task.CompletedTask;
+
+    public static RequestError InDoubt { get; } =
+        new(KvErrorCode.QuorumNotMet, "No majority of the nodes confirmed the change in time. It may still take effect.")
+        {
+            Outcome = FailureOutcome.Unknown,
+        };
+
+    /// <summary>The node's first attempt to catch up.</summary>
+    public Task Starting { get; private set; } = Task.CompletedTask;
+
+    protected Peers Peers => peers;
+
+    protected CatalogJournal Journal => journal;
+
+    protected DateTimeOffset Now => peers.Time.GetUtcNow();
+
+    /// <summary>Called by the ring grain when it is activated.</summary>
+    public virtual Task AttachAsync()
+    {
+        _turns = new Turns();
+        _attached.TrySetResult();
+        Starting = JoinAsync();
+        return Task.CompletedTask;
+    }
+
+    public async Task<T> InTurnAsync<T>(Func<Task<T>> work)
+    {
+        await _attached.Task;
+        return await _turns.RunAsync(work);
+    }
+
+    /// <summary>Fetches all changes that were acknowledged before the call, if a majority answers.</summary>
+    public virtual Task<CatalogReach> SyncAsync(DateTimeOffset deadline, bool waitsForAll = false) =>
+        InTurnAsync(() => sync.RunAsync(deadline, waitsForAll));
+
+    /// <summary>Runs a rule on the newest catalog. After success, its change is in force on all nodes that answer.</summary>
+    public virtual Task<RequestError?> ChangeAsync(Func<CatalogState, Ruling> rule, DateTimeOffset deadline) => InTurnAsync(async () =>
+    {
+        var request = new Request(rule, deadline);
+        _queue.Add(request);
+        if (_deciding.IsCompleted) _deciding = DrainAsync();
+        if (await Waits.EndsWithinAsync(request.Task, deadline - Now, peers.Time)) return await request.Task;
+        _queue.Remove(request);
+        var reason = completeness.IsRemembered
+            ? "No majority of the nodes answered in time."
+            : "A new node must first meet most of the other nodes.";
+        return request.Failure(new(KvErrorCode.QuorumNotMet, reason));
+    });
+
+    /// <summary>One attempt to catch up after a start. A node with a stored copy serves from it if nobody answers.</summary>
+    public virtual async Task JoinAsync()
+    {
+        var reach = await sync.RunAsync(Now + peers.Options.ReplicaTimeout, waitsForAll: !journal.WasWhole);
+        var isCurrent = journal.State.Version >= agreement.State.CatalogVersion;
+        if (peers.Catalog.State.Version > 0 ? journal.WasWhole || isCurrent : agreement.State.Catalog is null && reach.Error is null)
+            peers.Catalog.SetKnown();
+    }
+
+    /// <summary>Fetches the changes that gossip tells of.</summary>
+    public async Task FollowAsync()
+    {
+        var members = peers.Members.Current.Members.Select(static member => member.Record);
+        if (members.Any(each => each.Facts.CatalogVersion > journal.State.Version && peers.IsReachable(each.Node)))
+            await sync.RunAsync(Now + peers.Options.ReplicaTimeout, waitsForAll: false);
+    }
+
+    /// <summary>Decides an empty change where one is needed: to begin a new cluster's catalog, or to get this node's vote back.</summary>
+    public virtual async Task MaintainAsync()
+    {
+        if (IsNeeded()) await ChangeAsync(_ => new(IsNeeded() ? new() : null), Now + peers.Options.RequestTimeout);
+
+        bool IsNeeded() => journal.State.Version == 0 ? peers.IsFirstMember && completeness.IsRemembered : agreement.IsUnsure;
+    }
+
+    private async Task DrainAsync()
+    {
+        while (_queue.Count > 0)
+        {
+            var batch = _queue[..Math.Min(_queue.Count, MaxBatch)];
+            try
+            {
+                if (!await TryDecideAsync(batch, batch.Max(static each => each.Deadline))) continue;
+            }
+            catch (Exception exception)
+            {
+                logger.CatalogWorkFailed(exception.Reason());
+                foreach (var request in batch) request.TrySetException(exception);
+            }
+
+            _queue.RemoveAll(batch.Contains);
+        }
+    }
+
+    /// <summary>False if the batch must be tried again.</summary>
+    private async Task<bool> TryDecideAsync(List<Request> batch, DateTimeOffset deadline)
+    {
+        // New disks alone must not begin a second catalog. A node that most others have met would have heard of the first.
+        var mayBegin = completeness.IsRemembered;
+        if ((await sync.RunAsync(deadline, waitsForAll: journal.State.Version == 0)).Error is { } error)
+        {
+            foreach (var request in batch) request.SetResult(request.Failure(error));
+            return true;
+        }
+
+        var (state, changes) = (journal.State, new List<CatalogChange>());
+        if (state.Version != agreement.State.CatalogVersion || (state.Version == 0 && !mayBegin))
+        {
+            await Task.Delay(Retry, peers.Time);
+            return false;
+        }
+
+        batch.RemoveAll(request => !_queue.Contains(request));
+        foreach (var request in batch)
+        {
+            (var change, request.Refusal) = request.Rule(state);
+            if (change is null) continue;
+            changes.Add(state.Level == 0 ? change with { Level = change.Level ?? FeatureLevel.Latest } : change);
+            (state, request.IsProposed) = (state.Apply(changes[^1]), true);
+        }
+
+        var cluster = state.Version == 0 ? _newIdentity : state.Cluster;
+        var next = agreement.State with { Catalog = new(cluster, state.Version, state.Version + 1, CatalogChange.Write(changes)) };
+        if (changes.Count > 0 && !await agreement.ProposeAsync(next, deadline)) return false;
+        _ = AnswerAsync(batch, deadline);
+        return true;
+    }
+
+    /// <summary>A majority must know of the decision first, or a later read could miss it.</summary>
+    private async Task AnswerAsync(List<Request> batch, DateTimeOffset deadline)
+    {
+        var reach = await sync.RunAsync(deadline, waitsForAll: true, journal.State.Version);
+        foreach (var request in batch) request.SetResult(request.Refusal ?? (reach.Error is null ? null : InDoubt));
+    }
+
+    private sealed class Request(Func<CatalogState, Ruling> rule, DateTimeOffset deadline) : TaskCompletionSource<RequestError?>
+    {
+        public Func<CatalogState, Ruling> Rule => rule;
+
+        public DateTimeOffset Deadline => deadline;
+
+        public RequestError? Refusal { get; set; }
+
+        public bool IsProposed { get; set; }
+
+        public RequestError Failure(RequestError error) => IsProposed ? InDoubt : error.NotDone();
+    }
+}

@@ -1,0 +1,70 @@
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using OrleansKv.Access;
+using OrleansKv.Coordination;
+using OrleansKv.Deletions;
+using OrleansKv.Replication;
+
+namespace OrleansKv.Catalog;
+
+/// <summary>The entries that one change replaces. The names of the properties are stored.</summary>
+internal sealed record CatalogChange
+{
+    private static readonly JsonSerializerOptions Json =
+        new() { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault, Converters = { new BucketDocument.Converter() } };
+
+    public int? Level { get; init; }
+
+    public BucketEntry[] Buckets { get; init; } = [];
+
+    public AccessKey[] Keys { get; init; } = [];
+
+    /// <summary>The ids of keys that expired long ago.</summary>
+    public string[] ForgottenKeys { get; init; } = [];
+
+    public Deletion[] Deletions { get; init; } = [];
+
+    /// <inheritdoc cref="DeletionTable.ForgottenUpTo"/>
+    public long ForgottenUpTo { get; init; }
+
+    public LinkEntry[] Links { get; init; } = [];
+
+    public BucketCopy[] Copies { get; init; } = [];
+
+    public static byte[] Write(params IEnumerable<CatalogChange> changes) => JsonSerializer.SerializeToUtf8Bytes(changes.ToArray(), Json);
+
+    public static CatalogChange[] Read(CatalogRecord record) => JsonSerializer.Deserialize<CatalogChange[]>(record.Changes, Json)!;
+}
+
+/// <summary>A bucket in the catalog. An entry without properties and reservation is removed.</summary>
+/// <param name="Name">The bucket.</param>
+/// <param name="Properties">Null for the defaults.</param>
+/// <param name="Written">A hybrid timestamp. It orders the properties against drops, feeds and backups.</param>
+internal sealed record BucketEntry(string Name, BucketProperties? Properties = null, long Written = 0)
+{
+    /// <summary>The properties of a change of kind that is under way. Replicas take no writes meanwhile.</summary>
+    public BucketProperties? ReservedFor { get; init; }
+
+    /// <inheritdoc cref="BucketProperties.DeadNodes"/>
+    public string? DeadNodes { get; init; }
+
+    /// <summary>The catalog's version of the last reservation.</summary>
+    public long ReservedAt { get; init; }
+
+    /// <summary>The catalog's version in which the bucket got its kind.</summary>
+    public long KindSince { get; init; }
+
+    /// <summary>True if plain values do not belong in the bucket.</summary>
+    public bool IsFenced() => Properties is { Consistency: Consistency.Linearizable } or { Type: not null };
+}
+
+/// <summary>A link, and a checkpoint for each bucket to begin from. A link without a target is removed.</summary>
+internal sealed record LinkEntry(ClusterLink Link, Checkpoint[] Starts);
+
+/// <summary>What a rule makes of a request: a change, a refusal, or neither if the catalog is already as wanted.</summary>
+internal readonly record struct Ruling(CatalogChange? Change, RequestError? Refusal = null)
+{
+    public static implicit operator Ruling(CatalogChange change) => new(change);
+
+    public static implicit operator Ruling(RequestError refusal) => new(null, refusal);
+}

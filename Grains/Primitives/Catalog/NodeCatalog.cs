@@ -1,0 +1,76 @@
+using System.Collections.Concurrent;
+using OrleansKv.Consensus;
+using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
+using OrleansKv.Deletions;
+using OrleansKv.Replication;
+
+namespace OrleansKv.Catalog;
+
+/// <summary>The version of the catalog by which this node serves requests. Reads take no lock.</summary>
+internal sealed class NodeCatalog(DeletionTable deletions, ReplicationTable replication)
+{
+    private readonly TaskCompletionSource _known = new();
+    private CatalogState _state = CatalogState.Empty;
+
+    /// <summary>Raised with the name of a bucket whose entry may have changed.</summary>
+    public event Action<string>? Learned;
+
+    public CatalogState State => Volatile.Read(ref _state);
+
+    /// <summary>Completes when the node has tried to catch up after its start. A node without a stored copy must have succeeded.</summary>
+    public Task Known => _known.Task;
+
+    /// <summary>The node has set aside the plain values of all buckets that got their kind up to this version.</summary>
+    public long CheckedUpTo { get; set; }
+
+    /// <summary>By bucket, the reservation under which this node had no keys. It need not search for plain values afterwards.</summary>
+    public ConcurrentDictionary<string, long> FoundEmpty { get; } = new(StringComparer.Ordinal);
+
+    public void SetKnown() => _known.TrySetResult();
+
+    public void Update(Func<CatalogState, CatalogState> update, IEnumerable<string> changedBuckets)
+    {
+        var (before, after) = (State, State);
+        ImmutableInterlocked.Update(ref _state, state => after = update(before = state));
+        if (after.Deletions != before.Deletions || after.ForgottenUpTo != before.ForgottenUpTo)
+            deletions.Learn([.. after.Deletions.Values], after.ForgottenUpTo);
+        if (after.Links != before.Links || after.Copies != before.Copies || (before.Version == 0 && after.Version > 0))
+        {
+            var links = after.Links.Values;
+            replication.SetLinks([.. links.Select(static each => each.Link)]);
+            replication.Learn(new() { Checkpoints = [.. links.SelectMany(static each => each.Starts)], Copies = [.. after.Copies.Values] });
+        }
+
+        foreach (var bucket in changedBuckets) Learned?.Invoke(bucket);
+    }
+
+    public BucketEntry? Find(string bucket) => State.Buckets.TryGetValue(bucket, out var entry) ? entry : null;
+
+    /// <summary>The properties that somebody has given a bucket; null if it has the defaults.</summary>
+    public WrittenBucket? FindWritten(string bucket) =>
+        Find(bucket) is { Properties: { } properties } entry ? new(bucket, properties, new(entry.Written)) : null;
+
+    public BucketState StateOf(string bucket) =>
+        RegisterRecords.IsInternal(bucket) ? BucketState.Linearizable : Find(CellNames.OwnerOf(bucket)) switch
+        {
+            { Properties.Consistency: Consistency.Linearizable } => BucketState.Linearizable,
+            { ReservedFor: not null } => BucketState.Reserved,
+            _ => BucketState.Plain,
+        };
+
+    /// <summary>False once it is certain that the node holds no plain value of the bucket, and takes none.</summary>
+    public bool MayHoldPlain(string bucket) => !RegisterRecords.IsInternal(bucket)
+        && (Find(bucket) is not { } entry || !entry.IsFenced()
+            || (entry.KindSince > CheckedUpTo && FoundEmpty.GetValueOrDefault(bucket, -1) != entry.ReservedAt));
+}
+
+/// <summary>Whether a bucket takes writes that are not decided by consensus.</summary>
+internal enum BucketState
+{
+    Plain,
+
+    /// <summary>A change of its kind is not decided yet.</summary>
+    Reserved,
+    Linearizable,
+}
