@@ -100,7 +100,12 @@ internal sealed record ReturnCall(
 
 /// <summary>The reply to both: whether the replying node may have writes that the caller lacks.</summary>
 [GenerateSerializer, Immutable, Alias("kv.RoleReply")]
-internal sealed record RoleReply([property: Id(0)] bool IsAhead) : LinkMessage;
+internal sealed record RoleReply([property: Id(0)] bool IsAhead) : LinkMessage
+{
+    /// <summary>To a return: whether the caller had announced its stop.</summary>
+    [Id(1)]
+    public bool HadResigned { get; init; }
+}
 
 /// <summary>The replica has thrown, or its node has not replied. The call may have been carried out.</summary>
 [GenerateSerializer, Immutable, Alias("kv.CallFailed")]

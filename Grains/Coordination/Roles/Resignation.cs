@@ -27,7 +27,12 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
     /// <summary>After a round in which it was behind, the node must keep up for so many.</summary>
     private const int CalmRounds = 5;
 
+    /// <summary>The nodes that have announced their stop and are not ready again.</summary>
+    private readonly HashSet<string> _resigned = [];
     private bool _hasStarted;
+
+    /// <summary>Whether a node has heard this one announce its last stop; null until one has answered.</summary>
+    private bool? _hadResigned;
 
     /// <summary>When the first node answered this one's start. Until then, silence may be due to this node's own slowness.</summary>
     private long? _answeredAt;
@@ -70,7 +75,9 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
             // Orleans clients reach this node already. Its coordinators must choose as the others do.
             peers.Nodes.Resigned.Renew(peers.Node, peers.Time);
             if (!await TellAllAsync(call with { AwaitsHints = peers.Time.GetElapsedTime(began) < LongestCatchUp })) needed = CalmRounds;
-            else if (--needed == 0) break;
+            else needed--;
+            // The wait protects the next step of a rolling restart. After a crash, clients need the node back soon.
+            if (needed == 0 || _hadResigned == false) break;
         }
         peers.Nodes.Resigned.Remove(peers.Node);
         await TellAllAsync(call with { IsReady = true });
@@ -80,6 +87,7 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
     public async Task<LinkMessage> ServeAsync(ResignCall call)
     {
         peers.Nodes.Resigned.Add(call.From.Node, call.From.Generation);
+        _resigned.Add(call.From.Node);
         var (began, entrusted) = (peers.Time.GetTimestamp(), peers.CallsTo(call.From.Node).Entrusted);
         while (entrusted.Pieces > 0 && peers.Time.GetElapsedTime(began) < LongestStep) await Task.Delay(Poll, peers.Time);
         return ConsensusReply.Ok;
@@ -89,12 +97,16 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
     public async Task<LinkMessage> ServeAsync(ReturnCall call, bool hasHints)
     {
         var node = call.Member.Node;
+        var hadResigned = call.IsReady ? _resigned.Remove(node) : _resigned.Contains(node);
         if (call.IsReady) peers.Nodes.Resigned.Remove(node);
         else peers.Nodes.Resigned.Renew(node, peers.Time);
         // Gossip would take some rounds, and the next node may stop at once.
         await peers.Grains.GetGrain<IGossipGrain>(peers.Node).DeliverAsync(new GossipDelta([call.Member]));
         var link = links.To(node);
-        return new RoleReply(!await link.ProveAsync() || link.IsSlow || (hasHints && call.AwaitsHints) || !peers.IsReachable(node));
+        return new RoleReply(!await link.ProveAsync() || link.IsSlow || (hasHints && call.AwaitsHints) || !peers.IsReachable(node))
+        {
+            HadResigned = hadResigned,
+        };
     }
 
     /// <summary>True if all have answered in time, and none is ahead of this node. Those that are away do not count.</summary>
@@ -108,7 +120,10 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
                 return true;
             if (!await link.ProveAsync()) return peers.Nodes.IsAway(node);
             _answeredAt ??= peers.Time.GetTimestamp();
-            return (call is ReturnCall && !link.KnowsRoles) || await link.CallAsync(call, LongestStep) is RoleReply { IsAhead: false };
+            if (call is ReturnCall && !link.KnowsRoles) return true;
+            if (await link.CallAsync(call, LongestStep) is not RoleReply reply) return false;
+            _hadResigned = reply.HadResigned || _hadResigned == true;
+            return !reply.IsAhead;
         }));
         return await Waits.EndsWithinAsync(answers, LongestStep, peers.Time) && !(await answers).Contains(false);
     }
