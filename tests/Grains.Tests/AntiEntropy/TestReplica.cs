@@ -89,7 +89,7 @@ internal sealed class TestReplica : IReplicaExchangeGrain, IReplicaTransferGrain
     /// <summary>Says that it is about to fetch the range by itself.</summary>
     public bool AwaitsCopy { get; set; }
 
-    private RecordChannel Channel => new(this, TimeProvider.System, packs: true);
+    private RecordChannel Channel => new(this, TimeProvider.System, packs: !IsEarlierRelease);
 
     /// <summary>As reaping does.</summary>
     public void RaiseTicket() => _inner.RepairTicket++;
