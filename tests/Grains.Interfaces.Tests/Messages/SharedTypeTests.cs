@@ -1,3 +1,4 @@
+using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
 using OrleansKv.Coordination;
@@ -42,6 +43,17 @@ public sealed class SharedTypeTests
         Assert.Equal(bytes, Convert.ToHexString(written));
         Assert.IsType(message.GetType(), read);
         Assert.Equal(bytes, Convert.ToHexString(serializer.SerializeToArray(read)));
+    }
+
+    [Fact]
+    public void The_dead_nodes_of_a_write_of_properties_are_sent()
+    {
+        using var services = new ServiceCollection().AddSerializer().BuildServiceProvider();
+        var (serializer, sent) = (services.GetRequiredService<Serializer>(), Bucket with { });
+        // The property is internal to the client's types.
+        typeof(BucketProperties).GetProperty("DeadNodes", BindingFlags.Instance | BindingFlags.NonPublic)!.SetValue(sent, "node-4");
+
+        Assert.Equal(sent, serializer.Deserialize<BucketProperties>(serializer.SerializeToArray(sent)));
     }
 
     [Fact]
