@@ -56,14 +56,24 @@ public sealed class NewBucketTests(StorageCluster cluster) : IClassFixture<Stora
 
     [Fact]
     [Trait("Part", "slow")]
-    public async Task While_a_node_is_cut_off_no_weaker_bucket_is_made()
+    public async Task The_majority_makes_the_bucket_and_a_node_that_is_cut_off_makes_no_weaker_one()
     {
-        await using var client = new KvClient(new KvClientOptions { Endpoints = [cluster.Kv.Urls["node-1"]], MaxRetries = 0 });
+        await using var client = new KvClient(new KvClientOptions { Endpoints = [cluster.Kv.Urls["node-3"]], MaxRetries = 0 });
         var bucket = new StateBucket(client, _name, _log);
+        // A new cluster of three needs all its nodes to begin its catalog.
+        Assert.True(await new StateBucket(cluster.Kv.ClientOf("node-3"), $"{_name}-first", _log).PrepareAsync(default));
         cluster.Kv.Cut("node-3");
-        var failure = await Record.ExceptionAsync(() => bucket.PrepareAsync(default));
-        cluster.Kv.Heal();
-        Assert.Contains("Node node-3 is down", failure.Message, StringComparison.Ordinal);
+        try
+        {
+            var failure = await Assert.ThrowsAsync<KvException>(() => bucket.PrepareAsync(default));
+            Assert.Contains("tries again at its next use", failure.Message, StringComparison.Ordinal);
+            Assert.True(await new StateBucket(cluster.Kv.ClientOf("node-1"), _name, _log).PrepareAsync(default));
+        }
+        finally
+        {
+            cluster.Kv.Heal();
+        }
+
         await Eventually.TrueAsync(async () => await Record.ExceptionAsync(() => bucket.PrepareAsync(default)) is null, "it is made");
         Assert.Equal(Consistency.Linearizable, (await Client.GetBucketAsync(_name)).Consistency);
     }

@@ -4,8 +4,8 @@ using OrleansKv.Coordination;
 namespace OrleansKv.Redis;
 
 /// <summary>
-/// The buckets of the databases. A bucket stays linearizable even after a drop, so each is checked once. Creation needs all nodes, so
-/// database 0 is created as soon as they are up, and does not wait for a client.
+/// The buckets of the databases. A bucket stays linearizable even after a drop, so each is checked once. Database 0 is created at the
+/// start, before a write over HTTP can take its name for a plain bucket.
 /// </summary>
 internal sealed partial class Databases(
     RedisOptions options, IGrainFactory grains, IHostApplicationLifetime lifetime, TimeProvider time, ILogger<Databases> logger)
@@ -15,12 +15,8 @@ internal sealed partial class Databases(
     private static readonly TimeSpan ShortPause = TimeSpan.FromMilliseconds(200), LongPause = TimeSpan.FromSeconds(5);
 
     private readonly Task<RequestError?>?[] _attempts = new Task<RequestError?>?[options.Databases];
-    private readonly TaskCompletionSource _firstCreated = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public ImmutableArray<string> Buckets { get; } = [.. Enumerable.Range(0, options.Databases).Select(n => $"{options.BucketPrefix}{n}")];
-
-    /// <summary>Completes when database 0 exists, or a plain bucket turned out to have its name.</summary>
-    public Task FirstCreated => _firstCreated.Task;
 
     public string BucketOf(int database) => Buckets[database];
 
@@ -53,7 +49,6 @@ internal sealed partial class Databases(
             if (isFinal) break;
             await Task.Delay(hasWarned ? LongPause : ShortPause, time, stoppingToken);
         }
-        _firstCreated.SetResult();
     }
 
     [LoggerMessage(5120, LogLevel.Warning, "Redis database 0 cannot be used yet: {Reason}")]

@@ -55,7 +55,7 @@ internal sealed class ExpiryBenchmark(SampledNodes nodes, bool isRedis, Expiring
     private async Task<bool> MeasureAsync(TimeSpan patience)
     {
         await nodes.StartAsync(token);
-        // The Redis listener would make this bucket at its first command. It needs all nodes, so this also waits until they have met.
+        // The Redis listener would make this bucket at its first command. This also waits until the nodes have met.
         await nodes.ConfigureAsync("redis-0", PeerRow.Linearizable, token);
         Console.WriteLine("| s | keys | keys/s | p99 ms | refusals | errors | heap MiB | RSS MiB | records MiB | disk MiB |");
         Console.WriteLine("|---:|---:|---:|---:|---:|---:|---|---|---|---|");

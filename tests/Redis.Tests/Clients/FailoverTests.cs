@@ -24,7 +24,7 @@ public sealed class FailoverTests
         await StackExchangeTests.AssertShareAsync(redis, redis);
         using var plain = await cluster.ConnectAsync((used + 1) % 3);
         Assert.Equal("+OK; :3; +OK; *0", await plain.RunAsync($"AUTH {cluster.Up.Key}; DBSIZE; FLUSHALL; KEYS *"));
-        Assert.Matches("TRYAGAIN .*'redis-1'.* is down", await plain.RunAsync("SELECT 1; SET k v"));
+        Assert.Equal("+OK; +OK; $1 v", await plain.RunAsync("SELECT 1; SET k v; GET k"));
 
         async Task<bool> ReadsAsync()
         {
