@@ -23,9 +23,15 @@ internal sealed record ClusterDocument(
     ClusterSummary Summary,
     ImmutableArray<NodeDocument> Nodes)
 {
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public CatalogDocument? Catalog { get; init; }
+
     public static ClusterDocument Of(ClusterView view) => new(
         view.Name, view.AnsweredBy, view.Version, view.KeyRanges, view.RingVersion, BucketDocument.Of(view.Defaults), view.MaxValueBytes,
-        new NodeReports(view.Nodes).Summarize(), [.. view.Nodes.Select(NodeDocument.Of)]);
+        new NodeReports(view.Nodes).Summarize(), [.. view.Nodes.Select(NodeDocument.Of)])
+    {
+        Catalog = CatalogDocument.Of(view),
+    };
 }
 
 /// <summary>The cluster's state in a few numbers, over all nodes that answered.</summary>

@@ -23,16 +23,7 @@ internal static class DocumentSchemas
         ("Buckets", Object(("buckets", Array(Text("A bucket."))), ("next", Nullable(Text("What after takes for the next page; null after the last one."))))),
         ("Keys", Keys()),
         ("Changes", ChangePaths.Page()),
-        ("Cluster", Object(
-            ("name", Text("The cluster's name.")),
-            ("answeredBy", Text("The node that answers.")),
-            ("version", Text("The release that the node runs.")),
-            ("keyRanges", Whole("The number of key ranges.")),
-            ("ringVersion", Whole("The version of the ring.")),
-            ("defaults", Reference("Bucket", document)),
-            ("maxValueBytes", Whole("The largest value that a client may write.")),
-            ("summary", Reference("ClusterSummary", document)),
-            ("nodes", Array(Reference("Node", document))))),
+        ("Cluster", ClusterSchema(document)),
         ("Ring", Ring()),
         ("Location", Object(
             ("bucket", Text("The bucket.")),
@@ -107,6 +98,30 @@ internal static class DocumentSchemas
         Properties = members.ToDictionary(member => member.Name, member => member.Schema),
         Required = members.Select(member => member.Name).ToHashSet(),
     };
+
+    private static OpenApiSchema ClusterSchema(OpenApiDocument document)
+    {
+        var schema = Object(
+            ("name", Text("The cluster's name.")),
+            ("answeredBy", Text("The node that answers.")),
+            ("version", Text("The release that the node runs.")),
+            ("keyRanges", Whole("The number of key ranges.")),
+            ("ringVersion", Whole("The version of the ring.")),
+            ("defaults", Reference("Bucket", document)),
+            ("maxValueBytes", Whole("The largest value that a client may write.")),
+            ("summary", Reference("ClusterSummary", document)),
+            ("nodes", Array(Reference("Node", document))),
+            ("catalog", Object(
+                ("identity", Nullable(Text("The cluster's identity; null until it has a catalog."))),
+                ("version", Whole("The version of the answering node's catalog.")),
+                ("featureLevel", Whole("The level in force; 0 while the node does not know it.")),
+                ("latestFeatureLevel", Whole("The highest level of the answering node's release.")),
+                ("heldBackBy", Array(Text("A node whose settings forbid a higher level."))),
+                ("notUpgraded", Array(Text("A node whose release lacks the latest level."))))));
+        // A node of an earlier release has none.
+        schema.Required!.Remove("catalog");
+        return schema;
+    }
 
     private static OpenApiSchema Bucket(bool required)
     {

@@ -56,7 +56,8 @@ internal static class ResourcePaths
         var put = operations.Operation(
             "putBucket",
             "Replaces a bucket's properties; a field that is left out takes the cluster's default.",
-            [ObjectPaths.Bucket()],
+            [ObjectPaths.Bucket(), OperationBuilder.InQuery("dead", DocumentSchemas.Text(
+                "Nodes that are known to be dead, with commas between. A change of n, type or consistency goes on without them."))],
             [(200, operations.Json("The properties now in force.", "Bucket"))],
             ProblemKind.InvalidArgument, ProblemKind.RequestTimeout, ProblemKind.BucketInUse, ProblemKind.ValueTooLarge, ProblemKind.UnsupportedMediaType,
             ProblemKind.QuorumNotMet, ProblemKind.Overloaded, ProblemKind.Internal, ProblemKind.ClusterUnavailable, ProblemKind.DeadlineExceeded, ProblemKind.StoreFull);

@@ -47,7 +47,24 @@ public sealed record ClusterView(
     [property: Id(4)] long RingVersion,
     [property: Id(5)] BucketProperties Defaults,
     [property: Id(6)] int MaxValueBytes,
-    [property: Id(7)] ImmutableArray<NodeView> Nodes);
+    [property: Id(7)] ImmutableArray<NodeView> Nodes)
+{
+    /// <summary>The cluster's identity in the node's catalog.</summary>
+    [Id(8)]
+    internal string Identity { get; init; } = "";
+
+    /// <summary>The version of the node's catalog.</summary>
+    [Id(9)]
+    internal long CatalogVersion { get; init; }
+
+    /// <inheritdoc cref="NodeIntroduction.ClusterLevel"/>
+    [Id(10)]
+    internal int ClusterLevel { get; init; }
+
+    /// <inheritdoc cref="NodeIntroduction.ReleaseLevel"/>
+    [Id(11)]
+    internal int ReleaseLevel { get; init; }
+}
 
 /// <summary>A configured node as the answering node sees it.</summary>
 /// <param name="Node">The node's name.</param>
@@ -145,6 +162,14 @@ public sealed record NodeReport(
     /// <summary>How far its machine's clock is ahead of the cluster time; null if it does not know.</summary>
     [Id(6)]
     internal TimeSpan? ClockOffset { get; init; }
+
+    /// <inheritdoc cref="NodeIntroduction.ReleaseLevel"/>
+    [Id(7)]
+    internal int ReleaseLevel { get; init; }
+
+    /// <inheritdoc cref="NodeIntroduction.AllowedLevel"/>
+    [Id(8)]
+    internal int AllowedLevel { get; init; }
 }
 
 /// <summary>What a node has to do, and what it holds.</summary>

@@ -80,6 +80,8 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         var refusal = RequestRules.CheckBucket(bucket);
         if (refusal is null && BucketRules.Check(properties, _changes.MostReplicasOf(bucket), _peers.Options.MaxTtl) is { } reason)
             refusal = RequestRules.Invalid(reason);
+        if (refusal is null && properties.DeadNodes?.Split(',').Except(_peers.Ring.Snapshot.Nodes).FirstOrDefault() is { } unknown)
+            refusal = RequestRules.Invalid($"'{unknown}' is named as dead, but is not a node of the ring.");
         return RunAsync(refusal, () => _changes.WriteAsync(bucket, properties, _runner.DeadlineOf(null)), cancellationToken);
     }
 

@@ -6,6 +6,7 @@ using Orleans.GrainDirectory;
 using OrleansKv.Access;
 using OrleansKv.Access.Clients;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Catalog;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
@@ -70,7 +71,15 @@ internal sealed class ClusterGrain(
         var view = await GetClusterAsync();
         var names = view.Nodes.Select(static node => node.Node);
         var reports = await peers.AskAllAsync(names, static (IRingGrain node) => node.GetReportAsync(), peers.Options.ReplicaTimeout);
-        return view with { Nodes = [.. view.Nodes.Select(node => node with { Report = reports.GetValueOrDefault(node.Node) })] };
+        var catalog = peers.Catalog.State;
+        return view with
+        {
+            Nodes = [.. view.Nodes.Select(node => node with { Report = reports.GetValueOrDefault(node.Node) })],
+            Identity = catalog.Cluster,
+            CatalogVersion = catalog.Version,
+            ClusterLevel = catalog.Level,
+            ReleaseLevel = FeatureLevel.Latest,
+        };
     }
 
     ValueTask<NodeHealth> IHealthGrain.GetHealthAsync()

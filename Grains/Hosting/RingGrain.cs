@@ -163,6 +163,8 @@ internal sealed partial class RingGrain(
         {
             Load = new NodeLoad(requests.Pieces, requests.Ended, store.DataBytes),
             ClockOffset = peers.Time is ClusterClock { IsChecked: true } clock ? clock.Read().Offset : null,
+            ReleaseLevel = FeatureLevel.Latest,
+            AllowedLevel = peers.Options.MaxFeatureLevel,
         };
     }
 

@@ -111,6 +111,23 @@ tests:
           - exp_labels: { cluster: d, severity: ticket }
             exp_annotations: { summary: "Another cluster has rejected records of d: the two differ." }
 
+  - name: writes are set aside by a running node, and by one that has just started
+    interval: 1m
+    input_series:
+      - { series: 'kv_catalog_set_aside_total{cluster="c"}', values: "0+0x69 2+0x80" }
+      - { series: 'kv_catalog_set_aside_total{cluster="d"}', values: "_x70 2+0x80" }
+      - { series: 'kv_catalog_set_aside_total{cluster="e"}', values: "0+0x150" }
+    alert_rule_test:
+      - { alertname: KvWritesSetAside, eval_time: 30m, exp_alerts: [] }
+      - alertname: KvWritesSetAside
+        eval_time: 75m
+        exp_alerts:
+          - exp_labels: { cluster: c, severity: ticket }
+            exp_annotations: { summary: "A node of c has set writes aside: see the buckets named *.set-aside." }
+          - exp_labels: { cluster: d, severity: ticket }
+            exp_annotations: { summary: "A node of d has set writes aside: see the buckets named *.set-aside." }
+      - { alertname: KvWritesSetAside, eval_time: 140m, exp_alerts: [] }
+
   - name: nothing is said of a healthy cluster
     interval: 15s
     input_series:

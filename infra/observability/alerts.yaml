@@ -138,6 +138,14 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "Another cluster has rejected records of {{ $labels.cluster }}: the two differ."
+      - alert: KvWritesSetAside
+        # A node that returns may count them before its first scrape, which increase() alone would miss.
+        expr: >-
+          sum by (cluster) (increase(kv_catalog_set_aside_total[1h]) > 0
+          or (kv_catalog_set_aside_total unless kv_catalog_set_aside_total offset 1h)) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "A node of {{ $labels.cluster }} has set writes aside: see the buckets named *.set-aside."
 
   - name: orleanskv-store
     rules:

@@ -144,7 +144,7 @@ internal sealed partial class HttpTransport : IKvTransport
 
     public async Task<BucketProperties> PutBucketAsync(string address, string bucket, BucketProperties properties, CancellationToken cancellationToken)
     {
-        using var message = new HttpRequestMessage(HttpMethod.Put, TargetWriter.Bucket(address, bucket));
+        using var message = new HttpRequestMessage(HttpMethod.Put, TargetWriter.Bucket(address, bucket, properties.DeadNodes));
         message.Content = new ByteArrayContent(BucketText.Write(properties)) { Headers = { ContentType = Json } };
         if (properties.KeepsConflictUnderKeys) message.Headers.Add("X-Kv-Keep-Conflict", "if-keys");
         return await BucketAsync(message, cancellationToken);

@@ -46,7 +46,8 @@ internal static class TargetWriter
     public static Uri Touch(string address, ObjectKey key, TimeSpan ttl, KvTouchOptions options) =>
         Object(address, key, 'w', options.W, options.Timeout, options.Sloppy, ttl, "/touch");
 
-    public static Uri Bucket(string address, string bucket) => new($"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}", AsWritten);
+    public static Uri Bucket(string address, string bucket, string? deadNodes = null) =>
+        List($"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}", ("dead", deadNodes));
 
     public static Uri Buckets(string address, string? after) => List($"{address}/v1/buckets", ("after", after));
 

@@ -215,8 +215,28 @@ public sealed class BucketTests : ApiTest
         Assert.Equal(status, (await PutJsonAsync("{}".PadRight(size))).StatusCode);
 
     [Fact]
-    public async Task Query_parameters_are_refused()
+    public async Task Dead_nodes_are_passed_to_the_coordinator()
     {
+        Assert.Equal(HttpStatusCode.OK, (await PutAsync(Url + "?dead=n1,n2%2Cn3", "{}"u8.ToArray(), "application/json")).StatusCode);
+        Assert.Equal("n1,n2,n3", Cluster.Last<BucketProperties>().DeadNodes);
+    }
+
+    [Theory]
+    [InlineData("?dead")]
+    [InlineData("?dead=n1,")]
+    [InlineData("?dead=n1,+,n2")]
+    [InlineData("?dead=n1&dead=n2")]
+    public async Task A_malformed_list_of_dead_nodes_changes_nothing(string query)
+    {
+        var response = await PutAsync(Url + query, "{}"u8.ToArray(), "application/json");
+        await ProblemAsync(response, HttpStatusCode.BadRequest, "invalid-argument");
+        Assert.Empty(Cluster.Requests.OfType<BucketProperties>());
+    }
+
+    [Fact]
+    public async Task Other_query_parameters_are_refused()
+    {
+        await ProblemAsync(await Client.GetAsync(Url + "?dead=n2"), HttpStatusCode.BadRequest, "invalid-argument");
         await ProblemAsync(await Client.GetAsync(Url + "?n=2"), HttpStatusCode.BadRequest, "invalid-argument");
         await ProblemAsync(await PutAsync(Url + "?n=2", "{}"u8.ToArray(), "application/json"), HttpStatusCode.BadRequest, "invalid-argument");
     }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Client.Api.Fakes;
 using OrleansKv.Coordination;
 using OrleansKv.Handoff;
 using OrleansKv.Membership;
@@ -60,6 +61,23 @@ public sealed class NodeReportsTests
     [Fact]
     public void Without_an_answer_there_is_no_oldest_exchange() =>
         Assert.Null(new NodeReports([Node("n1", null)]).Summarize().OldestExchangeSeconds);
+
+    [Theory]
+    [InlineData(1, "held")]
+    [InlineData(2, "")]
+    public void A_setting_holds_back_only_a_level_that_has_not_risen_yet(int level, string holders)
+    {
+        ImmutableArray<NodeView> nodes =
+        [
+            Node("ready", Report() with { ReleaseLevel = 2, AllowedLevel = 2 }),
+            Node("held", Report() with { ReleaseLevel = 2, AllowedLevel = 1 }),
+            Node("old", Report()),
+            Node("silent", null),
+        ];
+        var view = new ClusterView("c", "ready", "", 4, 1, FakeCluster.Defaults, 1, nodes) { ClusterLevel = level, ReleaseLevel = 2 };
+        var catalog = CatalogDocument.Of(view)!;
+        Assert.Equal((holders, "old"), (string.Join(',', catalog.HeldBackBy), string.Join(',', catalog.NotUpgraded)));
+    }
 
     private static NodeView Node(string node, NodeReport? report, MemberStatus believed = MemberStatus.Alive, NodeStatus status = NodeStatus.Up) =>
         new(node, "z", 1, status, null, new MemberView(believed, 0, 1, 1, 0, default, 1, []), report);

@@ -124,6 +124,31 @@ public sealed class DataCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_change_of_kind_goes_on_without_a_node_that_is_named_as_dead()
+    {
+        // With w=1, one absent node could have acknowledged a write alone.
+        Assert.Equal((0, ""), Ended(await RunAsync("bucket", "b", "w=1")));
+        Assert.True(await _up.Cluster.KillAsync("node-3"));
+        Assert.Contains("--dead", (await RunAsync("bucket", "b", "n=2")).Error);
+        Assert.Contains("'node-9' is named as dead", (await RunAsync("bucket", "b", "n=2", "--dead", "node-3,node-9")).Error);
+        Assert.Equal(2, (await RunAsync("bucket", "b", "--dead", "node-3")).Code);
+        Assert.StartsWith("{\"n\":3,", (await RunAsync("bucket", "b", "--json")).Text);
+        Assert.StartsWith("{\"n\":2,", (await RunAsync("bucket", "b", "n=2", "--dead", "node-3", "--json")).Text);
+    }
+
+    [Fact]
+    public async Task The_status_shows_the_catalog_and_the_feature_level()
+    {
+        Assert.Equal((0, ""), Ended(await RunAsync("bucket", "b", "ttl=1h")));
+        var shown = await RunAsync("status");
+        Assert.Matches(@"\ncatalog: version [1-9]\d*, cluster identity [0-9a-f]{16}\nlevel:   feature level 2\n", shown.Text);
+        using var json = JsonDocument.Parse((await RunAsync("status", "--json")).Text);
+        Assert.EndsWith(
+            "\"featureLevel\":2,\"latestFeatureLevel\":2,\"heldBackBy\":[],\"notUpgraded\":[]}",
+            json.RootElement.GetProperty("catalog").GetRawText());
+    }
+
+    [Fact]
     public async Task The_state_of_the_cluster_fits_on_a_screen()
     {
         var shown = await RunAsync("status");

@@ -26,14 +26,23 @@ internal static class BucketCommand
         };
         changes.CompletionSources.Add([.. Enum.GetValues<Consistency>().Select(static each => $"consistency={EnumText.Of(each)}")]);
         changes.CompletionSources.Add("changes=true", "changes=false");
+        var dead = Symbols.Value<string?>(
+            "--dead", "NODES", "Nodes known to be dead, such as node-4,node-5. A change of n, type or consistency goes on without them.");
         return DataCommand.Create(
-            "bucket", "Shows a bucket's properties, or changes some.", [bucket, changes, json], console,
+            "bucket", "Shows a bucket's properties, or changes some.", [bucket, changes, dead, json], console,
             async (parsed, cluster, cancellationToken) =>
         {
             var name = parsed.GetValue(bucket)!;
+            var deadNodes = parsed.GetValue(dead);
+            if (deadNodes is not null && (deadNodes.Length == 0 || parsed.GetValue(changes) is not { Length: > 0 }))
+                throw new CommandException("--dead needs node names and a property to change.", ExitCode.WrongCommandLine);
             var properties = await cluster.Client.GetBucketAsync(name, cancellationToken);
             if (parsed.GetValue(changes) is { Length: > 0 } wanted)
-                properties = await cluster.Client.PutBucketAsync(name, Change(properties, wanted), cancellationToken);
+            {
+                var changed = Change(properties, wanted) with { DeadNodes = deadNodes };
+                properties = await cluster.Client.PutBucketAsync(name, changed, cancellationToken);
+            }
+
             var document = BucketDocument.Of(properties);
             if (parsed.GetValue(json))
                 await console.WriteJsonAsync(

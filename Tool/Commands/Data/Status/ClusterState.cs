@@ -5,7 +5,11 @@ using OrleansKv.Transfer;
 namespace OrleansKv.Silo.Data.Status;
 
 /// <summary>What <c>kv status</c> needs of the cluster that the API shows.</summary>
-internal sealed record ClusterState(string Name, string AnsweredBy, string Version, int KeyRanges, ClusterSummary Summary);
+internal sealed record ClusterState(string Name, string AnsweredBy, string Version, int KeyRanges, ClusterSummary Summary)
+{
+    /// <summary>Null from a release without the catalog.</summary>
+    public CatalogDocument? Catalog { get; init; }
+}
 
 /// <summary>Its nodes, with what they say of themselves.</summary>
 internal sealed record NodeStates(ImmutableArray<NodeState> Nodes);

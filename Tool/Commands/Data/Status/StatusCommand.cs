@@ -123,6 +123,7 @@ internal static class StatusText
         }
 
         screen.WriteLine(Invariant($"deletes: {summary.Tombstones} deleted keys wait to be forgotten"));
+        foreach (var line in CatalogText.LinesOf(cluster)) screen.WriteLine(TerminalText.OneLine(line));
         var wrong = nodes.Where(static node => Math.Abs(node.ClockOffsetSeconds ?? 0) >= ClusterClock.WrongFrom.TotalSeconds);
         foreach (var node in wrong.Take(MostNodes))
             screen.WriteLine(TerminalText.OneLine($"clock:   {node.Node} is {OffsetOf(node.ClockOffsetSeconds!.Value)} the cluster time"));

@@ -1,0 +1,28 @@
+using System.Collections.Immutable;
+using OrleansKv.Membership;
+
+namespace OrleansKv.Client.Api.Cluster;
+
+/// <summary>The answering node's catalog, and what keeps the feature level from rising.</summary>
+/// <param name="Identity">The cluster's identity; null until it has a catalog.</param>
+/// <param name="Version">The catalog's version.</param>
+/// <param name="FeatureLevel">The level in force; 0 while the node does not know it.</param>
+/// <param name="LatestFeatureLevel">The highest level of the answering node's release.</param>
+/// <param name="HeldBackBy">The nodes whose settings forbid a higher level.</param>
+/// <param name="NotUpgraded">The nodes whose release lacks the latest level.</param>
+internal sealed record CatalogDocument(
+    string? Identity, long Version, int FeatureLevel, int LatestFeatureLevel, ImmutableArray<string> HeldBackBy,
+    ImmutableArray<string> NotUpgraded)
+{
+    /// <summary>Null if the answering node runs a release without the catalog.</summary>
+    public static CatalogDocument? Of(ClusterView view)
+    {
+        return view.ReleaseLevel == 0 ? null : new CatalogDocument(
+            view.CatalogVersion == 0 ? null : view.Identity, view.CatalogVersion, view.ClusterLevel, view.ReleaseLevel,
+            Nodes(report => view.ClusterLevel < report.ReleaseLevel && report.AllowedLevel <= view.ClusterLevel),
+            Nodes(report => report.ReleaseLevel < view.ReleaseLevel));
+
+        ImmutableArray<string> Nodes(Func<NodeReport, bool> matches) =>
+            [.. view.Nodes.Where(node => node.Report is { } own && matches(own)).Select(static node => node.Node)];
+    }
+}

@@ -1,0 +1,34 @@
+using System.Text.Json;
+using OrleansKv.Client.Api.Cluster;
+using OrleansKv.Silo.Data.Status;
+
+namespace OrleansKv.Silo.Data;
+
+public sealed class CatalogTextTests
+{
+    private static readonly ClusterState OfOldNode = JsonSerializer.Deserialize(
+        """{"name":"c","answeredBy":"a","version":"0.2.0","keyRanges":4,"summary":{"unanswered":["z"]}}""",
+        StatusJson.Default.ClusterState)!;
+
+    [Fact]
+    public void The_answer_of_an_earlier_release_adds_no_line() => Assert.Empty(CatalogText.LinesOf(OfOldNode));
+
+    [Fact]
+    public void A_new_node_does_not_claim_an_unfinished_upgrade() => Assert.Equal("catalog: none yet", TextOf(new(null, 0, 0, 2, [], [])));
+
+    [Fact]
+    public void The_latest_level_waits_for_no_node() =>
+        Assert.Equal("catalog: version 7, cluster identity ab\nlevel:   feature level 2", TextOf(new("ab", 7, 2, 2, [], [])));
+
+    [Fact]
+    public void An_unfinished_upgrade_names_the_nodes_that_it_waits_for() => Assert.EndsWith(
+        "feature level 1 of 2, the upgrade is unfinished\n  not upgraded: b, c, d, e, f\n  no answer from: z",
+        TextOf(new(null, 0, 1, 2, [], ["b", "c", "d", "e", "f"])));
+
+    [Fact]
+    public void A_level_that_is_held_back_names_the_setting_and_at_most_five_nodes() => Assert.Contains(
+        "feature level 1 of 2, held back\n  Kv:Coordination:MaxFeatureLevel is set on: a, b, c, d, e and 1 more\n",
+        TextOf(new(null, 0, 1, 2, ["a", "b", "c", "d", "e", "f"], [])));
+
+    private static string TextOf(CatalogDocument catalog) => string.Join('\n', CatalogText.LinesOf(OfOldNode with { Catalog = catalog }));
+}
