@@ -64,6 +64,10 @@ internal sealed record ReadDone([property: Id(0)] ReadReply Reply) : LinkMessage
 internal sealed record MergeCall(
     [property: Id(0)] string Bucket, [property: Id(1)] ConflictPolicy Conflict, [property: Id(2)] BulkMerge Merge) : LinkMessage
 {
+    /// <inheritdoc cref="MergeCommand.KindVersion"/>
+    [Id(3)]
+    public long? KindVersion { get; init; }
+
     public override long Bytes() => Merge.Set.Value.Length;
 }
 

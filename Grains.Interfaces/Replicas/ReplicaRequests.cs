@@ -103,7 +103,12 @@ public sealed record WriteCommand(
     [property: Id(7)] DateTimeOffset Deadline,
     [property: Id(8)] StandIn? StandIn = null,
     [property: Id(9)] bool IsTouch = false,
-    [property: Id(10)] uint? KnownDigest = null);
+    [property: Id(10)] uint? KnownDigest = null)
+{
+    /// <inheritdoc cref="MergeCommand.KindVersion"/>
+    [Id(11)]
+    internal long? KindVersion { get; init; }
+}
 
 /// <summary>What must hold of the key's present version set for a write to be made (RFC 9110, section 13).</summary>
 /// <param name="MustBeAbsent"><c>If-None-Match: *</c>: the key has no live value.</param>
@@ -227,6 +232,10 @@ public sealed record MergeCommand(
     /// </summary>
     [Id(6)]
     internal long RepairTicket { get; init; }
+
+    /// <summary>When the bucket last changed its kind, by the coordinator's catalog. A replica that knows better refuses.</summary>
+    [Id(7)]
+    internal long? KindVersion { get; init; }
 }
 
 /// <summary>A replica's answer to a read.</summary>
@@ -246,6 +255,10 @@ public sealed record ReadReply(
     /// <summary>The replica takes no plain writes of the key. A coordinator that expects plain values has another catalog.</summary>
     [Id(4)]
     internal bool IsFenced { get; init; }
+
+    /// <summary>The catalog's version in which the bucket last changed its kind, as the replica knows it.</summary>
+    [Id(5)]
+    internal long KindVersion { get; init; }
 }
 
 /// <summary>How a replica answered a read.</summary>

@@ -190,7 +190,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
 
     /// <summary>The replicas have told this node of the bucket's new kind. The first try cannot take effect in such a bucket.</summary>
     private Task<PutResult> RetryIfOutdatedAsync(PutRequest request, bool isDelete, DataTarget target, RequestError error) =>
-        target.IsOutdated(_peers.Catalog)
+        target.IsFenced(_peers.Catalog)
             ? WriteAsync(request with { NotAfter = target.Deadline }, isDelete)
             : Task.FromResult(Refused(error));
 

@@ -10,7 +10,7 @@ namespace OrleansKv.Coordination;
 /// <summary>What all coordinators of client requests do alike: they let one in while the node has room, and note how it ends.</summary>
 internal sealed class RequestRunner(
     WorkUnderWay requests, CoordinationOptions options, TimeProvider time, BucketLookup buckets, ForegroundLatency latency,
-    ClockSync clocks)
+    ClockSync clocks, NodeCatalog catalog)
 {
     private static readonly RequestError TooLate =
         new(KvErrorCode.DeadlineExceeded, "The deadline passed before the request began; nothing was asked or written.");
@@ -110,7 +110,7 @@ internal sealed class RequestRunner(
             var detail = $"The bucket is {EnumText.Of(bucket.Consistency)}: only its home replicas count, so that sloppy cannot be true.";
             return (RequestRules.Invalid(detail).NotDone(), null);
         }
-        return (null, new DataTarget(key, bucket, isSloppy, deadline));
+        return (null, new DataTarget(key, bucket, isSloppy, deadline) { KindVersion = catalog.KindVersionOf(key.Bucket) });
     }
 
     /// <summary>When a request must be answered.</summary>

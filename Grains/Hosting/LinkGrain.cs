@@ -60,8 +60,8 @@ internal sealed class LinkGrain(
             link.Post(id, call switch
             {
                 ReadCall read => new ReadDone(await ReadAsync(read)),
-                MergeCall(var bucket, var conflict, var merge) => new MergeDone(
-                    await (await peers.OpenOwnAsync(merge.Key.Range)).MergeAsync(EncodedSets.CommandOf(bucket, conflict, merge))),
+                MergeCall(var bucket, var conflict, var merge) { KindVersion: var kind } => new MergeDone(
+                    await (await peers.OpenOwnAsync(merge.Key.Range)).MergeAsync(EncodedSets.CommandOf(bucket, conflict, merge, kind))),
                 MintCall mint => await MintAsync(link, id, mint),
                 ScanCall keys => await scan.ServeAsync(keys),
                 BroadcastCall command => await broadcast.ServeAsync(command),

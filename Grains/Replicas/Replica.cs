@@ -48,7 +48,7 @@ internal sealed partial class Replica(
     public IDotCounter Counter => store.Counter;
 
     public ReplicaReads Reads { get; } =
-        new(id, store, node.Ring, node.Completeness, observers, node.Failure, node.StateOf, hasType, node.Deletions, logger);
+        new(id, store, node.Ring, node.Completeness, observers, node.Failure, node.StateOf, hasType, node.Catalog, node.Deletions, logger);
 
     /// <summary>The keys whose writes have begun and are not committed yet.</summary>
     public ICollection<ObjectKey> InFlight => _inFlight.Keys;
@@ -63,6 +63,7 @@ internal sealed partial class Replica(
             await Task.Delay(node.Memory.PauseBefore(command.Deadline.ToUnixTimeMilliseconds()), node.Time);
         if (!isOperation && hasType(command.Key.Bucket)) return Refused(WriteStatus.BucketHasType);
         if (node.StateOf(command.Key.Bucket) != BucketState.Plain) return Refused(WriteStatus.NeedsConsensus);
+        if (command.KindVersion < node.Catalog?.KindVersionOf(command.Key.Bucket)) return Refused(WriteStatus.NeedsConsensus);
         if (Reads.IsStale(command.RingVersion)) return Refused(WriteStatus.StaleRing);
         if (!ValueChecksum.Verify(command.Content) || command.Known?.Verify() == false)
         {
@@ -129,6 +130,7 @@ internal sealed partial class Replica(
         if (hasType(command.Key.Bucket)
             && (command.Conflict != ConflictPolicy.Merge || node.Catalog?.Find(command.Key.Bucket)?.KindSince > 0))
             return WriteStatus.BucketHasType;
+        if (command.KindVersion < node.Catalog?.KindVersionOf(command.Key.Bucket)) return WriteStatus.NeedsConsensus;
         if (!command.Set.Verify())
         {
             logger.ContentDamagedOnArrival(id);

@@ -12,7 +12,7 @@ namespace OrleansKv.Replicas;
 /// <summary>Reads what a <see cref="Replica"/> has committed. It never serves a value that fails its checksum.</summary>
 internal sealed class ReplicaReads(
     KeyRangeId id, IRangeStore store, CurrentRing ring, RangeCompleteness completeness, ICommitObserver[] observers, StoreFailure failure,
-    Func<string, BucketState> stateOf, Func<string, bool> hasType, DeletionTable deletions, ILogger logger)
+    Func<string, BucketState> stateOf, Func<string, bool> hasType, NodeCatalog? catalog, DeletionTable deletions, ILogger logger)
 {
     /// <summary>Registers that are being reaped here, and are gone on all other replicas. Nothing may copy them any more.</summary>
     public HashSet<ObjectKey> LastCopies { get; } = [];
@@ -71,7 +71,7 @@ internal sealed class ReplicaReads(
         if (IsStale(ringVersion) || store.FindDigest(key) != digest || deletions.FindUnfinished(key) is not null || IsFenced(key))
             return null;
         var upTo = Math.Min(before, CompleteUpTo(key, ringVersion));
-        return upTo == int.MaxValue ? Replies.Same : new ReadReply(ReadStatus.Same, null, upTo);
+        return WithKind(key, upTo == int.MaxValue ? Replies.Same : new ReadReply(ReadStatus.Same, null, upTo));
     }
 
     /// <summary>The digest of what the replica holds of a key, on any thread; null where that takes more than a look.</summary>
@@ -158,10 +158,13 @@ internal sealed class ReplicaReads(
 
     private ReadReply? ReplyOf(ObjectKey key, VersionSet? set, int upTo)
     {
-        var reply = ReplyOf(set, upTo);
-        if (reply is not null && (IsFenced(key) || set?.IsRegister() == true)) reply = reply with { IsFenced = true };
-        return reply is not null && deletions.FindUnfinished(key) is { } deletion ? reply with { Deletion = deletion } : reply;
+        if (ReplyOf(set, upTo) is not { } reply) return null;
+        if (IsFenced(key) || set?.IsRegister() == true) reply = reply with { IsFenced = true };
+        return WithKind(key, deletions.FindUnfinished(key) is { } deletion ? reply with { Deletion = deletion } : reply);
     }
+
+    private ReadReply WithKind(ObjectKey key, ReadReply reply) =>
+        catalog?.KindVersionOf(key.Bucket) is > 0 and long version ? reply with { KindVersion = version } : reply;
 
     /// <summary>Null where what was read is damaged.</summary>
     private static ReadReply? ReplyOf(VersionSet? set, int upTo)

@@ -11,7 +11,8 @@ public sealed class LayerTests
     private const string Usings = "System System.Collections.Generic System.Collections.Immutable System.IO System.Linq System.Threading "
         + "System.Threading.Tasks Microsoft.Extensions.Logging Orleans Orleans.Hosting Orleans.Runtime";
 
-    private static readonly string[] Layers = ["Primitives", "Storage", "Topology", "Replicas", "Coordination", "Services", "Hosting"];
+    private static readonly string[] Layers =
+        ["Primitives", "Storage", "Topology", "Replicas", "Coordination", "Services", "Upgrade", "Hosting"];
     private static readonly List<(string From, string To)> Uses = FindUses();
 
     [Fact]
@@ -40,6 +41,23 @@ public sealed class LayerTests
         AssertNone(uses);
     }
 
+    /// <summary>A call through a grain interface is a use of the grain's class, although the compiler sees none.</summary>
+    [Fact]
+    public void Buckets_access_keys_and_deletions_call_no_grain_of_a_higher_layer()
+    {
+        var types = Trees.SelectMany(static tree => tree.GetRoot().DescendantNodes().OfType<BaseTypeSyntax>());
+        var classes = types.ToLookup(static type => type.Type.ToString(), static type => type.SyntaxTree.FilePath);
+        var calls = (
+            from tree in Trees
+            where FolderOf(tree.FilePath) is "Coordination/Buckets" or "Services/Access" or "Services/Deletions"
+            from name in tree.GetRoot().DescendantNodes().OfType<IdentifierNameSyntax>()
+            where name.Identifier.Text is ['I', .., 'G', 'r', 'a', 'i', 'n']
+            from file in classes[name.Identifier.Text]
+            select (From: tree.FilePath, To: file)).ToList();
+        Assert.NotEmpty(calls);
+        AssertNone(calls.Where(static call => Layers.IndexOf(LayerOf(call.From)) < Layers.IndexOf(LayerOf(call.To))));
+    }
+
     [Fact]
     public void A_quorum_write_knows_no_data_type() =>
         AssertNone(Uses.Where(static use => FolderOf(use.From) == "Coordination/Writes" && FolderOf(use.To) == "Primitives/Crdts"));
@@ -51,18 +69,26 @@ public sealed class LayerTests
 
     private static string FolderOf(string file) => file[..file.LastIndexOf('/')];
 
-    private static List<(string From, string To)> FindUses([CallerFilePath] string here = "")
+    private static List<SyntaxTree> Trees => field ??= ParseAll();
+
+    private static SyntaxTree Parse(string text, string path) => CSharpSyntaxTree.ParseText(text, new(LanguageVersion.Preview), path);
+
+    private static List<SyntaxTree> ParseAll([CallerFilePath] string here = "")
     {
         var root = Path.Combine(Path.GetDirectoryName(here)!, "../../Grains");
-        var trees = Directory.EnumerateFiles(root, "*.cs", SearchOption.AllDirectories)
-            .Select(file => Parse(File.ReadAllText(file), Path.GetRelativePath(root, file).Replace('\\', '/'))).ToList();
+        return [.. Directory.EnumerateFiles(root, "*.cs", SearchOption.AllDirectories)
+            .Select(file => Parse(File.ReadAllText(file), Path.GetRelativePath(root, file).Replace('\\', '/')))];
+    }
+
+    private static List<(string From, string To)> FindUses()
+    {
         var references = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
             .Where(static path => Path.GetFileName(path) is not ("OrleansKv.Grains.dll" or "OrleansKv.Grains.Tests.dll"))
             .Select(static path => MetadataReference.CreateFromFile(path));
         var usings = Parse(string.Concat(Usings.Split(' ').Select(static name => $"global using {name};")), "");
-        var compilation = CSharpCompilation.Create("OrleansKv.Grains", [usings, .. trees], references);
+        var compilation = CSharpCompilation.Create("OrleansKv.Grains", [usings, .. Trees], references);
         // To resolve a name is slow, so only those count that another folder declares.
-        var declarers = trees.SelectMany(static tree => tree.GetRoot().DescendantNodes()).ToLookup(
+        var declarers = Trees.SelectMany(static tree => tree.GetRoot().DescendantNodes()).ToLookup(
             static node => node switch
             {
                 BaseTypeDeclarationSyntax type => type.Identifier.Text.Replace("Attribute", "", StringComparison.Ordinal),
@@ -72,7 +98,7 @@ public sealed class LayerTests
             },
             static node => node.SyntaxTree.FilePath);
         var uses =
-            from tree in trees
+            from tree in Trees
             let model = compilation.GetSemanticModel(tree)
             from name in tree.GetRoot().DescendantNodes().OfType<SimpleNameSyntax>()
             where declarers[name.Identifier.Text].Any(file => FolderOf(file) != FolderOf(tree.FilePath))
@@ -81,7 +107,5 @@ public sealed class LayerTests
             from declaration in symbol.OriginalDefinition.DeclaringSyntaxReferences
             select (tree.FilePath, declaration.SyntaxTree.FilePath);
         return [.. uses.Distinct()];
-
-        static SyntaxTree Parse(string text, string path) => CSharpSyntaxTree.ParseText(text, new(LanguageVersion.Preview), path);
     }
 }

@@ -15,6 +15,7 @@ internal class ClusterCatalog(
     ILogger<ClusterCatalog> logger)
 {
     private const int MaxBatch = 256;
+    private const int PausesAfterFailure = 15;
     private static readonly TimeSpan Retry = TimeSpan.FromMilliseconds(50);
 
     private readonly string _newIdentity = random.NextInt64().ToString("x16", CultureInfo.InvariantCulture);
@@ -91,9 +92,14 @@ internal class ClusterCatalog(
     /// <summary>Decides an empty change where one is needed: to begin a new cluster's catalog, or to get this node's vote back.</summary>
     public virtual async Task MaintainAsync()
     {
-        if (IsNeeded()) await ChangeAsync(_ => new(IsNeeded() ? new() : null), Now + peers.Options.RequestTimeout);
+        if (!IsNeeded() || await ChangeAsync(_ => new(IsNeeded() ? new() : null), Now + peers.Options.RequestTimeout) is null) return;
+        // Hopeless attempts would keep overtaking the ring change that removes a missing member.
+        for (var i = 0; i < PausesAfterFailure && !peers.Ring.Snapshot.Nodes.All(peers.IsReachable); i++)
+            await Task.Delay(peers.Options.ReplicaTimeout, peers.Time);
 
-        bool IsNeeded() => journal.State.Version == 0 ? peers.IsFirstMember && completeness.IsRemembered : agreement.IsUnsure;
+        bool IsNeeded() => journal.State.Version == 0
+            ? peers.IsFirstMember && completeness.IsRemembered
+            : agreement.IsUnsure && completeness.MayHaveLostVotes;
     }
 
     private async Task DrainAsync()

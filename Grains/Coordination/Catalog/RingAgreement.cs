@@ -27,14 +27,14 @@ internal sealed class RingAgreement(
     private RingState? _unfinished;
     private TimeSpan _finishAt;
 
-    /// <summary>A new proposal of this process was decided. So each vote that the node may have lost was for a decided decree.</summary>
+    /// <summary>This process has changed the catalog. So each vote that the node may have lost was for a decided decree.</summary>
     private bool _hasDecided;
 
     /// <summary>The newest state that the node knows.</summary>
     public RingState State => ring.Snapshot.State with { Catalog = journal.Record.Catalog };
 
     /// <summary>True while the node may have lost a vote that still matters.</summary>
-    public bool IsUnsure => completeness.MayHaveLostVotes && !_hasDecided;
+    public bool IsUnsure => (completeness.MayHaveLostVotes || completeness.LostDisk is null) && !_hasDecided;
 
     /// <inheritdoc cref="RingJournal.DurableIdentity"/>
     public string? Identity => journal.DurableIdentity;
@@ -114,7 +114,8 @@ internal sealed class RingAgreement(
         if (State.IsAfter(state)) return Vote(isGiven: false) with { Newer = State };
         if (State.FindMember(peers.Node) is not { } member) return Vote(isGiven: false) with { Refusal = "it is no member" };
         if (!hasAll) return Vote(isGiven: false) with { Refusal = "it has not stored the catalog yet" };
-        if (Compare(ballot, journal.Record.Promised) < 0) return Vote(isGiven: false);
+        // A ballot is promised once: a proposer that has crashed may use it again, for another value.
+        if (Compare(ballot, journal.Record.Promised) < (proposal is null ? 1 : 0)) return Vote(isGiven: false);
         var promised = journal.Record with { Promised = ballot };
         journal.Change(proposal is null ? promised : promised with { AcceptedBallot = ballot, Accepted = proposal });
         // As of now: what others have it accept while the store is at work is no part of this promise.
@@ -144,9 +145,10 @@ internal sealed class RingAgreement(
     public async Task<bool> ProposeAsync(RingState proposal, DateTimeOffset deadline)
     {
         var state = State;
-        if (ReferenceEquals(await TryDecideAsync(state, proposal, deadline), proposal)) return _hasDecided = true;
+        var isDecided = ReferenceEquals(await TryDecideAsync(state, proposal, deadline), proposal);
+        _hasDecided |= isDecided && proposal.Version == state.Version;
         if (!State.IsAfter(state)) await Task.Delay(LongestPause * _random.NextDouble(), peers.Time);
-        return false;
+        return isDecided;
     }
 
     /// <summary>Tells all nodes of a state; those that do not hear it now hear of it by gossip.</summary>

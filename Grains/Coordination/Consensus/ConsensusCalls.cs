@@ -59,7 +59,8 @@ internal sealed class ConsensusCalls(Peers peers, NodeLinks links, ILogger<Conse
             var range = _ranges[request.Range];
             await range.Turns;
             // A proposer that was away may not know that the bucket has become a read-only copy.
-            var isBehind = request.CopyVersion < peers.Replication.CopyOf(request.Key.Bucket)?.Version;
+            var isBehind = request.Step == ConsensusStep.Accept
+                && request.CopyVersion < peers.Replication.CopyOf(request.Key.Bucket)?.Version;
             reply = isBehind ? new ConsensusReply(ConsensusStatus.Conflict) : await range.ServeAsync(request);
             if (isBehind || request.Step == ConsensusStep.Prepare)
                 reply = reply with { Copy = peers.Replication.CopyOf(request.Key.Bucket) };

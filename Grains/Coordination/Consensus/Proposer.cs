@@ -49,6 +49,7 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
         if (operation.Action == RegisterAction.Read) return null;
         var (copy, isOfLink) = (range.Peers.Replication.CopyOf(request.Key.Bucket), operation.Action == RegisterAction.Copy);
         if (isOfLink != (copy?.LinkId is not null)) return isOfLink ? AnswerKind.Fenced : AnswerKind.ReadOnly;
+        if (copy is not null) request = request with { CopyVersion = copy.Version };
         if (copy?.Since is not { } since) return null;
         // After a promotion, revisions also pass those of the source's writes that never arrived.
         request = isOfLink
@@ -61,10 +62,7 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
     {
         while (queue.Count > 0)
         {
-            var copy = range.Peers.Replication.CopyOf(key.Bucket);
             var status = await EnsureTermAsync(queue[^1].Request);
-            // The promises have brought news of the copy. Coordinators retry, and so their operations are checked again.
-            if (copy != range.Peers.Replication.CopyOf(key.Bucket)) status = ConsensusStatus.Conflict;
             var batch = queue[..(status == ConsensusStatus.Ok ? Math.Min(queue.Count, MaxBatch) : queue.Count)];
             queue.RemoveRange(0, batch.Count);
             var began = Elapsed;
@@ -182,9 +180,13 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
         var count = Math.Max(writes, register.Changes > 0 || !found.IsStable ? 1 : 0);
         if (term.Take(count) is not { } revision) return ConsensusStatus.Conflict;
         var ballot = revision + count - 1;
+        var copy = range.Peers.Replication.CopyOf(key.Bucket);
         foreach (var waiting in batch)
         {
             var (operation, changes) = (waiting.Operation, register.Changes);
+            // Replies have brought news of the copy. The coordinator retries, and so the operation is checked again.
+            if (operation.Action != RegisterAction.Read && waiting.Request.CopyVersion != copy?.Version)
+                waiting.Refusal = ConsensusStatus.Conflict;
             if (waiting.Request.Ballot >= term.Ballot) waiting.Refusal = ConsensusStatus.Conflict;
             if (operation.Action != RegisterAction.Read && operation.Deadline <= now.ToUnixTimeMilliseconds())
                 waiting.Refusal = ConsensusStatus.Late;

@@ -13,6 +13,9 @@ internal sealed record DataTarget(ObjectKey Key, BucketProperties Bucket, bool I
 {
     public bool IsLinearizable => Bucket.Consistency == Consistency.Linearizable;
 
+    /// <summary>See <see cref="NodeCatalog.KindVersionOf"/>; null for background work.</summary>
+    public long? KindVersion { get; init; }
+
     public bool IsPlain => !IsLinearizable && Bucket.Type is null;
 
     /// <summary>How many replicas a read needs.</summary>
@@ -25,8 +28,14 @@ internal sealed record DataTarget(ObjectKey Key, BucketProperties Bucket, bool I
     public DataTarget WithReadsOfWrite() =>
         W.IsLocal && Bucket.R.Kind != QuorumKind.All ? this with { Bucket = Bucket with { R = Bucket.W } } : this;
 
-    /// <summary>True if the node has heard, since the request began, that the bucket has no plain values.</summary>
-    public bool IsOutdated(NodeCatalog catalog) => IsPlain && catalog.Find(Key.Bucket)?.IsFenced() == true;
+    /// <summary>True if the node has heard of another kind of the bucket since the request began.</summary>
+    public bool IsOutdated(NodeCatalog catalog) => IsFenced(catalog) || catalog.KindVersionOf(Key.Bucket) > KindVersion;
+
+    /// <summary>True if that kind has no plain values, and the request is for one.</summary>
+    public bool IsFenced(NodeCatalog catalog) => IsPlain && catalog.Find(Key.Bucket)?.IsFenced() == true;
+
+    /// <summary>False for the reply of a replica that knows the bucket as another kind.</summary>
+    public bool Fits(ReadReply reply) => !(reply.IsFenced && IsPlain) && !(reply.KindVersion > KindVersion);
 
     /// <summary>A cell of a value of a data type.</summary>
     /// <param name="path">Its path.</param>

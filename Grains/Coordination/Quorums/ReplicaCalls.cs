@@ -39,7 +39,7 @@ internal sealed class ReplicaCalls(WorkUnderWay requests, NodeLinks links, Proce
         var isSmallWrite = command is { IsNewWrite: true, StandIn: null } && command.Set.ValueBytes() <= MaxEncodedBytes;
         if (!isSmallWrite || LinkTo(replica) is not { } link) return replica.Grain.MergeAsync(command).AsTask();
         var merge = new BulkMerge(new BulkKey(command.Key.Key, replica.Range, command.RingVersion), EncodedSets.Encode(command.Set));
-        return CallAsync(link, new MergeCall(command.Key.Bucket, command.Conflict, merge));
+        return CallAsync(link, new MergeCall(command.Key.Bucket, command.Conflict, merge) { KindVersion = command.KindVersion });
 
         static async Task<WriteStatus> CallAsync(NodeLink link, MergeCall call) =>
             As<MergeDone>(await link.CallAsync(call, LongestCall)).Status;

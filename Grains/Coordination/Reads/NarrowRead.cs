@@ -148,7 +148,7 @@ internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
         {
             var reply = await reader.Calls.ReadAsync(home, target.Key, ringVersion, known);
             home.Calls.Latency(reply.Set?.ValueBytes() >= _peers.Options.DigestReadFromBytes).Record(_peers.Time.GetElapsedTime(started));
-            return reply.IsFenced ? null : _peers.Deletions.Apply(target.Key, reply);
+            return target.Fits(reply) ? _peers.Deletions.Apply(target.Key, reply) : null;
         }
         catch (Exception)
         {

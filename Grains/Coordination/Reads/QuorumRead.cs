@@ -268,7 +268,7 @@ internal sealed partial class QuorumRead
         if (!Quorum.IsOpen(replica)) return;
         switch (reply.Status)
         {
-            case ReadStatus.Found or ReadStatus.Missing when reply.IsFenced && _target.IsPlain:
+            case ReadStatus.Found or ReadStatus.Missing when !_target.Fits(reply):
                 RefusedBy(Quorum.NodeOf(replica));
                 Quorum.Close(replica, ReplicaStatus.Refused, "The replica has another kind of bucket in its catalog.");
                 break;

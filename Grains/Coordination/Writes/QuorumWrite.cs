@@ -75,7 +75,10 @@ internal sealed class QuorumWrite
             var content = _mayBeMinted ? _policy.Repeat(_intent.Content) : _intent.Content;
             var command = new WriteCommand(
                 _target.Key, content, _intent.Context, _target.Bucket.Conflict, _intent.Precondition, _intent.Known, _ringVersion,
-                _peers.Time.GetUtcNow() + wait, _places[i].StandIn, _intent.IsTouch, _intent.KnownDigest);
+                _peers.Time.GetUtcNow() + wait, _places[i].StandIn, _intent.IsTouch, _intent.KnownDigest)
+            {
+                KindVersion = _target.KindVersion,
+            };
             var entrusted = _places[i].Replica.Calls.Entrusted;
             entrusted.Begin(0);
             var (reply, storing) = await MintAsync(i, command, wait, storesFirst);
@@ -290,7 +293,11 @@ internal sealed class QuorumWrite
 
     private void Spread(int minter, WriteReply minted)
     {
-        _merge = new MergeCommand(_target.Key, minted.Set!, _target.Bucket.Conflict, _ringVersion) { IsNewWrite = true };
+        _merge = new MergeCommand(_target.Key, minted.Set!, _target.Bucket.Conflict, _ringVersion)
+        {
+            IsNewWrite = true,
+            KindVersion = _target.KindVersion,
+        };
         _bytes = minted.Set!.ValueBytes();
         for (int i = 0, asked = _places.Count; i < asked; i++)
             if (i != minter && _quorum.IsOpen(i)) _ = MergeAsync(i);
@@ -360,7 +367,7 @@ internal sealed class QuorumWrite
         WriteStatus.StoreOverloaded => "Too much waits for the node's disk.",
         WriteStatus.StoreFailed => "The node's store has failed, or cannot be reached.",
         WriteStatus.BucketHasType => "The bucket has got a type, as far as the node knows: its values are changed by operations.",
-        WriteStatus.NeedsConsensus => "The bucket is linearizable, or its kind is changing.",
+        WriteStatus.NeedsConsensus => "The bucket is changing its consistency, type or n, or has just done so.",
         _ => status.ToString(),
     };
 

@@ -59,6 +59,12 @@ internal sealed class NodeCatalog(DeletionTable deletions, ReplicationTable repl
             _ => BucketState.Plain,
         };
 
+    /// <summary>
+    /// The catalog's version in which the bucket last changed its kind, or 0. Calls between coordinators and replicas carry it, so that no
+    /// quorum is counted by an old N.
+    /// </summary>
+    public long KindVersionOf(string bucket) => Find(CellNames.OwnerOf(bucket)) is { ReservedAt: > 0 } entry ? entry.KindSince : 0;
+
     /// <summary>False once it is certain that the node holds no plain value of the bucket, and takes none.</summary>
     public bool MayHoldPlain(string bucket) => !RegisterRecords.IsInternal(bucket)
         && (Find(bucket) is not { } entry || !entry.IsFenced()

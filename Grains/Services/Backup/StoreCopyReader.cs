@@ -107,7 +107,7 @@ public sealed class StoreCopyReader : IAsyncDisposable
     {
         if (part == BackupPart.Buckets && _metadata.HasCatalog)
         {
-            foreach (var some in _metadata.Properties.Where(each => known.TryAdd(KeyHash.Of(each.Key), 0)).Chunk(BucketsPerPiece))
+            foreach (var some in _metadata.Properties.Where(each => known.TryAdd(KeyHash.Of(each.Key), 0u)).Chunk(BucketsPerPiece))
             {
                 var records = new MemoryStream();
                 LooseRecords.Write(some, records);
@@ -193,12 +193,21 @@ public sealed class StoreCopyReader : IAsyncDisposable
         if ((cutoff == 0 && !isFenced) || !VersionSetCodec.TryRead(head.BodyOf(record.Span), out var set)) return record;
         var left = _metadata.Deletions.Apply(key, set);
         if (left.IsNothing || (cutoff > 0 && RegisterRecords.ProposalOf(left)?.Written.UnixMilliseconds <= cutoff)) return default;
-        if (isFenced && !set.IsRegister()) key = (StrayWrites.BucketBeside(key.Bucket), key.Key);
+        if (isFenced && !set.IsRegister()) (key, left) = ((StrayWrites.BucketBeside(key.Bucket), key.Key), WithOwnActors(left));
         else if (ReferenceEquals(left, set)) return record;
         var (buffer, length) = RecordCodec.Set(range, key, left, Array.MaxLength);
         record = buffer[..length];
         RecordBuffers.Return(buffer);
         return record;
+    }
+
+    /// <summary>The other bucket may have the key already, with dots of the same node. Neither value may replace the other.</summary>
+    private static VersionSet WithOwnActors(VersionSet set)
+    {
+        var versions = set.Siblings
+            .Select(static each => each with { Dot = new(new Actor("$aside", each.Dot.Actor.Epoch), each.Dot.Counter) })
+            .DistinctBy(static each => each.Dot).OrderBy(static each => each.Dot).ToImmutableArray();
+        return new(versions.Aggregate(CausalContext.Empty, static (context, each) => context.With(each.Dot, each.Written)), versions);
     }
 
     private bool TryOpen(ReadOnlySpan<byte> record, RecordPlace place, out RecordHead head) =>

@@ -45,7 +45,7 @@ internal sealed class ReplicatorGrain(
     {
         table.Learn(news);
         if (journal.IsSaveDue && !await journal.SaveAsync()) throw new IOException("The store did not take the links.");
-        var isNew = completeness.LostDisk != false && !sync.IsConfirmed;
+        var isNew = (completeness.LostDisk != false || !peers.Ring.Snapshot.Contains(peers.Node)) && !sync.IsConfirmed;
         return new ReplicatorReport(table.State, sync.Clock, sync.Instance) { IsCopy = journal.IsCopy, IsNew = isNew };
     }
 

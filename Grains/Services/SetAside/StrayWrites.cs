@@ -32,7 +32,7 @@ internal sealed class StrayWrites(
         ? bucket + Suffix
         : $"{bucket[..(MaxNameLength - Suffix.Length - 16)]}{KeyHash.Of(new ObjectKey(bucket, "")):x16}{Suffix}";
 
-    /// <exception cref="IOException">Some are not moved yet.</exception>
+    /// <exception cref="IOException">The store cannot be read or written.</exception>
     public async Task SetAsideAsync(CancellationToken cancellationToken)
     {
         var catalog = peers.Catalog;
@@ -42,6 +42,7 @@ internal sealed class StrayWrites(
         if (state.Version <= catalog.CheckedUpTo || !await journal.SaveAsync()) return;
         var changed = state.Buckets.Values.Where(each => each.KindSince > catalog.CheckedUpTo && each.IsFenced()).ToList();
         var unsure = changed.Select(static each => each.Name).Where(catalog.MayHoldPlain).ToHashSet();
+        var isDone = true;
         _targets.Clear();
         foreach (var range in unsure.Count > 0 ? await peers.ListOwnRangesAsync(store) : [])
         {
@@ -50,28 +51,31 @@ internal sealed class StrayWrites(
             {
                 var begun = pace.Now;
                 foreach (var some in names.Where(key => unsure.Contains(key.Bucket)).Distinct().Chunk(KeysAtOnce))
-                    await Task.WhenAll(some.Select(key => MoveAsync(replica, key)));
+                    isDone &= !(await Task.WhenAll(some.Select(key => MoveAsync(replica, key)))).Contains(false);
                 await pace.RestAsync(begun, cancellationToken);
             }
         }
 
-        if (changed.Count > 0 && !await _keeper.SaveAsync(_ => new Progress { UpTo = state.Version })) return;
+        if (!isDone) await Task.Delay(peers.Options.RequestTimeout, peers.Time, cancellationToken);
+        if (!isDone || (changed.Count > 0 && !await _keeper.SaveAsync(_ => new Progress { UpTo = state.Version }))) return;
         catalog.CheckedUpTo = state.Version;
         foreach (var each in catalog.FoundEmpty.Where(each => each.Value <= state.Version && state.EntryOf(each.Key).ReservedFor is null))
             catalog.FoundEmpty.TryRemove(each);
     }
 
-    private async Task MoveAsync(Replica replica, ObjectKey key)
+    /// <summary>False if the key must be tried again. It does not hold up the others.</summary>
+    private async Task<bool> MoveAsync(Replica replica, ObjectKey key)
     {
         var (_, held) = await replica.PurgeAsync(key);
-        if (held.IsNothing || held.IsRegister() || !IsFenced()) return;
+        if (held.IsNothing || held.IsRegister() || !IsFenced()) return true;
         foreach (var version in held.Live(peers.Time.GetUtcNow()).Where(static each => ValueChecksum.Verify(each.Content)))
         {
-            if (await CopyAsync(key, version.Content) is { } error)
-                throw new IOException($"Writes to bucket {key.Bucket} are not set aside yet. {error.Detail}");
+            if (await CopyAsync(key, version.Content) is not { } error) continue;
+            logger.CatalogWorkFailed($"writes to bucket {key.Bucket} are not set aside yet. {error.Detail}");
+            return false;
         }
 
-        if (IsFenced() && !await replica.RemoveAsync(key, ballot: 0)) throw new IOException("The store did not take a removal.");
+        return !IsFenced() || await replica.RemoveAsync(key, ballot: 0);
 
         // A bucket with a type becomes plain again when it is dropped.
         bool IsFenced() => peers.Catalog.Find(key.Bucket)?.IsFenced() == true;

@@ -49,7 +49,7 @@ public sealed class BucketObjectsTests
     public void Every_node_that_is_up_is_told_of_properties_also_one_that_gossip_has_not_heard_of()
     {
         _replicas.Membership.Set("node-just-started", SiloStatus.Active);
-        var content = ValueChecksum.Create(BucketDocument.Write(FakeReplicas.Bucket(3, ConflictPolicy.LastWriteWins)), "application/json");
+        var content = ValueChecksum.Create(BucketDocument.Write(BucketLookup.Linearizable), "application/json");
         var set = VersionSets.Write(
             VersionSet.Empty,
             new Dot(new Actor("node-0", 1), 1),
@@ -58,9 +58,10 @@ public sealed class BucketObjectsTests
             new HybridTimestamp(1),
             ConflictPolicy.LastWriteWins,
             new VersioningOptions());
-        var restored = _buckets.TakeRestoredAsync("b", _replicas.Time.GetUtcNow() + _replicas.Options.RequestTimeout);
+        _replicas.Catalog.IsAll = true;
+        var published = _buckets.PublishAsync("b", BucketLookup.Linearizable, _replicas.Time.GetUtcNow() + _replicas.Options.RequestTimeout);
         foreach (var home in _replicas.Homes) home.Reads[^1].Answer(new ReadReply(ReadStatus.Found, set));
-        Assert.Null(restored.Finished());
+        Assert.Null(published.Finished());
         var told = ((FakeGrainFactory)_replicas.Services.Grains).Called;
         Assert.Equal(["node-0", "node-1", "node-2", "node-just-started"], told.Distinct().Order(StringComparer.Ordinal));
     }
