@@ -1,10 +1,8 @@
 using Microsoft.Extensions.DependencyInjection;
-using OrleansKv.Catalog;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
 
 namespace OrleansKv.Access;
 
@@ -184,7 +182,9 @@ public sealed class AccessTests
             3,
             static options => options with { Coordination = options.Coordination with { BucketRefreshInterval = TimeSpan.FromHours(1) } },
             configureSilo: (node, silo) => silo.AddIncomingGrainCallFilter(call =>
-                isDeaf && (call.Grain is IGossipGrain ? deafToGossip : node == "Silo_2" && call.Grain is ICatalogGrain or IRingGrain)
+                isDeaf && (call.Grain is IGossipGrain
+                    ? deafToGossip
+                    : node == "Silo_2" && call.MethodName is "SyncAsync" or "AcceptAsync" or "PromiseAsync")
                     ? throw new IOException("The call was lost.")
                     : call.Invoke()));
         (isDeaf, kv.EntersByNode) = (true, "Silo_0");

@@ -87,7 +87,7 @@ public sealed class OverloadTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_request_that_waited_for_its_bucket_until_its_deadline_is_not_begun()
+    public async Task A_request_for_an_unused_bucket_reads_no_properties_and_ends_at_its_deadline()
     {
         var reads = new ConcurrentQueue<ObjectKey>();
         foreach (var store in _stores.Values)
@@ -99,7 +99,7 @@ public sealed class OverloadTests : IAsyncLifetime
         var get = await _kv.GetAsync(new ObjectKey("unknown", "k"), timeout: TimeSpan.FromMilliseconds(50), sloppy: false);
         Assert.Equal(KvErrorCode.DeadlineExceeded, get.Error!.Code);
         Release();
-        Assert.DoesNotContain(reads, key => key.Bucket == "unknown");
+        Assert.DoesNotContain(reads, key => key.Bucket == BucketLookup.ReservedBucket);
     }
 
     private static BucketProperties Bucket => new(1, QuorumSize.Quorum, QuorumSize.Quorum, ConflictPolicy.Siblings, Consistency.Eventual);

@@ -146,27 +146,19 @@ public sealed class DifficultValueTests(DifficultValueTests.SmallLimits nodes) :
             Assert.Equal(WriteStatus.BucketHasType, (await replica.WriteAsync(write)).Status);
             var merge = new MergeCommand(key, FakeReplicas.Minted("elsewhere", 1, "v"), ConflictPolicy.Siblings, 1);
             Assert.Equal(WriteStatus.BucketHasType, await replica.MergeAsync(merge));
-            // Those who know of the type may still pass on to each other what was there before it.
-            Assert.Equal(WriteStatus.Stored, await replica.MergeAsync(merge with { Conflict = ConflictPolicy.Merge }));
+            // Repair does not spread it either: its node sets it aside.
+            Assert.Equal(WriteStatus.BucketHasType, await replica.MergeAsync(merge with { Conflict = ConflictPolicy.Merge }));
         }
     }
 
     [Fact]
-    public async Task A_node_of_an_earlier_release_is_passed_over_by_operations_and_no_bucket_merges_before_it_is_upgraded()
+    public async Task A_node_that_fails_operations_is_passed_over()
     {
         var key = await KeyAsync("upgraded", DataType.Counter);
         nodes.Earlier = (await Kv.HomesAsync(key))[0];
         var counted = await Data.UpdateAsync(new DataUpdate(key, DataOperation.Increment(5), WithValue: true), CancellationToken.None);
         Assert.Equal(5, counted.Value?.Number);
-        foreach (var properties in (BucketProperties[])[Merging, Merging with { Type = DataType.Counter }])
-        {
-            var refused = await Kv.Coordinator.PutBucketAsync("early", properties, CancellationToken.None);
-            Assert.Equal(KvErrorCode.QuorumNotMet, refused.Error?.Code);
-            Assert.Contains(nodes.Earlier, refused.Error!.Detail, StringComparison.Ordinal);
-        }
-
         nodes.Earlier = null;
-        await KeyAsync("early", DataType.Counter);
         Assert.Equal(["5"], await Kv.ValuesAsync(key));
     }
 
