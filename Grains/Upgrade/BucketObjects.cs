@@ -68,7 +68,7 @@ internal sealed class BucketObjects(
         if (catalog.FindFailure(bucket, isStrict) is { } failure) return (failure, null);
         var result = await (isStrict ? ReadAsync(bucket, deadline) : ReadOrAskAsync(bucket, deadline));
         // One that had no time for another try says nothing of what others find who have it.
-        var hadTime = peers.Time.GetUtcNow() + QuorumRead.MostRetryWait < deadline;
+        var hadTime = peers.Time.GetUtcNow() + QuorumRead.Retry.Longest < deadline;
         if (hadTime && result.Error is { Code: KvErrorCode.QuorumNotMet } error) catalog.Failed(bucket, isStrict, error);
         return (result.Error, result.Properties);
     }

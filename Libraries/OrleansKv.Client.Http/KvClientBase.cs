@@ -28,7 +28,8 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
         Time = time ??= TimeProvider.System;
         var unreachable = new UnreachableAddresses(options.UnreachableFor, time);
         var ring = new RingCache(transport, options, unreachable, time, logger);
-        _runner = new RequestRunner(options, transport, ring, unreachable, new Backoff(options, random ?? Random.Shared.NextDouble), time, logger);
+        _runner = new RequestRunner(
+            options, transport, ring, unreachable, new RetryPauses(options, random ?? Random.Shared.NextDouble), time, logger);
         Bulk = new BulkPuts(this, transport as Http.HttpTransport, _runner, options, time);
         Recent = new RecentBuckets(this, time);
         Queues = new KeyQueues(time);

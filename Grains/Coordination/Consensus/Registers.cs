@@ -14,8 +14,7 @@ internal readonly record struct RegisterResult(RequestError? Error, RegisterAnsw
 /// </summary>
 internal sealed class Registers(Peers peers, ConsensusCalls links)
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(4);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(128);
+    private static readonly Backoff Retry = Backoff.FromMilliseconds(4, 128);
 
     public Task<RegisterResult> RunAsync(DataTarget target, RegisterOperation operation) =>
         RunAsync(target.Key, target.Bucket.N, operation, target.Deadline);
@@ -39,7 +38,7 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
         public async Task<RegisterResult> RunAsync()
         {
             var range = KeySpace.RangeOf(key.Bucket, key.Key, peers.Ring.Snapshot.KeyRanges);
-            for (var pause = FirstPause; ; pause = pause < LongestPause ? pause * 2 : pause)
+            for (var pause = Retry.First; ; pause = Retry.After(pause))
             {
                 var layout = peers.Ring.Snapshot.LayoutOf(range);
                 var hasHope = false;

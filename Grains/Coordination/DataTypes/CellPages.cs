@@ -23,8 +23,6 @@ internal readonly record struct FoundCell(ShownCell Cell, bool IsSame, bool IsAt
 /// <param name="size">The most cells that a replica lists at once.</param>
 internal sealed class CellPages(Peers peers, DataTarget target, string prefix, bool withContent, int size = int.MaxValue)
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
-
     private readonly string _cells = CellNames.PrefixOf(target.Key.Key) + prefix;
     private string? _after;
 
@@ -71,7 +69,7 @@ internal sealed class CellPages(Peers peers, DataTarget target, string prefix, b
 
     private async Task<RequestError?> AskAsync(bool isCount)
     {
-        for (var pause = FirstPause; ; pause = pause < QuorumRead.MostRetryWait ? pause * 2 : pause)
+        for (var pause = QuorumRead.Retry.First; ; pause = QuorumRead.Retry.After(pause))
         {
             var range = KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, peers.Replicas.Ring.KeyRanges);
             var replicas = Replicas = new RangeReplicas(peers, range, target.Bucket.N, target.R, target.IsSloppy, target.Deadline);

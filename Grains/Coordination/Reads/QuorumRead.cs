@@ -12,10 +12,8 @@ namespace OrleansKv.Coordination;
 /// </summary>
 internal sealed partial class QuorumRead
 {
-    private static readonly TimeSpan FillRetry = TimeSpan.FromMilliseconds(50);
-
-    /// <summary>Longer ones would give up much of the request's time.</summary>
-    internal static readonly TimeSpan MostRetryWait = FillRetry * 8;
+    /// <summary>Longer pauses would give up much of the request's time.</summary>
+    internal static readonly Backoff Retry = Backoff.FromMilliseconds(50, 400);
 
     private readonly QuorumReader _reader;
     private readonly Peers _peers;
@@ -85,7 +83,7 @@ internal sealed partial class QuorumRead
         var deadline = target.Deadline;
         RequestError? missed = null;
         var haveKeepersSpoken = !target.IsSloppy;
-        for (var wait = FillRetry; ; wait = wait < MostRetryWait ? wait * 2 : MostRetryWait)
+        for (var wait = Retry.First; ; wait = Retry.After(wait))
         {
             var read = Start(reader, target, minters);
             // They are not needed for the quorum, so they must leave time for the write.
@@ -125,7 +123,7 @@ internal sealed partial class QuorumRead
             if (read._refusals is { } refusals && await refusals.IsRingLearnedAsync() && peers.Time.GetUtcNow() < deadline)
             {
                 if (read._target.IsOutdated(peers.Catalog)) return (error, null);
-                if (wait == FillRetry) continue;
+                if (wait == Retry.First) continue;
                 read.MetIncomplete = true;
             }
 

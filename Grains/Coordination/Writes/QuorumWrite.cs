@@ -12,7 +12,7 @@ namespace OrleansKv.Coordination;
 /// </summary>
 internal sealed class QuorumWrite
 {
-    private static readonly TimeSpan SyncRetry = TimeSpan.FromMilliseconds(20);
+    private static readonly Backoff SyncRetry = Backoff.FromMilliseconds(20);
 
     /// <summary>For so many epochs of each home replica a key's vector has room where all of them mint.</summary>
     private const int EpochsOfEach = 3;
@@ -179,7 +179,7 @@ internal sealed class QuorumWrite
         if (_target.IsOutdated(_peers.Catalog)) return outcome;
         if (syncWait > TimeSpan.Zero) await Task.Delay(syncWait, _peers.Time);
         var again = new QuorumWrite(_writer, _target, _intent, _policy) { _minted = _minted, _late = _late };
-        return await again.RunAsync(syncWait == TimeSpan.Zero ? SyncRetry : syncWait * 2);
+        return await again.RunAsync(SyncRetry.After(syncWait));
     }
 
     /// <summary>The refusal may be due to this very write, as a slow minter has made it. The client would then make it again.</summary>

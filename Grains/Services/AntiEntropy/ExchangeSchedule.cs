@@ -107,7 +107,7 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
     {
         var wait = options.Interval;
         if (failure is null) (pair.LastSuccess, pair.Failures, pair.Copies) = (now, 0, int.MaxValue);
-        else wait = new[] { wait, FirstRetry * Math.Pow(2, Math.Min(pair.Failures++, 20)) }.Min();
+        else wait = new Backoff(FirstRetry, wait).Pause(pair.Failures++);
         (pair.IsRunning, pair.OutOfDate, pair.Failure) = (false, result.Differing, failure);
         pair.Moved += result.Pulled;
         pair.Due = now + (wait * (1 - (options.Jitter * random.NextDouble())));

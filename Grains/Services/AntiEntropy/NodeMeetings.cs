@@ -17,8 +17,7 @@ namespace OrleansKv.AntiEntropy;
 internal sealed class NodeMeetings(
     string node, RememberedNodes remembered, Peers peers, TimeSpan callTimeout, Action<string> metWithAnother, ILogger logger)
 {
-    private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
+    private static readonly Backoff Retry = Backoff.FromMilliseconds(50, 5_000);
 
     /// <summary>The others that have said whom they know, and those that have kept that this one is there.</summary>
     private readonly HashSet<string> _answered = new(StringComparer.Ordinal);
@@ -54,7 +53,7 @@ internal sealed class NodeMeetings(
 
     private async Task MeetAsync(string other, string identity)
     {
-        var pause = _next.TryGetValue(other, out var last) ? last.Pause : ShortestPause;
+        var pause = _next.TryGetValue(other, out var last) ? last.Pause : Retry.First;
         _next[other] = (TimeSpan.MaxValue, pause);
         var reason = "it could not keep it";
         try
@@ -69,9 +68,9 @@ internal sealed class NodeMeetings(
             reason = exception.Reason();
         }
 
-        _next[other] = (Now + pause, pause * 2 < LongestPause ? pause * 2 : LongestPause);
+        _next[other] = (Now + pause, Retry.After(pause));
         // Nodes that start together are not all ready at once: only trouble that lasts is worth a line.
-        if (!_told.Contains(other) && pause == LongestPause) logger.NotMet(node, other, reason);
+        if (!_told.Contains(other) && pause == Retry.Longest) logger.NotMet(node, other, reason);
     }
 
     private void Learn(string other, NodeNotes notes)

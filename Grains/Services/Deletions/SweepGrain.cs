@@ -20,7 +20,7 @@ internal sealed class SweepGrain(
     ClusterCatalog catalog, ILogger<SweepGrain> logger) : Grain, ISweepGrain
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(16);
+    private static readonly Backoff Retry = new(Interval, TimeSpan.FromSeconds(16));
 
     private IGrainTimer? _sweeper;
     private TimeSpan _pause = Interval;
@@ -112,7 +112,7 @@ internal sealed class SweepGrain(
         foreach (var deletion in swept) logger.Swept(deletion.Id, deletion.Bucket);
         journal.Swept = journal.Swept.Union(swept.Select(static each => each.Id));
         if (swept.Count == 0) await Task.Delay(_pause, peers.Time, cancellationToken).ConfigureAwait(Turns.InTurn);
-        _pause = swept.Count > 0 ? Interval : _pause < LongestPause ? 2 * _pause : _pause;
+        _pause = swept.Count > 0 ? Interval : Retry.After(_pause);
         _sweeper!.Dispose();
         _sweeper = null;
     }

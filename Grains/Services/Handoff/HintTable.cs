@@ -153,8 +153,7 @@ internal sealed class HintQueue(string target, HandoffOptions options, HintMemor
     {
         lock (_lock)
         {
-            var wait = _putOff.TryGetValue(hint.Key, out var last) ? last.Wait * 2 : options.RetryInterval;
-            if (wait > options.MaxRetryInterval) wait = options.MaxRetryInterval;
+            var wait = new Backoff(options.RetryInterval, options.MaxRetryInterval).After(_putOff.GetValueOrDefault(hint.Key).Wait);
             if (_byKey.ContainsKey(hint.Key)) _putOff[hint.Key] = (Now + wait, wait);
         }
     }

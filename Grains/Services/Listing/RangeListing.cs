@@ -30,7 +30,7 @@ internal sealed class RangeListing(
     /// <summary>So many values of data types are read at once.</summary>
     private const int ReadsAtOnce = 8;
 
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
+    private static readonly Backoff Retry = Backoff.FromMilliseconds(50);
 
     /// <summary>Whether the values are of a data type: replicas hold cells of them, and name one of each.</summary>
     private readonly bool _isTyped = properties.Type is not null;
@@ -45,7 +45,7 @@ internal sealed class RangeListing(
     /// <remarks><paramref name="after"/>: the key after which to begin; null: at the first.</remarks>
     public async Task<RangePage> ListAsync(int range, string? after, int max)
     {
-        for (var pause = FirstPause; ; pause *= 2)
+        for (var pause = Retry.First; ; pause = Retry.After(pause))
         {
             var replicas = new RangeReplicas(reader.Peers, range, properties.N, Needed, isSloppy: false, deadline);
             var from = _isTyped && after is not null ? CellNames.EndOf(after) : after;

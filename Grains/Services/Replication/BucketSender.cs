@@ -23,7 +23,7 @@ internal sealed class BucketSender(
 
     private const int MaxHalvings = 6;
     private static readonly TimeSpan Poll = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);
+    private static readonly Backoff Retry = Backoff.FromMilliseconds(50, 3_200);
 
     private int? _url;
 
@@ -49,8 +49,7 @@ internal sealed class BucketSender(
             if (failures == FailuresPerTurn) logger.LinkFailed(link.Name, bucket, exception.Reason());
             var turn = at.Turn + (failures % FailuresPerTurn == 0 ? 1 : 0);
             Save(at with { Failures = failures, Error = exception.Reason(), Turn = turn });
-            await Task.Delay(FirstPause * (1 << Math.Min(failures, MaxHalvings)), peers.Time, cancellationToken)
-                .ConfigureAwait(Turns.InTurn);
+            await Task.Delay(Retry.Pause(failures), peers.Time, cancellationToken).ConfigureAwait(Turns.InTurn);
         }
     }
 

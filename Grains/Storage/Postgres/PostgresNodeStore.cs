@@ -325,12 +325,11 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
     }
 }
 
-/// <summary>The pauses between the attempts of one operation: the first short, each twice the one before up to a second, half of each left to chance.</summary>
+/// <summary>The pauses between the attempts of one operation, within its time.</summary>
 internal sealed class RetryClock(TimeProvider time, Random random, TimeSpan allowed)
 {
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
+    private static readonly Backoff Retry = Backoff.FromMilliseconds(10, 1_000);
     private readonly long _start = time.GetTimestamp();
-    private TimeSpan _pause = TimeSpan.FromMilliseconds(10);
 
     /// <summary>Attempts that have failed.</summary>
     internal int Attempts { get; private set; }
@@ -338,13 +337,10 @@ internal sealed class RetryClock(TimeProvider time, Random random, TimeSpan allo
     /// <summary>Waits for the next attempt. False when there is no time left for one.</summary>
     internal async ValueTask<bool> WaitAsync()
     {
-        Attempts++;
-        double share;
-        lock (random) share = 0.5 + (random.NextDouble() / 2);
-        var pause = _pause * share;
+        TimeSpan pause;
+        lock (random) pause = Retry.Jittered(Attempts++, random.NextDouble());
         if (time.GetElapsedTime(_start) + pause > allowed) return false;
         await Task.Delay(pause, time);
-        _pause = _pause * 2 < LongestPause ? _pause * 2 : LongestPause;
         return true;
     }
 }

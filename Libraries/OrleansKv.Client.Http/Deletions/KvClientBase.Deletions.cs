@@ -5,8 +5,7 @@ namespace OrleansKv.Client;
 
 public abstract partial class KvClientBase
 {
-    private static readonly TimeSpan FirstPoll = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan LongestPoll = TimeSpan.FromMilliseconds(640);
+    private static readonly Backoff DeletionPoll = Backoff.FromMilliseconds(20, 640);
 
     /// <inheritdoc/>
     public Task<KvDeletion> EmptyBucketAsync(
@@ -48,7 +47,7 @@ public abstract partial class KvClientBase
         string bucket, KvDeletion deletion, Action<KvDeletion> report, CancellationToken cancellationToken)
     {
         var seen = Time.GetTimestamp();
-        for (var pause = FirstPoll; ; pause = pause < LongestPoll ? pause * 2 : pause)
+        for (var pause = DeletionPoll.First; ; pause = DeletionPoll.After(pause))
         {
             // A drop resets the properties.
             Recent.Forget(bucket);

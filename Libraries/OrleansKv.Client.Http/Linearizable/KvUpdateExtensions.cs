@@ -82,8 +82,11 @@ public static class KvUpdateExtensions
     internal static TimeProvider Clock(this IKvClient client) => (client as KvClientBase)?.Time ?? TimeProvider.System;
 
     /// <summary>Waits at random for up to 8 ms at first, and up to 256 ms later, so that rivals take turns.</summary>
-    internal static Task BackOffAsync(this IKvClient client, int failures, CancellationToken cancellationToken) =>
-        Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.Next(1, 8 << Math.Clamp(failures, 0, 5))), client.Clock(), cancellationToken);
+    internal static Task BackOffAsync(this IKvClient client, int failures, CancellationToken cancellationToken)
+    {
+        var most = (int)Backoff.FromMilliseconds(8, 256).Pause(failures).TotalMilliseconds;
+        return Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.Next(1, most)), client.Clock(), cancellationToken);
+    }
 
     private static async Task<KvGetResult> ReadAsync(
         IKvClient client, string bucket, string key, TimeSpan? timeout, CancellationToken cancellationToken)

@@ -13,7 +13,8 @@ namespace OrleansKv.Client.Requests;
 /// the call may be repeated.
 /// </summary>
 internal sealed partial class RequestRunner(
-    KvClientOptions options, IKvTransport transport, RingCache ring, UnreachableAddresses unreachable, Backoff backoff, TimeProvider time, ILogger logger)
+    KvClientOptions options, IKvTransport transport, RingCache ring, UnreachableAddresses unreachable, RetryPauses backoff,
+    TimeProvider time, ILogger logger)
 {
     /// <summary>What an answer may take on its way, in addition to the time that the cluster may take for it.</summary>
     private static readonly TimeSpan Way = TimeSpan.FromSeconds(1);
@@ -217,15 +218,14 @@ internal sealed record Call(string Operation, ObjectKey? Key, TimeSpan? Timeout,
     public TimeSpan Wait { get; init; }
 }
 
-/// <summary>The pauses before retries: they double, and are shortened at random by up to half, so that clients that failed together do not come back together.</summary>
-internal sealed class Backoff(KvClientOptions options, Func<double> random)
+/// <summary>The pauses before retries, by the client's options and the server's wish.</summary>
+internal sealed class RetryPauses(KvClientOptions options, Func<double> random)
 {
     /// <param name="retries">How many retries there were.</param>
     /// <param name="retryAfter">What the server asks for; a client that comes sooner is only turned away again.</param>
     public TimeSpan Pause(int retries, TimeSpan? retryAfter)
     {
-        var full = Math.Min(options.MaxRetryDelay.Ticks, options.RetryDelay.Ticks * Math.Pow(2, retries));
-        var pause = TimeSpan.FromTicks((long)(full * (0.5 + (random() / 2))));
+        var pause = new Backoff(options.RetryDelay, options.MaxRetryDelay).Jittered(retries, random());
         return retryAfter > pause ? retryAfter.Value : pause;
     }
 }

@@ -37,6 +37,8 @@ internal sealed class KeyStore(
     private static readonly CommandResult Failed = new(
         new(KvErrorCode.QuorumNotMet, "The call to the store failed; the node's log says why.") { Outcome = FailureOutcome.Unknown });
 
+    private static readonly Backoff Retry = Backoff.FromMilliseconds(5);
+
     private readonly StoreRoom _room = new(limits, time);
     private readonly CancellationTokenSource _stopped = new();
 
@@ -51,7 +53,7 @@ internal sealed class KeyStore(
             if (await databases.EnsureAsync(key.Database, _stopped.Token) is { } missing)
                 return outages.Note(stored, new(missing.NotDone()));
             for (var i = 0; hot.IsCounting && i < batch.Commands.Length; i++) hot.Note(stored);
-            var (needed, pause) = (batch.Bytes(), TimeSpan.FromMilliseconds(5));
+            var (needed, pause) = (batch.Bytes(), TimeSpan.Zero);
             for (var reserved = Math.Max(needed, _room.NeedOf(stored)); needed <= _room.MaxBytes;)
             {
                 using var lease = await _room.ReserveAsync(reserved, caller);
@@ -61,7 +63,7 @@ internal sealed class KeyStore(
                 var result = await commands.RunAsync(stored, bounded, CancellationToken.None).AsTask().WaitAsync(_stopped.Token);
                 var isRefused = result.Error is { Code: KvErrorCode.Overloaded, Outcome: FailureOutcome.NotDone };
                 if (result.NeededBytes is { } need) (needed, reserved) = (need, _room.NoteNeed(stored, need));
-                else if (isRefused && (pause *= 2) <= limits.RequestTimeout) await Task.Delay(pause / 2, time);
+                else if (isRefused && (pause = Retry.After(pause)) <= limits.RequestTimeout / 2) await Task.Delay(pause, time);
                 else return outages.Note(stored, result);
             }
 

@@ -122,7 +122,7 @@ internal sealed class RestoreClient(Door door) : IDisposable
     public async Task SendAsync(byte[] records, CancellationToken cancellationToken)
     {
         var since = Stopwatch.StartNew();
-        for (var wait = Patience.FirstWait; ; wait = Patience.After(wait))
+        for (var wait = Patience.Retry.First; ; wait = Patience.Retry.After(wait))
         {
             if (await TryAsync(HttpMethod.Post, "v1/cluster/restore", records, cancellationToken) is not { } failure) return;
             if (!failure.IsPassing) throw new CommandException($"The cluster refuses what the backup has: {failure.Reason}");

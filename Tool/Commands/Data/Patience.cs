@@ -5,16 +5,13 @@ namespace OrleansKv.Silo.Data;
 /// <summary>Tries again while a cluster lacks nodes or limits the rate of requests.</summary>
 internal static class Patience
 {
-    public static readonly TimeSpan FirstWait = TimeSpan.FromMilliseconds(100);
+    public static readonly Backoff Retry = Backoff.FromMilliseconds(100, 5_000);
 
     /// <summary>So long it is tried again: a node that was restarted is back by then.</summary>
     public static readonly TimeSpan Longest = TimeSpan.FromMinutes(3);
 
     /// <summary>A rate limit is no failure, and many requests share it: one of them may have to wait long.</summary>
     private static readonly TimeSpan LongestLimited = TimeSpan.FromHours(1);
-
-    /// <summary>The next wait: twice as long, up to 5 seconds.</summary>
-    public static TimeSpan After(TimeSpan wait) => TimeSpan.FromSeconds(Math.Min(2 * wait.TotalSeconds, 5));
 
     /// <summary>Runs a request that can safely be repeated.</summary>
     /// <exception cref="KvException">The cluster refused it, or did not take it for minutes.</exception>
@@ -33,7 +30,7 @@ internal static class Patience
         Func<Task<T>> attempt, Func<int, bool> mayPass, TimeSpan longest, Action<KvException> failed, CancellationToken cancellationToken)
     {
         var since = new Stopwatch();
-        for (var wait = FirstWait; ; wait = After(wait))
+        for (var wait = Retry.First; ; wait = Retry.After(wait))
         {
             try
             {

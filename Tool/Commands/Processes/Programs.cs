@@ -56,10 +56,10 @@ internal static class Programs
     public static async Task<bool> UntilAsync(Func<Task<bool>> holds, int seconds, CancellationToken cancellationToken = default)
     {
         var watch = Stopwatch.StartNew();
-        for (var pause = 1; !await holds(); pause = Math.Min(2 * pause, 200))
+        for (var polls = 0; !await holds(); polls++)
         {
             if (watch.Elapsed.TotalSeconds >= seconds) return false;
-            await Task.Delay(pause, cancellationToken);
+            await Task.Delay(Backoff.FromMilliseconds(1, 200).Pause(polls), cancellationToken);
         }
         return true;
     }

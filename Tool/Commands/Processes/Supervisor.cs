@@ -18,7 +18,7 @@ internal sealed class Supervisor(TimeSpan longestDelay, Action<string, string, T
         var failures = _failures.TryGetValue(name, out var last) && Stopwatch.GetElapsedTime(last.StartedAt) < Settled ? last.Count : 0;
         while (ending.ComesBack)
         {
-            var delay = TimeSpan.FromSeconds(Math.Min(Math.Pow(2, failures++), longestDelay.TotalSeconds));
+            var delay = new Backoff(TimeSpan.FromSeconds(1), longestDelay).Pause(failures++);
             report(name, ending.Reason, delay);
             try
             {

@@ -39,7 +39,7 @@ public sealed class BucketObjectsTests
     [Fact]
     public void A_request_that_has_no_time_for_another_try_makes_no_other_fail()
     {
-        _ = FailToFind(QuorumRead.MostRetryWait);
+        _ = FailToFind(QuorumRead.Retry.Longest);
         var asked = Reads;
         _ = Find();
         Assert.True(Reads > asked);
