@@ -2,23 +2,63 @@ using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
 
-/// <summary>A node's part in bulk writes. Each call answers for each item, in their order. Key: the node's name; pinned to it.</summary>
+/// <summary>How the previous release sends a <see cref="BulkCall"/>. Key: the node's name; pinned to it.</summary>
 [Alias("kv.IBulkReplicaGrain")]
 internal interface IBulkReplicaGrain : IGrainWithStringKey
 {
-    /// <summary>Tells what the replicas hold. One that is not complete for the given N answers <see cref="Holding.Unusual"/>.</summary>
     [Alias("Probe"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
     ValueTask<ImmutableArray<Probed>> ProbeAsync(string bucket, int completeUpTo, ImmutableArray<BulkKey> keys);
 
-    /// <summary>As <see cref="IKeyRangeGrain.WriteAsync"/>.</summary>
     [Alias("Mint"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
     ValueTask<ImmutableArray<BulkMinted>> MintAsync(
         string bucket, ConflictPolicy conflict, DateTimeOffset deadline, ImmutableArray<BulkMint> writes);
 
-    /// <summary>As <see cref="IKeyRangeGrain.MergeAsync"/>, for new writes.</summary>
     [Alias("Merge"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
     ValueTask<ImmutableArray<WriteStatus>> MergeAsync(string bucket, ConflictPolicy conflict, ImmutableArray<BulkMerge> sets);
 }
+
+/// <summary>A node's part in one round of a bulk write. The reply has an answer for each item, in their order.</summary>
+[GenerateSerializer, Immutable, Alias("kv.BulkCall")]
+internal abstract record BulkCall : LinkMessage;
+
+/// <summary>Asks what the replicas hold. One that is not complete for the given N answers <see cref="Holding.Unusual"/>.</summary>
+[GenerateSerializer, Immutable, Alias("kv.BulkProbeCall")]
+internal sealed record BulkProbeCall(
+    [property: Id(0)] string Bucket, [property: Id(1)] int CompleteUpTo, [property: Id(2)] ImmutableArray<BulkKey> Keys) : BulkCall
+{
+    public override long Bytes() => Keys.Sum(static key => (long)key.Key.Length);
+}
+
+[GenerateSerializer, Immutable, Alias("kv.BulkProbeDone")]
+internal sealed record BulkProbeDone([property: Id(0)] ImmutableArray<Probed> Answers) : LinkMessage;
+
+/// <summary>As <see cref="IKeyRangeGrain.WriteAsync"/>.</summary>
+[GenerateSerializer, Immutable, Alias("kv.BulkMintCall")]
+internal sealed record BulkMintCall(
+    [property: Id(0)] string Bucket,
+    [property: Id(1)] ConflictPolicy Conflict,
+    [property: Id(2)] DateTimeOffset Deadline,
+    [property: Id(3)] ImmutableArray<BulkMint> Writes) : BulkCall
+{
+    public override long Bytes() => Writes.Sum(static write => (long)write.Key.Key.Length + write.Content.Value.Length);
+}
+
+[GenerateSerializer, Immutable, Alias("kv.BulkMintDone")]
+internal sealed record BulkMintDone([property: Id(0)] ImmutableArray<BulkMinted> Answers) : LinkMessage
+{
+    public override long Bytes() => Answers.Sum(static minted => minted.Set?.Value.Length ?? 0L);
+}
+
+/// <summary>As <see cref="IKeyRangeGrain.MergeAsync"/>, for new writes.</summary>
+[GenerateSerializer, Immutable, Alias("kv.BulkMergeCall")]
+internal sealed record BulkMergeCall(
+    [property: Id(0)] string Bucket, [property: Id(1)] ConflictPolicy Conflict, [property: Id(2)] ImmutableArray<BulkMerge> Sets) : BulkCall
+{
+    public override long Bytes() => Sets.Sum(static merge => (long)merge.Key.Key.Length + merge.Set.Value.Length);
+}
+
+[GenerateSerializer, Immutable, Alias("kv.BulkMergeDone")]
+internal sealed record BulkMergeDone([property: Id(0)] ImmutableArray<WriteStatus> Answers) : LinkMessage;
 
 /// <summary>A key, its range, and the version of the ring by which the coordinator chose the replica.</summary>
 [GenerateSerializer, Immutable, Alias("kv.BulkKey")]

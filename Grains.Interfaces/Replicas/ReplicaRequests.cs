@@ -51,14 +51,11 @@ public interface IKeyRangeGrain : IGrainWithStringKey
     [Alias("ReadUnless"), ResponseTimeout(LongestCall)]
     ValueTask<ReadReply> ReadUnlessAsync(ObjectKey key, long ringVersion, uint digest);
 
-    /// <summary>Makes many calls of <see cref="MergeAsync"/> on replicas of this node. Returns the status of each.</summary>
+    /// <summary>Always refused: nodes batch over their links. A release that has none then calls <see cref="MergeAsync"/>.</summary>
     [Alias("MergeBatch"), ResponseTimeout(LongestCall)]
     ValueTask<CallBatch> MergeBatchAsync(CallBatch batch);
 
-    /// <summary>
-    /// Compares many digests with what replicas of this node hold. Returns <see cref="ReadStatus.Same"/> where
-    /// <see cref="ReadUnlessAsync"/> would, else <see cref="SendAlone"/>. It reads no value, so that no key holds up the others.
-    /// </summary>
+    /// <summary>Always refused too. Such a release then calls <see cref="ReadUnlessAsync"/>.</summary>
     [Alias("CompareBatch"), ResponseTimeout(LongestCall)]
     ValueTask<CallBatch> CompareBatchAsync(CallBatch batch);
 }

@@ -15,7 +15,7 @@ public sealed partial class CoordinatorGrain : IBulkGrain
     private static readonly RequestError NotBegun =
         new RequestError(KvErrorCode.Overloaded, "The request had too little time left for this key. Nothing was written.").NotDone();
 
-    private readonly BulkNodes _bulkNodes = new(services.GetRequiredService<Peers>(), services.GetRequiredService<ILogger<BulkNodes>>());
+    private readonly ILogger _bulkLogger = services.GetRequiredService<ILogger<BulkWrite>>();
 
     ValueTask<BulkResult> IBulkGrain.PutManyAsync(BulkRequest request, CancellationToken cancellationToken) =>
         _runner.MeasureAsync(
@@ -37,7 +37,7 @@ public sealed partial class CoordinatorGrain : IBulkGrain
         var (results, items) = (new PutResult[request.Puts.Length], new BulkWrite.Item?[request.Puts.Length]);
         if (BulkWrite.Suits(target))
         {
-            var write = new BulkWrite(_writer, _bulkNodes, target);
+            var write = new BulkWrite(_writer, target, _bulkLogger);
             for (var i = 0; i < items.Length; i++)
                 if (IntentOf(request.Single(i, target.Deadline), target) is { } intent)
                     items[i] = write.TryAdd(request.Puts[i].Key, intent);

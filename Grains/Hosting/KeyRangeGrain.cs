@@ -30,7 +30,6 @@ public sealed class KeyRangeGrain(
         IReplicaTransferGrain
 {
     private Replica _replica = null!;
-    private BatchReceiver _batches = null!;
     private ReplicaCheck _check = null!;
     private ReplicaExchange _exchange = null!;
     private ReplicaHandOver _handOver = null!;
@@ -64,7 +63,6 @@ public sealed class KeyRangeGrain(
         {
             MintLock = new MintLock(id.Range, Get<Peers>(), Get<NodeLinks>()),
         };
-        _batches = new BatchReceiver(replicas, Get<Peers>());
         _check = new(_replica, Indexes, ring, buckets, Get<QuorumReader>(), Get<AntiEntropyOptions>().CallTimeout, time, logger);
         var reaped = new ReapedRegisters(_replica, completeness, buckets, Get<Peers>(), logger);
         _exchange = new ReplicaExchange(
@@ -101,10 +99,10 @@ public sealed class KeyRangeGrain(
         _replica.Reads.TryAnswerSame(key, ringVersion, digest) is { } same ? new(same) : ReadAsync(key, ringVersion);
 
     /// <inheritdoc/>
-    public ValueTask<CallBatch> MergeBatchAsync(CallBatch batch) => _batches.MergeBatchAsync(batch);
+    public ValueTask<CallBatch> MergeBatchAsync(CallBatch batch) => throw new NotSupportedException("Call MergeAsync for each key.");
 
     /// <inheritdoc/>
-    public ValueTask<CallBatch> CompareBatchAsync(CallBatch batch) => _batches.CompareBatchAsync(batch);
+    public ValueTask<CallBatch> CompareBatchAsync(CallBatch batch) => throw new NotSupportedException("Call ReadUnlessAsync for each key.");
 
     /// <inheritdoc/>
     public ValueTask<TreeReply> GetRootAsync(ExchangeScope scope) => _exchange.GetRootAsync(scope);

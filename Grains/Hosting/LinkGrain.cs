@@ -26,7 +26,8 @@ internal sealed class LinkGrain(
         {
             if (message is ConsensusRequest request)
                 _ = consensus.ServeAsync(link, id, request);
-            else if (message is ReadCall or MergeCall or MintCall or ScanCall or BroadcastCall or YieldCall or ReturnCall or ResignCall)
+            else if (message is ReadCall or MergeCall or MintCall or BulkCall or ScanCall or BroadcastCall
+                or YieldCall or ReturnCall or ResignCall)
                 _ = ServeAsync(link, id, message);
             else
                 link.Complete(id, message);
@@ -63,6 +64,7 @@ internal sealed class LinkGrain(
                 MergeCall(var bucket, var conflict, var merge) { KindVersion: var kind } => new MergeDone(
                     await (await peers.OpenOwnAsync(merge.Key.Range)).MergeAsync(EncodedSets.CommandOf(bucket, conflict, merge, kind))),
                 MintCall mint => await MintAsync(link, id, mint),
+                BulkCall bulk => await new BulkReplicas(peers).ServeAsync(bulk),
                 ScanCall keys => await scan.ServeAsync(keys),
                 BroadcastCall command => await broadcast.ServeAsync(command),
                 YieldCall(var node, var range, var ticket) =>

@@ -1,5 +1,6 @@
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
@@ -9,9 +10,9 @@ namespace OrleansKv.Coordination;
 /// the others merge. That is the strictest order of a <see cref="QuorumWrite"/>. Runs in the turns of one coordinator activation.
 /// </summary>
 /// <param name="writer">Takes over the keys that fail on the way.</param>
-/// <param name="nodes">Sends the messages.</param>
 /// <param name="target">How all keys are written. Of its key, only the bucket counts.</param>
-internal sealed class BulkWrite(QuorumWriter writer, BulkNodes nodes, DataTarget target)
+/// <param name="logger">Hears of failed calls.</param>
+internal sealed class BulkWrite(QuorumWriter writer, DataTarget target, ILogger logger)
 {
     private static readonly RequestError Doubtful = new(
         KvErrorCode.QuorumNotMet, "Too few replicas acknowledged the write. It may exist on some of them and become visible.");
@@ -72,7 +73,7 @@ internal sealed class BulkWrite(QuorumWriter writer, BulkNodes nodes, DataTarget
         if (_table.Ring.Moves(range) || _peers.HasResigned(homes[0].Node)) return null;
         // As in a read: fallbacks may keep writes for home replicas that were away.
         var probed = target.IsSloppy && homes.Count(_peers.MayLag) > 0 ? homes.AddRange(FallbacksOf(range, homes).Keepers()) : homes;
-        return probed.All(replica => nodes.IsReady(replica.Node)) ? new Route(homes, probed) : null;
+        return probed.All(each => _peers.IsReachable(each.Node) && writer.Calls.TakesBulk(each)) ? new Route(homes, probed) : null;
     }
 
     private FallbackList FallbacksOf(int range, ImmutableArray<ReplicaReference> homes) =>
@@ -98,11 +99,10 @@ internal sealed class BulkWrite(QuorumWriter writer, BulkNodes nodes, DataTarget
     private async Task ProbeAsync(ReplicaReference node, List<Item> items)
     {
         var completeUpTo = target.IsSloppy ? 0 : items[0].Route.Homes.Length;
-        var call = nodes.CallAsync(
-            node, 0, grain => grain.ProbeAsync(target.Key.Bucket, completeUpTo, [.. items.Select(static item => item.Key)]));
+        var call = CallAsync(node, new BulkProbeCall(target.Key.Bucket, completeUpTo, [.. items.Select(static item => item.Key)]));
         // Most of the time is left for writing the keys alone.
         var wait = Waits.Replica(_peers, target.Deadline - ((target.Deadline - _peers.Time.GetUtcNow()) * 0.75));
-        var answers = await AnswersAsync(call, wait);
+        var answers = (await WaitAsync(call, wait) as BulkProbeDone)?.Answers ?? [];
         for (var i = 0; i < items.Count; i++) items[i].Note(answers.IsEmpty ? new Probed(Holding.Unusual) : answers[i]);
     }
 
@@ -117,9 +117,9 @@ internal sealed class BulkWrite(QuorumWriter writer, BulkNodes nodes, DataTarget
     private async Task MintAsync(ReplicaReference node, List<Item> items)
     {
         var wait = StoreWait();
-        var call = nodes.CallAsync(node, items.Sum(static item => (long)item.Intent.Content.Value.Length), grain => grain.MintAsync(
+        var call = CallAsync(node, new BulkMintCall(
             target.Key.Bucket, target.Bucket.Conflict, _peers.Time.GetUtcNow() + wait, [.. items.Select(static item => item.Mint)]));
-        var answers = await AnswersAsync(call, wait);
+        var answers = (await WaitAsync(call, wait) as BulkMintDone)?.Answers ?? [];
         for (var i = 0; i < items.Count; i++)
         {
             if (!answers.IsEmpty && answers[i].Status == WriteStatus.Stored) (items[i].Minted, items[i].Stored) = (answers[i], 1);
@@ -127,14 +127,14 @@ internal sealed class BulkWrite(QuorumWriter writer, BulkNodes nodes, DataTarget
         }
 
         async Task<WriteReply> ReplyAsync(int i) =>
-            await call is { IsEmpty: false } late ? BulkReplicaGrain.Decode(late[i]) : new(WriteStatus.StoreFailed, null, default);
+            await call is BulkMintDone late ? BulkReplicas.Decode(late.Answers[i]) : new(WriteStatus.StoreFailed, null, default);
     }
 
     private async Task MergeAsync(ReplicaReference node, List<Item> items)
     {
-        var call = nodes.CallAsync(node, items.Sum(static item => (long)item.Minted.Set!.Value.Length), grain => grain.MergeAsync(
+        var call = CallAsync(node, new BulkMergeCall(
             target.Key.Bucket, target.Bucket.Conflict, [.. items.Select(static item => new BulkMerge(item.Key, item.Minted.Set!))]));
-        var answers = await AnswersAsync(call, StoreWait());
+        var answers = (await WaitAsync(call, StoreWait()) as BulkMergeDone)?.Answers ?? [];
         for (var i = 0; i < items.Count; i++)
         {
             var status = answers.IsEmpty ? WriteStatus.StoreFailed : answers[i];
@@ -147,11 +147,26 @@ internal sealed class BulkWrite(QuorumWriter writer, BulkNodes nodes, DataTarget
     private TimeSpan StoreWait() => Waits.Whole(TimeSpan.FromTicks(
         Math.Clamp((target.Deadline - _peers.Time.GetUtcNow()).Ticks / 2, 0, 3 * _peers.Options.ReplicaTimeout.Ticks)));
 
-    private async Task<ImmutableArray<T>> AnswersAsync<T>(Task<ImmutableArray<T>> call, TimeSpan wait)
+    /// <summary>Returns null if the call fails.</summary>
+    private async Task<LinkMessage?> CallAsync(ReplicaReference node, BulkCall call)
     {
-        var answers = await Waits.EndsWithinAsync(call, wait, _peers.Time) ? await call : [];
-        if (answers.IsEmpty) CoordinationMetrics.ReplicaFailed(call.IsCompleted ? ReplicaStatus.Failed : ReplicaStatus.TimedOut);
-        return answers;
+        try
+        {
+            var reply = node.Node == _peers.Node ? new BulkReplicas(_peers).ServeAsync(call) : writer.Calls.SendAsync(node, call);
+            return await node.Calls.Unanswered.CountAsync(new ValueTask<LinkMessage>(reply), call.Bytes());
+        }
+        catch (Exception exception)
+        {
+            logger.NodeNotReached(node.Node, exception.Reason());
+            return null;
+        }
+    }
+
+    private async Task<LinkMessage?> WaitAsync(Task<LinkMessage?> call, TimeSpan wait)
+    {
+        var reply = await Waits.EndsWithinAsync(call, wait, _peers.Time) ? await call : null;
+        if (reply is null) CoordinationMetrics.ReplicaFailed(call.IsCompleted ? ReplicaStatus.Failed : ReplicaStatus.TimedOut);
+        return reply;
     }
 
     /// <summary>Goes on with a key alone after a replica has failed or its ring has changed.</summary>
@@ -160,7 +175,7 @@ internal sealed class BulkWrite(QuorumWriter writer, BulkNodes nodes, DataTarget
         var write = new QuorumWrite(writer, target with { Key = new(target.Key.Bucket, item.Key.Key) }, item.Intent, _policy);
         var outcome = await (item.Doubt is { } doubt
             ? write.ResumeAsync(item.Route.Homes[0].Node, doubt)
-            : write.ResumeAsync(BulkReplicaGrain.Decode(item.Minted)));
+            : write.ResumeAsync(BulkReplicas.Decode(item.Minted)));
         // A refusal may be due to the first version. No error may say that nothing was written.
         var error = outcome.Refusal is null ? outcome.Error : Doubtful;
         item.Outcome = error is null ? outcome : new(error with { Detail = Doubtful.Detail, Outcome = FailureOutcome.Unknown });
@@ -168,7 +183,7 @@ internal sealed class BulkWrite(QuorumWriter writer, BulkNodes nodes, DataTarget
 
     private static WriteOutcome Written(Item item)
     {
-        var reply = BulkReplicaGrain.Decode(item.Minted);
+        var reply = BulkReplicas.Decode(item.Minted);
         return new WriteOutcome(null, reply.Set, reply.Dot, item.LacksDelete);
     }
 

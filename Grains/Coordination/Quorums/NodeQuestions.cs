@@ -1,4 +1,5 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Listing;
 using OrleansKv.Replicas;
 using OrleansKv.Storage;
 
@@ -15,7 +16,7 @@ internal static class NodeQuestions
     public static async ValueTask<Replica> OpenOwnAsync(this Peers peers, int range)
     {
         if (peers.OwnReplicas.Find(range) is { } replica) return replica;
-        await peers.Grains.Replica<IKeyRangeGrain>(range, peers.Node).CompareBatchAsync(new CallBatch([]));
+        await peers.Grains.Replica<IReplicaListGrain>(range, peers.Node).ReadKeysAsync("", [], withValues: false, maxBytes: 0);
         return peers.OwnReplicas.Find(range)!;
     }
 

@@ -55,6 +55,16 @@ internal sealed class ReplicaCalls(WorkUnderWay requests, NodeLinks links, Proce
         return (isOperation ? replica.Grain.ApplyAsync(command) : replica.Grain.WriteAsync(command)).AsTask();
     }
 
+    /// <summary>Also true while the node's release is not known: the first call finds that out.</summary>
+    public bool TakesBulk(ReplicaReference replica) =>
+        links.To(replica.Node) is var link && (link.IsOwn || (link.IsProven() ? link.KnowsRoles : link.IsUp()));
+
+    /// <summary>Calls another node. Many keys take long, so the call outlasts mere silence, as a mint does.</summary>
+    public async Task<LinkMessage> SendAsync(ReplicaReference replica, BulkCall call) =>
+        links.To(replica.Node) is var link && await link.ProveAsync() && link.KnowsRoles
+            ? As<LinkMessage>(await link.CallAsync(call, LongestCall, onEarly: static _ => { }))
+            : throw new IOException("The node is down, or runs an earlier release.");
+
     /// <summary>A minter's reply, without the value that its caller has.</summary>
     public static MintDone Shorten(WriteReply reply, ValueContent sent, bool isEarly) =>
         ReferenceEquals(reply.Set?.Siblings.FirstOrDefault(version => version.Dot == reply.Dot)?.Content, sent)

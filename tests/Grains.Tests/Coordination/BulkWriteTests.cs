@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using OrleansKv.Cluster;
 using OrleansKv.Replicas;
+using OrleansKv.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
@@ -11,27 +12,25 @@ public sealed class BulkWriteTests : IAsyncLifetime
     private const string Entry = "Silo_0";
     private const string Other = "Silo_1";
 
-    private readonly ConcurrentQueue<string> _calls = [];
+    private readonly ConcurrentQueue<(string Node, string Round)> _calls = [];
     private KvTestCluster _kv = null!;
     private volatile string? _failing;
-    private int _coordinators = 1_000;
+    private bool _isOtherOlder;
 
-    public async Task InitializeAsync() => _kv = await KvTestCluster.StartAsync(
-        4,
-        static options => options with { Coordination = options.Coordination with { ReplicaTimeout = TimeSpan.FromSeconds(9) } },
-        configureSilo: (_, silo) => silo.AddOutgoingGrainCallFilter(CountAsync));
+    public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync() => await _kv.DisposeAsync();
 
     [Fact]
-    public async Task Each_round_takes_one_message_for_each_node_and_a_failed_one_loses_no_key()
+    public async Task Each_round_takes_one_message_for_each_other_node_and_a_failed_one_loses_no_key()
     {
+        await StartAsync();
         Assert.All(await PutAsync("new"), static result => Assert.Null(result.Error));
-        string[] rounds = ["ProbeAsync", "MintAsync", "MergeAsync"];
-        Assert.Equal(rounds.SelectMany(static round => Enumerable.Repeat(round, 4)), _calls);
+        string[] rounds = [nameof(BulkProbeCall), nameof(BulkMintCall), nameof(BulkMergeCall)];
+        Assert.Equal(rounds.SelectMany(static round => Enumerable.Repeat(round, 3)), _calls.Select(static call => call.Round));
 
         Assert.All(await PutAsync("new"), static result => Assert.Equal(KvErrorCode.PreconditionFailed, result.Error?.Code));
-        Assert.Equal(Enumerable.Repeat(rounds[0], 4), _calls);
+        Assert.Equal(Enumerable.Repeat(rounds[0], 3), _calls.Select(static call => call.Round));
 
         foreach (var round in rounds)
         {
@@ -49,33 +48,73 @@ public sealed class BulkWriteTests : IAsyncLifetime
     [Fact]
     public async Task A_value_that_the_minter_lacks_fails_the_condition()
     {
+        await StartAsync();
         var key = new ObjectKey("held", "k0");
         var table = _kv.ServiceOf<Peers>(Entry).Replicas;
-        foreach (var home in table.HomeReplicas(Ring.KeySpace.RangeOf(key.Bucket, key.Key, table.Ring.KeyRanges), 3).Skip(1))
+        foreach (var home in table.HomeReplicas(KeySpace.RangeOf(key.Bucket, key.Key, table.Ring.KeyRanges), 3).Skip(1))
             await home.Grain.MergeAsync(new MergeCommand(key, FakeReplicas.Minted("elsewhere", 1, "old"), ConflictPolicy.Siblings, 1));
         Assert.Equal(KvErrorCode.PreconditionFailed, (await PutAsync(key.Bucket))[0].Error?.Code);
     }
 
-    /// <summary>Takes a new coordinator each time: one that has seen a node fail leaves it out for a while.</summary>
+    [Fact]
+    public async Task A_node_of_the_previous_release_gets_its_keys_one_by_one()
+    {
+        _isOtherOlder = true;
+        await StartAsync();
+        Assert.All(await PutAsync("mixed", isSloppy: false), static result => Assert.Null(result.Error));
+        Assert.NotEmpty(_calls);
+        Assert.DoesNotContain(_calls, static call => call.Node == Other);
+    }
+
+    [Fact]
+    public async Task The_rounds_of_the_previous_release_are_served()
+    {
+        await StartAsync();
+        var table = _kv.ServiceOf<Peers>(Entry).Replicas;
+        var key = new BulkKey("k", KeySpace.RangeOf("old", "k", table.Ring.KeyRanges), 1);
+        var homes = table.HomeReplicas(key.Range, 3).Select(home => _kv.Service<IGrainFactory>().GetGrain<IBulkReplicaGrain>(home.Node));
+        var (minter, other) = (homes.First(), homes.Last());
+        var minted = await minter.MintAsync(
+            "old", ConflictPolicy.Siblings, DateTimeOffset.MaxValue, [new(key, FakeReplicas.Content("v"), null, IfAbsent: true)]);
+        Assert.Equal(WriteStatus.Stored, Assert.Single(await other.MergeAsync("old", ConflictPolicy.Siblings, [new(key, minted[0].Set!)])));
+        Assert.Equal(Holding.Value, Assert.Single(await other.ProbeAsync("old", 0, [key])).Holding);
+    }
+
+    private async Task StartAsync() => _kv = await KvTestCluster.StartAsync(
+        4,
+        static options => options with { Coordination = options.Coordination with { ReplicaTimeout = TimeSpan.FromSeconds(9) } },
+        configureSilo: (_, silo) => silo.AddOutgoingGrainCallFilter(CountAsync));
+
     private async Task<PutResult[]> PutAsync(string bucket, bool isSloppy = true)
     {
         _calls.Clear();
         var puts = Enumerable.Range(0, 100).Select(static i => new BulkPut($"k{i}", [.. "v"u8], IfAbsent: true));
-        var result = await _kv.ServiceOf<IGrainFactory>(Entry).GetGrain<IBulkGrain>(_coordinators++).PutManyAsync(
+        var result = await _kv.ServiceOf<IGrainFactory>(Entry).GetGrain<IBulkGrain>(0).PutManyAsync(
             new BulkRequest(bucket, [.. puts], new(QuorumKind.Count, 3), TimeSpan.FromSeconds(30), isSloppy), CancellationToken.None);
         Assert.Null(result.Error);
         return [.. result.Results];
     }
 
-    private Task CountAsync(IOutgoingGrainCallContext context)
+    private async Task CountAsync(IOutgoingGrainCallContext context)
     {
         // In this bucket the merge fails too when it is sent again alone.
         if (context.Request.GetArgumentCount() > 0 && context.Request.GetArgument(0) is MergeCommand { Key.Bucket: "strict" }
             && KeyRangeId.Parse($"{context.TargetId.Key}").Node == Other)
             throw new IOException("The node is away.");
-        if (context.InterfaceMethod.DeclaringType != typeof(IBulkReplicaGrain)) return context.Invoke();
-        _calls.Enqueue(context.MethodName);
-        var fails = context.MethodName == _failing && context.TargetId.Key.ToString() == Other;
-        return fails ? throw new NotSupportedException("The method is unknown.") : context.Invoke();
+        var node = $"{context.TargetId.Key}";
+        if (context.Request.GetArgumentCount() > 0 && context.Request.GetArgument(0) is LinkBatch batch)
+            context.Request.SetArgument(0, batch with { Messages = [.. batch.Messages.Where(each => Passes(node, each))] });
+        await context.Invoke();
+        if (_isOtherOlder && node == Other && context.MethodName == nameof(IRingAgreementGrain.IntroduceAsync))
+            context.Result = (NodeIntroduction)context.Result! with { KnowsRoles = false };
+    }
+
+    private bool Passes(string node, Envelope envelope)
+    {
+        if (envelope.Message is not BulkCall call) return true;
+        _calls.Enqueue((node, call.GetType().Name));
+        if (node != Other || call.GetType().Name != _failing) return true;
+        _kv.ServiceOf<NodeLinks>(Entry).To(node).Complete(envelope.Id, new CallFailed("The store has failed."));
+        return false;
     }
 }

@@ -15,11 +15,9 @@ internal sealed class FakeReplica(string node) : IKeyRangeGrain
 
     public List<Call<MergeCommand, WriteStatus>> Merges { get; } = [];
 
-    public List<Call<CallBatch, CallBatch>> Batches { get; } = [];
+    public ValueTask<CallBatch> MergeBatchAsync(CallBatch batch) => throw new NotSupportedException();
 
-    public ValueTask<CallBatch> MergeBatchAsync(CallBatch batch) => Add(Batches, batch);
-
-    public ValueTask<CallBatch> CompareBatchAsync(CallBatch batch) => Add(Batches, batch);
+    public ValueTask<CallBatch> CompareBatchAsync(CallBatch batch) => throw new NotSupportedException();
 
     public ValueTask<WriteReply> WriteAsync(WriteCommand command) => Add(Writes, command);
 

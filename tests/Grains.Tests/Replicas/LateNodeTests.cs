@@ -32,7 +32,7 @@ public sealed class LateNodeTests : IAsyncLifetime
             static options => options with { Merges = [new ValueMergeTests.Union()] },
             configureSilo: (node, silo) => silo.AddIncomingGrainCallFilter(async context =>
             {
-                var isMerge = context.MethodName is nameof(IKeyRangeGrain.MergeAsync) or nameof(IKeyRangeGrain.MergeBatchAsync);
+                var isMerge = context.MethodName is nameof(IKeyRangeGrain.MergeAsync);
                 var isRead = context.InterfaceMethod.ReturnType == typeof(ValueTask<ReadReply>);
                 if ((node == Late && _isLate && isMerge) || (_holdsReads && isRead)) await _caughtUp.Task;
                 var isWrite = isMerge || context.MethodName is nameof(IKeyRangeGrain.WriteAsync);

@@ -188,23 +188,6 @@ public sealed class MintingTests : IAsyncLifetime
         Assert.False(minted.Task.IsCompleted);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_merge_that_hangs_or_throws_keeps_no_other_of_its_batch_from_being_acknowledged(bool throws)
-    {
-        var (kv, key) = await StartAsync(1);
-        var (gate, _) = HoldWrites(key);
-        if (throws) gate.SetException(new ArgumentException("too long"));
-        var replica = kv.Service<IGrainFactory>().GetGrain<IKeyRangeGrain>("0@Silo_0");
-        var bad = new MergeCommand(key, FakeReplicas.Minted("elsewhere", 1, "v"), ConflictPolicy.Siblings, 1);
-        var good = bad with { Key = key with { Key = "other" } };
-        var batch = new CallBatch([.. ReleasedBatches.Merge(0, bad), .. ReleasedBatches.Merge(0, good)]);
-        var answers = await replica.MergeBatchAsync(batch);
-        Assert.Equal([IKeyRangeGrain.SendAlone, (byte)WriteStatus.Stored], answers.Value.ToArray());
-        gate.TrySetResult();
-    }
-
     private static ICoordinatorGrain Coordinator(KvTestCluster kv) => kv.ServiceOf<ICoordinatorGrain>("Silo_0");
 
     private static ValueTask<ReadReply> ReadAsync(KvTestCluster kv, ObjectKey key, string node)

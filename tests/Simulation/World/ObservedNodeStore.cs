@@ -110,7 +110,7 @@ internal sealed class ObservedNodeStore : INodeStore
         {
             foreach (var sibling in set.Siblings)
                 if (_new.Remove(sibling.Dot))
-                    world.History.Add(new MintedVersion(world.Now, node, key, sibling, OperationOf() ?? BulkPutOf(sibling.Content)));
+                    world.History.Add(new MintedVersion(world.Now, node, key, sibling, BulkPutOf(sibling.Content) ?? OperationOf()));
             var stored = new StoredSet(world.Now, node, life, key, set);
             world.History.Add(stored);
             if (set.IsRegister()) world.Trace.Add(world.Now, "accept", node, $"{key.Bucket}/{key.Key}", RegisterRecords.BallotOf(set));

@@ -1,7 +1,3 @@
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
-using Orleans.Placement;
-using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;
@@ -9,15 +5,21 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Coordination;
 
 /// <summary>Hands the items of a bulk write to this node's replicas. They all begin at once, so they share the store's syncs.</summary>
-[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
-internal sealed class BulkReplicaGrain(Peers peers) : Grain, IBulkReplicaGrain
+internal sealed class BulkReplicas(Peers peers)
 {
     /// <summary>What a key holds may travel with its new version. This bounds the size of those messages.</summary>
     internal const int MaxHeldBytes = 8 * 1024;
 
     private const int MaxPendingReads = 32;
 
-    public async ValueTask<ImmutableArray<Probed>> ProbeAsync(string bucket, int completeUpTo, ImmutableArray<BulkKey> keys)
+    public Task<LinkMessage> ServeAsync(BulkCall call) => call switch
+    {
+        BulkProbeCall probe => ProbeAsync(probe.Bucket, probe.CompleteUpTo, probe.Keys),
+        BulkMintCall mint => MintAsync(mint),
+        _ => MergeAsync((BulkMergeCall)call),
+    };
+
+    private async Task<LinkMessage> ProbeAsync(string bucket, int completeUpTo, ImmutableArray<BulkKey> keys)
     {
         var (answers, reads) = (new Probed[keys.Length], new List<Task>());
         for (var i = 0; i < keys.Length; i++)
@@ -30,7 +32,7 @@ internal sealed class BulkReplicaGrain(Peers peers) : Grain, IBulkReplicaGrain
         }
 
         await Task.WhenAll(reads);
-        return [.. answers];
+        return new BulkProbeDone([.. answers]);
 
         async Task ReadAsync(int i) => Note(i, await GrainOf(keys[i]).ReadAsync(new(bucket, keys[i].Key), keys[i].RingVersion));
 
@@ -45,27 +47,26 @@ internal sealed class BulkReplicaGrain(Peers peers) : Grain, IBulkReplicaGrain
         };
     }
 
-    public async ValueTask<ImmutableArray<BulkMinted>> MintAsync(
-        string bucket, ConflictPolicy conflict, DateTimeOffset deadline, ImmutableArray<BulkMint> writes)
+    private async Task<LinkMessage> MintAsync(BulkMintCall call)
     {
-        var replies = await Task.WhenAll(writes.Select(write =>
+        var replies = await Task.WhenAll(call.Writes.Select(write =>
         {
             var command = new WriteCommand(
-                new(bucket, write.Key.Key), write.Content, write.Context ?? CausalContext.Empty, conflict,
-                write.IfAbsent ? BulkPut.Absent : null, Known: null, write.Key.RingVersion, deadline);
+                new(call.Bucket, write.Key.Key), write.Content, write.Context ?? CausalContext.Empty, call.Conflict,
+                write.IfAbsent ? BulkPut.Absent : null, Known: null, write.Key.RingVersion, call.Deadline);
             return Own(write.Key)?.MintAsync(command, isOperation: false, early: null) ?? GrainOf(write.Key).WriteAsync(command).AsTask();
         }));
-        return [.. replies.Select(Encode)];
+        return new BulkMintDone([.. replies.Select(Encode)]);
     }
 
-    public async ValueTask<ImmutableArray<WriteStatus>> MergeAsync(string bucket, ConflictPolicy conflict, ImmutableArray<BulkMerge> sets)
+    private async Task<LinkMessage> MergeAsync(BulkMergeCall call)
     {
-        var statuses = await Task.WhenAll(sets.Select(merge =>
+        var statuses = await Task.WhenAll(call.Sets.Select(merge =>
         {
-            var command = EncodedSets.CommandOf(bucket, conflict, merge);
+            var command = EncodedSets.CommandOf(call.Bucket, call.Conflict, merge);
             return Own(merge.Key)?.MergeAsync(command) ?? GrainOf(merge.Key).MergeAsync(command).AsTask();
         }));
-        return [.. statuses];
+        return new BulkMergeDone([.. statuses]);
     }
 
     internal static WriteReply Decode(BulkMinted minted) => minted.Set is { } bytes && EncodedSets.Decode(bytes) is var set
