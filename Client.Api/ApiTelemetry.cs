@@ -51,10 +51,6 @@ internal static partial class ApiLog
 
     [LoggerMessage(5014, LogLevel.Warning, "Traces, metrics or logs could not be sent to the OpenTelemetry collector: {Reason}")]
     public static partial void NotExported(this ILogger logger, string reason);
-
-    [LoggerMessage(5015, LogLevel.Warning,
-        "Everybody who reaches {Address} may read and change all data: there are no access keys. See docs/operate/security.md")]
-    public static partial void OpenToAll(this ILogger logger, string address);
 }
 
 /// <summary>The front door's meter, and what it counts. The meter has the name of the nodes' own, so that one name shows the metrics of both.</summary>

@@ -7,16 +7,6 @@ using OrleansKv.Time;
 
 namespace OrleansKv.Client.Api.Access;
 
-/// <summary>Where the <see cref="AccessGate"/> looks access keys up.</summary>
-internal interface IAccessAnswers
-{
-    /// <inheritdoc cref="AccessAnswers.KeyOf"/>
-    AccessKey? KeyOf(string? text);
-
-    /// <inheritdoc cref="AccessAnswers.FindAsync"/>
-    ValueTask<AccessAnswer> FindAsync(string? text, CancellationToken cancellationToken);
-}
-
 /// <summary>
 /// What the cluster says of access keys. With a key a request costs a hash and a look here. The last answer stands until there is a newer
 /// one, which is asked for while requests go on: the nodes check each call themselves.

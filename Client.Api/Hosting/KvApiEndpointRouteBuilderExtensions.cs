@@ -83,7 +83,7 @@ public static class KvApiEndpointRouteBuilderExtensions
         MapAdmin("/v1/keys", Get, keys.ListAsync);
         MapAdmin("/v1/keys", Post, keys.AddAsync);
         MapAdmin("/v1/keys/{id}", Delete, keys.WithdrawAsync);
-        Map(AccessNeed.AdministerCluster, "/v1/cluster/hot", Get, routes.ServiceProvider.GetRequiredService<HotKeys>().GetAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/hot", Get, routes.ServiceProvider.GetRequiredService<HotKeysEndpoint>().GetAsync);
 
         Map(AccessNeed.Nothing, KvDocument.Path, Get, routes.ServiceProvider.GetRequiredService<KvDocument>().GetAsync);
 

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.HostFiltering;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using OrleansKv.Access;
 using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Access.Hot;
 using OrleansKv.Client.Api.Access.Keys;
@@ -62,17 +63,6 @@ public static class KvApiServiceCollectionExtensions
     internal static IServiceCollection CheckHostsOfBrowsersOnly(this IServiceCollection services) =>
         services.Configure<HostFilteringOptions>(static filter => filter.AllowedHosts = ["*"]);
 
-    /// <summary>Adds what HTTP and the Redis listener both use, unless it is there.</summary>
-    internal static IServiceCollection AddSharedByProtocols(this IServiceCollection services, ApiOptions options)
-    {
-        services.TryAddSingleton(options);
-        services.TryAddSingleton(provider => new Lanes(1, TimeSpan.Zero, provider.GetRequiredService<TimeProvider>()));
-        services.TryAddSingleton<ClusterGrains>();
-        services.TryAddSingleton<ICoordinators, OwnCoordinator>();
-        services.TryAddSingleton<ClientLimits>();
-        return services;
-    }
-
     private static void AddEndpoints(IServiceCollection services, ApiOptions options)
     {
         options.Validate();
@@ -88,7 +78,11 @@ public static class KvApiServiceCollectionExtensions
         services.AddSingleton<JsonBody>();
         ApiMeter.Start();
         services.AddSingleton<FrontDoorAdmission>();
-        services.AddSharedByProtocols(options);
+        services.TryAddSingleton(provider => new Lanes(1, TimeSpan.Zero, provider.GetRequiredService<TimeProvider>()));
+        services.TryAddSingleton<ClusterGrains>();
+        services.TryAddSingleton<ICoordinators, OwnCoordinator>();
+        services.TryAddSingleton(provider =>
+            new ClientLimits(options.ClientRequestsPerSecond, options.ClientBytesPerSecond, provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton<FrontDoor>();
         services.AddSingleton<ObjectEndpoints>();
         services.AddSingleton<BulkEndpoint>();
@@ -105,7 +99,7 @@ public static class KvApiServiceCollectionExtensions
         services.AddSingleton<PlanEndpoints>();
         services.AddSingleton<AccessAnswers>();
         services.AddSingleton<IAccessAnswers>(static provider => provider.GetRequiredService<AccessAnswers>());
-        services.AddSingleton<HotKeys>();
+        services.AddSingleton<HotKeys>().AddSingleton<HotKeysEndpoint>();
         services.AddSingleton<AccessGate>();
         services.AddSingleton<KeyEndpoints>();
         services.AddHostedService<OpenDoorWarning>();

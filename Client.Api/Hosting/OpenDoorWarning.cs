@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using OrleansKv.Access;
 using OrleansKv.Client.Api.Access;
+using OrleansKv.Security;
 
 namespace OrleansKv.Client.Api.Hosting;
 

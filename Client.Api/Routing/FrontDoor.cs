@@ -3,7 +3,6 @@ using System.Globalization;
 using Microsoft.AspNetCore.Connections;
 using OrleansKv.Access;
 using OrleansKv.Client.Api.Access;
-using OrleansKv.Client.Api.Access.Hot;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Objects;
 using OrleansKv.Client.Api.Problems;
@@ -61,7 +60,7 @@ internal sealed class FrontDoor(
     {
         // With a malformed name only a key for all buckets passes. The handler then says what is wrong.
         var bucket = RawPath.Of(context).TryGetBucket(out var name, out _) ? name : "";
-        var request = new ClientRequest(KeyOf(context), context.Connection.RemoteIpAddress, need, bucket);
+        var request = new ClientRequest(KeyOf(context), context.Connection.RemoteIpAddress, new(need, bucket));
         try
         {
             if (await gate.RunAsync(request, HandleAsync, context.RequestAborted) is { } denial) await DenyAsync(context, denial);
@@ -75,7 +74,9 @@ internal sealed class FrontDoor(
         {
             if (budget is not null) context.Features.Set(budget);
             if (_node is not null) context.Response.Headers[HeaderNames.Node] = _node;
-            if (hot.IsCounting) hot.Note(context);
+            if (hot.IsCounting && RawPath.Of(context) is { Route: RawRoute.Object or RawRoute.Touch } path
+                && path.TryGetKey(out var key, out _))
+                hot.Note(key);
             return handler(context);
         }
     }

@@ -87,11 +87,15 @@ internal sealed class RenewedCertificate : IDisposable
 }
 
 /// <summary>
-/// The log messages of certificates and TLS. They stand in one class, because .NET's generator writes several classes in an order that
+/// The log messages of security. They stand in one class, because .NET's generator writes several classes in an order that
 /// changes from build to build. The package would then not have the same bytes each time.
 /// </summary>
 internal static partial class SecurityLog
 {
+    [LoggerMessage(5015, LogLevel.Warning,
+        "Everybody who reaches {Address} may read and change all data: there are no access keys. See docs/operate/security.md")]
+    public static partial void OpenToAll(this ILogger logger, string address);
+
     [LoggerMessage(5200, LogLevel.Information, "The certificate for {Use} was renewed. It is valid until {Expires:u}.")]
     public static partial void LogRenewed(this ILogger logger, string use, DateTimeOffset expires);
 

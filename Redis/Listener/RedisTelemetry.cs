@@ -1,7 +1,6 @@
 using System.Diagnostics.Metrics;
 using System.Net;
 using System.Text;
-using OrleansKv.Client.Api;
 using OrleansKv.Telemetry;
 
 namespace OrleansKv.Redis;
@@ -28,20 +27,21 @@ internal static class DropReason
 
 internal static class RedisMeter
 {
+    private static readonly Meter Meter = new("OrleansKv");
     private static readonly string[] Codes = ["tryagain", "unknown", "oom", "noauth", "wrongpass", "noperm", "crossslot", "other"];
 
     public static readonly KnownCounter Dropped = new(
-        ApiMeter.Meter, "kv.redis.disconnected", "{connection}", "Redis connections that the node closed, by the reason.", "kv.reason",
+        Meter, "kv.redis.disconnected", "{connection}", "Redis connections that the node closed, by the reason.", "kv.reason",
         DropReason.Connections, DropReason.Protocol, DropReason.Http, DropReason.Unauthenticated, DropReason.Output, DropReason.Memory);
 
-    public static readonly ObservableGauge<long> Connections = ApiMeter.Meter.CreateObservableGauge(
+    public static readonly ObservableGauge<long> Connections = Meter.CreateObservableGauge(
         "kv.redis.connections", static () => Volatile.Read(ref _connections), "{connection}", "Open connections of Redis clients.");
 
-    public static readonly ObservableCounter<long> Commands = ApiMeter.Meter.CreateObservableCounter(
+    public static readonly ObservableCounter<long> Commands = Meter.CreateObservableCounter(
         "kv.redis.commands", static () => Volatile.Read(ref _commands), "{command}", "Redis commands received.");
 
     private static readonly KnownCounter Errors = new(
-        ApiMeter.Meter, "kv.redis.errors", "{command}", "Error replies to Redis commands, by their first word.", "kv.outcome", Codes);
+        Meter, "kv.redis.errors", "{command}", "Error replies to Redis commands, by their first word.", "kv.outcome", Codes);
 
     private static long _connections, _commands;
 

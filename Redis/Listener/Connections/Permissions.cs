@@ -1,6 +1,5 @@
 using System.Text;
 using OrleansKv.Access;
-using OrleansKv.Client.Api.Access;
 
 namespace OrleansKv.Redis;
 
@@ -10,8 +9,8 @@ internal interface INodeAccess : IAccessAnswers
     AccessState State { get; }
 }
 
-/// <summary>Takes each command through the <see cref="AccessGate"/>, and checks its rights on the database's bucket.</summary>
-internal sealed class Permissions(INodeAccess access, ClientLimits limits, Databases databases, RedisOptions options)
+/// <summary>Tells the <see cref="AccessGate"/> what each command needs, and turns its denials into Redis errors.</summary>
+internal sealed class Permissions(INodeAccess access, ClientLimits limits, Databases databases)
 {
     private static readonly Reply NoAuth = Reply.Error("NOAUTH Authentication required.");
     private static readonly Reply WrongPass = Reply.Error("WRONGPASS invalid username-password pair or user is disabled.");
@@ -22,9 +21,9 @@ internal sealed class Permissions(INodeAccess access, ClientLimits limits, Datab
     public bool IsAuthenticated(Session session) => access.State != AccessState.On || access.KeyOf(session.KeyText) is not null;
 
     public bool MayListen(Session session) =>
-        access.State != AccessState.On || (access.KeyOf(session.KeyText) is { } key && Has(key, AccessRights.Read, 0));
+        access.State != AccessState.On || On(0, AccessRights.Read).Check(AccessState.On, access.KeyOf(session.KeyText)) is null;
 
-    public bool MayList(Session session, int database) => session.Key is not { } key || Has(key, AccessRights.List, database);
+    public bool MayList(Session session, int database) => session.Key is not { } key || On(database, AccessRights.List).IsGrantedTo(key);
 
     /// <summary>Returns why the command may not run, or null.</summary>
     public async ValueTask<Reply?> CheckAsync(Session session, CommandSpec spec, byte[][] command)
@@ -34,22 +33,23 @@ internal sealed class Permissions(INodeAccess access, ClientLimits limits, Datab
         var setsState = spec.Name is "select" or "multi" or "exec" or "discard" or "unwatch" or "client|reply";
         var rights = RightsOf(spec, command);
         var isCounted = rights != AccessRights.None || (spec.Name == "info" && ServerInfo.AsksForKeyspace(command));
-        var (denial, key, budget) = await _gate.AdmitAsync(RequestOf(session, session.KeyText), isCounted, CancellationToken.None);
+        var request = new ClientRequest(session.KeyText, session.Remote?.Address, NeededBy(spec, rights, session.Transaction.Database));
+        var (denial, _, budget) = await _gate.AdmitAsync(request, isCounted, CancellationToken.None);
         if (denial?.Kind == DenialKind.NoKey) (session.KeyText, session.Key, session.Parser.IsTrusted) = (null, null, false);
-        if (denial is not null) return denial.Kind == DenialKind.NotReady && setsState ? null : ReplyOf(denial, NoAuth);
+        if (denial is { Kind: not DenialKind.NoRight })
+            return denial.Kind == DenialKind.NotReady && setsState ? null : ReplyOf(denial, NoAuth);
         session.Budget = budget;
         if (budget is not null) session.Spend(command.Sum(static argument => argument.Length));
         if (budget is not null && spec.Kind == CommandKind.EachKey) limits.SpendRequests(budget, spec.KeysOf(command).Length - 1);
-        return key is null || Allows(key, spec, rights, session.Transaction.Database)
-            ? null
-            : Reply.Error($"NOPERM this user has no permissions to run the '{spec.Name}' command");
+        return denial is null ? null : Reply.Error($"NOPERM this user has no permissions to run the '{spec.Name}' command");
     }
 
     /// <summary>Returns why the key is not taken, or null. The user's name does not matter, since the key says who it is.</summary>
     public async ValueTask<Reply?> AuthenticateAsync(Session session, byte[]? user, byte[] password)
     {
         var text = password.Length <= AccessKeyText.MaxLength ? Encoding.Latin1.GetString(password) : null;
-        var (denial, key, _) = await _gate.AdmitAsync(RequestOf(session, text), isCounted: true, CancellationToken.None);
+        var request = new ClientRequest(text, session.Remote?.Address, new(AccessNeed.Key));
+        var (denial, key, _) = await _gate.AdmitAsync(request, isCounted: true, CancellationToken.None);
         if (denial is not null) return ReplyOf(denial, WrongPass);
         if (key is null)
         {
@@ -67,8 +67,6 @@ internal sealed class Permissions(INodeAccess access, ClientLimits limits, Datab
         (session.KeyText, session.Key, session.Budget) = (null, null, null);
         session.Parser.IsTrusted = IsAuthenticated(session);
     }
-
-    private static ClientRequest RequestOf(Session session, string? text) => new(text, session.Remote?.Address, AccessNeed.Key, null);
 
     private static AccessRights RightsOf(CommandSpec spec, byte[][] command)
     {
@@ -89,16 +87,16 @@ internal sealed class Permissions(INodeAccess access, ClientLimits limits, Datab
         };
     }
 
-    private bool Allows(AccessKey key, CommandSpec spec, AccessRights rights, int database) => spec.Name switch
+    private Permission NeededBy(CommandSpec spec, AccessRights rights, int database) => spec.Name switch
     {
-        "client|list" or "client|kill" or "client|no-evict" => key.Allows(AccessNeed.AdministerCluster, null),
-        "flushall" => Enumerable.Range(0, options.Databases).All(each => Has(key, rights, each)),
+        "client|list" or "client|kill" or "client|no-evict" => new(AccessNeed.AdministerCluster),
+        "flushall" => new(AccessNeed.Key, databases.Buckets.ToArray(), rights),
         // All databases share the channels, so SELECT must not choose whose rights count.
-        _ when spec.Flags.Contains("pubsub") => Has(key, rights, 0),
-        _ => Has(key, rights, database),
+        _ when database != 0 && spec.Flags.Contains("pubsub") => On(0, rights),
+        _ => On(database, rights),
     };
 
-    private bool Has(AccessKey key, AccessRights rights, int database) => key.RightsOn(databases.BucketOf(database)).HasFlag(rights);
+    private Permission On(int database, AccessRights rights) => new(AccessNeed.Key, databases.BucketOf(database), rights);
 
     private static Reply ReplyOf(Denial denial, Reply noKey) => denial.Kind switch
     {

@@ -2,7 +2,6 @@ using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using OrleansKv.Access;
-using OrleansKv.Client.Api.Access;
 
 namespace OrleansKv.Redis;
 

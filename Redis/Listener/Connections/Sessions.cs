@@ -1,6 +1,6 @@
 using System.Net;
 using Microsoft.AspNetCore.Connections;
-using OrleansKv.Client.Api.Access;
+using OrleansKv.Access;
 
 namespace OrleansKv.Redis;
 

@@ -5,12 +5,14 @@ using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
 using OrleansKv.Access;
-using OrleansKv.Client.Api;
-using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Security;
 
 namespace OrleansKv.Redis;
+
+/// <summary>Sets TLS up as on the host's other ports.</summary>
+internal delegate void TlsSetup(HttpsConnectionAdapterOptions https, RenewedCertificate? certificate);
 
 /// <summary>
 /// The Redis port, on a Kestrel server of its own. An endpoint on the node's web server would replace its URLs, and share its limits. And
@@ -18,7 +20,7 @@ namespace OrleansKv.Redis;
 /// </summary>
 internal sealed class RedisListener(
     RedisHandler handler, Sessions sessions, KeyStore store, INodeAccess access, RedisOptions options, ILoggerFactory logs,
-    TimeProvider time, RenewedCertificate? certificate = null) : BackgroundService
+    TimeProvider time, TlsSetup setUpTls, RenewedCertificate? certificate = null) : BackgroundService
 {
     private const int SpareConnections = 1_000;
 
@@ -108,7 +110,7 @@ internal sealed class RedisListener(
         listen.KestrelServerOptions.Limits.MaxConcurrentConnections = options.MaxConnections + SpareConnections;
         listen.Protocols = HttpProtocols.Http1;
         listen.Use(next => connection => RunAsync(connection, next));
-        if (options.Tls) listen.UseHttps(https => DoorHttps.Configure(https, certificate));
+        if (options.Tls) listen.UseHttps(https => setUpTls(https, certificate));
         listen.UseConnectionHandler<RedisHandler>();
     }
 

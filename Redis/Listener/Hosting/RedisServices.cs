@@ -1,6 +1,4 @@
 using System.Runtime.CompilerServices;
-using OrleansKv.Client.Api;
-using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Logging;
 
 namespace OrleansKv.Redis;
@@ -8,10 +6,11 @@ namespace OrleansKv.Redis;
 internal static class RedisServices
 {
     /// <summary>Call it after the silo is added: the listener then starts after the silo, and stops before it.</summary>
-    public static void AddRedisListener(this IServiceCollection services, RedisOptions options, ApiOptions api, NodeLimits limits)
+    /// <remarks>The host adds the client limits and hot keys, which its protocols share.</remarks>
+    public static void AddRedisListener(this IServiceCollection services, RedisOptions options, NodeLimits limits)
     {
         RuntimeHelpers.RunClassConstructor(typeof(RedisMeter).TypeHandle);
-        services.AddSharedByProtocols(api).AddSingleton(options).AddSingleton(limits).AddSingleton<Outages>();
+        services.AddSingleton(options).AddSingleton(limits).AddSingleton<Outages>();
         services.LogSparingly<Sessions>().LogSparingly<KeyStore>();
         services.AddKeyspace();
         services.AddPubSub();

@@ -1,4 +1,4 @@
-using OrleansKv.Client.Api.Access.Hot;
+using OrleansKv.Access;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 

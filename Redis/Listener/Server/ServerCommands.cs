@@ -1,4 +1,4 @@
-using OrleansKv.Client.Api.Coordinators;
+using OrleansKv.Coordination;
 using static OrleansKv.Redis.Operands;
 
 namespace OrleansKv.Redis;
@@ -9,7 +9,8 @@ internal delegate int RingSize();
 /// <summary>The commands without a key.</summary>
 internal sealed class ServerCommands(
     Permissions permissions, ClientCommands clients, ServerInfo info, KeyspaceCommands keyspace, Channels channels, Databases databases,
-    ServerConfig config, ICoordinators coordinators, RingSize ringSize, RedisOptions options, TimeProvider time, ILogger<KeyStore> logger)
+    ServerConfig config, ICoordinatorGrain coordinator, RingSize ringSize, RedisOptions options, TimeProvider time,
+    ILogger<KeyStore> logger)
 {
     private static readonly Reply Pong = Reply.Simple("PONG");
 
@@ -116,7 +117,7 @@ internal sealed class ServerCommands(
     {
         Integer(command[1]);
         if (Integer(command[2], "ERR timeout is not an integer or out of range") < 0) return Reply.Error("ERR timeout is negative");
-        var bucket = await coordinators.GetBucketAsync(databases.BucketOf(session.Database), CancellationToken.None);
+        var bucket = await coordinator.GetBucketAsync(databases.BucketOf(session.Database), CancellationToken.None);
         if (bucket.Error is { } error) return StoreErrors.ReplyOf(error.NotDone());
         return Reply.Integer(Math.Min(bucket.Properties!.N, ringSize()) / 2);
     }

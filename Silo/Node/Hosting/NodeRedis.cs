@@ -1,5 +1,5 @@
 using OrleansKv.Access;
-using OrleansKv.Client.Api;
+using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Coordination;
 using OrleansKv.Redis;
 using OrleansKv.Ring;
@@ -19,7 +19,7 @@ internal static class NodeRedis
     }
 
     /// <summary>Goes after the silo.</summary>
-    public static void Add(IServiceCollection services, RedisOptions redis, ApiOptions api, CoordinationOptions node, StoreKind store)
+    public static void Add(IServiceCollection services, RedisOptions redis, CoordinationOptions node, StoreKind store)
     {
         var limits = new NodeLimits(
             RequestRules.MaxKeyBytes, node.MaxValueBytes, node.MaxConcurrentRequests, node.MaxRequestBytesInFlight, node.RequestTimeout,
@@ -27,7 +27,7 @@ internal static class NodeRedis
         services.AddSingleton<RingSize>(static provider => () => provider.GetRequiredService<CurrentRing>().Snapshot.Ring.Members.Length);
         services.AddSingleton<RangeOfKey>(static provider =>
             key => KeySpace.RangeOf(key.Bucket, key.Key, provider.GetRequiredService<CurrentRing>().Snapshot.KeyRanges));
-        services.AddSingleton<INodeAccess, NodeAccess>().AddRedisListener(redis, api, limits);
+        services.AddSingleton<INodeAccess, NodeAccess>().AddSingleton<TlsSetup>(DoorHttps.Configure).AddRedisListener(redis, limits);
     }
 
     private sealed class NodeAccess(AccessLookup lookup, IGrainFactory grains) : INodeAccess

@@ -103,7 +103,7 @@ internal static class NodeProcess
     private static void AddRedis(WebApplicationBuilder builder, ServeSettings settings)
     {
         if (settings.Redis.Tls) DoorHttps.AddCertificate(builder);
-        NodeRedis.Add(builder.Services, settings.Redis, settings.Api, settings.Coordination, settings.Store.Kind);
+        NodeRedis.Add(builder.Services, settings.Redis, settings.Coordination, settings.Store.Kind);
     }
 
     private static async Task<int> RunAsync(WebApplication app, ParentLink? parent, TimeSpan stopTimeout, TextWriter error, params CancellationToken[] stops)

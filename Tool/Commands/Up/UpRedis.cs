@@ -1,6 +1,5 @@
+using OrleansKv.Access;
 using OrleansKv.Client.Api;
-using OrleansKv.Client.Api.Access;
-using OrleansKv.Client.Api.Access.Hot;
 using OrleansKv.Coordination;
 using OrleansKv.Redis;
 using OrleansKv.Security;
@@ -31,7 +30,7 @@ internal sealed record UpRedis(RedisOptions Options, IServiceProvider FrontDoor)
     {
         services.AddSingleton(FrontDoor.GetRequiredService<ClientLimits>()).AddSingleton(FrontDoor.GetRequiredService<HotKeys>());
         if (FrontDoor.GetService<RenewedCertificate>() is { } certificate) services.AddSingleton(certificate);
-        NodeRedis.Add(services, Options, Api, coordination, store);
+        NodeRedis.Add(services, Options, coordination, store);
     }
 
     /// <summary>For a node that is a process of its own.</summary>

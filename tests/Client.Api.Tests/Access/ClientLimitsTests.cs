@@ -13,7 +13,7 @@ public sealed class ClientLimitsTests
     [Fact]
     public void A_client_may_send_so_many_requests_in_a_second_and_is_told_how_long_to_wait_for_more()
     {
-        var limits = new ClientLimits(new ApiOptions { ClientRequestsPerSecond = 10 }, _time);
+        var limits = new ClientLimits(10, 0, _time);
         var client = limits.BudgetOf("key", null);
         for (var i = 0; i < 10; i++) Assert.Null(limits.WaitOf(client));
         Assert.Equal(TimeSpan.FromMilliseconds(100), limits.WaitOf(client));
@@ -29,7 +29,7 @@ public sealed class ClientLimitsTests
     [Fact]
     public void Addresses_without_a_key_are_told_apart_as_networks()
     {
-        var limits = new ClientLimits(new ApiOptions { ClientRequestsPerSecond = 10 }, _time);
+        var limits = new ClientLimits(10, 0, _time);
         Assert.Same(Of("127.0.0.1"), Of("::ffff:127.0.0.1"));
         Assert.NotSame(Of("127.0.0.1"), Of("127.0.0.2"));
         Assert.Same(Of("fd00::1"), Of("fd00::2"));
@@ -41,7 +41,7 @@ public sealed class ClientLimitsTests
     [Fact]
     public void However_many_clients_come_so_many_are_remembered()
     {
-        var limits = new ClientLimits(new ApiOptions { ClientRequestsPerSecond = 1 }, _time);
+        var limits = new ClientLimits(1, 0, _time);
         _time.Advance(TimeSpan.FromSeconds(2));
         for (var i = 0; i < ClientLimits.MaxClients; i++) limits.WaitOf(Of(i));
         Assert.Same(Of(-1), Of(-2));

@@ -1,7 +1,6 @@
 using FsCheck;
 using FsCheck.Fluent;
 using OrleansKv.Access;
-using OrleansKv.Client.Api.Access.Hot;
 using OrleansKv.Client.Api.Fakes;
 
 namespace OrleansKv.Client.Api.Access;

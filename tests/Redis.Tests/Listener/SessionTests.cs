@@ -22,7 +22,7 @@ public sealed class SessionTests : IKeyStore
     {
         var pipe = new Loop(new());
         var connection = new DefaultConnectionContext { Transport = pipe };
-        _session = new(1, connection, this, new(new(), TimeProvider.System), new() { MaxPipelineDepth = 4 }, 0);
+        _session = new(1, connection, this, new(0, 0, TimeProvider.System), new() { MaxPipelineDepth = 4 }, 0);
         _replies = new(pipe.Input.AsStream());
     }
 
@@ -120,9 +120,14 @@ public sealed class SessionTests : IKeyStore
     [InlineData("MULTI", "^$")]
     public async Task A_node_that_is_not_ready_refuses_all_but_what_later_commands_depend_on(string text, string refusal)
     {
-        var (permissions, command) = (new Permissions(new Unready(), new(new(), TimeProvider.System), null!, new()), CommandOf(text));
+        using var databases = new Databases(new(), null!, null!, TimeProvider.System, null!);
+        var (permissions, command) = (new Permissions(new Unready(), new(0, 0, TimeProvider.System), databases), CommandOf(text));
         Assert.Matches(refusal, $"{await permissions.CheckAsync(_session, CommandTable.RowOf(command)!, command)}");
     }
+
+    [Fact]
+    public void The_listener_does_not_use_the_HTTP_project() =>
+        Assert.DoesNotContain(typeof(Session).Assembly.GetReferencedAssemblies(), static used => used.Name == "OrleansKv.Client.Api");
 
     ValueTask<CommandResult> IKeyStore.RunAsync(DatabaseKey key, CommandBatch batch, long arrivedAt, StoreCaller caller)
     {

@@ -85,15 +85,14 @@ internal sealed class ClientCallCheck(AccessLookup access) : IAccessCheck
     /// <exception cref="SiloUnavailableException">The node cannot tell yet. Clients try it again, here or at another node.</exception>
     private async ValueTask<AccessKey?> KeyOfAsync(string? text, AccessNeed need, string? bucket, object? request)
     {
-        var answer = await access.CheckAsync(text);
-        if (answer.State == AccessState.Off) return null;
-        if (answer.State == AccessState.Unknown)
-            throw new SiloUnavailableException("The node has a new store, and has not yet heard whether access keys are in force.");
-        if (answer.Key is not { } key) throw new AccessRefusedException(false, "An access key is needed that is in force.");
-        if (!key.Allows(need, bucket)) throw new AccessRefusedException(true, "The access key has not the right to do this.");
+        var (state, key) = await access.CheckAsync(text);
+        var denial = new Permission(need, bucket).Check(state, key);
+        if (denial?.Kind == DenialKind.NotReady) throw new SiloUnavailableException(denial.Detail);
+        if (denial is not null) throw new AccessRefusedException(denial.Kind == DenialKind.NoRight, denial.Detail);
+        if (state == AccessState.Off) return null;
         var tells = request is PutRequest { Precondition: not null } or DeleteRequest { Precondition: not null }
             or DataUpdate { WithValue: true } or BulkRequest { HasCondition: true };
-        if (tells && !key.Allows(AccessNeed.Read, bucket))
+        if (tells && !key!.Allows(AccessNeed.Read, bucket))
         {
             throw new AccessRefusedException(
                 true, "A condition, or an answer with the value, tells what is there: the access key has not the right to read it.");

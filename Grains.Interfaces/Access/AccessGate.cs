@@ -1,7 +1,16 @@
 using System.Net;
-using OrleansKv.Access;
 
-namespace OrleansKv.Client.Api.Access;
+namespace OrleansKv.Access;
+
+/// <summary>Where the <see cref="AccessGate"/> looks access keys up.</summary>
+internal interface IAccessAnswers
+{
+    /// <summary>The key with a text, if it is known here to be in force.</summary>
+    AccessKey? KeyOf(string? text);
+
+    /// <summary>Whether keys are in force, and the key with a text. It may ask the cluster.</summary>
+    ValueTask<AccessAnswer> FindAsync(string? text, CancellationToken cancellationToken);
+}
 
 /// <summary>
 /// The way in for every protocol: checks a request's rate limit and access key, then runs it. The key goes along with its calls of grains,
@@ -22,7 +31,7 @@ internal sealed class AccessGate(IAccessAnswers answers, ClientLimits limits)
         return null;
     }
 
-    /// <summary>The checks alone, for a protocol that checks the details itself. Only counted requests meet the rate limit.</summary>
+    /// <summary>The checks alone, for a protocol that runs requests later. Only counted requests meet the rate limit.</summary>
     public async ValueTask<Admission> AdmitAsync(ClientRequest request, bool isCounted, CancellationToken cancellationToken)
     {
         var text = request.AccessKey is { Length: > 0 and <= AccessKeyText.MaxLength } ? request.AccessKey : null;
@@ -31,23 +40,18 @@ internal sealed class AccessGate(IAccessAnswers answers, ClientLimits limits)
         if (isCounted && budget is not null && limits.WaitOf(budget) is { } wait) return new(Denial.RateLimited with { RetryAfter = wait });
 
         var (state, key) = await answers.FindAsync(text, cancellationToken);
-        if (state == AccessState.Unknown) return new(Denial.NotReady);
-        if (state == AccessState.Off) return new(null, null, budget);
-        if (key is null) return new(Denial.NoKey);
-        return key.Allows(request.Need, request.Bucket)
-            ? new(null, key, budget)
-            : new(new Denial(DenialKind.NoRight, "The access key has not the right to do this."));
+        return new(request.Needed.Check(state, key), state == AccessState.On ? key : null, budget);
     }
 }
 
 /// <summary>The access key and address that a client comes with, and the right that its request needs on a bucket or the cluster.</summary>
-internal readonly record struct ClientRequest(string? AccessKey, IPAddress? Address, AccessNeed Need, string? Bucket)
+internal readonly record struct ClientRequest(string? AccessKey, IPAddress? Address, Permission Needed)
 {
     /// <summary>Leaves out the key.</summary>
     public override string ToString() => nameof(ClientRequest);
 }
 
-/// <summary>A denial, or else the client's key and budget. Those are null without access keys and without rate limits.</summary>
+/// <summary>A denial or none, and the client's key and budget. Those are null without access keys and without rate limits.</summary>
 internal readonly record struct Admission(Denial? Denial, AccessKey? Key = null, ClientBudget? Budget = null);
 
 internal enum DenialKind { NoKey, NoRight, RateLimited, NotReady }
@@ -57,6 +61,8 @@ internal sealed record Denial(DenialKind Kind, string Detail, TimeSpan RetryAfte
 {
     /// <summary>It does not say what is wrong with a key.</summary>
     public static readonly Denial NoKey = new(DenialKind.NoKey, "An access key is needed that is in force.");
+
+    public static readonly Denial NoRight = new(DenialKind.NoRight, "The access key has not the right to do this.");
 
     public static readonly Denial RateLimited = new(
         DenialKind.RateLimited, "You send more than this front door lets a client send. Nothing was asked or written.");

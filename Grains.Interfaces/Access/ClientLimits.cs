@@ -1,16 +1,15 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
-using OrleansKv.Configuration;
 
-namespace OrleansKv.Client.Api.Access;
+namespace OrleansKv.Access;
 
 /// <summary>
 /// How much each client may send and get in a second: an access key or, without one, an address. It is the generic cell rate algorithm: of
 /// a client there is only the moment until which its budget is spent. .NET's rate limiters want to know beforehand how much is taken, which
 /// nobody does of bytes, and keep a queue for each client.
 /// </summary>
-internal sealed class ClientLimits(ApiOptions options, TimeProvider time)
+internal sealed class ClientLimits(int requestsPerSecond, long bytesPerSecond, TimeProvider time)
 {
     /// <summary>Addresses that are told apart. If there are more at a time, those that come last share a budget.</summary>
     internal const int MaxClients = 65_536;
@@ -19,7 +18,7 @@ internal sealed class ClientLimits(ApiOptions options, TimeProvider time)
     private readonly ClientBudget _others = new();
     private long _clearedAt;
 
-    public bool AreOn => options.ClientRequestsPerSecond > 0 || options.ClientBytesPerSecond > 0;
+    public bool AreOn => requestsPerSecond > 0 || bytesPerSecond > 0;
 
     /// <summary>A client's budget.</summary>
     /// <param name="key">The id of its access key; null: it has none.</param>
@@ -42,14 +41,14 @@ internal sealed class ClientLimits(ApiOptions options, TimeProvider time)
         var second = time.TimestampFrequency;
         if (WaitForBytesOf(budget) is { } wait)
             return wait;
-        return options.ClientRequestsPerSecond > 0
-            ? Take(ref budget.RequestsUntil, second / options.ClientRequestsPerSecond, now, now + second)
+        return requestsPerSecond > 0
+            ? Take(ref budget.RequestsUntil, second / requestsPerSecond, now, now + second)
             : null;
     }
 
     /// <summary>How long a client has to wait because of the bytes that it has spent; null: not at all.</summary>
     public TimeSpan? WaitForBytesOf(ClientBudget budget) =>
-        options.ClientBytesPerSecond > 0
+        bytesPerSecond > 0
         && Interlocked.Read(ref budget.BytesUntil) - time.GetTimestamp() - time.TimestampFrequency is > 0 and var excess
             ? time.GetElapsedTime(0, excess)
             : null;
@@ -57,17 +56,17 @@ internal sealed class ClientLimits(ApiOptions options, TimeProvider time)
     /// <summary>Takes bytes off the budget of a request's client, if it has one. They have gone their way already.</summary>
     public void Spend(ClientBudget? budget, long bytes)
     {
-        if (bytes <= 0 || options.ClientBytesPerSecond == 0 || budget is null)
+        if (bytes <= 0 || bytesPerSecond == 0 || budget is null)
             return;
-        var cost = (long)((double)bytes / options.ClientBytesPerSecond * time.TimestampFrequency);
+        var cost = (long)((double)bytes / bytesPerSecond * time.TimestampFrequency);
         Take(ref budget.BytesUntil, cost, time.GetTimestamp(), long.MaxValue);
     }
 
     /// <summary>Counts further requests that came with an admitted one. The client's next ones wait for them.</summary>
     public void SpendRequests(ClientBudget budget, int count)
     {
-        if (count <= 0 || options.ClientRequestsPerSecond == 0) return;
-        var cost = count * (time.TimestampFrequency / options.ClientRequestsPerSecond);
+        if (count <= 0 || requestsPerSecond == 0) return;
+        var cost = count * (time.TimestampFrequency / requestsPerSecond);
         Take(ref budget.RequestsUntil, cost, time.GetTimestamp(), long.MaxValue);
     }
 
@@ -117,56 +116,4 @@ internal sealed class ClientBudget
 {
     public long RequestsUntil;
     public long BytesUntil;
-}
-
-/// <summary>
-/// How many requests the front door has under way, and how many bytes of values it holds for them. What is over a bound is refused before its
-/// body is read: memory is taken for no more than that.
-/// </summary>
-internal sealed class FrontDoorAdmission(ApiOptions options)
-{
-    private readonly WorkUnderWay _requests = new(options.MaxConcurrentRequests, options.MaxValueBytesInFlight);
-
-    /// <summary>Readers of change feeds have bounds of their own, so that idle and slow ones keep no writer out.</summary>
-    private readonly WorkUnderWay _watchers = new(options.MaxWatchers, options.MaxValueBytesInFlight);
-
-    /// <summary>Lets a request in, which must <see cref="Leave"/>; false when as many as may be are under way.</summary>
-    public bool TryEnter() => _requests.TryBegin() || Refuse("requests");
-
-    /// <summary>Notes that a request has been answered.</summary>
-    public void Leave() => _requests.End();
-
-    /// <summary>Takes room for a value; null when there is none.</summary>
-    public Room? Reserve(long bytes) => _requests.TryHold(bytes) || Refuse("bytes") ? new Room(_requests, bytes) : null;
-
-    /// <summary>Counts an admitted request as a watcher instead, until <see cref="EndWatch"/>. False if there are too many.</summary>
-    public bool TryBeginWatch()
-    {
-        if (!_watchers.TryBegin()) return Refuse("watchers");
-        _requests.End();
-        ApiMeter.CountWatchers(1);
-        return true;
-    }
-
-    public void EndWatch()
-    {
-        ApiMeter.CountWatchers(-1);
-        _requests.Begin(0);
-        _watchers.End();
-    }
-
-    /// <summary>Takes room for a page of changes; null when there is none.</summary>
-    public Room? ReserveForWatcher(long bytes) => _watchers.TryHold(bytes) ? new Room(_watchers, bytes) : null;
-
-    private static bool Refuse(string limit)
-    {
-        ApiMeter.Refusals.Add(1, limit);
-        return false;
-    }
-
-    /// <summary>Room for a value. To be disposed once, which gives it back.</summary>
-    public readonly struct Room(WorkUnderWay requests, long bytes) : IDisposable
-    {
-        public void Dispose() => requests.Release(bytes);
-    }
 }
