@@ -19,7 +19,12 @@ internal interface IBulkReplicaGrain : IGrainWithStringKey
 
 /// <summary>A node's part in one round of a bulk write. The reply has an answer for each item, in their order.</summary>
 [GenerateSerializer, Immutable, Alias("kv.BulkCall")]
-internal abstract record BulkCall : LinkMessage;
+internal abstract record BulkCall : LinkMessage
+{
+    /// <inheritdoc cref="MergeCommand.KindVersion"/>
+    [Id(0)]
+    public long? KindVersion { get; init; }
+}
 
 /// <summary>Asks what the replicas hold. One that is not complete for the given N answers <see cref="Holding.Unusual"/>.</summary>
 [GenerateSerializer, Immutable, Alias("kv.BulkProbeCall")]

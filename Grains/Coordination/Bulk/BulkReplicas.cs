@@ -14,13 +14,14 @@ internal sealed class BulkReplicas(Peers peers)
 
     public Task<LinkMessage> ServeAsync(BulkCall call) => call switch
     {
-        BulkProbeCall probe => ProbeAsync(probe.Bucket, probe.CompleteUpTo, probe.Keys),
+        BulkProbeCall probe => ProbeAsync(probe),
         BulkMintCall mint => MintAsync(mint),
         _ => MergeAsync((BulkMergeCall)call),
     };
 
-    private async Task<LinkMessage> ProbeAsync(string bucket, int completeUpTo, ImmutableArray<BulkKey> keys)
+    private async Task<LinkMessage> ProbeAsync(BulkProbeCall call)
     {
+        var (bucket, completeUpTo, keys) = call;
         var (answers, reads) = (new Probed[keys.Length], new List<Task>());
         for (var i = 0; i < keys.Length; i++)
         {
@@ -38,7 +39,7 @@ internal sealed class BulkReplicas(Peers peers)
 
         void Note(int i, ReadReply reply) => answers[i] = peers.Deletions.Apply(new(bucket, keys[i].Key), reply) switch
         {
-            _ when reply.CompleteUpTo < completeUpTo => new(Holding.Unusual),
+            _ when reply.CompleteUpTo < completeUpTo || reply.IsFenced || reply.KindVersion > call.KindVersion => new(Holding.Unusual),
             { Status: ReadStatus.Missing } or { Status: ReadStatus.Found, Set.IsNothing: true } => new(Holding.Nothing),
             { Status: ReadStatus.Found, Set: { } set } when VersionSetCodec.MaxLengthOf(set) <= MaxHeldBytes => new(
                 set.Live(peers.Time.GetUtcNow()).IsEmpty ? Holding.Ended : Holding.Value,
@@ -53,7 +54,10 @@ internal sealed class BulkReplicas(Peers peers)
         {
             var command = new WriteCommand(
                 new(call.Bucket, write.Key.Key), write.Content, write.Context ?? CausalContext.Empty, call.Conflict,
-                write.IfAbsent ? BulkPut.Absent : null, Known: null, write.Key.RingVersion, call.Deadline);
+                write.IfAbsent ? BulkPut.Absent : null, Known: null, write.Key.RingVersion, call.Deadline)
+            {
+                KindVersion = call.KindVersion,
+            };
             return Own(write.Key)?.MintAsync(command, isOperation: false, early: null) ?? GrainOf(write.Key).WriteAsync(command).AsTask();
         }));
         return new BulkMintDone([.. replies.Select(Encode)]);
@@ -63,7 +67,7 @@ internal sealed class BulkReplicas(Peers peers)
     {
         var statuses = await Task.WhenAll(call.Sets.Select(merge =>
         {
-            var command = EncodedSets.CommandOf(call.Bucket, call.Conflict, merge);
+            var command = EncodedSets.CommandOf(call.Bucket, call.Conflict, merge, call.KindVersion);
             return Own(merge.Key)?.MergeAsync(command) ?? GrainOf(merge.Key).MergeAsync(command).AsTask();
         }));
         return new BulkMergeDone([.. statuses]);

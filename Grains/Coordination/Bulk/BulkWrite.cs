@@ -150,6 +150,7 @@ internal sealed class BulkWrite(QuorumWriter writer, DataTarget target, ILogger 
     /// <summary>Returns null if the call fails.</summary>
     private async Task<LinkMessage?> CallAsync(ReplicaReference node, BulkCall call)
     {
+        call = call with { KindVersion = target.KindVersion };
         try
         {
             var reply = node.Node == _peers.Node ? new BulkReplicas(_peers).ServeAsync(call) : writer.Calls.SendAsync(node, call);

@@ -47,6 +47,15 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
     /// <summary>Of a proven link: whether the node takes a <see cref="YieldCall"/> and a <see cref="ReturnCall"/>.</summary>
     public bool KnowsRoles => _release.KnowsRoles;
 
+    /// <summary>Whether the node's present process has said which release it runs.</summary>
+    public bool IsReleaseKnown
+    {
+        get
+        {
+            lock (_lock) return _release.Silo?.Equals(peers.Nodes.AddressOf(node)) == true;
+        }
+    }
+
     /// <summary>Whether a call had waited long at the last look.</summary>
     public bool IsSlow { get; private set; }
 

@@ -56,12 +56,11 @@ internal sealed class ReplicaCalls(WorkUnderWay requests, NodeLinks links, Proce
     }
 
     /// <summary>Also true while the node's release is not known: the first call finds that out.</summary>
-    public bool TakesBulk(ReplicaReference replica) =>
-        links.To(replica.Node) is var link && (link.IsOwn || (link.IsProven() ? link.KnowsRoles : link.IsUp()));
+    public bool TakesBulk(ReplicaReference replica) => links.To(replica.Node) is not { IsReleaseKnown: true, KnowsRoles: false };
 
-    /// <summary>Calls another node. Many keys take long, so the call outlasts mere silence, as a mint does.</summary>
+    /// <summary>Calls another node. A late ping neither prevents nor ends the call: single writes would load a busy node more.</summary>
     public async Task<LinkMessage> SendAsync(ReplicaReference replica, BulkCall call) =>
-        links.To(replica.Node) is var link && await link.ProveAsync() && link.KnowsRoles
+        links.To(replica.Node) is var link && (await link.ProveAsync() || link.IsReleaseKnown) && link.KnowsRoles
             ? As<LinkMessage>(await link.CallAsync(call, LongestCall, onEarly: static _ => { }))
             : throw new IOException("The node is down, or runs an earlier release.");
 

@@ -80,6 +80,22 @@ public sealed class BulkWriteTests : IAsyncLifetime
         Assert.Equal(Holding.Value, Assert.Single(await other.ProbeAsync("old", 0, [key])).Holding);
     }
 
+    [Fact]
+    public async Task Each_round_is_refused_if_it_began_with_an_earlier_kind_of_the_bucket()
+    {
+        await StartAsync();
+        var (link, key) = (_kv.ServiceOf<NodeLinks>(Entry).To(Other), new BulkKey("k", 0, 1));
+        var set = EncodedSets.Encode(FakeReplicas.Minted("elsewhere", 1, "v"));
+        var mint = new BulkMintCall(
+            "b", ConflictPolicy.Siblings, DateTimeOffset.MaxValue, [new(key, FakeReplicas.Content("v"), null, false)]);
+        Assert.Equal(Holding.Unusual, ((BulkProbeDone)await SendAsync(new BulkProbeCall("b", 0, [key]))).Answers[0].Holding);
+        Assert.Equal(WriteStatus.NeedsConsensus, ((BulkMintDone)await SendAsync(mint)).Answers[0].Status);
+        var merge = new BulkMergeCall("b", ConflictPolicy.Siblings, [new(key, set)]);
+        Assert.Equal(WriteStatus.NeedsConsensus, ((BulkMergeDone)await SendAsync(merge)).Answers[0]);
+
+        Task<LinkMessage> SendAsync(BulkCall call) => link.CallAsync(call with { KindVersion = -1 }, TimeSpan.FromSeconds(30));
+    }
+
     private async Task StartAsync() => _kv = await KvTestCluster.StartAsync(
         4,
         static options => options with { Coordination = options.Coordination with { ReplicaTimeout = TimeSpan.FromSeconds(9) } },
@@ -106,7 +122,7 @@ public sealed class BulkWriteTests : IAsyncLifetime
             context.Request.SetArgument(0, batch with { Messages = [.. batch.Messages.Where(each => Passes(node, each))] });
         await context.Invoke();
         if (_isOtherOlder && node == Other && context.MethodName == nameof(IRingAgreementGrain.IntroduceAsync))
-            context.Result = (NodeIntroduction)context.Result! with { KnowsRoles = false };
+            context.Result = (NodeIntroduction)context.Result! with { ReleaseLevel = Catalog.FeatureLevel.Oldest };
     }
 
     private bool Passes(string node, Envelope envelope)
