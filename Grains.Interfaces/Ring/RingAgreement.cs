@@ -176,5 +176,13 @@ public sealed record NodeIntroduction(
     [Id(19)]
     internal int ClusterLevel { get; init; }
 
+    /// <summary>What a node with a catalog gives as its <see cref="StoreFormat"/>. An earlier release does not start beside it.</summary>
+    internal const int CatalogFormat = 2;
+
+    internal bool HasCatalog => StoreFormat == CatalogFormat;
+
+    /// <summary>The format to compare. This release works with nodes that have a catalog, and with those that have none yet.</summary>
+    internal int BaseFormat => HasCatalog ? 1 : StoreFormat;
+
     internal int SupportedLevel => Math.Max(ReleaseLevel, KnowsChanges ? FeatureLevel.Oldest : 0);
 }

@@ -192,9 +192,10 @@ internal sealed record ClusterIdentity(string Id, string Founders = "", int Form
 /// <param name="IsAlone">In a reply to a client: the sender's gossip hears from no other member.</param>
 /// <param name="Refusal">In a reply: why the caller is refused, as a sentence.</param>
 /// <param name="Clock">In a reply to a node: the sender's clocks.</param>
+/// <param name="Level">The highest feature level of a node's release; null from releases before the catalog.</param>
 internal sealed record AddressMessage(
     ClusterIdentity Cluster, NodeAddress? Sender = null, string? Digest = null, NodeAddress[]? Known = null, bool IsAlone = false,
-    string? Refusal = null, ClockReading? Clock = null)
+    string? Refusal = null, ClockReading? Clock = null, int? Level = null)
 {
     /// <summary>The sender's address and those that it passes on.</summary>
     internal IEnumerable<NodeAddress> Addresses => Sender is null ? Known ?? [] : [Sender, .. Known ?? []];

@@ -136,7 +136,8 @@ internal sealed partial class RingGrain(
         var own = options.Joining ?? options.Members.FirstOrDefault(member => member.Node == Node) ?? new RingMember(Node);
         var holdsKeys = (await store.ListRangesAsync()).Any(range => range < options.Ring.KeyRanges);
         return new NodeIntroduction(
-            cluster.Value.ClusterId, options.Ring.KeyRanges, options.Ring.TokensPerWeight, options.Ring.LoadBound, NodeFormat.Version,
+            cluster.Value.ClusterId, options.Ring.KeyRanges, options.Ring.TokensPerWeight, options.Ring.LoadBound,
+            agreement.State.Catalog is null ? NodeFormat.Version : NodeIntroduction.CatalogFormat,
             peers.Time.GetUtcNow(), identity, own.Weight, own.Zone, holdsKeys)
         {
             KnowsConsensus = true,

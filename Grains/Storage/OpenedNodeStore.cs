@@ -25,6 +25,8 @@ internal sealed class OpenedNodeStore(Func<ValueTask<INodeStore>> open) : INodeS
 
     void INodeStore.Shrink() => Store.Shrink();
 
+    ValueTask INodeStore.RaiseFormatAsync() => Store.RaiseFormatAsync();
+
     bool INodeStore.TryAttach(IBatchPrefix prefix) => Store.TryAttach(prefix);
 
     IEnumerable<ObjectKey> INodeStore.KeysAfterTornWrite() => Store.KeysAfterTornWrite();

@@ -10,7 +10,7 @@ namespace OrleansKv.Catalog;
 internal sealed class CatalogJournal(NodeStates states, NodeCatalog catalog, RingJournal agreed, CurrentRing ring)
     : ILifecycleParticipant<ISiloLifecycle>
 {
-    public const string Name = "catalog";
+    public const string Name = NodeStates.Catalog;
 
     /// <summary>A snapshot follows so many records, plus one for every eight entries. So its amortized cost is constant.</summary>
     private const int LeastRecords = 64;

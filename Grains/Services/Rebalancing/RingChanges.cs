@@ -166,7 +166,7 @@ internal static class NodeAdmission
         if (introduction.KeyRanges != parameters.KeyRanges) return $"Node '{name}' is configured for {introduction.KeyRanges} key ranges; this cluster has {parameters.KeyRanges}, fixed when it was made.";
         if (introduction.TokensPerWeight != parameters.TokensPerWeight || introduction.LoadBound != parameters.LoadBound)
             return FormattableString.Invariant($"Node '{name}' computes the ring with {introduction.TokensPerWeight} tokens per weight and a load bound of {introduction.LoadBound}; this cluster with {parameters.TokensPerWeight} and {parameters.LoadBound}.");
-        if (introduction.StoreFormat != NodeFormat.Version) return $"Node '{name}' keeps its data in format {introduction.StoreFormat}; this cluster's nodes in format {NodeFormat.Version}. Run the same release on all.";
+        if (introduction.BaseFormat != NodeFormat.Version) return $"Node '{name}' keeps its data in format {introduction.StoreFormat}; this cluster's nodes in format {NodeFormat.Version}. Run the same release on all.";
         // Its clock was read between the question and the answer.
         var skew = introduction.Now < asked.From ? asked.From - introduction.Now : introduction.Now > asked.To ? introduction.Now - asked.To : TimeSpan.Zero;
         if (skew > maxClockDrift) return FormattableString.Invariant($"The clock of node '{name}' is off by {skew.TotalSeconds:0.#} s; {maxClockDrift.TotalSeconds:0.#} s is the limit. Set it right first.");

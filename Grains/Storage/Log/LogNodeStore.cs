@@ -220,6 +220,12 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
 
     void INodeStore.Shrink() => Volatile.Write(ref _isShrinkDue, true);
 
+    async ValueTask INodeStore.RaiseFormatAsync()
+    {
+        _log.Version = SegmentHeader.CurrentVersion;
+        if (_log.Newest?.Header?.Version != _log.Version) await _commits.AppendAsync(new PendingRecord([]) { SealsSegment = true });
+    }
+
     bool INodeStore.TryAttach(IBatchPrefix prefix) =>
         _commits.TryAttach(prefix, (range, key, set) => new PendingRecord(_recovered.IndexOf(range), key, set, Array.MaxLength));
 

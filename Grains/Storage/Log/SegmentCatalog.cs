@@ -18,10 +18,11 @@ namespace OrleansKv.Storage.Log;
 /// Every format version keeps the first 16 bytes, the block's length and its checksum.
 /// </summary>
 internal sealed record SegmentHeader(
-    ulong StoreId, string Node, ulong Epoch, int Number, int PreviousEnd, int Capacity, bool IsRelaxed, uint Version = SegmentHeader.CurrentVersion)
+    ulong StoreId, string Node, ulong Epoch, int Number, int PreviousEnd, int Capacity, bool IsRelaxed,
+    uint Version = SegmentHeader.OldestVersion)
 {
     internal const int Bytes = 2 * BlockBytes;
-    internal const uint CurrentVersion = 1;
+    internal const uint OldestVersion = 1, CurrentVersion = 2;
     internal const int MaxNodeBytes = BlockBytes - NameOffset;
     private const int BlockBytes = 512;
     private const int NameOffset = 52;
@@ -69,7 +70,7 @@ internal sealed record SegmentHeader(
     {
         if (!block.StartsWith("OKVSTLOG"u8) || BinaryPrimitives.ReadUInt32LittleEndian(block[12..]) != Checksum(block)) return null;
         var version = BinaryPrimitives.ReadUInt32LittleEndian(block[8..]);
-        if (version != CurrentVersion) return new SegmentHeader(0, "", 0, 0, 0, 0, false, version);
+        if (version is < OldestVersion or > CurrentVersion) return new SegmentHeader(0, "", 0, 0, 0, 0, false, version);
         return new SegmentHeader(
             BinaryPrimitives.ReadUInt64LittleEndian(block[16..]),
             Encoding.UTF8.GetString(block.Slice(NameOffset, Math.Clamp(BinaryPrimitives.ReadInt32LittleEndian(block[48..]), 0, MaxNodeBytes))),
@@ -77,7 +78,7 @@ internal sealed record SegmentHeader(
             BinaryPrimitives.ReadInt32LittleEndian(block[32..]),
             BinaryPrimitives.ReadInt32LittleEndian(block[36..]),
             BinaryPrimitives.ReadInt32LittleEndian(block[40..]),
-            BinaryPrimitives.ReadInt32LittleEndian(block[44..]) != 0)
+            BinaryPrimitives.ReadInt32LittleEndian(block[44..]) != 0, version)
         {
             Stamp = BinaryPrimitives.ReadUInt32LittleEndian(block[StampOffset..]),
             LastCopied = BinaryPrimitives.ReadInt32LittleEndian(block[(StampOffset + 4)..]),
@@ -124,10 +125,11 @@ internal static class SegmentCatalog
         foreach (var segment in segments)
         {
             if (segment.Header is not { } header) continue;
-            if (header.Version != SegmentHeader.CurrentVersion)
+            if (header.Version is < SegmentHeader.OldestVersion or > SegmentHeader.CurrentVersion)
             {
                 throw new StoreUnusableException(
-                    $"{segment.Name} in {directory} has format version {header.Version}; this program reads version {SegmentHeader.CurrentVersion}. Start the version that wrote it, or a later one.");
+                    $"{segment.Name} in {directory} has format version {header.Version}; this program reads versions up to "
+                    + $"{SegmentHeader.CurrentVersion}. Start the version that wrote it, or a later one.");
             }
 
             if ((node ?? first?.Header!.Node ?? header.Node) != header.Node)

@@ -22,6 +22,9 @@ internal sealed class SegmentLog(
     /// <inheritdoc cref="SegmentHeader.LastCopied"/>
     internal int LastCopied { get; private set; }
 
+    /// <summary>The format version of new segments. It never falls.</summary>
+    internal uint Version { get; set; } = SegmentHeader.OldestVersion;
+
     /// <summary>Finds out whether the newest segment is the file that the store made. Called once, before the first write.</summary>
     internal async ValueTask DetectCopyAsync()
     {
@@ -35,7 +38,7 @@ internal sealed class SegmentLog(
     {
         segment.IsSealed = true;
         _segments[segment.Number] = segment;
-        _newest = segment;
+        (_newest, Version) = (segment, Math.Max(Version, segment.Header?.Version ?? 0));
     }
 
     /// <summary>Reads bytes of a segment that the system has in memory; false where it has not all of them, or the segment is gone.</summary>
@@ -231,6 +234,7 @@ internal sealed class SegmentLog(
         {
             Stamp = await directory.GetStampAsync(unfinished),
             LastCopied = LastCopied,
+            Version = Version,
         };
         var buffers = Place(controls, number, SegmentHeader.Bytes, allBeforeIsDurable: true);
         buffers.Insert(0, header.Encode());

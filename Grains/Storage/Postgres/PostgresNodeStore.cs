@@ -31,6 +31,7 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
     private ServerState? _predecessor;
     private bool _isInDoubt;
     private bool _hasVoted;
+    private int? _raisedTo;
     private bool _isDisposed;
 
     private PostgresNodeStore(string node, PostgresStoreOptions options, TimeProvider time, Random random, ILogger logger)
@@ -122,6 +123,8 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
 
     /// <inheritdoc/>
     public ValueTask<IReadOnlyList<int>> ListRangesAsync() => AskAsync(Reader.ListRangesAsync);
+
+    async ValueTask INodeStore.RaiseFormatAsync() => _raisedTo ??= await SchemaFormat.RaiseAsync(_readers, Schema);
 
     bool INodeStore.TryAttach(IBatchPrefix prefix) =>
         Writes.TryAttach(prefix, static (range, key, set) => new PendingWrite(range, key, set, Array.MaxLength));

@@ -8,8 +8,8 @@ namespace OrleansKv.Storage.Postgres;
 /// <summary>Makes a store's schema, within the caller's transaction and under the store's lock.</summary>
 internal static class SchemaFormat
 {
-    /// <summary>The format that this program writes.</summary>
-    internal const int Current = 1;
+    /// <summary>A schema begins in the oldest format, and gets the current one with the catalog. The tables are the same.</summary>
+    internal const int Oldest = 1, Current = 2;
 
     /// <summary>Makes the schema if it is not there. This is the place to bring earlier formats up to date, once there are any.</summary>
     /// <exception cref="StoreUnusableException">It is of a later format, or something else is in it.</exception>
@@ -24,6 +24,15 @@ internal static class SchemaFormat
         }
 
         if (format == 0) await connection.ExecuteAsync(TablesOf(quoted));
+    }
+
+    /// <summary>An UPDATE would change the row's xmin, and the store would take itself for a copy. A new column does not.</summary>
+    internal static async ValueTask<int> RaiseAsync(NpgsqlDataSource source, string schema)
+    {
+        await using var connection = await source.OpenConnectionAsync();
+        if (SchemaName.Quote(schema) is var quoted && await FormatOfAsync(connection, schema, quoted) < Current)
+            await connection.ExecuteAsync($"ALTER TABLE {quoted}.format DROP version, ADD version integer NOT NULL DEFAULT {Current}");
+        return Current;
     }
 
     private static async ValueTask<int> FormatOfAsync(NpgsqlConnection connection, string schema, string quoted)
@@ -47,7 +56,7 @@ internal static class SchemaFormat
         CREATE SCHEMA IF NOT EXISTS {quoted};
         CREATE TABLE {quoted}.format (version integer NOT NULL);
         CREATE UNIQUE INDEX ON {quoted}.format ((true));
-        INSERT INTO {quoted}.format VALUES ({Current});
+        INSERT INTO {quoted}.format VALUES ({Oldest});
         CREATE TABLE {quoted}.meta (
           only_row boolean PRIMARY KEY DEFAULT true CHECK (only_row), node text NOT NULL, epoch bigint NOT NULL, mark bigint NOT NULL,
           owner bigint NOT NULL, relaxed boolean NOT NULL, history text NOT NULL);

@@ -18,6 +18,9 @@ internal sealed class NodeStates(INodeStore store, HybridLogicalClock clock, Tim
     /// <summary>The first of the store's ranges that hold states; no ring has so many.</summary>
     public const int FirstRange = int.MaxValue - Ranges + 1;
 
+    /// <summary>The name of the catalog's states. An earlier release would ignore them, so they raise the store's format.</summary>
+    public const string Catalog = "catalog";
+
     /// <summary>States of one range wait for each other, those of several are written together. Fixed: it says where a state is.</summary>
     private const int Ranges = 16;
 
@@ -44,6 +47,7 @@ internal sealed class NodeStates(INodeStore store, HybridLogicalClock clock, Tim
     /// <exception cref="IOException">The store did not take it; whether it is durable is unknown.</exception>
     public async Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
     {
+        if (stateName == Catalog) await store.RaiseFormatAsync();
         grainState.ETag = EtagOf(await ReplaceAsync(stateName, grainId, grainState.ETag, Serialize(grainState.State)));
         grainState.RecordExists = true;
     }

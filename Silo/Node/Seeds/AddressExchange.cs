@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OrleansKv.Catalog;
 using OrleansKv.Membership;
 using OrleansKv.Ring;
 using OrleansKv.Seeds;
@@ -12,7 +13,7 @@ namespace OrleansKv.Silo.Seeds;
 /// </summary>
 internal sealed class AddressExchange(
     ClusterIdentity cluster, NodeMembershipTable table, AddressWire wire, CurrentRing ring, IMemberStates members,
-    IClusterMembershipService orleans, TimeProvider time, ILogger<AddressExchange> logger)
+    RingJournal agreed, IClusterMembershipService orleans, TimeProvider time, ILogger<AddressExchange> logger)
 {
     /// <summary>For each node, the process that was last met, and the own version that it was told.</summary>
     private readonly ConcurrentDictionary<string, (string Process, long Version)> _met = new(StringComparer.Ordinal);
@@ -48,7 +49,9 @@ internal sealed class AddressExchange(
         try
         {
             var askedAt = time.GetTimestamp();
-            var reply = await wire.AskAsync(target, new AddressMessage(cluster, book.Own, book.Digest()), cancellationToken);
+            var request = new AddressMessage(cluster, book.Own, book.Digest(), Level: FeatureLevel.Latest);
+            var reply = await wire.AskAsync(target, request, cancellationToken);
+            if (await RefuseIfBelowLevelAsync(reply, target.Address) is not null) return null;
             // So a node that starts has the cluster time before any call reaches it.
             if (time is ClusterClock clock && reply.Clock?.Trust > clock.Trust) clock.Follow(reply.Clock, askedAt);
             MembershipMetrics.AddressExchanges.Add(1, reply.Refusal is null ? "done" : "refused");
@@ -77,11 +80,12 @@ internal sealed class AddressExchange(
         }
 
         if (!isSiloPort || request.Sender is not { } sender) return AnswerClient();
+        if (await RefuseIfBelowLevelAsync(request, caller) is { } refused) return refused;
         await LearnAsync([sender]);
         var book = table.Book;
         Met(sender, book.Own);
         NodeAddress[]? known = request.Digest == book.Digest() ? null : [.. book.Others.Values];
-        return new AddressMessage(cluster, book.Own, Known: known, Clock: (time as ClusterClock)?.Read());
+        return new AddressMessage(cluster, book.Own, Known: known, Clock: (time as ClusterClock)?.Read(), Level: FeatureLevel.Latest);
     }
 
     /// <summary>Takes in addresses, and drops obsolete ones. Returns when Orleans uses the result.</summary>
@@ -109,13 +113,28 @@ internal sealed class AddressExchange(
             : null;
     }
 
+    /// <summary>
+    /// A release without the catalog would ignore new access keys and bucket properties. A node that remembers addresses starts although
+    /// it is refused. So it is also noted as stopped, and Orleans sends it nothing.
+    /// </summary>
+    private async Task<AddressMessage?> RefuseIfBelowLevelAsync(AddressMessage message, IPAddress peer)
+    {
+        if (message is not { Level: null, Sender: { } sender } || agreed.Record.Catalog is null) return null;
+        var reason = $"Node '{sender.Node}' runs a release below the cluster's feature level {FeatureLevel.Catalog}. Upgrade it.";
+        logger.Refused(peer.ToString(), reason);
+        if (sender.State == ProcessState.Running)
+            await LearnAsync([sender with { State = ProcessState.Stopped, Version = sender.Version + 1 }]);
+        return new AddressMessage(cluster, Refusal: reason);
+    }
+
     private AddressMessage AnswerClient()
     {
         var book = table.Book;
         var running = book.Others.Values.Where(static other => other.State == ProcessState.Running).Shuffle().ToList();
         // A client may reach nodes that this one does not.
         var some = running.OrderByDescending(other => members.IsReachable(other.Node)).Take(SeedGateways.MaxGateways);
-        return new AddressMessage(cluster, book.Own, Known: [.. some], IsAlone: !running.Exists(other => members.IsReachable(other.Node)));
+        var isAlone = !running.Exists(other => members.IsReachable(other.Node));
+        return new AddressMessage(cluster, book.Own, Known: [.. some], IsAlone: isAlone, Level: FeatureLevel.Latest);
     }
 
     private void Met(NodeAddress other, NodeAddress told)

@@ -132,7 +132,7 @@ internal sealed partial class NodeFormatCheck(
         try
         {
             var answer = grains.GetGrain<IRingAgreementGrain>(other).IntroduceAsync().AsTask();
-            return (await answer.WaitAsync(AskTime, cancellationToken)).StoreFormat;
+            return (await answer.WaitAsync(AskTime, cancellationToken)).BaseFormat;
         }
         catch (Exception exception) when (!cancellationToken.IsCancellationRequested)
         {

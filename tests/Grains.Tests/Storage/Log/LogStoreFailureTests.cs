@@ -221,6 +221,21 @@ public sealed class LogStoreFailureTests
     }
 
     [Fact]
+    public async Task A_store_has_format_1_until_it_is_raised_and_format_2_from_then_on()
+    {
+        var directory = new FakeDirectory();
+        await using (var store = await LogStores.OpenAsync(directory))
+        {
+            await ((INodeStore)store).RaiseFormatAsync();
+            await ((INodeStore)store).RaiseFormatAsync();
+        }
+
+        await (await LogStores.OpenAsync(directory)).DisposeAsync();
+        var segments = directory.Names.Where(static name => Segment.NumberOf(name) is not null);
+        Assert.Equal([1u, 2u, 2u], segments.Select(name => SegmentHeader.Read(directory[name], out _)!.Version));
+    }
+
+    [Fact]
     public async Task A_store_of_another_node_a_later_format_or_no_header_is_refused_in_words()
     {
         var directory = new FakeDirectory();
@@ -229,9 +244,9 @@ public sealed class LogStoreFailureTests
         Assert.Contains("store of the node 'n1', not of 'n2'", await RefusalAsync(directory, "n2"));
 
         var later = directory.Copy();
-        var header = SegmentHeader.Read(later[first], out _)! with { Version = 2 };
+        var header = SegmentHeader.Read(later[first], out _)! with { Version = 3 };
         later[first] = [.. header.Encode(), .. later[first][SegmentHeader.Bytes..]];
-        Assert.Contains("format version 2; this program reads version 1", await RefusalAsync(later, "n1"));
+        Assert.Contains("format version 3; this program reads versions up to 2", await RefusalAsync(later, "n1"));
 
         var headless = directory.Copy();
         headless[first] = new byte[5000];
