@@ -142,6 +142,7 @@ internal sealed partial class RingGrain(
         {
             KnowsConsensus = true,
             KnowsExpiry = true,
+            AllKnowExpiry = true,
             KnowsChanges = true,
             ReleaseLevel = FeatureLevel.Latest,
             AllowedLevel = peers.Options.MaxFeatureLevel,

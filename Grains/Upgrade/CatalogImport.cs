@@ -57,7 +57,8 @@ internal sealed class UpgradeGrain(LevelOne old, CatalogJournal journal, Peers p
             var replica = await peers.OpenOwnAsync(range);
             foreach (var key in (await replica.ListAsync()).Where(static key => key.Bucket == BucketLookup.ReservedBucket))
             {
-                if ((await replica.PurgeAsync(key)).Left is not { Siblings: [var version, ..] } set || !set.Verify()) continue;
+                var (_, set) = await replica.PurgeAsync(key);
+                if (!set.Verify() || set.Live(peers.Time.GetUtcNow()) is not [var version, ..]) continue;
                 if (key.Key == AccessObject.Name) keys.AddRange(AccessDocument.Read(version.Content.Value.AsSpan()));
                 else buckets.Add(new(key.Key, BucketDocument.Read(version.Content.Value.AsSpan()), version.Written.Value));
             }

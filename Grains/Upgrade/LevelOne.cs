@@ -3,6 +3,7 @@ using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Deletions;
 using OrleansKv.Replication;
+using OrleansKv.Ring;
 using OrleansKv.Storage.States;
 using OrleansKv.Telemetry;
 
@@ -13,7 +14,7 @@ namespace OrleansKv.Upgrade;
 /// </summary>
 internal sealed class LevelOne(
     Peers peers, BucketCache cache, BucketObjects objects, BucketDecisions decisions, AccessObject access, AccessOptions options,
-    CatalogJournal journal, NodeStates states, ILogger<BucketLookup> logger)
+    CatalogJournal journal, RingJournal agreed, NodeStates states, ILogger<BucketLookup> logger)
 {
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(20);
 
@@ -56,7 +57,8 @@ internal sealed class LevelOne(
     /// <summary>For the turns of the ring grain.</summary>
     public void Begin()
     {
-        if (peers.Catalog.State.Level > 0) return;
+        // A node whose catalog is damaged must not go back to the access keys that it had before.
+        if (peers.Catalog.State.Level > 0 || agreed.Record.Catalog?.Version >= CatalogImport.Version) return;
         peers.Catalog.Update(static state => state with { Level = FeatureLevel.Oldest }, []);
         if (options.Key is { } key) cache.Access.Join([key], Now);
         peers.Deletions.Dropped += bucket => cache.ForgetIfDropped(bucket);
@@ -95,7 +97,12 @@ internal sealed class LevelOne(
             Interlocked.Increment(ref _changing);
             try
             {
-                if (IsInUse && !IsSealed) return await old();
+                if (!IsInUse || IsSealed) continue;
+                // A node that was cut off may have missed the import, which would lack its change.
+                var nodes = await peers.AskAllAsync(
+                    peers.MembersAndSpares, static (IRingAgreementGrain node) => node.IntroduceAsync(), Waits.Half(peers, deadline) / 2);
+                if (nodes.FirstOrDefault(static each => each.Value.SupportedLevel == 0).Key is { } tooOld) return refuse(TooOld(tooOld));
+                if (!nodes.Values.Any(static node => node.HasCatalog)) return await old();
             }
             finally
             {
@@ -103,7 +110,8 @@ internal sealed class LevelOne(
             }
         }
 
-        return refuse(new RequestError(KvErrorCode.QuorumNotMet, "The node has not got the catalog from the others in time.").NotDone());
+        var reason = IsInUse ? "The cluster's feature level is rising. Try again." : "The node has not got the catalog in time.";
+        return refuse(new RequestError(KvErrorCode.QuorumNotMet, reason).NotDone());
     }
 
     /// <summary>Carries out a change of access keys, deletions or links.</summary>
@@ -134,6 +142,9 @@ internal sealed class LevelOne(
             : await TellAsync(peers.MembersAndSpares, (IReplicatorGrain node) => node.SyncAsync(news));
         return nodes.Count(stored.Contains) > (claims ? nodes.Count - 1 : nodes.Count / 2) ? null : ClusterCatalog.InDoubt;
     }
+
+    private static RequestError TooOld(string node) =>
+        new RequestError(KvErrorCode.QuorumNotMet, $"Node {node} runs an earlier release than this one supports. Upgrade it.").NotDone();
 
     private void Show(string bucket) => peers.Catalog.Update(
         state => state.Version > 0 ? state : state.Apply(new CatalogChange { Buckets = [EntryOf(bucket)] }), [bucket]);

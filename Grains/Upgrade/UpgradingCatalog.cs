@@ -12,19 +12,29 @@ namespace OrleansKv.Upgrade;
 /// </summary>
 internal sealed class UpgradingCatalog : ClusterCatalog
 {
+    private static readonly TimeSpan Retry = TimeSpan.FromMilliseconds(50), LongestSeal = TimeSpan.FromSeconds(15);
+
     private readonly LevelOne _old;
     private readonly AccessObject _access;
+    private readonly RangeCompleteness _completeness;
     private readonly ILogger _logger;
 
     /// <summary>The process that holds the level back. Nothing is asked while it runs.</summary>
     private (string Node, SiloAddress? Silo)? _holder;
 
+    /// <summary>Most nodes had met this one, and then none was at level 1. Only then may it begin an empty catalog.</summary>
+    private volatile bool _isNewCluster;
+    private long? _sealedAt;
+
     public UpgradingCatalog(
         Peers peers, RingAgreement agreement, CatalogJournal journal, CatalogSync sync, RangeCompleteness completeness, Random random,
         LevelOne old, AccessObject access, ILogger<ClusterCatalog> logger)
-        : base(peers, agreement, journal, sync, completeness, random, logger) => (_old, _access, _logger) = (old, access, logger);
+        : base(peers, agreement, journal, sync, completeness, random, logger) =>
+        (_old, _access, _completeness, _logger) = (old, access, completeness, logger);
 
     private DateTimeOffset Deadline => Now + Peers.Options.RequestTimeout;
+
+    private bool KnowsLevel => _isNewCluster || Peers.Catalog.State.Level > 0;
 
     public override async Task AttachAsync()
     {
@@ -48,13 +58,24 @@ internal sealed class UpgradingCatalog : ClusterCatalog
             : await base.SyncAsync(deadline, waitsForAll);
     }
 
-    public override Task<RequestError?> ChangeAsync(Func<CatalogState, Ruling> rule, DateTimeOffset deadline) => _old.RunAsync(
-        () => _old.CommitAsync(rule(_old.State), deadline), () => base.ChangeAsync(rule, deadline), static error => error, deadline);
+    public override async Task<RequestError?> ChangeAsync(Func<CatalogState, Ruling> rule, DateTimeOffset deadline)
+    {
+        while (!KnowsLevel)
+        {
+            if (Now + Retry >= deadline)
+                return new RequestError(KvErrorCode.QuorumNotMet, "A new node must first meet most of the other nodes.").NotDone();
+            if (_completeness.IsRemembered) await Waits.EndsWithinAsync(InTurnAsync(MayUseCatalogAsync), deadline - Now, Peers.Time);
+            if (!KnowsLevel) await Task.Delay(Retry, Peers.Time);
+        }
+
+        return await _old.RunAsync(
+            () => _old.CommitAsync(rule(_old.State), deadline), () => base.ChangeAsync(rule, deadline), static error => error, deadline);
+    }
 
     public override async Task MaintainAsync()
     {
         if (_old.IsInUse) await Task.WhenAll(_old.MaintainAsync(), RaiseAsync());
-        else if (await MayUseCatalogAsync()) await base.MaintainAsync();
+        else if (await MayUseCatalogAsync() && KnowsLevel) await base.MaintainAsync();
     }
 
     private static bool HoldsBack(NodeIntroduction node) => node.AllowedLevel < FeatureLevel.Catalog;
@@ -73,12 +94,14 @@ internal sealed class UpgradingCatalog : ClusterCatalog
     private async Task<bool> MayUseCatalogAsync()
     {
         if (Peers.Catalog.State.Version > 0) return true;
-        var nodes = await IntroduceAsync();
+        var (wasRemembered, nodes) = (_completeness.IsRemembered, await IntroduceAsync());
         if (nodes.Values.Any(static node => node.ClusterLevel >= FeatureLevel.Catalog)) return true;
         if (nodes.Values.Any(static node => node.ReleaseLevel == 0 || node.ClusterLevel == FeatureLevel.Oldest)
             || (IsMajority(nodes.Keys) && (nodes.Values.Any(HoldsBack) || _old.WasDamaged || _old.IsSealed)))
             _old.Begin();
-        return !_old.IsInUse && IsMajority(nodes.Keys);
+        if (_old.IsInUse || !IsMajority(nodes.Keys)) return false;
+        _isNewCluster |= wasRemembered;
+        return true;
     }
 
     private async Task RaiseAsync()
@@ -88,7 +111,13 @@ internal sealed class UpgradingCatalog : ClusterCatalog
         var exports = await AskAsync(static (IUpgradeGrain node) => node.ExportAsync(), TimeSpan.FromMinutes(1));
         // Every change has reached two nodes at least, so one that has died since the seal holds nothing up.
         var absent = Peers.MembersAndSpares.Where(node => exports.GetValueOrDefault(node) is null).ToList();
-        if (absent.Count > 1 || !absent.TrueForAll(Peers.Nodes.IsDown)) return;
+        if (absent.Count > 1 || !absent.TrueForAll(Peers.Nodes.IsDown))
+        {
+            if (Peers.Time.GetElapsedTime(_sealedAt ??= Peers.Time.GetTimestamp()) > LongestSeal)
+                _logger.CatalogWorkFailed($"the feature level cannot rise without the metadata of {string.Join(", ", absent)}");
+            return;
+        }
+
         var all = CatalogImport.Join([.. exports.Values.OfType<CatalogRecord>().SelectMany(CatalogChange.Read)]);
         if (await base.ChangeAsync(state => new(state.Level == FeatureLevel.Oldest ? all : null), Deadline) is not null) return;
         _logger.LevelRaised(FeatureLevel.Catalog);
