@@ -18,15 +18,20 @@ internal sealed class Load : IAsyncDisposable
     private readonly ConcurrentBag<string> _errors = [];
     private readonly string _prefix = Guid.NewGuid().ToString("n");
     private readonly Task[] _clients;
+    private readonly string? _accessKey;
     private long _requests;
 
-    private Load(IReadOnlyList<Uri> urls, int clients) => _clients = [.. Enumerable.Range(0, clients).Select(client => Task.Run(() => RunAsync(client, urls[client % urls.Count])))];
+    private Load(IReadOnlyList<Uri> urls, int clients, string? accessKey)
+    {
+        _accessKey = accessKey;
+        _clients = [.. Enumerable.Range(0, clients).Select(client => Task.Run(() => RunAsync(client, urls[client % urls.Count])))];
+    }
 
     public long Requests => Interlocked.Read(ref _requests);
 
     public IReadOnlyCollection<string> Errors => _errors;
 
-    public static Load Start(IReadOnlyList<Uri> urls, int clients = 8) => new(urls, clients);
+    public static Load Start(IReadOnlyList<Uri> urls, int clients = 8, string? accessKey = null) => new(urls, clients, accessKey);
 
     /// <summary>Returns when so many more requests have been answered.</summary>
     public Task AwaitAsync(long more)
@@ -43,13 +48,14 @@ internal sealed class Load : IAsyncDisposable
     {
         await _stop.CancelAsync();
         await Task.WhenAll(_clients);
-        return await FindLostAsync(Acknowledged, at);
+        return await FindLostAsync(Acknowledged, at, _accessKey);
     }
 
     /// <summary>Returns which keys a strict read at some node does not find with their values.</summary>
-    public static async Task<IReadOnlyList<string>> FindLostAsync(IReadOnlyCollection<string> keys, Uri at)
+    public static async Task<IReadOnlyList<string>> FindLostAsync(IReadOnlyCollection<string> keys, Uri at, string? accessKey = null)
     {
         using var http = new HttpClient { BaseAddress = at };
+        if (accessKey is not null) http.DefaultRequestHeaders.Authorization = new("Bearer", accessKey);
         var lost = new ConcurrentBag<string>();
         await Parallel.ForEachAsync(keys, new ParallelOptions { MaxDegreeOfParallelism = 8 }, async (key, cancellation) =>
         {
@@ -69,6 +75,7 @@ internal sealed class Load : IAsyncDisposable
     private async Task RunAsync(int client, Uri url)
     {
         using var http = new HttpClient { BaseAddress = url, Timeout = RequestTimeout };
+        if (_accessKey is not null) http.DefaultRequestHeaders.Authorization = new("Bearer", _accessKey);
         using var pace = new PeriodicTimer(Pause);
         for (var i = 0; !_stop.IsCancellationRequested; i++, await pace.WaitForNextTickAsync())
         {

@@ -22,6 +22,9 @@ public partial class ProcessCluster : IAsyncLifetime
     /// <summary>The outputs of an earlier release, while its programs are those that are started.</summary>
     public string? Released { get; set; }
 
+    /// <summary>The setting of that name for the processes that are started.</summary>
+    public int? MaxFeatureLevel { get; set; }
+
     /// <summary>The options of <c>up</c> that say how the processes find each other. Without any, a new cluster uses seeds.</summary>
     public string[] Clustering { get; set; } = [];
 
@@ -134,6 +137,7 @@ public partial class ProcessCluster : IAsyncLifetime
         Environment =
         {
             ["KV_COMMAND"] = "./kv",
+            [UpgradeTests.MaxLevel] = MaxFeatureLevel is { } level ? Text(level) : null,
             ["KV_SILO"] = Program("Silo", "OrleansKv.Silo", Released),
             ["KV_CLIENT_API"] = Program("Client.Api", "OrleansKv.Client.Api", Released),
         },

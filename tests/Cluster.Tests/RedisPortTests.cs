@@ -25,13 +25,19 @@ public sealed class RedisPortTests
         }
     }
 
-    /// <summary>Returns the first line of the reply.</summary>
-    internal static async Task<string> CallAsync(int port, string command)
+    /// <summary>Returns the reply to the last command. Each reply must be one line.</summary>
+    internal static async Task<string> CallAsync(int port, params string[] commands)
     {
         using var client = new TcpClient(AddressFamily.InterNetwork);
         await client.ConnectAsync(IPAddress.Loopback, port);
-        await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"{command}\r\n"));
         using var reader = new StreamReader(client.GetStream());
-        return await reader.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(60)) ?? throw new EndOfStreamException();
+        var reply = "";
+        foreach (var command in commands)
+        {
+            await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"{command}\r\n"));
+            reply = await reader.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(60)) ?? throw new EndOfStreamException();
+        }
+
+        return reply;
     }
 }

@@ -1,40 +1,79 @@
 using System.Net;
 using System.Net.Http.Json;
+using System.Text.RegularExpressions;
+using OrleansKv.Cluster.Catalog;
 using OrleansKv.Cluster.Database;
 
 namespace OrleansKv.Cluster;
 
 /// <summary>What clients see while the nodes of an earlier release are replaced by those of this one.</summary>
-public sealed class UpgradeTests
+public sealed partial class UpgradeTests
 {
-    private const string LastWithoutSeeds = "c601a0c", Last = "f102031";
-
-    /// <summary>The releases whose contracts are kept, each by its commit.</summary>
-    public static TheoryData<string> Releases =>
-    [
-        .. Directory.GetFiles(Path.Combine(ProcessCluster.Root, "Grains.Interfaces"), "WireContracts.*.txt")
-            .Select(static path => Path.GetFileName(path).Split('.')[1]),
-    ];
-
-    public static TheoryData<string> OtherReleases => [.. Releases.Where<string>(static release => release != Last)];
+    internal const string Last = "f102031", MaxLevel = "Kv__Coordination__MaxFeatureLevel", Raised = "the cluster has feature level 2";
+    private const string LastWithoutSeeds = "c601a0c";
 
     [ReleaseFact(Last)]
     [Trait("Part", "slow")]
     [Trait("Part", "real")]
-    public async Task A_rolling_upgrade_from_the_last_release_costs_no_request_and_no_write() =>
-        await ReplaceAllAsync(await BuildAsync(Last), null);
+    public Task A_rolling_upgrade_from_the_last_release_costs_no_request_and_no_write() => UpgradeAsync(nodes: 3);
 
-    [Theory]
-    [MemberData(nameof(OtherReleases))]
+    [ReleaseFact(Last)]
     [Trait("Part", "slow")]
-    public async Task An_upgrade_node_by_node_costs_no_request_and_no_write(string release) =>
-        await ReplaceAllAsync(await BuildAsync(release), null, gainsFeatures: true);
+    public Task Neither_does_one_of_five_nodes() => UpgradeAsync(nodes: 5);
 
-    /// <summary>Until this release stores data in a format that the earlier one does not read.</summary>
-    [Theory]
-    [MemberData(nameof(Releases))]
+    private static async Task UpgradeAsync(int nodes)
+    {
+        var (released, metadata) = (await BuildAsync(Last), new Metadata());
+        var cluster = new DatabaseCluster { Released = released, Size = nodes };
+        await cluster.InitializeAsync();
+        try
+        {
+            await cluster.AwaitWholeAsync();
+            await metadata.ChangeAsync(new(cluster.FrontDoor));
+            await UpgradeAllAsync(cluster, metadata);
+            await metadata.CheckAsync(Enumerable.Range(0, nodes + 1).Select(process => new Api(cluster.UrlOf(process))));
+            AssertNoWarning(LogOf(cluster));
+
+            cluster.Released = released;
+            await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.DoAsync("restart", "node-3"));
+            Assert.Contains("has format version 2", LogOf(cluster));
+            Directory.Delete(Path.Combine(cluster.Data, "node-3"), recursive: true);
+            await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.DoAsync("restart", "node-3"));
+            Assert.Contains("Run a release with format 2", LogOf(cluster));
+        }
+        finally
+        {
+            await cluster.DisposeAsync();
+        }
+    }
+
+    /// <summary>The first release with access keys.</summary>
+    [ReleaseFact(LastWithoutSeeds)]
     [Trait("Part", "slow")]
-    public async Task Neither_does_the_way_back(string release) => await ReplaceAllAsync(null, await BuildAsync(release));
+    public async Task An_older_release_is_upgraded_with_a_full_stop_and_keeps_its_access_keys()
+    {
+        var cluster = new DatabaseCluster { Released = await BuildAsync(LastWithoutSeeds), Size = 3 };
+        await cluster.InitializeAsync();
+        try
+        {
+            await cluster.AwaitWholeAsync();
+            var anybody = new Api(cluster.UrlOf(1));
+            var admin = anybody with { Key = (await anybody.AddKeyAsync("admin")).Key };
+            var withdrawn = await admin.AddKeyAsync("withdrawn");
+            await admin.DeleteAsync($"keys/{withdrawn.Id}");
+            cluster.Released = null;
+            await cluster.StopAndStartAsync();
+            await AwaitRaisedAsync(() => LogOf(cluster));
+            await cluster.StopAndStartAsync();
+            await admin.AwaitAsync("keys", "admin");
+            Assert.Equal(HttpStatusCode.Unauthorized, await anybody.StatusAsync("keys"));
+            Assert.Equal(HttpStatusCode.Unauthorized, await (anybody with { Key = withdrawn.Key }).StatusAsync("keys"));
+        }
+        finally
+        {
+            await cluster.DisposeAsync();
+        }
+    }
 
     [Fact]
     [Trait("Part", "slow")]
@@ -53,12 +92,14 @@ public sealed class UpgradeTests
             cluster.Clustering = ["--no-postgres"];
             var refusal = await Assert.ThrowsAsync<InvalidOperationException>(cluster.StopAndStartAsync);
             Assert.Contains("--no-postgres needs programs that know seeds", refusal.Message, StringComparison.Ordinal);
-            cluster.Released = null;
+            (cluster.Released, cluster.MaxFeatureLevel) = (null, 1);
             await cluster.StopAndStartAsync();
             Assert.False(cluster.RunsDatabase);
             Assert.Empty(await Load.FindLostAsync(load.Acknowledged, cluster.FrontDoor));
 
-            cluster.Released = released;
+            (cluster.Released, cluster.MaxFeatureLevel) = (released, null);
+            // The cluster remembers the setting, which that release does not know.
+            await File.WriteAllTextAsync(Path.Combine(cluster.Data, "up.variables"), "");
             await cluster.DoAsync("restart", "node-1");
             Assert.True(cluster.RunsDatabase);
             await cluster.AwaitWholeAsync();
@@ -108,82 +149,45 @@ public sealed class UpgradeTests
         }
     }
 
-    /// <summary>Replaces the programs of one release by those of another, each node and then the front door. Null is this release.</summary>
-    private static async Task ReplaceAllAsync(string? before, string? after, bool gainsFeatures = false)
+    internal static Task AwaitRaisedAsync(Func<string> log) =>
+        ProcessCluster.EventuallyAsync(Raised, () => Task.FromResult(log().Contains(Raised, StringComparison.Ordinal)));
+
+    internal static void AssertNoWarning(string log) => Assert.False(Warning().IsMatch(log), string.Join('\n', Warning().Matches(log)));
+
+    /// <summary>
+    /// The last release does not announce a stop, so its nodes are reported down (1402). On a busy machine, Orleans may need a second
+    /// attempt to join through the database (100661).
+    /// </summary>
+    [GeneratedRegex(@"^.*\b(warn|fail|crit): (?!.*\[(1402|100661)\]).*\n.*", RegexOptions.Multiline)]
+    private static partial Regex Warning();
+
+    private static string LogOf(ProcessCluster cluster) =>
+        string.Concat(Directory.GetFiles(cluster.Data, "node-*.log").Select(File.ReadAllText));
+
+    /// <summary>Replaces each node and then the front door. Old and new processes take turns in changing metadata.</summary>
+    private static async Task UpgradeAllAsync(ProcessCluster cluster, Metadata metadata)
     {
-        // Some releases know no seeds.
-        var cluster = new DatabaseCluster { Released = before };
-        await cluster.InitializeAsync();
-        var (loads, redisPort) = (new List<Load>(), TestPorts.Free(ProcessCluster.Nodes + 1));
-        try
+        var written = new List<string>();
+        cluster.Released = null;
+        for (var process = cluster.Size; process >= 0; process--)
         {
-            cluster.Released = after;
-            for (var process = ProcessCluster.Nodes; process >= 0; process--)
-            {
-                await cluster.AwaitWholeAsync();
-                var others = Enumerable.Range(0, ProcessCluster.Nodes + 1).Where(other => other != process);
-                var load = Load.Start([.. others.Select(cluster.UrlOf)]);
-                loads.Add(load);
-                await load.AwaitAsync(300);
-                // An earlier release does not start with this setting.
-                if (gainsFeatures && process > 0)
-                    await File.AppendAllLinesAsync($"{cluster.Data}/node-{process}.env", [$"Kv__Redis__Port={redisPort + process}"]);
-                await cluster.DoAsync("restart", process == 0 ? "front-door" : $"node-{process}");
-                await load.AwaitAsync(300);
-                var lost = await load.StopAndFindLostAsync(cluster.UrlOf(process));
-                Assert.Empty(load.Errors);
-                Assert.Empty(lost);
-                if (gainsFeatures && process > 0) await TryNewFeaturesAsync(cluster, process);
-                if (gainsFeatures && process > 0) await TryExpiryAsync(cluster, process);
-                if (gainsFeatures && process > 0) await TryRedisAsync(redisPort + process, process);
-            }
-
-            foreach (var load in loads) Assert.Empty(await load.StopAndFindLostAsync(cluster.FrontDoor));
+            var others = Enumerable.Range(0, cluster.Size + 1).Where(other => other != process);
+            await using var load = Load.Start([.. others.Select(cluster.UrlOf)]);
+            await load.AwaitAsync(300);
+            await cluster.DoAsync("restart", process == 0 ? "front-door" : $"node-{process}");
+            await cluster.AwaitWholeAsync();
+            await Task.WhenAll(load.AwaitAsync(300), metadata.ChangeAsync(new(cluster.UrlOf(process - (process % 2)))));
+            if (process == 1) await AwaitRaisedAsync(() => LogOf(cluster));
+            Assert.Empty(await load.StopAndFindLostAsync(cluster.UrlOf(process)));
+            Assert.True(load.Errors.Count == 0, string.Join('\n', load.Errors));
+            written.AddRange(load.Acknowledged);
         }
-        finally
-        {
-            foreach (var load in loads) await load.DisposeAsync();
-            await cluster.DisposeAsync();
-        }
-    }
 
-    /// <summary>Asks the node that was just upgraded. Node 1 is the last.</summary>
-    private static async Task TryNewFeaturesAsync(ProcessCluster cluster, int node)
-    {
-        await cluster.AwaitWholeAsync();
-        using var http = new HttpClient { BaseAddress = new Uri(cluster.UrlOf(node), "/v1/buckets/") };
-        using var made = await http.PutAsJsonAsync($"names-{node}", new { consistency = "linearizable" });
-        Assert.Contains(node == 1 ? "\"linearizable\"" : "earlier release", await made.Content.ReadAsStringAsync());
-        Assert.Equal(node == 1 ? HttpStatusCode.OK : HttpStatusCode.ServiceUnavailable, made.StatusCode);
-        Assert.Contains("\"links\":[]", await http.GetStringAsync("/v1/replication/links"));
-        // A refused bucket still takes plain writes.
-        using var written = await http.PutAsJsonAsync($"names-{node}/keys/ada", 17);
-        Assert.Equal((HttpStatusCode.NoContent, node == 1), (written.StatusCode, written.Headers.Contains("X-Kv-Revision")));
-        using var emptied = await http.PostAsJsonAsync($"names-{node}/deletions", new { scope = "keys" });
-        Assert.Contains(node == 1 ? "\"cutoff\"" : "earlier release", await emptied.Content.ReadAsStringAsync());
-        using var read = await http.GetAsync($"names-{node}/keys/ada");
-        Assert.Equal(node == 1 ? HttpStatusCode.NotFound : HttpStatusCode.OK, read.StatusCode);
+        Assert.Empty(await Load.FindLostAsync(written, cluster.FrontDoor));
     }
-
-    /// <inheritdoc cref="TryNewFeaturesAsync"/>
-    private static async Task TryExpiryAsync(ProcessCluster cluster, int node)
-    {
-        using var http = new HttpClient { BaseAddress = new Uri(cluster.UrlOf(node), "/v1/buckets/") };
-        using var made = await http.PutAsJsonAsync("limits", new { conflict = "merge", type = "counter", ttl = "1h" });
-        Assert.Contains(node == 1 ? "\"1h\"" : "earlier release", await made.Content.ReadAsStringAsync());
-        Assert.Equal(node == 1 ? HttpStatusCode.OK : HttpStatusCode.ServiceUnavailable, made.StatusCode);
-    }
-
-    /// <inheritdoc cref="TryNewFeaturesAsync"/>
-    private static Task TryRedisAsync(int port, int node) => ProcessCluster.EventuallyAsync($"node-{node} decides on a command", async () =>
-    {
-        var reply = await RedisPortTests.CallAsync(port, "INCR upgraded");
-        Assert.Matches(node == 1 ? "^(:1$|-TRYAGAIN)" : "^-TRYAGAIN", reply);
-        return node == 1 ? reply == ":1" : reply.Contains("earlier release", StringComparison.Ordinal);
-    });
 
     /// <summary>Builds the programs of a release from the repository's history. Returns where they are.</summary>
-    private static async Task<string> BuildAsync(string release)
+    internal static async Task<string> BuildAsync(string release)
     {
         var script = Path.Combine(ProcessCluster.Root, "infra", "cluster", "build-release.sh");
         return (await new ChildProgram(script, release) { Environment = { ["RunAnalyzers"] = "false" } }.SucceedAsync()).Trim();

@@ -38,7 +38,7 @@ public sealed class StoreCommandTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task A_check_of_one_node_tells_of_its_damage_and_ends_with_1()
     {
-        var segment = _data.Info.GetFiles("*.log", SearchOption.AllDirectories).First(static file => file.Directory!.Name == "node-2");
+        var segment = _data.Info.GetDirectories("node-2").Single().GetFiles("*.log").MaxBy(static file => file.Length)!;
         var bytes = await File.ReadAllBytesAsync(segment.FullName);
         bytes[5_000] ^= 1;
         await File.WriteAllBytesAsync(segment.FullName, bytes);

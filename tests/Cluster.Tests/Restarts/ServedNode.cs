@@ -15,6 +15,14 @@ internal sealed class ServedNode(int index, int firstPort, string data) : IAsync
 
     public HttpClient Http { get; } = new() { BaseAddress = new($"http://127.0.0.1:{firstPort + (4 * index)}") };
 
+    /// <inheritdoc cref="ProcessCluster.Released"/>
+    public string? Released { get; set; }
+
+    /// <summary>More variables for the next start.</summary>
+    public Dictionary<string, string> Settings { get; } = [];
+
+    public string Store => Path.Combine(data, Name);
+
     public int RedisPort => Http.BaseAddress!.Port + 1;
 
     /// <summary>Rises when the node is ready, and when it is told to stop. So it is odd while every request must be answered.</summary>
@@ -25,12 +33,8 @@ internal sealed class ServedNode(int index, int firstPort, string data) : IAsync
 
     public async Task StartAsync()
     {
-        var program = index < Count ? Node() : new ChildProgram("dotnet", ProcessCluster.Program("Client.Api", "OrleansKv.Client.Api"));
-        program.Environment["Kv__Clustering__Seeds"] =
-            string.Join(',', Enumerable.Range(0, Count).Select(node => $"127.0.0.1:{firstPort + (4 * node) + 2}"));
-        program.Environment["ASPNETCORE_URLS"] = $"{Http.BaseAddress}";
         _process?.Dispose();
-        _process = program.Start();
+        _process = Program().Start();
         _process.OutputDataReceived += Note;
         _process.ErrorDataReceived += Note;
         _process.BeginOutputReadLine();
@@ -53,6 +57,21 @@ internal sealed class ServedNode(int index, int firstPort, string data) : IAsync
         Assert.Equal(0, _process.ExitCode);
     }
 
+    public async Task KillAsync()
+    {
+        _phase++;
+        _process!.Kill();
+        await _process.WaitForExitAsync();
+    }
+
+    /// <summary>Starts a process that must refuse to run, and returns its reason.</summary>
+    public async Task<string> FailToStartAsync()
+    {
+        var (code, _, error) = await Program().RunAsync();
+        Assert.Equal(1, code);
+        return error;
+    }
+
     public async ValueTask DisposeAsync()
     {
         using var process = _process;
@@ -62,8 +81,22 @@ internal sealed class ServedNode(int index, int firstPort, string data) : IAsync
         await process.WaitForExitAsync();
     }
 
-    private ChildProgram Node() => new("dotnet", ProcessCluster.Program("Tool", "kv"), "serve")
+    private ChildProgram Program()
     {
+        var program = index < Count
+            ? Node()
+            : new ChildProgram("dotnet", ProcessCluster.Program("Client.Api", "OrleansKv.Client.Api", Released));
+        program.Environment["Kv__Clustering__Seeds"] =
+            string.Join(',', Enumerable.Range(0, Count).Select(node => $"127.0.0.1:{firstPort + (4 * node) + 2}"));
+        program.Environment["ASPNETCORE_URLS"] = $"{Http.BaseAddress}";
+        return program.With(Settings);
+    }
+
+    private ChildProgram Node() => new(
+        "dotnet", Released is null ? ProcessCluster.Program("Tool", "kv") : ProcessCluster.Program("Silo", "OrleansKv.Silo", Released),
+        "serve")
+    {
+        Timeout = TimeSpan.FromMinutes(1),
         Environment =
         {
             ["Kv__Members"] = "node-1,node-2,node-3",
@@ -71,7 +104,7 @@ internal sealed class ServedNode(int index, int firstPort, string data) : IAsync
             ["Kv__Redis__Port"] = $"{RedisPort}",
             ["Kv__Node__SiloPort"] = $"{RedisPort + 1}",
             ["Kv__Node__GatewayPort"] = $"{RedisPort + 2}",
-            ["Kv__Store__Directory"] = Path.Combine(data, Name),
+            ["Kv__Store__Directory"] = Store,
         },
     };
 }

@@ -5,7 +5,9 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using OrleansKv.Catalog;
 using OrleansKv.Redis;
+using OrleansKv.Ring;
 using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo.Released;
@@ -19,7 +21,7 @@ public sealed class ReleasedDataTests
 
     [Theory]
     [MemberData(nameof(Releases))]
-    public async Task A_data_directory_of_an_earlier_release_opens_whole(string release)
+    public async Task A_data_directory_of_an_earlier_release_opens_whole_also_after_the_level_has_risen_and_a_restart(string release)
     {
         using var data = new DataDirectory();
         await ExtractAsync(release, data.Info.FullName);
@@ -31,10 +33,25 @@ public sealed class ReleasedDataTests
         var settings = new UpSettings(5, 0, data.Settings)
         {
             Redis = new() { Port = sections.ContainsKey("redis") ? TestPorts.Free(5) : 0 },
-            Configure = static node => node with { Changes = new() { Retention = LongestRetention } },
         };
 
+        foreach (var level in (int[])[FeatureLevel.Oldest, FeatureLevel.Catalog, FeatureLevel.Catalog])
+            await AssertOpensAsync(settings, level, sections, madeAt);
+    }
+
+    private static async Task AssertOpensAsync(UpSettings settings, int level, Dictionary<string, JsonElement> sections, DateTime madeAt)
+    {
+        settings = settings with
+        {
+            Configure = node => node with
+            {
+                Changes = new() { Retention = LongestRetention },
+                Coordination = node.Coordination with { MaxFeatureLevel = level },
+            },
+        };
         await using var up = await UpApplication.StartAsync(settings, CancellationToken.None);
+        foreach (var node in up.Nodes.Select(name => up.Cluster.EntryFrom(0)!.Grains.GetGrain<IRingAgreementGrain>(name)))
+            await Eventually.TrueAsync(async () => (await node.IntroduceAsync()).ClusterLevel == level, $"the level is {level}");
         using var http = new HttpClient { BaseAddress = new Uri(up.Url) };
         foreach (var bucket in sections["buckets"].EnumerateObject())
             Assert.Equal(bucket.Value.ToString(), await http.GetStringAsync($"/v1/buckets/{bucket.Name}"), AreSameJson);

@@ -1,0 +1,87 @@
+using System.Net;
+using Xunit.Abstractions;
+
+namespace OrleansKv.Cluster.Catalog;
+
+/// <summary>Upgrades of a cluster with seeds, access keys and links.</summary>
+[Trait("Part", "slow")]
+public sealed class FeatureLevelUpgradeTests(ITestOutputHelper output) : ServedClusterTest(output)
+{
+    [ReleaseFact(UpgradeTests.Last)]
+    public async Task One_node_holds_the_level_for_a_rollback_and_without_that_it_rises_with_all_metadata()
+    {
+        var (released, metadata) = await StartReleasedAsync();
+        Nodes[1].Settings[UpgradeTests.MaxLevel] = "1";
+        foreach (var node in (int[])[1, 0, 2]) await ReplaceAsync(node, null, metadata, changesAt: node == 1 ? null : 0);
+        Nodes[1].Settings.Clear();
+        foreach (var node in (int[])[0, 2, 1]) await ReplaceAsync(node, released, metadata, changesAt: null);
+        await metadata.CheckAsync(Apis[1]);
+        Assert.DoesNotContain(UpgradeTests.Raised, Log);
+
+        foreach (var node in (int[])[0, 1, 2]) await ReplaceAsync(node, null, metadata, changesAt: node == 1 ? null : 2);
+        await AwaitRaisedAsync();
+        await metadata.ChangeAsync(Apis[1]);
+        await metadata.CheckAsync(Apis);
+        UpgradeTests.AssertNoWarning(Log);
+    }
+
+    [ReleaseFact(UpgradeTests.Last)]
+    public async Task Data_of_the_last_release_keeps_its_metadata_and_then_that_release_is_refused()
+    {
+        var (released, metadata) = await StartReleasedAsync();
+        await Apis[0].PutAsync("buckets/emptied/keys/k?w=all", 17);
+        await Nodes[2].StopAsync();
+        await Apis[0].PostAsync("buckets/emptied/deletions", new { scope = "keys" });
+        Assert.DoesNotContain("\"done\"", await Apis[0].GetAsync("buckets/emptied/deletions"));
+        await Task.WhenAll(Nodes[..2].Select(static node => node.StopAsync()));
+
+        await OpenAsync();
+        await Task.WhenAll(Nodes.Select(static node => node.KillAsync()));
+        Nodes[2].Released = released;
+        Assert.Contains("has format version 2", await Nodes[2].FailToStartAsync());
+        await OpenAsync();
+
+        await Nodes[2].StopAsync();
+        Directory.Delete(Nodes[2].Store, recursive: true);
+        Nodes[2].Released = released;
+        Assert.Contains("below the cluster's feature level 2", await Nodes[2].FailToStartAsync());
+        Nodes[2].Released = null;
+        await Nodes[2].StartAsync();
+        await AwaitWholeAsync();
+        await metadata.CheckAsync(Apis[2]);
+
+        async Task OpenAsync()
+        {
+            await StartAllAsync(released: null);
+            await AwaitRaisedAsync();
+            await metadata.CheckAsync(Apis);
+            await Apis[2].AwaitAsync("buckets/emptied/deletions", "\"done\"");
+            Assert.Equal(HttpStatusCode.NotFound, await Apis[2].StatusAsync("buckets/emptied/keys/k?r=all"));
+        }
+    }
+
+    private async Task<(string Released, Metadata Metadata)> StartReleasedAsync()
+    {
+        var (released, metadata) = (await UpgradeTests.BuildAsync(UpgradeTests.Last), new Metadata(Far));
+        await StartAllAsync(released);
+        Key = (await Apis[0].AddKeyAsync("admin")).Key;
+        await metadata.ChangeAsync(Apis[0]);
+        foreach (var node in Nodes) node.Log.Clear();
+        return (released, metadata);
+    }
+
+    private Task AwaitRaisedAsync() => UpgradeTests.AwaitRaisedAsync(() => Log);
+
+    private async Task ReplaceAsync(int node, string? released, Metadata metadata, int? changesAt)
+    {
+        await using var load = Load.Start([.. Apis.Where((_, other) => other != node).Select(static api => api.Url)], accessKey: Key);
+        await load.AwaitAsync(100);
+        await Nodes[node].StopAsync();
+        Nodes[node].Released = released;
+        await Nodes[node].StartAsync();
+        await AwaitWholeAsync();
+        if (changesAt is { } at) await metadata.ChangeAsync(Apis[at]);
+        Assert.Empty(await load.StopAndFindLostAsync(Apis[node].Url));
+        Assert.True(load.Errors.Count == 0, string.Join('\n', load.Errors));
+    }
+}
