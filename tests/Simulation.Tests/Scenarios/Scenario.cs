@@ -4,6 +4,7 @@ using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Hosting;
 using OrleansKv.Replicas;
+using OrleansKv.Replication;
 using OrleansKv.Ring;
 using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.World;
@@ -23,7 +24,8 @@ internal sealed class Scenario(SimulatedWorld world)
     /// <summary>Starts the nodes n0, n1 and so on, dealt out to the zones in turn and followed by the spares, and runs a test.</summary>
     public static Task RunAsync(
         int nodes, Action<Scenario> test, int zones = 1, int spares = 0, TimeSpan? removeAfter = null, DataTypeOptions? limits = null,
-        ChangesOptions? changes = null, LogStoreOptions? store = null, bool hasOwnClocks = false) =>
+        ChangesOptions? changes = null, LogStoreOptions? store = null, bool hasOwnClocks = false,
+        Func<TimeProvider, ILinkTransport>? links = null) =>
         WorldThread.Start(() =>
         {
             RingMember[] all = [.. Enumerable.Range(0, nodes + spares).Select(i => new RingMember($"n{i}", 1, $"zone-{i % zones}"))];
@@ -44,7 +46,7 @@ internal sealed class Scenario(SimulatedWorld world)
                 HasOwnClocks = hasOwnClocks,
                 ValueBytesPerSecond = null,
             };
-            var scenario = new Scenario(new SimulatedWorld(plan, null));
+            var scenario = new Scenario(new SimulatedWorld(plan, null) { Links = links });
             scenario.Run(() => Task.WhenAll(scenario.Nodes.Select(static node => node.StartAsync())));
             scenario.Pass(2);
             test(scenario);

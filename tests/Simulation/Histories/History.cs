@@ -1,6 +1,7 @@
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Simulation.Catalog;
 using OrleansKv.Simulation.Changes;
 using OrleansKv.Simulation.Deletions;
 using OrleansKv.Simulation.Faults;
@@ -80,6 +81,8 @@ internal sealed class History(SimulationPlan plan)
     public IEnumerable<RegisterCall> LinearizableCalls() => Registers.GroupBy(static call => call.Key.Bucket)
         .Where(bucket => LinearizableBuckets.Contains(bucket.Key) || bucket.Any(static call => call.Result.Revision is not null))
         .SelectMany(static bucket => bucket);
+
+    public CatalogHistory Catalog { get; } = new();
 
     public DeletionHistory Deletions { get; } = new();
 

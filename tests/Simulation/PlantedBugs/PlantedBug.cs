@@ -244,6 +244,30 @@ internal static class PlantedBug
     /// <summary>A node takes plain writes to a bucket that it has reserved.</summary>
     public const string ReservationIgnored = "reservation-ignored";
 
+    /// <summary>An accept replaces a plain value that is not set aside yet.</summary>
+    public const string AcceptOverwritesStray = "accept-overwrites-stray";
+
+    /// <summary>Plain values in a bucket of another kind are removed, and not set aside.</summary>
+    public const string StraysDropped = "strays-dropped";
+
+    /// <summary>A plain read counts replicas that know that the bucket is linearizable.</summary>
+    public const string PlainReadNotFenced = "plain-read-not-fenced";
+
+    /// <summary>Replicas accept from a proposer that does not know that the bucket is a read-only copy.</summary>
+    public const string CopyVersionIgnored = "copy-version-ignored";
+
+    /// <summary>A member that may have lost votes on the catalog counts like any other.</summary>
+    public const string LostCatalogVotes = "lost-catalog-votes";
+
+    /// <summary>A withdrawn access key leaves the catalog, so a node's settings add it again.</summary>
+    public const string WithdrawnKeyForgotten = "withdrawn-key-forgotten";
+
+    /// <summary>Nobody ends the reservation of a coordinator that has died.</summary>
+    public const string ReservationStays = "reservation-stays";
+
+    /// <summary>A proposer of a catalog change ignores what the voters have accepted.</summary>
+    public const string AcceptedChangeIgnored = "accepted-change-ignored";
+
     /// <summary>The keys that a deletion of many keys removes are not in the feed.</summary>
     public const string SweepNotNumbered = "sweep-not-numbered";
 

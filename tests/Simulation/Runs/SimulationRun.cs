@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using OrleansKv.Simulation.Catalog;
 using OrleansKv.Simulation.Changes;
 using OrleansKv.Simulation.Checks;
 using OrleansKv.Simulation.Deletions;
@@ -33,6 +34,7 @@ internal sealed class SimulationRun
     private readonly RegisterWorkload _registers;
     private readonly DeletionWorkload _deletions;
     private readonly MirrorWorkload? _mirrors;
+    private readonly CatalogWorkload? _catalog;
     private readonly List<Task> _tasks = [];
     private ImmutableArray<SimulatedClient> _clients;
 
@@ -45,6 +47,8 @@ internal sealed class SimulationRun
         _deletions = new DeletionWorkload(_world);
         if (options.Changes ?? (options.Linearizable is null && Randomness.Stream(options.Seed, "feeds").Chance(0.5)))
             _mirrors = new MirrorWorkload(_world);
+        if (options is { Linearizable: null, Scenario: null }) _catalog = new CatalogWorkload(_world);
+        _catalog?.Configure();
     }
 
     /// <param name="options">The seed, and what is not left to it.</param>
@@ -105,6 +109,7 @@ internal sealed class SimulationRun
         RunLivenessPhase();
         RecordBeliefs();
         if (!_world.Plan.IsOnlyLinearizable) _world.History.TimersAtRest = _world.Loop.LiveTimers;
+        if (_catalog is not null) Await(_catalog.FinishAsync, LivenessLimit, "changed buckets can be read, and the catalog can change");
         if (_world.Plan.DataClients > 0) Await(new ExpiryClients(_world).ReadAllAsync, LivenessLimit, "expired values are read");
         Await(_registers.ReadAllAsync, LivenessLimit, "every linearizable key can be read after the reaping");
         Await(_deletions.FinishAsync, LivenessLimit, "every living node finishes the deletions");
@@ -139,6 +144,7 @@ internal sealed class SimulationRun
         if (plainClients > 0 && Lister.TakesPart(_world.Plan)) _tasks.Add(_world.Outside.Run(() => new Lister(_world).RunAsync()));
         _tasks.Add(_world.Outside.Run(_deletions.RunAsync));
         if (_mirrors is not null) _tasks.Add(_world.Outside.Run(_mirrors.RunAsync));
+        if (_catalog is not null) _tasks.Add(_world.Outside.Run(_catalog.RunAsync));
         _world.Loop.RunUntil(() => _world.IsSafetyOver, TimeSpan.MaxValue);
     }
 

@@ -52,6 +52,7 @@ internal sealed record DirectedScenario(string Name, Func<Stage, Task> RunAsync,
         new("lonely-clock", ClockScenarios.LonelyStartAsync, PlantedBug.UncheckedClockExpires, PlantedBug.TimestampsStayAhead),
         new("unaware-nodes", CreationScenarios.UnawareNodesAsync, PlantedBug.CreatedByMajority) { Nodes = 5 },
         new("creation-race", CreationScenarios.RaceAsync, PlantedBug.ReservationIgnored),
+        .. CatalogScenarios.All,
     ];
 
     /// <summary>The members, and the bucket's N.</summary>

@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Configuration;
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Hosting;
@@ -167,10 +168,11 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
             // By the wall clock: the supervisor has a limit by the world's.
             silo.Services.Configure<HostOptions>(static options => options.ShutdownTimeout = Timeout.InfiniteTimeSpan);
             silo.Services.AddSingleton<INodeStore>(store);
-            silo.AddOrleansKv(world.Plan.NodeOptions with { Joining = world.Plan.Spares.FirstOrDefault(spare => spare.Node == name) });
+            silo.AddOrleansKv(world.NodeOptions with { Joining = world.Plan.Spares.FirstOrDefault(spare => spare.Node == name) });
             silo.Services.AddSingleton(new CurrentRing(OlderRing ?? new RingSnapshot(1, world.Plan.Ring)) { Became = OnRing });
         });
         var host = _host = builder.Build();
+        Service<CatalogJournal>().Applied = OnCatalog;
         await process.RunWithoutScheduler(() => host.StartAsync());
         IsUp = true;
         world.Trace.Add(world.Now, "up", name, number: life);
@@ -208,6 +210,12 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
         await Task.WhenAny(change, process.Death);
         if (change.IsFaulted && process == Process) Kill();
         if (change.IsCompleted) await change;
+    }
+
+    private void OnCatalog(CatalogState state)
+    {
+        world.History.Catalog.Versions.Add((world.Now, name, state));
+        world.Trace.Add(world.Now, "catalog", name, $"level {state.Level}", state.Version);
     }
 
     private void OnRing(RingSnapshot ring)

@@ -1,3 +1,4 @@
+using OrleansKv.Hosting;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Replication;
@@ -26,6 +27,7 @@ internal sealed class SimulatedWorld
     public SimulatedWorld(SimulationPlan plan, Action<string>? sink, SimulatedWorld? beside = null)
     {
         Plan = plan;
+        NodeOptions = plan.NodeOptions;
         Sizes.AreShipped = plan.HasDefaults;
         _readTimes = Randomness.Stream(plan.Seed, "read times");
         Trace = beside?.Trace ?? new Trace(sink);
@@ -44,6 +46,9 @@ internal sealed class SimulatedWorld
     }
 
     public SimulationPlan Plan { get; }
+
+    /// <summary>The settings with which nodes start from now on.</summary>
+    public KvNodeOptions NodeOptions { get; set; }
 
     public Trace Trace { get; }
 

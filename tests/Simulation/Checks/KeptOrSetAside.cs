@@ -1,0 +1,40 @@
+using System.Text;
+using OrleansKv.Coordination;
+using OrleansKv.Simulation.Catalog;
+using OrleansKv.Simulation.Histories;
+
+namespace OrleansKv.Simulation.Checks;
+
+/// <summary>A write with w=1 may be lost with its node. A quorum can miss a change of kind only if a disk was lost.</summary>
+internal sealed class KeptOrSetAside : ICheck
+{
+    public string Name => "kept-or-set-aside";
+
+    public string Promise => "An acknowledged write is in its bucket. A plain one that missed a change of kind is set aside instead.";
+
+    public IEnumerable<(TimeSpan At, string Detail)> Judge(History history, Lineages lineages)
+    {
+        var seen = history.Catalog;
+        foreach (var write in seen.Writes.Where(write => seen.FinalValues.ContainsKey(write.Key)))
+        {
+            var (values, revision, aside) = seen.FinalValues[write.Key];
+            var (isKept, isAside) = (values.Contains(write.Value) || revision > write.Revision, aside.Contains(write.Value));
+            var isStray = write.Revision is null
+                && seen.FinalBuckets[write.Key.Bucket] is { Consistency: Consistency.Linearizable } or { Type: not null };
+            var problem = (isKept, isAside) switch
+            {
+                (true, true) => "is both in its bucket and set aside",
+                (true, _) when isStray => "has entered a bucket of another kind",
+                (_, true) when !isStray => "is set aside, but belongs in its bucket",
+                (_, true) when write.Mode != WriteMode.One && !WasOn(write, history.LostItsDisk) => "had a quorum, but is set aside",
+                (false, false) when write is not { Mode: WriteMode.One, Revision: null }
+                    || !WasOn(write, node => node == history.DeadNode || history.LostItsDisk(node)) => "is lost",
+                _ => null,
+            };
+            if (problem is not null) yield return (write.Acknowledged, $"{write} {problem}");
+        }
+
+        bool WasOn(RacingWrite write, Func<string, bool> isMeant) => history.Stored.Any(stored => stored.Key == write.Key
+            && isMeant(stored.Node) && stored.Set.Siblings.Any(each => Ascii.Equals(each.Content.Value.AsSpan(), write.Value)));
+    }
+}
