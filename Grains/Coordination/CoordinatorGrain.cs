@@ -183,12 +183,13 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         }
 
         var outcome = await _writer.WriteAsync(target, new(content, context, precondition, precondition is null ? null : known));
-        if (outcome.Error is not null) return await RetryIfOutdatedAsync(request, isDelete, target, outcome.Error);
+        if (outcome.IsStoredNowhere) return await RetryIfOutdatedAsync(request, isDelete, target, outcome.Error!);
+        if (outcome.Error is not null) return Refused(outcome.Error);
         await _siblingPace.WaitAsync(outcome.Set!, started, target.Deadline);
         return Written(key, context, outcome.LacksDelete && !isDelete ? await ReadBackAsync(target, outcome) : outcome.Set!, outcome.Dot);
     }
 
-    /// <summary>The replicas have told this node of the bucket's new kind. The first try cannot take effect in such a bucket.</summary>
+    /// <summary>The replicas have told this node of the bucket's new kind. Not for a stored write: that is set aside.</summary>
     private Task<PutResult> RetryIfOutdatedAsync(PutRequest request, bool isDelete, DataTarget target, RequestError error) =>
         target.IsFenced(_peers.Catalog)
             ? WriteAsync(request with { NotAfter = target.Deadline }, isDelete)

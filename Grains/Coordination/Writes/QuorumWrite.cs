@@ -172,7 +172,7 @@ internal sealed class QuorumWrite
     /// <summary>Goes on by the ring of the replicas that go by another one, unless it is not known whether a version was minted.</summary>
     private async Task<WriteOutcome> MissedAsync(string detail, TimeSpan syncWait)
     {
-        var outcome = Missed(detail);
+        var outcome = Missed(detail) with { IsStoredNowhere = _minted is null && !_mayBeMinted };
         if (outcome.Error is not { Code: KvErrorCode.QuorumNotMet } || _refusals is null) return outcome;
         if (_minted is null && _mayBeMinted) return outcome;
         if (!await _refusals.IsRingLearnedAsync() || _peers.Time.GetUtcNow() + syncWait >= _target.Deadline) return outcome;

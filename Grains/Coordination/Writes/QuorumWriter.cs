@@ -15,7 +15,11 @@ internal readonly record struct WriteIntent(
 /// <param name="LacksDelete">Whether another replica holds a delete that the set lacks.</param>
 /// <param name="Refusal">The replica's reason, if it refused the write as any other would.</param>
 internal readonly record struct WriteOutcome(
-    RequestError? Error, VersionSet? Set = null, Dot Dot = default, bool LacksDelete = false, WriteStatus? Refusal = null);
+    RequestError? Error, VersionSet? Set = null, Dot Dot = default, bool LacksDelete = false, WriteStatus? Refusal = null)
+{
+    /// <summary>True if the write missed its quorum before any replica made a version of it.</summary>
+    public bool IsStoredNowhere { get; init; }
+}
 
 /// <summary>Runs a node's quorum writes.</summary>
 internal sealed record QuorumWriter(Peers Peers, ReadRepair Repair, ReplicaCalls Calls, VersioningOptions Versioning)
