@@ -256,6 +256,10 @@ public sealed record ReadReply(
     /// <summary>The catalog's version in which the bucket last changed its kind, as the replica knows it.</summary>
     [Id(5)]
     internal long KindVersion { get; init; }
+
+    /// <summary>The key is missing, but the node may have forgotten that the bucket became linearizable.</summary>
+    [Id(6)]
+    internal bool IsUnsure { get; init; }
 }
 
 /// <summary>How a replica answered a read.</summary>

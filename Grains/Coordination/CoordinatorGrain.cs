@@ -157,6 +157,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
             return Refused(RequestRules.Invalid($"The context is not usable: {problem}"));
 
         if (precondition is null) target = target.WithReadsOfWrite();
+        if (precondition is { MustBeAbsent: true }) target = target with { IsCreate = true };
         VersionSet? known = null;
         var started = _peers.Time.GetTimestamp();
         var content = isDelete

@@ -160,6 +160,8 @@ internal sealed class ReplicaReads(
     {
         if (ReplyOf(set, upTo) is not { } reply) return null;
         if (IsFenced(key) || set?.IsRegister() == true) reply = reply with { IsFenced = true };
+        else if (set is null && completeness.IsUnsure && catalog is { State.Level: not FeatureLevel.Oldest })
+            reply = reply with { IsUnsure = true };
         return WithKind(key, deletions.FindUnfinished(key) is { } deletion ? reply with { Deletion = deletion } : reply);
     }
 

@@ -27,14 +27,11 @@ internal sealed class RingAgreement(
     private RingState? _unfinished;
     private TimeSpan _finishAt;
 
-    /// <summary>This process has changed the catalog. So each vote that the node may have lost was for a decided decree.</summary>
-    private bool _hasDecided;
-
     /// <summary>The newest state that the node knows.</summary>
     public RingState State => ring.Snapshot.State with { Catalog = journal.Record.Catalog };
 
-    /// <summary>True while the node may have lost a vote that still matters.</summary>
-    public bool IsUnsure => (completeness.MayHaveLostVotes || completeness.LostDisk is null) && !_hasDecided;
+    /// <inheritdoc cref="RangeCompleteness.IsUnsure"/>
+    public bool IsUnsure => completeness.IsUnsure;
 
     /// <inheritdoc cref="RingJournal.DurableIdentity"/>
     public string? Identity => journal.DurableIdentity;
@@ -146,7 +143,7 @@ internal sealed class RingAgreement(
     {
         var state = State;
         var isDecided = ReferenceEquals(await TryDecideAsync(state, proposal, deadline), proposal);
-        _hasDecided |= isDecided && proposal.Version == state.Version;
+        completeness.HasDecided |= isDecided && proposal.Version == state.Version;
         if (!State.IsAfter(state)) await Task.Delay(LongestPause * _random.NextDouble(), peers.Time);
         return isDecided;
     }
@@ -217,7 +214,7 @@ internal sealed class RingAgreement(
     /// <summary>Why the node may have voted in another data directory; null if that cannot matter.</summary>
     private string? DoubtOf(RingVersionMember member)
     {
-        if (_hasDecided || member.Identity == journal.Record.Identity) return null;
+        if (completeness.HasDecided || member.Identity == journal.Record.Identity) return null;
         if (member.Identity is not null) return "its data directory is new, and what was promised in the one before is not known";
         // Nobody has heard its identity yet: the nodes that remember it must know of no other one.
         return completeness.LostDisk == false ? null : "it does not know yet whether it had another data directory before";

@@ -16,6 +16,9 @@ internal sealed record DataTarget(ObjectKey Key, BucketProperties Bucket, bool I
     /// <summary>See <see cref="NodeCatalog.KindVersionOf"/>; null for background work.</summary>
     public long? KindVersion { get; init; }
 
+    /// <summary>The key must be absent. A node that forgot a change of kind and one that missed it must not make a second winner.</summary>
+    public bool IsCreate { get; init; }
+
     public bool IsPlain => !IsLinearizable && Bucket.Type is null;
 
     /// <summary>How many replicas a read needs.</summary>
@@ -35,7 +38,8 @@ internal sealed record DataTarget(ObjectKey Key, BucketProperties Bucket, bool I
     public bool IsFenced(NodeCatalog catalog) => IsPlain && catalog.Find(Key.Bucket)?.IsFenced() == true;
 
     /// <summary>False for the reply of a replica that knows the bucket as another kind.</summary>
-    public bool Fits(ReadReply reply) => !(reply.IsFenced && IsPlain) && !(reply.KindVersion > KindVersion);
+    public bool Fits(ReadReply reply) =>
+        !(reply.IsFenced && IsPlain) && !(reply.KindVersion > KindVersion) && !(reply.IsUnsure && IsCreate);
 
     /// <summary>A cell of a value of a data type.</summary>
     /// <param name="path">Its path.</param>

@@ -42,6 +42,12 @@ public sealed class RangeCompleteness
     /// <summary>Whether the store was found to be new, damaged or a copy since the node started.</summary>
     internal bool MayHaveLostVotes { get; set; }
 
+    /// <summary>This process has changed the catalog. So each vote that the node may have lost was for a decided decree.</summary>
+    internal bool HasDecided { get; set; }
+
+    /// <summary>True while the node may have lost a vote on the catalog that still matters.</summary>
+    internal bool IsUnsure => (MayHaveLostVotes || LostDisk is null) && !HasDecided;
+
     /// <summary>
     /// Whether most of the other nodes have kept that this one is there. Until then it counts for nothing: if it lost its disk, it might find nobody who remembers it, and take itself for new.
     /// </summary>

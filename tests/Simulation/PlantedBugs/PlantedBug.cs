@@ -259,6 +259,9 @@ internal static class PlantedBug
     /// <summary>A member that may have lost votes on the catalog counts like any other.</summary>
     public const string LostCatalogVotes = "lost-catalog-votes";
 
+    /// <summary>Such a member counts when a create asks whether the key is absent.</summary>
+    public const string LostCatalogCreates = "lost-catalog-creates";
+
     /// <summary>A withdrawn access key leaves the catalog, so a node's settings add it again.</summary>
     public const string WithdrawnKeyForgotten = "withdrawn-key-forgotten";
 
