@@ -268,7 +268,7 @@ internal sealed partial class QuorumRead
         {
             case ReadStatus.Found or ReadStatus.Missing when !_target.Fits(reply):
                 RefusedBy(Quorum.NodeOf(replica));
-                Quorum.Close(replica, ReplicaStatus.Refused, "The replica knows another kind of bucket, or may have lost part of the catalog.");
+                Quorum.Close(replica, ReplicaStatus.Refused, "The replica knows another kind of bucket, or may have forgotten one.");
                 break;
             case ReadStatus.Found or ReadStatus.Missing when reply.CompleteUpTo < _homes.Length && _fallbacks is null:
                 MetIncomplete = true;

@@ -183,6 +183,9 @@ internal sealed class History(SimulationPlan plan)
     /// <summary>True when data was destroyed that a node had kept.</summary>
     public bool LostItsDisk(string node) => _forgetful.Contains(node);
 
+    /// <summary>From then on, a node that forgot a change of the catalog and one that missed it may answer a read together.</summary>
+    public bool HasLostADisk(TimeSpan at) => _faults.Exists(fault => fault.At <= at && FaultCatalog.Destructive.Contains(fault.Kind));
+
     /// <summary>True when a fault destroyed data that the disk of one of the key's home replicas had kept, or the node stays dead.</summary>
     public bool LostACopy(ObjectKey key, int n) => LostCopies(key, n) > 0;
 
