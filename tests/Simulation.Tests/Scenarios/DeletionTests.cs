@@ -124,7 +124,7 @@ public sealed class DeletionTests
         var now = kv.Nodes[0].Clock.UtcNow;
         var others = Enumerable.Range(1, DeletionTable.Capacity - 1)
             .Select(i => new Deletion($"{i}", "x", default, $"{i}", now.ToUnixTimeMilliseconds()));
-        Assert.Null(kv.Run(() => kv.Nodes[0].Service<ClusterCatalog>()
+        Assert.Null(kv.At(0, async node => await node.Service<ClusterCatalog>()
             .ChangeAsync(state => state.Delete(others, DeletionTable.Capacity), now.AddSeconds(5))));
         Assert.Null(Start(kv, DeletionScope.Bucket));
         Assert.Equal(KvErrorCode.Overloaded, Start(kv)!.Code);

@@ -30,7 +30,8 @@ internal sealed class CatalogScenarios(Stage stage)
         Of("two-lost-catalogs", static it => it.TwoLostAsync()),
         Of("withdrawn-key", static it => it.WithdrawnKeyAsync(), PlantedBug.WithdrawnKeyForgotten),
         Of("dead-creator", static it => it.DeadCreatorAsync(), PlantedBug.ReservationStays),
-        Of("rival-changes", static it => it.RivalsAsync(), PlantedBug.AcceptedChangeIgnored) with { Spares = 3 },
+        Of("unheard-decision", static it => it.UnheardAsync(), PlantedBug.AcceptedChangeIgnored),
+        Of("rival-changes", static it => it.RivalsAsync()) with { Spares = 3 },
     ];
 
     private static DirectedScenario Of(string name, Func<CatalogScenarios, Task> run, params ImmutableArray<string> finds) => new(
@@ -185,6 +186,17 @@ internal sealed class CatalogScenarios(Stage stage)
         stage.A.Kill();
         await creating;
         await PutAllAsync(stage.B, "locks", WriteMode.IfAbsent);
+    }
+
+    /// <summary>Only A learns that its change is decided. B has accepted it, so C must finish it before its own.</summary>
+    private async Task UnheardAsync()
+    {
+        stage.Cut(stage.A, stage.C);
+        var first = _client.SetAsync(stage.A, "first", Plain with { Changes = true });
+        while (stage.B.Service<RingJournal>().Record.Accepted is null) await stage.PassAsync(0.0001);
+        stage.World.Network.Link(stage.A.Name, stage.B.Name).Cut();
+        await stage.PassAsync(0.1);
+        await Task.WhenAll(first, SetAsync(stage.C, "second", Counters));
     }
 
     /// <summary>All nodes change the catalog at once, while all voters are replaced.</summary>
