@@ -8,21 +8,37 @@ namespace OrleansKv.Cluster.Catalog;
 public sealed class FeatureLevelUpgradeTests(ITestOutputHelper output) : ServedClusterTest(output)
 {
     [ReleaseFact(UpgradeTests.Last)]
-    public async Task One_node_holds_the_level_for_a_rollback_and_without_that_it_rises_with_all_metadata()
+    public async Task One_node_holds_the_level_and_a_rollback_then_keeps_all_metadata()
+    {
+        var (released, metadata) = (await UpgradeTests.BuildAsync(UpgradeTests.Last), new Metadata(Far));
+        await StartAllAsync(released);
+        Key = (await Apis[0].AddKeyAsync("admin")).Key;
+        await Task.WhenAll(Nodes.Select(static node => node.StopAsync()));
+        Nodes[1].Settings[UpgradeTests.MaxLevel] = "1";
+        await StartAllAsync(released: null);
+        await metadata.ChangeAsync(Apis[0]);
+
+        Nodes[1].Settings.Clear();
+        foreach (var node in (int[])[1, 0, 2]) await ReplaceAsync(node, released, metadata, changesAt: null);
+        await metadata.CheckAsync(Apis);
+    }
+
+    [ReleaseFact(UpgradeTests.Last)]
+    public async Task A_rolling_upgrade_keeps_access_keys_and_links_and_then_the_seeds_refuse_the_last_release()
     {
         var (released, metadata) = await StartReleasedAsync();
-        Nodes[1].Settings[UpgradeTests.MaxLevel] = "1";
-        foreach (var node in (int[])[1, 0, 2]) await ReplaceAsync(node, null, metadata, changesAt: node == 1 ? null : 0);
-        Nodes[1].Settings.Clear();
-        foreach (var node in (int[])[0, 2, 1]) await ReplaceAsync(node, released, metadata, changesAt: null);
-        await metadata.CheckAsync(Apis[1]);
-        Assert.DoesNotContain(UpgradeTests.Raised, Log);
-
-        foreach (var node in (int[])[0, 1, 2]) await ReplaceAsync(node, null, metadata, changesAt: node == 1 ? null : 2);
+        await ReplaceAsync(0, null, metadata, changesAt: 0);
+        await ReplaceAsync(1, null, metadata, changesAt: 2);
+        await ReplaceAsync(2, null, metadata, changesAt: 1);
         await AwaitRaisedAsync();
-        await metadata.ChangeAsync(Apis[1]);
         await metadata.CheckAsync(Apis);
-        UpgradeTests.AssertNoWarning(Log);
+        var log = Log;
+
+        await Nodes[2].KillAsync();
+        Directory.Delete(Nodes[2].Store, recursive: true);
+        Nodes[2].Released = released;
+        Assert.Contains("below the cluster's feature level 2", await Nodes[2].FailToStartAsync());
+        UpgradeTests.AssertNoWarning(log);
     }
 
     [ReleaseFact(UpgradeTests.Last)]
@@ -40,15 +56,6 @@ public sealed class FeatureLevelUpgradeTests(ITestOutputHelper output) : ServedC
         Nodes[2].Released = released;
         Assert.Contains("has format version 2", await Nodes[2].FailToStartAsync());
         await OpenAsync();
-
-        await Nodes[2].StopAsync();
-        Directory.Delete(Nodes[2].Store, recursive: true);
-        Nodes[2].Released = released;
-        Assert.Contains("below the cluster's feature level 2", await Nodes[2].FailToStartAsync());
-        Nodes[2].Released = null;
-        await Nodes[2].StartAsync();
-        await AwaitWholeAsync();
-        await metadata.CheckAsync(Apis[2]);
 
         async Task OpenAsync()
         {
