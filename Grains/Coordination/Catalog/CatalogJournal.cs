@@ -41,6 +41,8 @@ internal sealed class CatalogJournal(NodeStates states, NodeCatalog catalog, Rin
         var taken = new List<CatalogRecord>();
         foreach (var record in records.OfType<CatalogRecord>().Where(each => State.Takes(each)))
         {
+            // The store may still hold records of a discarded catalog.
+            if (agreed.Record is { State: not null } known && known.Catalog?.Cluster != record.Cluster) continue;
             State = State.Apply(record);
             if (record.After == 0) _log.Clear();
             _log.Add(record);
@@ -52,10 +54,17 @@ internal sealed class CatalogJournal(NodeStates states, NodeCatalog catalog, Rin
         catalog.Update(_ => State, changed.Select(static each => each.Name));
     }
 
+    public void Clear()
+    {
+        _log.Clear();
+        (State, StoredVersion, WasWhole, catalog.CheckedUpTo) = (CatalogState.Empty, 0, false, 0);
+        catalog.Update(_ => State, []);
+    }
+
     /// <summary>Waits until the catalog as it is now is durable; false if the store did not take it.</summary>
     public async Task<bool> SaveAsync()
     {
-        for (var version = State.Version; StoredVersion < version;)
+        for (var version = State.Version; StoredVersion < Math.Min(version, State.Version);)
             if (!await (_saving.IsCompleted ? _saving = WriteNextAsync() : _saving)) return false;
         return true;
     }
@@ -78,7 +87,7 @@ internal sealed class CatalogJournal(NodeStates states, NodeCatalog catalog, Rin
         }
 
         _keepers.Clear();
-        StoredVersion = record.Version;
+        if (record.Cluster == State.Cluster) StoredVersion = record.Version;
         return true;
     }
 

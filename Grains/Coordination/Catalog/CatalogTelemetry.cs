@@ -23,6 +23,11 @@ internal static partial class CatalogLog
 
     [LoggerMessage(1904, LogLevel.Information, "All nodes are upgraded: the cluster has feature level {FeatureLevel}")]
     public static partial void LevelRaised(this ILogger logger, int featureLevel);
+
+    [LoggerMessage(
+        1905, LogLevel.Warning,
+        "This node began a new cluster on an empty disk, and has now found its old one. It discards the catalog that it began")]
+    public static partial void FalseStart(this ILogger logger);
 }
 
 internal static class CatalogMetrics

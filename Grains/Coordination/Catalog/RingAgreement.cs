@@ -40,6 +40,15 @@ internal sealed class RingAgreement(
     /// <exception cref="InvalidOperationException">The state is of another cluster with the same name.</exception>
     public async Task<bool> LearnAsync(RingState state, params ImmutableArray<CatalogRecord> records)
     {
+        if (IsFalseStart(state, State)) return true;
+        if (IsFalseStart(State, state))
+        {
+            logger.FalseStart();
+            journal.Change(journal.Record with { Catalog = null, CatalogStored = 0 });
+            catalog.Clear();
+            _hasDecided = false;
+        }
+
         var before = State;
         if (state.Catalog?.Cluster is { } other && before.Catalog?.Cluster is { } own && other != own)
         {
@@ -222,6 +231,11 @@ internal sealed class RingAgreement(
 
     private RingVote Vote(bool isGiven) =>
         new(isGiven, null, journal.Record.Promised, journal.Record.AcceptedBallot, journal.Record.Accepted, null);
+
+    /// <summary>The only founder of a cluster that has grown begins another catalog if it loses its disk and finds nobody.</summary>
+    private static bool IsFalseStart(RingState alone, RingState grown) =>
+        alone is { Catalog: { } own, Memberships: [{ Members.Length: 1 }] } && alone.Version < grown.Version
+        && own.Cluster != grown.Catalog?.Cluster;
 
     private static int Compare(RingBallot? left, RingBallot? right)
     {

@@ -36,7 +36,8 @@ internal sealed record CatalogState
     public BucketEntry EntryOf(string bucket) => Buckets.GetValueOrDefault(bucket) ?? new(bucket);
 
     /// <summary>Whether the record is the next step, or a newer snapshot.</summary>
-    public bool Takes(CatalogRecord record) => record.Version > Version && (record.After == Version || record.After == 0);
+    public bool Takes(CatalogRecord record) =>
+        record.Version > Version && (record.After == 0 || (record.After == Version && record.Cluster == Cluster));
 
     public CatalogState Apply(CatalogRecord record) => !Takes(record) ? this : CatalogChange.Read(record).Aggregate(
         (record.After == 0 ? Empty : this) with { Cluster = record.Cluster, Version = record.Version },

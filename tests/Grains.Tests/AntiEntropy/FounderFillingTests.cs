@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OrleansKv.Catalog;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
@@ -45,15 +46,20 @@ public sealed class FounderFillingTests
     {
         await using var kv = await StartAsync();
         (string[] all, kv.EntersByNode) = (["Silo_0", "Silo_1", "Silo_2"], "Silo_0");
+        Assert.Null((await kv.Coordinator.PutBucketAsync("locks", BucketLookup.Linearizable, default)).Error);
         foreach (var node in all) await kv.KillUnseenAsync(node);
         _stores["Silo_0"] = new FaultyNodeStore(new Actor("Silo_0", 2));
         await kv.StartUnseenAsync("Silo_0");
         await Eventually.TrueAsync(() => Task.FromResult(kv.ServiceOf<RangeCompleteness>("Silo_0").LostDisk is false), "it takes itself for the founder of a new cluster");
+        Assert.Null((await kv.Coordinator.PutBucketAsync("alone", BucketLookup.Linearizable with { N = 1 }, default)).Error);
 
         foreach (var node in all[1..]) await kv.StartUnseenAsync(node);
         await Eventually.TrueAsync(() => Task.FromResult(kv.ServiceOf<RangeCompleteness>("Silo_0").LostDisk is true), "it knows what it lost");
         await Eventually.TrueAsync(
             async () => await kv.GetAsync(Key, new QuorumSize(QuorumKind.All, 0), TimeSpan.FromSeconds(2)) is { Error: null } result && KvTestCluster.Texts(result) is ["v"], "all three count again");
+        await Eventually.TrueAsync(
+            () => Task.FromResult(all.All(node => kv.ServiceOf<NodeCatalog>(node).State.Buckets.Keys.SequenceEqual(["locks"]))),
+            "all have the cluster's catalog");
     }
 
     /// <summary>Starts a node that founds the cluster, then two that join it, and keeps a key on all three.</summary>

@@ -42,7 +42,7 @@ public sealed class LargeExchangeTests
         _target.IsEarlierRelease = isEarlier;
         _target.Before = async () =>
         {
-            if (_target.Calls[^1] != "repair") return;
+            if (_target.Calls[^1] is not ("repair" or "repair packed")) return;
             _target.Before = null;
             _target.RaiseTicket();
             await _source.StoreAsync(new("b", "reaped"), VersionSet.Empty);

@@ -83,7 +83,7 @@ public sealed class CatalogRuleTests
     public void Buckets_with_properties_are_limited()
     {
         var others = Enumerable.Range(1, CatalogRules.MaxBuckets - 1).Select(static i => new BucketEntry($"{i}", Plain));
-        _state = _state.Apply(new CatalogChange { Buckets = [.. others] }) with { Version = 1 };
+        _state = _state.Apply(new CatalogChange { Buckets = [.. others] }) with { Cluster = "cluster", Version = 1 };
         Assert.Null(Set("last", Plain));
         Assert.Equal(KvErrorCode.InvalidArgument, Set("more", Plain)?.Code);
         Assert.Null(Set("last", Plain with { Changes = true }));

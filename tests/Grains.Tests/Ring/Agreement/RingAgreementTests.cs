@@ -16,7 +16,7 @@ public sealed class RingAgreementTests : IAsyncLifetime
     {
         _kv = await KvTestCluster.StartAsync(3);
         foreach (var node in Nodes)
-            await Eventually.TrueAsync(async () => (await Voter(node).PromiseAsync(State(node), Ballot(1))).IsGiven, "a node votes once it knows that its data directory is its first");
+            await Eventually.TrueAsync(() => Task.FromResult(!_kv.ServiceOf<RingAgreement>(node).IsUnsure), "it has lost no vote");
         _state = State("Silo_0");
     }
 
@@ -30,6 +30,21 @@ public sealed class RingAgreementTests : IAsyncLifetime
         Assert.False(promise.IsGiven);
         Assert.Equal(Ballot(5), promise.Promised);
         Assert.False((await Voter("Silo_0").AcceptAsync(_state, Ballot(4), Next())).IsGiven);
+    }
+
+    [Fact]
+    public async Task A_ballot_is_promised_once()
+    {
+        Assert.True((await Voter("Silo_0").PromiseAsync(_state, Ballot(5))).IsGiven);
+        Assert.False((await Voter("Silo_0").PromiseAsync(_state, Ballot(5))).IsGiven);
+    }
+
+    [Fact]
+    public async Task The_catalog_of_another_cluster_is_refused()
+    {
+        var other = _state with { Catalog = _state.Catalog! with { Cluster = "other", Version = 9 } };
+        await Assert.ThrowsAsync<InvalidOperationException>(() => Voter("Silo_0").SyncAsync(other).AsTask());
+        Assert.Equal(_state.CatalogVersion, State("Silo_0").CatalogVersion);
     }
 
     [Fact]
@@ -69,7 +84,7 @@ public sealed class RingAgreementTests : IAsyncLifetime
 
     private RingState Next() => _state with { Version = _state.Version + 1 };
 
-    private RingState State(string node) => _kv.ServiceOf<CurrentRing>(node).Snapshot.State;
+    private RingState State(string node) => _kv.ServiceOf<RingAgreement>(node).State;
 
     private IRingAgreementGrain Voter(string node) => _kv.Grains.GetGrain<IRingAgreementGrain>(node);
 }
