@@ -38,10 +38,6 @@ internal static class ContextPruning
         return context with { Vector = [.. vector] };
     }
 
-    /// <summary>Cuts a context to a size, whatever it belongs to.</summary>
-    internal static CausalContext Limit(CausalContext context, int maxVectorEntries, int maxDots) =>
-        LimitDots(LimitVector(context, [], maxVectorEntries), [], maxDots);
-
     /// <summary>Keeps at most <paramref name="maxDots"/> single dots besides <paramref name="kept"/>: each actor's highest.</summary>
     internal static CausalContext LimitDots(CausalContext context, ICollection<Dot> kept, int maxDots)
     {

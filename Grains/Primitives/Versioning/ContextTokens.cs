@@ -56,7 +56,7 @@ public sealed class ContextTokens
     {
         var token = EncodeIfFitting(key, context);
         for (var size = context.Vector.Length + context.Dots.Length; token is null; size /= 2)
-            token = EncodeIfFitting(key, ContextPruning.Limit(context, maxVectorEntries: size, maxDots: size / 2));
+            token = EncodeIfFitting(key, ContextPruning.Prune(context, versions: [], maxEntries: size, maxDots: size / 2));
         return token;
     }
 

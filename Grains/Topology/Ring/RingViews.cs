@@ -14,14 +14,13 @@ internal static class RingViews
     {
         var ring = snapshot.Ring;
         n = Math.Min(n, ring.Members.Length);
-        var weights = ring.Members.Sum(static member => member.Weight);
         var members = ring.Members.Select(member => new RingMemberView(
             member.Node,
             member.Zone,
             member.Weight,
             member.Weight * ring.Parameters.TokensPerWeight,
             ring.HomeReplicaCount(member.Node, n),
-            (double)n * ring.KeyRanges * member.Weight / weights,
+            ring.WeightShare(member.Node, n),
             ring.FairShare(member.Node, n)));
         var ranges = Enumerable.Range(0, ring.KeyRanges).Select(range => new KeyRangeView(
             range,
