@@ -35,7 +35,8 @@ internal static class ValueBuilder
             {
                 case DataType.Counter:
                     isCounter = true;
-                    unchecked { number += NumberOf(shown); }
+                    var bytes = shown.Span;
+                    unchecked { number += CellBytes.Signed(ref bytes); }
                     break;
                 case DataType.Register:
                     json = Encoding.UTF8.GetString(shown.Span);
@@ -50,11 +51,5 @@ internal static class ValueBuilder
         if (elements.Count > 0) return DataValue.Set(elements.DrainToImmutable());
         if (json is not null) return DataValue.Register(json);
         return isCounter ? DataValue.Counter(number) : null;
-    }
-
-    private static long NumberOf(ReadOnlyMemory<byte> shown)
-    {
-        var bytes = shown.Span;
-        return CellBytes.Signed(ref bytes);
     }
 }

@@ -42,24 +42,19 @@ internal static class BlockingCalls
     [SuppressMessage("ApiDesign", "RS0030:Do not use banned APIs", Justification = Reason)]
     internal static Task RunInPoolAsync(Func<ValueTask> work) => Task.Run(() => work().AsTask());
 
-    /// <summary>The store's exception for one of the system's.</summary>
-    private static IOException Translate(Exception exception) => exception switch
-    {
-        StoreFullException or StoreUnusableException => (IOException)exception,
-        IOException io when IsFull(io) => new StoreFullException($"No space is left on the disk: {io.Message}", io),
-        IOException io => io,
-        _ => new IOException(exception.Message, exception),
-    };
-
     private static T Translated<T>(Func<T> call)
     {
         try
         {
             return call();
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        catch (IOException exception) when (IsFull(exception))
         {
-            throw Translate(exception);
+            throw new StoreFullException($"No space is left on the disk: {exception.Message}", exception);
+        }
+        catch (UnauthorizedAccessException exception)
+        {
+            throw new IOException(exception.Message, exception);
         }
     }
 

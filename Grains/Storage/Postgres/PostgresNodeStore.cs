@@ -29,7 +29,6 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
 
     /// <summary>The server of the session that had the lock last.</summary>
     private ServerState? _predecessor;
-    private bool _isInDoubt;
     private bool _hasVoted;
     private int? _raisedTo;
     private bool _isDisposed;
@@ -77,7 +76,7 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
     /// True while it is open whether the database will do the last batch that failed, and once it seems to have forgotten something: nothing is
     /// read until a batch, an empty one if need be, has had its turn.
     /// </summary>
-    internal bool IsInDoubt { get => Volatile.Read(ref _isInDoubt); private set => Volatile.Write(ref _isInDoubt, value); }
+    internal bool IsInDoubt { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
 
     private string Quoted => SchemaName.Quote(Schema);
 
