@@ -1,5 +1,4 @@
 using OrleansKv.Consensus;
-using OrleansKv.Storage;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
@@ -35,7 +34,7 @@ internal sealed partial class Replica
     /// <summary>Whether an accept can do without the stored record. The change feed compares the two.</summary>
     private bool ReplacesUnread(ObjectKey key, VersionSet record) =>
         node.Journal?.Follows(key.Bucket) != true && node.Catalog?.MayHoldPlain(key.Bucket) != true
-        && (store as IBallotBounds)?.HoldsLower(key, RegisterRecords.BallotOf(record)) == true;
+        && store.HoldsLower(key, RegisterRecords.BallotOf(record));
 
     /// <summary>The one step by which anything reaches the store. Later writes of the key build on the set from this turn on.</summary>
     private async ValueTask CommitAsync(

@@ -115,6 +115,9 @@ public interface IRangeStore
     /// <summary>The same keys. A store that can yields them bit by bit, and need not show those that are removed meanwhile.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
     internal async ValueTask<IEnumerable<StoredKey>> ScanAsync() => await ListAsync();
+
+    /// <summary>True only if the key's last completed write left a record with a lower ballot. False where that takes a read.</summary>
+    internal bool HoldsLower(ObjectKey key, long ballot) => false;
 }
 
 /// <summary>Records that must be durable no later than the writes which follow them. They share those writes' sync.</summary>
@@ -144,13 +147,6 @@ internal interface IKeyNames
 {
     /// <summary>The key with a <see cref="AntiEntropy.KeyHash"/>, or null. It may be removed or damaged.</summary>
     ObjectKey? NameOf(ulong hash);
-}
-
-/// <summary>Lets an acceptor replace a record without reading it. A store offers it where its index can tell.</summary>
-internal interface IBallotBounds
-{
-    /// <summary>True only if the key's last completed write left a record with a lower ballot. False where that takes a read.</summary>
-    bool HoldsLower(ObjectKey key, long ballot);
 }
 
 /// <summary>A key that a range holds.</summary>

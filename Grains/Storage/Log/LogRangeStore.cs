@@ -7,7 +7,7 @@ namespace OrleansKv.Storage.Log;
 /// <summary>One key range of a log store.</summary>
 internal sealed class LogRangeStore(
     RangeIndex index, SegmentLog log, GroupCommit<PendingRecord> commits, DotEpochs epochs, int maxRecordBytes, ILogger logger)
-    : IRangeStore, IKeyNames, IBallotBounds
+    : IRangeStore, IKeyNames
 {
     public RangeIndex Index => index;
 

@@ -48,7 +48,7 @@ internal sealed class RangeIndex(int range, VersionSetCache cache, SegmentUsage 
     /// <summary>The place of a key's newest record, unless that is damaged.</summary>
     public bool TryFindHeld(ObjectKey key, out RecordPlace place) => TryFind(key, out place) && !place.IsDamaged;
 
-    /// <inheritdoc cref="IBallotBounds.HoldsLower"/>
+    /// <inheritdoc cref="IRangeStore.HoldsLower"/>
     public bool HoldsLower(ObjectKey key, long ballot)
     {
         lock (_lock) return TryFindHeld(key, out var place) && _ballots.IsBelow(key.Bucket, place, ballot);

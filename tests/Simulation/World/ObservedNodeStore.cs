@@ -68,7 +68,7 @@ internal sealed class ObservedNodeStore : INodeStore
 
     internal sealed class ObservedRange(
         IRangeStore range, SimulatedWorld world, TimeProvider clock, string node, int life, ILookup<ObjectKey, StoredSet> unfinished)
-        : IRangeStore, IDotCounter, IBallotBounds, IKeyNames
+        : IRangeStore, IDotCounter, IKeyNames
     {
         private readonly HashSet<Dot> _new = [];
 
@@ -97,7 +97,7 @@ internal sealed class ObservedNodeStore : INodeStore
             return set;
         }
 
-        public bool HoldsLower(ObjectKey key, long ballot) => ((IBallotBounds)range).HoldsLower(key, ballot);
+        public bool HoldsLower(ObjectKey key, long ballot) => range.HoldsLower(key, ballot);
 
         public ObjectKey? NameOf(ulong hash) => ((IKeyNames)range).NameOf(hash);
 
