@@ -1,6 +1,6 @@
 namespace OrleansKv.Replicas;
 
-/// <summary>Log messages of replicas: event ids 1100 to 1199, 1602 and 1603.</summary>
+/// <summary>Log messages of replicas: event ids 1100 to 1199, 1602, 1603 and 1850 to 1899.</summary>
 internal static partial class ReplicaLog
 {
     [LoggerMessage(1100, LogLevel.Error, "Replica {Replica}: content arrived that does not match its checksum; refused")]
@@ -31,4 +31,10 @@ internal static partial class ReplicaLog
 
     [LoggerMessage(1603, LogLevel.Error, "Replica {Replica}: the store could not be read for an exchange: {Reason}")]
     public static partial void StoreNotRead(this ILogger logger, KeyRangeId replica, string reason);
+
+    [LoggerMessage(1850, LogLevel.Warning, "The merge {Merge} has failed: {Reason}; the values are kept as siblings")]
+    public static partial void MergeFailed(this ILogger logger, string merge, string reason);
+
+    [LoggerMessage(1851, LogLevel.Error, "A part of a value of a data type cannot be read: {Reason}; it is not changed")]
+    public static partial void CellNotReadable(this ILogger logger, string reason);
 }
