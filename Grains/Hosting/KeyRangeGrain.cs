@@ -23,7 +23,7 @@ namespace OrleansKv.Replicas;
 
 /// <summary>A vnode as a grain. It connects a replica with its observers, and passes each call to the mechanism that serves it.</summary>
 [Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
-public sealed class KeyRangeGrain(
+public sealed partial class KeyRangeGrain(
     INodeStore store, CurrentRing ring, HybridLogicalClock clock, TimeProvider time, VersioningOptions options, StoreFailure failure,
     HintTable hints, RangeCompleteness completeness, OwnReplicas replicas, ILogger<KeyRangeGrain> logger)
     : Grain, IKeyRangeGrain, IReplicaExchangeGrain, IReplicaReapGrain, IReplicaHandOverGrain, IReplicaListGrain, IReapPageGrain,
@@ -34,7 +34,6 @@ public sealed class KeyRangeGrain(
     private ReplicaExchange _exchange = null!;
     private ReplicaHandOver _handOver = null!;
     private ReplicaReaping _reaping = null!;
-    private ReapingByName _reapingByName = null!;
     private ReplicaListing _listing = null!;
 
     internal ReplicaIndexes Indexes { get; private set; } = null!;
@@ -141,17 +140,6 @@ public sealed class KeyRangeGrain(
 
     /// <inheritdoc/>
     public ValueTask<int> DropAsync(long ringVersion, ImmutableArray<KeyDigest> keys) => _handOver.DropAsync(ringVersion, keys);
-
-    /// <inheritdoc/>
-    public ValueTask<EndedKeysReply> ListEndedAsync(long ringVersion, DateTimeOffset endedBefore, int maxKeys) =>
-        _reapingByName.ListEndedAsync(ringVersion, endedBefore, maxKeys);
-
-    /// <inheritdoc/>
-    public ValueTask<HeldKeysReply> GetHeldAsync(long ringVersion, ImmutableArray<EndedKey> keys) =>
-        _reapingByName.GetHeldAsync(ringVersion, keys);
-
-    /// <inheritdoc/>
-    public ValueTask<int> ReapAsync(long ringVersion, ImmutableArray<EndedKey> keys) => _reapingByName.ReapAsync(ringVersion, keys);
 
     ValueTask<PageReply> IReapPageGrain.ConfirmAsync(long ringVersion, ImmutableArray<KeyDigest> keys) =>
         _reaping.ConfirmAsync(ringVersion, keys);

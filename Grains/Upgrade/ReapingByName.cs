@@ -3,6 +3,7 @@ using OrleansKv.Catalog;
 using OrleansKv.Consensus;
 using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
+using OrleansKv.Upgrade;
 
 namespace OrleansKv.Reaping;
 

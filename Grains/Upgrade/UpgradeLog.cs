@@ -1,3 +1,5 @@
+using OrleansKv.Replicas;
+
 namespace OrleansKv.Upgrade;
 
 /// <summary>Log messages of feature level 1.</summary>
@@ -24,6 +26,9 @@ internal static partial class UpgradeLog
 
     [LoggerMessage(1052, LogLevel.Warning, "Bucket {Bucket} takes no requests until it is decided whether it is linearizable: {Reason}")]
     public static partial void BucketUndecided(this ILogger logger, string bucket, string reason);
+
+    [LoggerMessage(1703, LogLevel.Error, "Replica {Replica}: the store could not be read for the keys that have ended: {Reason}")]
+    public static partial void EndedKeysNotRead(this ILogger logger, KeyRangeId replica, string reason);
 
     [LoggerMessage(1800, LogLevel.Warning, "The access keys could not be read again: {Reason}; the known ones stay in force")]
     public static partial void AccessNotRead(this ILogger logger, string reason);
