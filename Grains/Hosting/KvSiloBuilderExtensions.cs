@@ -100,9 +100,8 @@ public static class KvSiloBuilderExtensions
     private static void AddNode(this IServiceCollection services, KvNodeOptions options)
     {
         ClusterClock.AddTo(services);
-        services.AddSingleton<ClockReports>().AddSingleton(static provider =>
-            MembershipMetrics.Clocks.Add(NodeOf(provider), ActivatorUtilities.CreateInstance<ClockSync>(provider)));
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<ClockSync>());
+        services.AddSingleton<ClockReports>().AddMeasured(MembershipMetrics.Clocks);
+        services.AddLifecycle<ClockSync>();
         services.TryAddSingleton<Random>();
         services.AddSingleton(options);
         services.AddSingleton(options.Versioning);
@@ -115,27 +114,21 @@ public static class KvSiloBuilderExtensions
             NodeOf(provider), StoreEpoch.Create(provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<Random>()))));
         services.AddSingleton<NodeStates>();
         services.AddSingleton<StoreFailure>();
-        services.AddSingleton(static provider =>
-            HandoffMetrics.HintTables.Add(NodeOf(provider), ActivatorUtilities.CreateInstance<HintTable>(provider)));
+        services.AddMeasured(HandoffMetrics.HintTables);
         services.TryAddSingleton<IHeap, ProcessHeap>();
-        services.AddSingleton(static provider =>
-            ReplicaMetrics.Memories.Add(NodeOf(provider), ActivatorUtilities.CreateInstance<NodeMemory>(provider)));
+        services.AddMeasured(ReplicaMetrics.Memories);
         services.AddSingleton<OwnReplicas>();
         services.AddSingleton<RangeCompleteness>();
         services.AddSingleton(new CurrentRing(new RingSnapshot(1, new HashRing(options.Members, options.Ring))));
-        services.AddSingleton<RingJournal>();
+        services.AddLifecycle<RingJournal>();
         services.AddSingleton(WithRingLog<RingAgreement>);
         services.AddSingleton(WithRingLog<RingChanges>);
         services.AddSingleton<PlanViews>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<TransferPace>(
             provider, options.AntiEntropy.MaxBatchKeys, options.AntiEntropy.MaxSlowdown, options.AntiEntropy.CallTimeout));
-        services.AddSingleton<RecordChannels>().AddSingleton(static provider =>
-            TransferMetrics.Nodes.Add(NodeOf(provider), ActivatorUtilities.CreateInstance<TransferProgress>(provider)));
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<RingJournal>());
-        services.AddSingleton<DeletionTable>().AddSingleton<DeletionJournal>().AddSingleton<StoreSweep>().AddSingleton<DeletionRequests>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<DeletionJournal>());
-        services.AddSingleton<NodeReminders>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<NodeReminders>());
+        services.AddSingleton<RecordChannels>().AddMeasured(TransferMetrics.Nodes);
+        services.AddSingleton<DeletionTable>().AddLifecycle<DeletionJournal>().AddSingleton<StoreSweep>().AddSingleton<DeletionRequests>();
+        services.AddLifecycle<NodeReminders>();
         services.AddSingleton<ActiveNodes>();
         services.AddSingleton(static provider => MembershipMetrics.Beliefs.Add(NodeOf(provider), new MemberStates()));
         services.AddSingleton<IMemberStates>(static provider => provider.GetRequiredService<MemberStates>());
@@ -158,8 +151,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<ICoordinatorGrain>(static provider => provider.GetRequiredService<OwnCoordinators>());
         services.AddSingleton<Redis.ICommandRunner>(static provider => provider.GetRequiredService<OwnCoordinators>());
         services.AddSingleton<ConsensusCalls>().AddSingleton<AnswerPages>().AddSingleton<Registers>().AddSingleton<LinearizableRequests>();
-        services.AddSingleton<Resignation>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<Resignation>());
+        services.AddLifecycle<Resignation>();
         services.AddSingleton<RequestRunner>();
         services.AddSingleton(options.DataTypes.For(options.Coordination, options.Versioning));
         services.AddSingleton(provider => new ValueMerges(
@@ -176,8 +168,7 @@ public static class KvSiloBuilderExtensions
     private static void AddCatalog(this IServiceCollection services)
     {
         KvMetrics.Start(typeof(CatalogMetrics));
-        services.AddSingleton<NodeCatalog>().AddSingleton<CatalogJournal>().AddSingleton<CatalogSync>().AddSingleton<ClusterCatalog>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<CatalogJournal>());
+        services.AddSingleton<NodeCatalog>().AddLifecycle<CatalogJournal>().AddSingleton<CatalogSync>().AddSingleton<ClusterCatalog>();
         services.AddSingleton<BucketLookup>().AddSingleton<BucketChanges>().AddSingleton<StrayWrites>().LogSparingly<ClusterCatalog>();
     }
 
@@ -185,9 +176,8 @@ public static class KvSiloBuilderExtensions
     {
         KvMetrics.Start(typeof(ChangeMetrics));
         services.AddSingleton(options).AddSingleton<JournalStore>().AddSingleton<FirstCopies>().LogSparingly<JournalGrain>();
-        services.AddSingleton(static provider =>
-            ChangeMetrics.Nodes.Add(NodeOf(provider), ActivatorUtilities.CreateInstance<NodeJournals>(provider)));
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<NodeJournals>());
+        services.AddMeasured(ChangeMetrics.Nodes);
+        services.AddLifecycle<NodeJournals>();
         services.AddSingleton<JournalCalls>().AddSingleton<Watchers>().AddSingleton<LatestStates>().AddSingleton<ShownStates>();
         services.AddSingleton<FeedListing>().AddSingleton<FeedFollowing>().AddSingleton<FeedReader>().AddSingleton<RecordFeed>();
     }
@@ -195,8 +185,7 @@ public static class KvSiloBuilderExtensions
     private static void AddReplication(this IServiceCollection services, ReplicationOptions options)
     {
         KvMetrics.Start(typeof(ReplicationMetrics));
-        services.AddSingleton(options).AddSingleton<ReplicationTable>().AddSingleton<ReplicationJournal>().AddSingleton<ReplicationSync>();
-        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<ReplicationJournal>());
+        services.AddSingleton(options).AddSingleton<ReplicationTable>().AddLifecycle<ReplicationJournal>().AddSingleton<ReplicationSync>();
         services.AddSingleton<LinkedBuckets>().AddSingleton<LinkRequests>().AddSingleton<LinkReceiver>().AddSingleton<RecordMerger>();
         services.AddTransient<BucketSender>().LogSparingly<ReplicatorGrain>();
         services.TryAddSingleton<ILinkTransport, HttpLinkTransport>();
@@ -218,6 +207,17 @@ public static class KvSiloBuilderExtensions
         .LogSparingly<RingGrain>()
         .LogSparingly<LogNodeStore>()
         .LogSparingly<PostgresNodeStore>();
+
+    /// <summary>Has a singleton take part in the silo's start and stop. It is added if it is not there yet.</summary>
+    private static IServiceCollection AddLifecycle<T>(this IServiceCollection services)
+        where T : class, ILifecycleParticipant<ISiloLifecycle>
+    {
+        services.TryAddSingleton<T>();
+        return services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<T>());
+    }
+
+    private static void AddMeasured<T>(this IServiceCollection services, NodeSources<T> sources) where T : class =>
+        services.AddSingleton(provider => sources.Add(NodeOf(provider), ActivatorUtilities.CreateInstance<T>(provider)));
 
     private static string NodeOf(IServiceProvider provider) => provider.GetRequiredService<ILocalSiloDetails>().Name;
 
