@@ -135,7 +135,7 @@ internal sealed class RangeExchange(
         var records = read.Versions.RemoveAll(each => held.TryGetValue(each.Key, out var set) && VersionSets.AreEqual(set, each.Set));
         var stored = records.IsEmpty
             ? new RepairReply(0, WriteStatus.Stored) { Cost = read.Cost }
-            : await to.Channel.StoreAsync(await CommandsAsync(records, to.Ticket), options.CallTimeout);
+            : await to.Channel.StoreAsync(await CommandsAsync(records, conflictOf, scope.RingVersion, to.Ticket), options.CallTimeout);
         to.Ticket = stored.RepairTicket ?? to.Ticket;
         await pace.RestAsync(begun, read.Handled, read.Cost, stored.Cost, Stopping);
         if (from == _peer || !records.IsEmpty)
@@ -147,7 +147,8 @@ internal sealed class RangeExchange(
         return (read, stored);
     }
 
-    private async ValueTask<ImmutableArray<MergeCommand>> CommandsAsync(ImmutableArray<KeyVersions> versions, long ticket)
+    public static async ValueTask<ImmutableArray<MergeCommand>> CommandsAsync(
+        ImmutableArray<KeyVersions> versions, Func<string, ValueTask<ConflictPolicy?>> conflictOf, long ringVersion, long ticket)
     {
         var commands = ImmutableArray.CreateBuilder<MergeCommand>(versions.Length);
         var (bucket, conflict) = (default(string), default(ConflictPolicy));
@@ -156,7 +157,7 @@ internal sealed class RangeExchange(
             if (key.Bucket != bucket)
                 conflict = await conflictOf(key.Bucket) ?? throw new ExchangeFailedException("the properties of a bucket cannot be read");
             bucket = key.Bucket;
-            commands.Add(new MergeCommand(key, set, conflict, scope.RingVersion) { RepairTicket = ticket });
+            commands.Add(new MergeCommand(key, set, conflict, ringVersion) { RepairTicket = ticket });
         }
 
         return commands.MoveToImmutable();

@@ -98,16 +98,11 @@ internal sealed class HintSender(
     {
         try
         {
-            var merges = ImmutableArray.CreateBuilder<MergeCommand>(records.Length);
-            foreach (var (key, set) in records)
-            {
-                if (await conflictOf(key.Bucket) is not { } conflict) return null;
-                merges.Add(new(key, set, conflict, peers.Replicas.Ring.VersionOf(range)) { RepairTicket = RecordChannel.PacedTicket });
-            }
-
+            var ringVersion = peers.Replicas.Ring.VersionOf(range);
+            var merges = await RangeExchange.CommandsAsync(records, conflictOf, ringVersion, RecordChannel.PacedTicket);
             var seconds = records.Sum(static record => record.Set.ValueBytes()) / Math.Min(options.BytesPerSecond, SlowBytesPerSecond);
             var patience = peers.Options.ReplicaTimeout + TimeSpan.FromSeconds(seconds);
-            var reply = await channels.Open(range, target).StoreAsync(merges.MoveToImmutable(), patience);
+            var reply = await channels.Open(range, target).StoreAsync(merges, patience);
             if (reply.Refusal != WriteStatus.Stored) logger.HintRefused(target, reply.Refusal);
             return reply;
         }
