@@ -64,7 +64,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
     private int _urgent;
     private TimeSpan _verifyAt;
     private CancellationTokenSource _stopping = new();
-    private bool _isVerifying;
+    private Task _verifying = Task.CompletedTask;
     private int _widest;
     private long _exchanges;
     private long _failures;
@@ -233,7 +233,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         await _filling.ContinueAsync();
         BeginDue();
         UpdateProgress();
-        if (!IsPaused && !_isVerifying && (_verified < _urgent || Now >= _verifyAt)) _ = VerifyNextAsync();
+        if (!IsPaused && _verifying.IsCompleted && (_verified < _urgent || Now >= _verifyAt)) _verifying = VerifyNextAsync();
     }
 
     /// <summary>Follows the ring, and begins what it asks for.</summary>
@@ -272,7 +272,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
 
     private async Task ExchangeAsync(ExchangePair pair)
     {
-        var result = pair.Running = new ExchangeResult();
+        var result = pair.Running!;
         _running.Add(result);
         var (round, begun, stopping) = (pair.IsInRound ? _schedule.Round?.Id : null, Now, _stopping.Token);
         try
@@ -308,7 +308,6 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         }
 
         _running.Remove(result);
-        pair.Running = null;
         (_keys, _messages, _bytes) = (_keys + result.Pulled + result.Pushed, _messages + result.Messages, _bytes + result.Bytes);
         _widest = Math.Max(_widest, result.WidestBucket);
         if (_schedule.Round is { HasEnded: true } ended && ended.Id == round) _logger.RoundEnded(ended.Id, Node, ended.Done, ended.Failed);
@@ -340,10 +339,10 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         if (ranges.Count == 0) return;
         var range = ranges[_verified++ % ranges.Count];
         _verifyAt = Now + (options.VerifyInterval / ranges.Count);
-        _isVerifying = true;
         try
         {
-            var reply = await Replica(range, Node).VerifyAsync().AsTask().WaitAsync(VerifyTimeout, _peers.Time);
+            var replica = GrainFactory.Replica<IReplicaExchangeGrain>(range, Node);
+            var reply = await replica.VerifyAsync().AsTask().WaitAsync(VerifyTimeout, _peers.Time);
             if (reply.Differing == 0) return;
             _rebuilt++;
             AntiEntropyMetrics.RebuiltTrees.Add(1);
@@ -352,13 +351,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         {
             _logger.VerificationFailed(range, exception.Reason());
         }
-        finally
-        {
-            _isVerifying = false;
-        }
     }
-
-    private IReplicaExchangeGrain Replica(int range, string node) => GrainFactory.Replica<IReplicaExchangeGrain>(range, node);
 
     private async ValueTask<ConflictPolicy?> ConflictOfAsync(string bucket) =>
         (await _buckets.FindAsync(bucket, _peers.Time.GetUtcNow() + options.CallTimeout)).Properties?.Conflict;

@@ -81,7 +81,7 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
     public ExchangePair? TakeNext(TimeSpan now, Func<string, bool> isUp)
     {
         ExchangePair? next = null;
-        var running = _pairs.Where(static pair => pair.IsRunning).Select(static pair => pair.Range).ToHashSet();
+        var running = _pairs.Where(static pair => pair.Running is not null).Select(static pair => pair.Range).ToHashSet();
         var down = Array.FindAll(_peers, peer => !isUp(peer));
         foreach (var pair in _pairs)
         {
@@ -98,7 +98,7 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
             if (next is null || IsBefore(pair, next)) next = pair;
         }
 
-        if (next is not null) next.IsRunning = true;
+        if (next is not null) next.Running = new ExchangeResult();
         return next;
     }
 
@@ -108,7 +108,7 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
         var wait = options.Interval;
         if (failure is null) (pair.LastSuccess, pair.Failures, pair.Copies) = (now, 0, int.MaxValue);
         else wait = new Backoff(FirstRetry, wait).Pause(pair.Failures++);
-        (pair.IsRunning, pair.OutOfDate, pair.Failure) = (false, result.Differing, failure);
+        (pair.Running, pair.OutOfDate, pair.Failure) = (null, result.Differing, failure);
         pair.Moved += result.Pulled;
         pair.Due = now + (wait * (1 - (options.Jitter * random.NextDouble())));
         Settle(pair, result.Pulled + result.Pushed, result.Bytes, succeeded: failure is null);
@@ -117,14 +117,13 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
     /// <summary>Takes note of an exchange that was ended before its time: it is due still.</summary>
     public void Interrupted(ExchangePair pair)
     {
-        pair.IsRunning = false;
+        pair.Running = null;
         pair.Failure = "it was interrupted";
     }
 
     /// <summary>Takes note of an exchange that was left to the peer for now.</summary>
     public void Postponed(ExchangePair pair, TimeSpan now) =>
-        (pair.IsRunning, pair.Failure, pair.Due) =
-            (false, "the peer is being filled", now + new[] { Postponement, options.Interval }.Min());
+        (pair.Running, pair.Failure, pair.Due) = (null, "the peer is being filled", now + new[] { Postponement, options.Interval }.Min());
 
     /// <summary>What moves goes first, the ranges with the fewest copies left ahead of the others; then what a round waits for.</summary>
     private static bool IsBefore(ExchangePair pair, ExchangePair other)
@@ -191,8 +190,6 @@ internal sealed class ExchangePair(int range, string peer)
 
     /// <summary>Attempts that failed since the last that did not.</summary>
     public int Failures { get; set; }
-
-    public bool IsRunning { get; set; }
 
     /// <summary>True while a repair round waits for it.</summary>
     public bool IsInRound { get; set; }

@@ -40,7 +40,7 @@ internal sealed class HandOver(
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(10);
 
     private readonly SortedDictionary<int, HeldRange> _ranges = [];
-    private bool _isRunning;
+    private Task _running = Task.CompletedTask;
     private bool _hasRun;
     private bool _withMoves;
     private int _found;
@@ -59,7 +59,7 @@ internal sealed class HandOver(
     public void Continue(bool withMoves)
     {
         _withMoves = withMoves;
-        if (!_isRunning && !ring.Snapshot.IsRemoved(peers.Node)) _ = RunAsync();
+        if (_running.IsCompleted && !ring.Snapshot.IsRemoved(peers.Node)) _running = RunAsync();
     }
 
     /// <summary>How far the node is with each range that moves and that it has a part in: exchanges fill those that come to it.</summary>
@@ -105,7 +105,6 @@ internal sealed class HandOver(
 
     private async Task RunAsync()
     {
-        _isRunning = true;
         try
         {
             await FindAsync();
@@ -126,10 +125,6 @@ internal sealed class HandOver(
         catch (Exception exception)
         {
             logger.FallbackCopiesNotFound(exception);
-        }
-        finally
-        {
-            _isRunning = false;
         }
     }
 
