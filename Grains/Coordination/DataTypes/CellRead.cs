@@ -130,8 +130,7 @@ internal sealed class CellRead(QuorumReader reader, DataTarget target, int maxBy
         for (var read = 0; read < names.Length;)
         {
             var some = names.Slice(read, Math.Min(MostNames, names.Length - read));
-            var more = await replicas.ReadAsync(
-                CellNames.BucketOf(target.Key.Bucket), some, isOne: false, withValues: true, RangeReplicas.MaxBytes, held);
+            var more = await replicas.ReadAsync(CellNames.BucketOf(target.Key.Bucket), some, isOne: false, withValues: true, held);
             if (more is null) return replicas.Failure("A replica did not say in time what it holds.");
             read += more.Value;
         }

@@ -72,13 +72,11 @@ internal static class CoordinationMetrics
 
     public static void ReadFound(int siblings) => ReadSiblings.Record(siblings);
 
-    public static void ReplicaFailed(ReplicaStatus status) => ReplicaFailures.Add(1, StatusOf(status));
-
-    private static string StatusOf(ReplicaStatus status) => status switch
+    public static void ReplicaFailed(ReplicaStatus status) => ReplicaFailures.Add(1, status switch
     {
         ReplicaStatus.TimedOut => "timed_out",
         ReplicaStatus.Down => "down",
         ReplicaStatus.Refused => "refused",
         _ => "failed",
-    };
+    });
 }

@@ -154,10 +154,6 @@ internal sealed class Quorum
             exception is TimeoutException ? ReplicaStatus.TimedOut : ReplicaStatus.Failed,
             exception.Reason());
 
-    /// <summary>True when every replica answers or fails within a time.</summary>
-    public ValueTask<bool> IsSettledWithinAsync(TimeSpan timeout, TimeProvider time) =>
-        _open == 0 ? new(true) : Waits.EndsWithinAsync(Settled, timeout, time);
-
     /// <summary>
     /// Waits until every replica has answered or failed. Those that were asked before and have not within the time-out are given up, after a
     /// fallback was found for each where that is wanted; those that are asked later have a time-out of their own.

@@ -23,7 +23,7 @@ internal sealed class ReadRepair(CoordinationOptions options, WorkUnderWay reque
     public bool HasRoom()
     {
         if (!requests.IsCrowded && !_repairs.IsFull) return true;
-        Skip();
+        Count(ref _skipped, "skipped");
         return false;
     }
 
@@ -32,7 +32,7 @@ internal sealed class ReadRepair(CoordinationOptions options, WorkUnderWay reque
     /// <param name="yields">False for a repair that no later read would find again: requests go not before it.</param>
     public void Start(ReplicaReference replica, MergeCommand repair, bool yields = true)
     {
-        if ((yields && requests.IsCrowded) || !_repairs.TryBegin()) Skip();
+        if ((yields && requests.IsCrowded) || !_repairs.TryBegin()) Count(ref _skipped, "skipped");
         else _ = RunAsync(replica, repair);
     }
 
@@ -41,12 +41,13 @@ internal sealed class ReadRepair(CoordinationOptions options, WorkUnderWay reque
         try
         {
             var status = await replica.Calls.Unanswered.CountAsync(replica.Grain.MergeAsync(repair), repair.Set.ValueBytes()).WaitAsync(options.ReplicaTimeout, time);
-            Count(status == WriteStatus.Stored);
+            if (status == WriteStatus.Stored) Count(ref _done, "done");
+            else Count(ref _failed, "failed");
             if (status != WriteStatus.Stored) logger.ReadRepairRefused(replica.Node, status);
         }
         catch (Exception exception)
         {
-            Count(false);
+            Count(ref _failed, "failed");
             logger.ReadRepairFailed(replica.Node, exception.Reason());
         }
         finally
@@ -55,15 +56,9 @@ internal sealed class ReadRepair(CoordinationOptions options, WorkUnderWay reque
         }
     }
 
-    private void Count(bool isDone)
+    private static void Count(ref long repairs, string outcome)
     {
-        Interlocked.Increment(ref (isDone ? ref _done : ref _failed));
-        CoordinationMetrics.ReadRepairs.Add(1, isDone ? "done" : "failed");
-    }
-
-    private void Skip()
-    {
-        Interlocked.Increment(ref _skipped);
-        CoordinationMetrics.ReadRepairs.Add(1, "skipped");
+        Interlocked.Increment(ref repairs);
+        CoordinationMetrics.ReadRepairs.Add(1, outcome);
     }
 }

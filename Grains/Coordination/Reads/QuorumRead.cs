@@ -97,7 +97,7 @@ internal sealed partial class QuorumRead
                 {
                     // The quorum did not wait for home replicas that lately came back. Only their answers can tell now whether
                     // there is a value, and another try would ask all of them anew.
-                    await read.Quorum.IsSettledWithinAsync(Waits.Replica(peers, deadline), peers.Time);
+                    await Waits.EndsWithinAsync(read.Quorum.Settled, Waits.Replica(peers, deadline), peers.Time);
                     joined = read.Join();
                 }
 
@@ -315,7 +315,7 @@ internal sealed partial class QuorumRead
         {
             if (patience > waited)
             {
-                if (await Quorum.IsSettledWithinAsync(patience - waited, _peers.Time)) return patience;
+                if (await Waits.EndsWithinAsync(Quorum.Settled, patience - waited, _peers.Time)) return patience;
                 waited = patience;
                 continue;
             }

@@ -119,11 +119,9 @@ internal sealed class RangeReplicas(
     /// <param name="keys">The keys, from the first one on.</param>
     /// <param name="isOne">Whether one replica is enough: all hold the same.</param>
     /// <param name="withValues">Whether the values are wanted, and not only whether there are any.</param>
-    /// <param name="maxBytes">How much to read of each.</param>
     /// <param name="sets">Takes what they hold.</param>
     /// <returns>How many of the keys were read; null when a replica did not answer.</returns>
-    public async Task<int?> ReadAsync(string name, ImmutableArray<string> keys, bool isOne, bool withValues, int maxBytes,
-        Dictionary<string, VersionSet> sets)
+    public async Task<int?> ReadAsync(string name, ImmutableArray<string> keys, bool isOne, bool withValues, Dictionary<string, VersionSet> sets)
     {
         // A home replica that was asked only for what is there may hold what it did not list.
         var isPartial = CellNames.IsBucket(name) && !isOne;
@@ -133,7 +131,7 @@ internal sealed class RangeReplicas(
         try
         {
             var replies = await Task.WhenAll(holders.Select(holder =>
-                CallAsync(holder.Node, replica => replica.ReadKeysAsync(name, keys, withValues, maxBytes))));
+                CallAsync(holder.Node, replica => replica.ReadKeysAsync(name, keys, withValues, MaxBytes))));
             if (replies.Any(static reply => reply.Status != ExchangeStatus.Ok)) return null;
             var read = replies.Min(static reply => reply.Handled);
             var isRead = keys[..read].ToHashSet(StringComparer.Ordinal);

@@ -189,7 +189,7 @@ internal sealed class RangeListing(
         var read = 0;
         while (read < keys.Length)
         {
-            if (await replicas.ReadAsync(_held, keys[read..], isOne, withValues, RangeReplicas.MaxBytes, sets) is not { } more) return null;
+            if (await replicas.ReadAsync(_held, keys[read..], isOne, withValues, sets) is not { } more) return null;
             read += more;
             if (withValues) break;
         }

@@ -47,7 +47,7 @@ internal sealed class LinkReceiver(
         {
             // The generation changes first: once the bucket exists, nothing else says that it is new.
             var isNew = buckets.FindOwn(bucket) is null;
-            if (isNew) error = await RenewAsync(bucket) ?? await buckets.CreateAsync(bucket, planned!);
+            if (isNew) error = await RenewAsync(bucket) ?? await buckets.WriteAsync(bucket, planned!);
             if (claims) error ??= await ClaimAsync(bucket, batch);
         }
 

@@ -24,9 +24,7 @@ internal sealed class LinkedBuckets(
     public async Task<RequestError?> SwitchFeedOnAsync(string bucket)
     {
         var (error, properties) = await ReadAsync(bucket);
-        return properties is { Changes: false }
-            ? (await changes.WriteAsync(bucket, properties with { Changes = true }, Deadline)).Error
-            : error;
+        return properties is { Changes: false } ? await WriteAsync(bucket, properties with { Changes = true }) : error;
     }
 
     /// <summary>Whether the bucket surely has neither properties nor keys, as after a drop. Null if the drop is about to finish.</summary>
@@ -73,8 +71,8 @@ internal sealed class LinkedBuckets(
             : new(null, planned);
     }
 
-    public async Task<RequestError?> CreateAsync(string bucket, BucketProperties planned) =>
-        (await changes.WriteAsync(bucket, planned, Deadline)).Error;
+    public async Task<RequestError?> WriteAsync(string bucket, BucketProperties properties) =>
+        (await changes.WriteAsync(bucket, properties, Deadline)).Error;
 
     private static string KindOf(BucketProperties bucket) =>
         bucket.Consistency == Consistency.Linearizable ? "consistency 'linearizable'"
