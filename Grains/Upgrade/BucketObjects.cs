@@ -258,7 +258,7 @@ internal sealed class BucketObjects(
         new(new ObjectKey(ReservedBucket, name), Reserved, IsSloppy: false, deadline);
 
     /// <summary>False while nodes are away, or were a moment ago, this one included: the log tells of that, and that a quorum cannot be met is no news then.</summary>
-    internal bool IsWhole => peers.Replicas.Ring.Nodes.All(node => peers.IsReachable(node) && !peers.MayLag(node));
+    internal bool IsWhole => peers.Replicas.Ring.Nodes.All(node => peers.IsReachable(node) && !peers.CallsTo(node).MayLag(peers.Time));
 
     private async Task RefreshAsync(string bucket)
     {

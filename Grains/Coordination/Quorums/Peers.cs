@@ -39,10 +39,7 @@ internal sealed record Peers(
     /// <summary>True for a node that should neither mint nor propose, because it stops or has not caught up since.</summary>
     public bool HasResigned(string node) => Nodes.Resigned.Contains(node, Time);
 
-    /// <summary>True for a node that was away a moment ago, as this one was before it started.</summary>
-    public bool MayLag(string node) => CallsTo(node).MayLag(Time);
-
-    /// <summary>The same, and true for a node that has restarted or refuted a suspicion, even if no request here has missed it.</summary>
+    /// <summary>True for a node that was away a moment ago, has restarted or has refuted a suspicion.</summary>
     public bool MayLag(ReplicaReference home) =>
         home.Calls.MayLag(Time, Nodes.AddressOf(home.Node), Members.Current.Find(home.Node)?.Record.Incarnation ?? 0);
 

@@ -121,7 +121,8 @@ internal sealed class RangeReplicas(
     /// <param name="withValues">Whether the values are wanted, and not only whether there are any.</param>
     /// <param name="sets">Takes what they hold.</param>
     /// <returns>How many of the keys were read; null when a replica did not answer.</returns>
-    public async Task<int?> ReadAsync(string name, ImmutableArray<string> keys, bool isOne, bool withValues, Dictionary<string, VersionSet> sets)
+    public async Task<int?> ReadAsync(
+        string name, ImmutableArray<string> keys, bool isOne, bool withValues, Dictionary<string, VersionSet> sets)
     {
         // A home replica that was asked only for what is there may hold what it did not list.
         var isPartial = CellNames.IsBucket(name) && !isOne;

@@ -1,7 +1,6 @@
+using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
-using OrleansKv.Replicas;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Changes;
 
@@ -14,16 +13,14 @@ internal sealed record RecordsRequest(string? Since, int MaxRecords = 1_000, int
 
 /// <summary>A page of stored records.</summary>
 /// <param name="Error">Why there is no page; null if there is one.</param>
-/// <param name="Records">The changed records.</param>
+/// <param name="Records">Keys or cells with their versions; none if swept or reaped. A register has one, whose counter is its
+/// revision.</param>
 /// <param name="Next">The cursor after this page.</param>
 /// <param name="More">Whether further changes are known already.</param>
 /// <param name="Lag">The age of the oldest change that is left on the nodes that answered, or that of the first listing.</param>
 /// <param name="IsComplete">Whether every node was read to its end, so that all commits from before the request are delivered.</param>
 internal sealed record RecordPage(
-    RequestError? Error, ImmutableArray<ChangedRecord> Records, string? Next, bool More, TimeSpan Lag, bool IsComplete);
-
-/// <summary>A key or a cell with its versions; none if it was swept or reaped. A register has one, whose counter is its revision.</summary>
-internal sealed record ChangedRecord(ObjectKey Key, VersionSet Set);
+    RequestError? Error, ImmutableArray<KeyVersions> Records, string? Next, bool More, TimeSpan Lag, bool IsComplete);
 
 /// <summary>The feed as replication reads it.</summary>
 internal sealed class RecordFeed(FeedReader reader, TimeProvider time)
@@ -35,7 +32,7 @@ internal sealed class RecordFeed(FeedReader reader, TimeProvider time)
         var stored = page.HasCells ? CellNames.BucketOf(bucket) : bucket;
         var lag = TimeSpan.FromMicroseconds(Math.Max(0, (JournalEntry.NumberAt(time.GetUtcNow()) - page.Oldest) ?? 0));
         // A record that is damaged on all replicas must not pass for a swept one.
-        var records = page.Items.Where(static item => item.Error is null).Select(item => new ChangedRecord((stored, item.Key), item.Set));
+        var records = page.Items.Where(static item => item.Error is null).Select(item => new KeyVersions((stored, item.Key), item.Set));
         return new RecordPage(page.Error, [.. records], page.Next?.Write(bucket), page.More, lag, page.IsComplete);
     }
 }

@@ -84,8 +84,7 @@ internal sealed class BucketSender(
         var next = at with { Cursor = page.Next, IsFollowing = at.IsFollowing || !page.More };
         if (next.IsFollowing) next = next with { UpTo = Later(at.UpTo, Now - page.Lag) };
         if (page.IsComplete) next = next with { CompleteAt = began };
-        var records = page.Records.Where(static each => !each.Set.IsNothing).Select(static each => new KeyVersions(each.Key, each.Set))
-            .ToList();
+        var records = page.Records.Where(static each => !each.Set.IsNothing).ToList();
         if (records.Count == 0 && at.Cursor is not null) return next;
         var bucket = catalog.FindWritten(at.Bucket) ?? throw new LinkFailedException("The bucket's properties are not known yet.");
         return await SendAsync(at, next, bucket, records, cancellationToken);
