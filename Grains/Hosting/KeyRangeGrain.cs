@@ -98,12 +98,6 @@ public sealed partial class KeyRangeGrain(
         _replica.Reads.TryAnswerSame(key, ringVersion, digest) is { } same ? new(same) : ReadAsync(key, ringVersion);
 
     /// <inheritdoc/>
-    public ValueTask<CallBatch> MergeBatchAsync(CallBatch batch) => throw new NotSupportedException("Call MergeAsync for each key.");
-
-    /// <inheritdoc/>
-    public ValueTask<CallBatch> CompareBatchAsync(CallBatch batch) => throw new NotSupportedException("Call ReadUnlessAsync for each key.");
-
-    /// <inheritdoc/>
     public ValueTask<TreeReply> GetRootAsync(ExchangeScope scope) => _exchange.GetRootAsync(scope);
 
     /// <inheritdoc/>
@@ -129,10 +123,6 @@ public sealed partial class KeyRangeGrain(
 
     /// <inheritdoc/>
     public ValueTask<VerifyReply> VerifyAsync() => _check.VerifyAsync();
-
-    /// <inheritdoc/>
-    public ValueTask<ForeignKeysReply> ListForeignAsync(long ringVersion, int replicas, ImmutableArray<string> away, bool getHints) =>
-        _handOver.ListForeignAsync(ringVersion, replicas, away, getHints, firstLeaf: 0, maxKeys: int.MaxValue);
 
     ValueTask<ForeignKeysReply> IReplicaTransferGrain.ListForeignPageAsync(
         long ringVersion, int replicas, ImmutableArray<string> away, bool getHints, int firstLeaf, int maxKeys) =>

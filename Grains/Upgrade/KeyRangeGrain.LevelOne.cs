@@ -1,11 +1,22 @@
+using OrleansKv.Handoff;
 using OrleansKv.Reaping;
 
 namespace OrleansKv.Replicas;
 
-/// <summary>The calls by which nodes of the last release reap.</summary>
+/// <summary>The calls that only earlier releases make.</summary>
 public sealed partial class KeyRangeGrain
 {
     private ReapingByName _reapingByName = null!;
+
+    /// <inheritdoc/>
+    public ValueTask<ForeignKeysReply> ListForeignAsync(long ringVersion, int replicas, ImmutableArray<string> away, bool getHints) =>
+        _handOver.ListForeignAsync(ringVersion, replicas, away, getHints, firstLeaf: 0, maxKeys: int.MaxValue);
+
+    /// <inheritdoc/>
+    public ValueTask<CallBatch> MergeBatchAsync(CallBatch batch) => throw new NotSupportedException("Call MergeAsync for each key.");
+
+    /// <inheritdoc/>
+    public ValueTask<CallBatch> CompareBatchAsync(CallBatch batch) => throw new NotSupportedException("Call ReadUnlessAsync for each key.");
 
     /// <inheritdoc/>
     public ValueTask<EndedKeysReply> ListEndedAsync(long ringVersion, DateTimeOffset endedBefore, int maxKeys) =>

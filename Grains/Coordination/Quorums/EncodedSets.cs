@@ -21,5 +21,9 @@ internal static class EncodedSets
         VersionSetCodec.TryRead(bytes.Value.AsSpan(), out var set) ? set : throw new FormatException("A version set arrived damaged.");
 
     public static MergeCommand CommandOf(string bucket, ConflictPolicy conflict, BulkMerge merge, long? kindVersion = null) =>
-        new(new(bucket, merge.Key.Key), Decode(merge.Set), conflict, merge.Key.RingVersion) { IsNewWrite = true, KindVersion = kindVersion };
+        new(new(bucket, merge.Key.Key), Decode(merge.Set), conflict, merge.Key.RingVersion)
+        {
+            IsNewWrite = true,
+            KindVersion = kindVersion,
+        };
 }

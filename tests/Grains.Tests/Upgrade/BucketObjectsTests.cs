@@ -59,7 +59,8 @@ public sealed class BucketObjectsTests
             ConflictPolicy.LastWriteWins,
             new VersioningOptions());
         _replicas.Catalog.IsAll = true;
-        var published = _buckets.PublishAsync("b", BucketLookup.Linearizable, _replicas.Time.GetUtcNow() + _replicas.Options.RequestTimeout);
+        var published = _buckets.PublishAsync(
+            "b", BucketLookup.Linearizable, _replicas.Time.GetUtcNow() + _replicas.Options.RequestTimeout);
         foreach (var home in _replicas.Homes) home.Reads[^1].Answer(new ReadReply(ReadStatus.Found, set));
         Assert.Null(published.Finished());
         var told = ((FakeGrainFactory)_replicas.Services.Grains).Called;

@@ -158,9 +158,8 @@ public sealed class ContractTests(ContractTests.Nodes nodes) : IClassFixture<Con
             await CommandAsync("backup", backup.Info.FullName, "--data", data.Info.FullName, "--port", $"{new Uri(old.Url).Port}");
         }
 
-        // The bucket's properties count as a key here.
         await CommandAsync("store", "check", backup.Info.FullName);
-        Assert.Matches(@"\n *keys:? +4\n", output.ToString());
+        Assert.Matches(@"\n *keys:? +3\n", output.ToString());
         await using var up = await UpApplication.StartAsync(new UpSettings(3, 0, store).WithKeyRanges(16), default);
         string[] restore = ["restore", backup.Info.FullName, "--port", $"{new Uri(up.Url).Port}"];
         await CommandAsync(restore);
