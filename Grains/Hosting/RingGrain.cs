@@ -15,7 +15,6 @@ using OrleansKv.Hosting;
 using OrleansKv.Membership;
 using OrleansKv.Pinning;
 using OrleansKv.Reaping;
-using OrleansKv.Replicas;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
 using OrleansKv.Telemetry;

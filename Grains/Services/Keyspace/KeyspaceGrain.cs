@@ -4,7 +4,6 @@ using OrleansKv.Catalog;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.Pinning;
-using OrleansKv.Replicas;
 using OrleansKv.Replication;
 
 namespace OrleansKv.Redis;

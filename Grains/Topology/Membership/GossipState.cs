@@ -58,8 +58,9 @@ public sealed partial class GossipState
     /// <summary>States what the node says of itself; gossiped from the next round on.</summary>
     /// <param name="ringVersion">The version of the ring that it goes by.</param>
     /// <param name="completeRanges">How many key ranges it holds complete.</param>
-    /// <param name="catalogVersion">The version of its catalog.</param>
-    public void Tell(long ringVersion, int completeRanges, long catalogVersion = 0)
+    public void Tell(long ringVersion, int completeRanges) => Tell(ringVersion, completeRanges, Own.Facts.CatalogVersion);
+
+    internal void Tell(long ringVersion, int completeRanges, long catalogVersion)
     {
         var facts = Own.Facts with { RingVersion = ringVersion, CompleteRanges = completeRanges, CatalogVersion = catalogVersion };
         if (facts != Own.Facts) _self.Record = Own with { Facts = facts with { Version = facts.Version + 1 } };

@@ -6,7 +6,6 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
 using OrleansKv.Catalog;
-using OrleansKv.Coordination;
 
 namespace OrleansKv.Access.Clients;
 
