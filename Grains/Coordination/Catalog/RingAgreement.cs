@@ -46,7 +46,7 @@ internal sealed class RingAgreement(
             logger.FalseStart();
             journal.Change(journal.Record with { Catalog = null, CatalogStored = 0 });
             catalog.Clear();
-            _hasDecided = false;
+            completeness.HasDecided = false;
         }
 
         var before = State;
