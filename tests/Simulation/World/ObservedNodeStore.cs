@@ -47,6 +47,8 @@ internal sealed class ObservedNodeStore : INodeStore
 
     void INodeStore.Shrink() => _store.Shrink();
 
+    ValueTask INodeStore.RaiseFormatAsync() => _store.RaiseFormatAsync();
+
     bool INodeStore.TryAttach(IBatchPrefix prefix) => _store.TryAttach(prefix);
 
     IEnumerable<ObjectKey> INodeStore.KeysAfterTornWrite() => _store.KeysAfterTornWrite();
