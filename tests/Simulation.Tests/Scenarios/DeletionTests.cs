@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text;
 using OrleansKv.Backup;
 using OrleansKv.Catalog;
@@ -10,6 +11,7 @@ using OrleansKv.Ring;
 using OrleansKv.Simulation.Deletions;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Log;
+using OrleansKv.Storage.States;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;
@@ -148,7 +150,11 @@ public sealed class DeletionTests
         kv.MakeBucket("b", Scenario.Plain with { Consistency = consistency, Ttl = Hour });
         kv.Write(0, Scenario.Put("b", 0));
         kv.Pass(1);
-        BackupRecords[] backup = [Copy(kv, ("$buckets", "b")), Copy(kv, Key)];
+        var (metadata, catalog) = (new BackupMetadata(), kv.Nodes[0].Service<NodeCatalog>().State.Snapshot());
+        var state = ImmutableArray.Create(NodeStates.Serialize(new CatalogJournal.Kept { Record = catalog }));
+        metadata.Learn(new[] { state }.ToLookup(static _ => CatalogJournal.Name));
+        var (name, properties) = Assert.Single(metadata.Properties);
+        BackupRecords[] backup = [Copy(kv, name, properties), Copy(kv, Key)];
         Assert.Null(Start(kv, drops ? DeletionScope.Bucket : DeletionScope.Keys));
         Assert.Empty(Keys(kv, 1));
         foreach (var records in backup)
@@ -315,10 +321,10 @@ public sealed class DeletionTests
         return (range, kv.At(0, node => node.Replica(range).ReadAsync(key, ring.VersionOf(range))).Set!);
     }
 
-    private static BackupRecords Copy(Scenario kv, ObjectKey key)
+    private static BackupRecords Copy(Scenario kv, ObjectKey key, VersionSet? given = null)
     {
         var (range, set) = Held(kv, key);
-        var (buffer, length) = RecordCodec.Set(range, key, set, maxBytes: 1 << 20);
+        var (buffer, length) = RecordCodec.Set(range, key, given ?? set, maxBytes: 1 << 20);
         RecordFormat.Place(buffer, storeId: 0, position: 0, allBeforeIsDurable: false);
         return new BackupRecords([.. buffer[..length]]);
     }

@@ -56,7 +56,7 @@ public sealed class FeedFaultTests
         Assert.Null(feed.Read(new(ChangesRequest.Now), within: 100).Error);
         Assert.Equal(feed.Write(20, 100), feed.Drain());
         kv.MakeBucket("b", FeedSteps.Fed);
-        Assert.Contains("n2", kv.At(0, node => node.Coordinator.PutBucketAsync("c", FeedSteps.Fed, default)).Error!.Detail);
+        kv.MakeBucket("c", FeedSteps.Fed);
         feed.Restart(2);
         Assert.Empty(feed.Drain());
     });
