@@ -21,8 +21,11 @@ internal sealed class FullDisk : IFault
             disk.IsFull = context.Random.Chance(0.5);
             if (context.Random.Chance(0.3))
             {
+                var before = disk.Refused;
                 node.Kill();
                 await node.EnsureRunningAsync();
+                // Replicas take writes before the start is over.
+                if (disk.Refused > before) context.Injected($"{node.Name}, while it starts", node.Name);
             }
 
             await context.HoldAsync($"{node.Name}, {(disk.IsFull ? "for all writes" : "for new files")}", () => disk.Refused, node.Name);
