@@ -156,9 +156,9 @@ public sealed partial class UpgradeTests
 
     /// <summary>
     /// The last release does not announce a stop, so its nodes are reported down (1402). On a busy machine, Orleans may need a second
-    /// attempt to join through the database (100661).
+    /// attempt to join through the database (100661), and a reservation at feature level 1 may last over a second (1052).
     /// </summary>
-    [GeneratedRegex(@"^.*\b(warn|fail|crit): (?!.*\[(1402|100661)\]).*\n.*", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^.*\b(warn|fail|crit): (?!.*\[(1052|1402|100661)\]).*\n.*", RegexOptions.Multiline)]
     private static partial Regex Warning();
 
     private static string LogOf(ProcessCluster cluster) =>

@@ -37,7 +37,10 @@ public sealed class FeatureLevelUpgradeTests(ITestOutputHelper output) : ServedC
         await Nodes[2].KillAsync();
         Directory.Delete(Nodes[2].Store, recursive: true);
         Nodes[2].Released = released;
-        Assert.Contains("below the cluster's feature level 2", await Nodes[2].FailToStartAsync());
+        // It exits if the refusal is the first thing that it hears. Otherwise it runs, cut off from the others.
+        Nodes[2].Launch();
+        await ProcessCluster.EventuallyAsync(
+            "it is refused", () => Task.FromResult(Log.Contains("below the cluster's feature level 2", StringComparison.Ordinal)));
         UpgradeTests.AssertNoWarning(log);
     }
 

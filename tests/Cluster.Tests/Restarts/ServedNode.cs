@@ -33,18 +33,24 @@ internal sealed class ServedNode(int index, int firstPort, string data) : IAsync
 
     public async Task StartAsync()
     {
+        Launch();
+        await ProcessCluster.EventuallyAsync($"{Name} is ready", async () =>
+        {
+            if (_process!.HasExited) Assert.Fail(string.Join('\n', Log));
+            return await ProcessCluster.StatusAsync(Http) == System.Net.HttpStatusCode.OK;
+        });
+        _phase++;
+    }
+
+    /// <summary>Starts the process, and does not wait for it.</summary>
+    public void Launch()
+    {
         _process?.Dispose();
         _process = Program().Start();
         _process.OutputDataReceived += Note;
         _process.ErrorDataReceived += Note;
         _process.BeginOutputReadLine();
         _process.BeginErrorReadLine();
-        await ProcessCluster.EventuallyAsync($"{Name} is ready", async () =>
-        {
-            if (_process.HasExited) Assert.Fail(string.Join('\n', Log));
-            return await ProcessCluster.StatusAsync(Http) == System.Net.HttpStatusCode.OK;
-        });
-        _phase++;
 
         void Note(object sender, DataReceivedEventArgs line) => Log.Enqueue($"{Name}: {line.Data}");
     }
