@@ -1,5 +1,4 @@
 using System.Text;
-using Orleans;
 using OrleansKv.Access;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
