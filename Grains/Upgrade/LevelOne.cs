@@ -91,18 +91,19 @@ internal sealed class LevelOne(
     /// <summary>Runs a change by the protocols of the cluster's level. It waits while the level is not known, or rises.</summary>
     public async Task<T> RunAsync<T>(Func<Task<T>> old, Func<Task<T>> current, Func<RequestError, T> refuse, DateTimeOffset deadline)
     {
-        for (; Now + Poll < deadline; await Task.Delay(Poll, peers.Time))
+        for (var isRising = false; Now + Poll < deadline; await Task.Delay(Poll, peers.Time))
         {
             if (!IsInUse && peers.Catalog.Known.IsCompleted && journal.State.Level != FeatureLevel.Oldest) return await current();
             Interlocked.Increment(ref _changing);
             try
             {
-                if (!IsInUse || IsSealed) continue;
+                if (!IsInUse || IsSealed || isRising) continue;
                 // A node that was cut off may have missed the import, which would lack its change.
                 var nodes = await peers.AskAllAsync(
                     peers.MembersAndSpares, static (IRingAgreementGrain node) => node.IntroduceAsync(), Waits.Half(peers, deadline) / 2);
                 if (nodes.FirstOrDefault(static each => each.Value.SupportedLevel == 0).Key is { } tooOld) return refuse(TooOld(tooOld));
-                if (!nodes.Values.Any(static node => node.HasCatalog)) return await old();
+                isRising = nodes.Values.Any(static node => node.HasCatalog);
+                if (!isRising && nodes.Count > 0) return await old();
             }
             finally
             {
