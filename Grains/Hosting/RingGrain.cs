@@ -55,7 +55,8 @@ internal sealed partial class RingGrain(
         _asking = this.RegisterGrainTimer(JoinAsync, new GrainTimerCreationOptions(AskInterval, AskInterval) { Interleave = true });
     }
 
-    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken) => _history.KeepAsync().WaitAsync(cancellationToken);
+    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken) =>
+        Task.WhenAll(_history.KeepAsync(), agreement.LearnAsync(agreement.State)).WaitAsync(cancellationToken);
 
     public ValueTask<RingView> GetRingAsync()
     {
@@ -200,12 +201,12 @@ internal sealed partial class RingGrain(
         _ = RunAsync("key", () => access.ShareConfiguredAsync(peers.Time.GetUtcNow() + peers.Options.RequestTimeout), cancellationToken);
         _ = RunAsync("reservations", buckets.EndOldReservationsAsync, cancellationToken);
         _ = RunAsync("strays", () => strays.SetAsideAsync(cancellationToken), cancellationToken);
-        if (_following.IsCompleted) _following = FollowRingAsync();
+        if (_following.IsCompleted) _following = FollowRingAsync(cancellationToken);
         return Task.CompletedTask;
     }
 
     /// <summary>Learns of a newer ring that somebody gossips about, and has a change of the ring go on.</summary>
-    private async Task FollowRingAsync()
+    private async Task FollowRingAsync(CancellationToken stopping)
     {
         try
         {
@@ -223,7 +224,7 @@ internal sealed partial class RingGrain(
         }
         catch (Exception exception)
         {
-            logger.ProgressFailed(exception.Reason());
+            if (!stopping.IsCancellationRequested) logger.ProgressFailed(exception.Reason());
         }
     }
 

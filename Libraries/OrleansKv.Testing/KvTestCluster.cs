@@ -5,6 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
 using Orleans.TestingHost;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Catalog;
 using OrleansKv.Client;
 using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Hosting;
@@ -174,12 +175,17 @@ public sealed class KvTestCluster : IAsyncDisposable
         await Task.WhenAll(Nodes.Select(OpenAsync));
     }
 
+    /// <summary>A node that is killed before it has stored the catalog cannot serve alone after its restart.</summary>
+    private static bool TakesPart(IServiceProvider node) =>
+        node.GetRequiredService<RangeCompleteness>().IsRemembered
+        && node.GetRequiredService<NodeCatalog>() is { Known.IsCompleted: true, State.Level: var level }
+        && (level == FeatureLevel.Oldest || node.GetRequiredService<CatalogJournal>().StoredVersion > 0);
+
     private async Task OpenAsync(string node)
     {
-        var completeness = ServicesOf(node).GetRequiredService<RangeCompleteness>();
         var started = Stopwatch.GetTimestamp();
         using var check = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
-        while (!completeness.IsRemembered)
+        while (!TakesPart(ServicesOf(node)))
         {
             if (Stopwatch.GetElapsedTime(started) > Patience)
             {

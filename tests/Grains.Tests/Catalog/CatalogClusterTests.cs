@@ -25,6 +25,7 @@ public sealed class CatalogClusterTests
         foreach (var (i, kind) in kinds.Index()) Assert.Null((await kv.Coordinator.PutBucketAsync($"{i}", kind, default)).Error);
 
         await kv.RestartAsync("Silo_2");
+        await Eventually.TrueAsync(() => Task.FromResult(kv.ServiceOf<NodeCatalog>("Silo_2").Known.IsCompleted), "it serves");
 
         Assert.Equal(kinds, kv.ServiceOf<NodeCatalog>("Silo_2").State.Buckets.Values.Select(static each => each.Properties));
     }
