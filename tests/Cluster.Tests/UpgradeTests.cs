@@ -15,13 +15,14 @@ public sealed partial class UpgradeTests
     [ReleaseFact(Last)]
     [Trait("Part", "slow")]
     [Trait("Part", "real")]
-    public Task A_rolling_upgrade_from_the_last_release_costs_no_request_and_no_write() => UpgradeAsync(nodes: 3);
+    public Task A_rolling_upgrade_from_the_last_release_costs_no_request_and_no_write() => UpgradeAsync(nodes: 3, isTimed: false);
 
     [ReleaseFact(Last)]
     [Trait("Part", "slow")]
-    public Task Neither_does_one_of_five_nodes() => UpgradeAsync(nodes: 5);
+    public Task One_of_five_nodes_also_logs_no_warning_and_then_keeps_that_release_out() => UpgradeAsync(nodes: 5, isTimed: true);
 
-    private static async Task UpgradeAsync(int nodes)
+    /// <summary>The timed checks hold only if cold processes answer within their one-second time-outs.</summary>
+    private static async Task UpgradeAsync(int nodes, bool isTimed)
     {
         var (released, metadata) = (await BuildAsync(Last), new Metadata());
         var cluster = new DatabaseCluster { Released = released, Size = nodes };
@@ -30,13 +31,14 @@ public sealed partial class UpgradeTests
         {
             await cluster.AwaitWholeAsync();
             await metadata.ChangeAsync(new(cluster.FrontDoor));
-            await UpgradeAllAsync(cluster, metadata);
+            await UpgradeAllAsync(cluster, metadata, isTimed);
             await metadata.CheckAsync(Enumerable.Range(0, nodes + 1).Select(process => new Api(cluster.UrlOf(process))));
-            AssertNoWarning(LogOf(cluster));
+            if (isTimed) AssertNoWarning(LogOf(cluster));
 
             cluster.Released = released;
             await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.DoAsync("restart", "node-3"));
             Assert.Contains("has format version 2", LogOf(cluster));
+            if (!isTimed) return;
             Directory.Delete(Path.Combine(cluster.Data, "node-3"), recursive: true);
             await Assert.ThrowsAsync<InvalidOperationException>(() => cluster.DoAsync("restart", "node-3"));
             Assert.Contains("Run a release with format 2", LogOf(cluster));
@@ -165,7 +167,7 @@ public sealed partial class UpgradeTests
         string.Concat(Directory.GetFiles(cluster.Data, "node-*.log").Select(File.ReadAllText));
 
     /// <summary>Replaces each node and then the front door. Old and new processes take turns in changing metadata.</summary>
-    private static async Task UpgradeAllAsync(ProcessCluster cluster, Metadata metadata)
+    private static async Task UpgradeAllAsync(ProcessCluster cluster, Metadata metadata, bool changesDuringRise)
     {
         var written = new List<string>();
         cluster.Released = null;
@@ -176,6 +178,7 @@ public sealed partial class UpgradeTests
             await load.AwaitAsync(300);
             await cluster.DoAsync("restart", process == 0 ? "front-door" : $"node-{process}");
             await cluster.AwaitWholeAsync();
+            if (process == 1 && !changesDuringRise) await AwaitRaisedAsync(() => LogOf(cluster));
             await Task.WhenAll(load.AwaitAsync(300), metadata.ChangeAsync(new(cluster.UrlOf(process - (process % 2)))));
             if (process == 1) await AwaitRaisedAsync(() => LogOf(cluster));
             Assert.Empty(await load.StopAndFindLostAsync(cluster.UrlOf(process)));
