@@ -26,7 +26,7 @@ internal interface ICatalogGrain : IGrainWithStringKey
 /// <param name="Changes">A list in JSON. It is sent as it is stored.</param>
 [GenerateSerializer, Immutable, Alias("kv.CatalogRecord")]
 internal sealed record CatalogRecord(
-    [property: Id(0)] string Cluster, [property: Id(1)] long After, [property: Id(2)] long Version, [property: Id(3)] byte[] Changes);
+    [property: Id(0)] string Cluster, [property: Id(1)] long After, [property: Id(2)] long Version, [property: Id(3)] string Changes);
 
 /// <summary>What one node tells another about the ring and the catalog.</summary>
 /// <param name="Agreed">The newest decided state that the sender knows.</param>

@@ -22,8 +22,7 @@ internal interface IBulkReplicaGrain : IGrainWithStringKey
 internal abstract record BulkCall : LinkMessage
 {
     /// <inheritdoc cref="MergeCommand.KindVersion"/>
-    [Id(0)]
-    public long? KindVersion { get; init; }
+    public abstract long? KindVersion { get; init; }
 }
 
 /// <summary>Asks what the replicas hold. One that is not complete for the given N answers <see cref="Holding.Unusual"/>.</summary>
@@ -31,6 +30,9 @@ internal abstract record BulkCall : LinkMessage
 internal sealed record BulkProbeCall(
     [property: Id(0)] string Bucket, [property: Id(1)] int CompleteUpTo, [property: Id(2)] ImmutableArray<BulkKey> Keys) : BulkCall
 {
+    [Id(3)]
+    public override long? KindVersion { get; init; }
+
     public override long Bytes() => Keys.Sum(static key => (long)key.Key.Length);
 }
 
@@ -45,6 +47,9 @@ internal sealed record BulkMintCall(
     [property: Id(2)] DateTimeOffset Deadline,
     [property: Id(3)] ImmutableArray<BulkMint> Writes) : BulkCall
 {
+    [Id(4)]
+    public override long? KindVersion { get; init; }
+
     public override long Bytes() => Writes.Sum(static write => (long)write.Key.Key.Length + write.Content.Value.Length);
 }
 
@@ -59,6 +64,9 @@ internal sealed record BulkMintDone([property: Id(0)] ImmutableArray<BulkMinted>
 internal sealed record BulkMergeCall(
     [property: Id(0)] string Bucket, [property: Id(1)] ConflictPolicy Conflict, [property: Id(2)] ImmutableArray<BulkMerge> Sets) : BulkCall
 {
+    [Id(3)]
+    public override long? KindVersion { get; init; }
+
     public override long Bytes() => Sets.Sum(static merge => (long)merge.Key.Key.Length + merge.Set.Value.Length);
 }
 

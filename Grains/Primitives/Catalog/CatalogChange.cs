@@ -31,7 +31,7 @@ internal sealed record CatalogChange
 
     public BucketCopy[] Copies { get; init; } = [];
 
-    public static byte[] Write(params IEnumerable<CatalogChange> changes) => JsonSerializer.SerializeToUtf8Bytes(changes.ToArray(), Json);
+    public static string Write(params IEnumerable<CatalogChange> changes) => JsonSerializer.Serialize(changes.ToArray(), Json);
 
     public static CatalogChange[] Read(CatalogRecord record) => JsonSerializer.Deserialize<CatalogChange[]>(record.Changes, Json)!;
 }

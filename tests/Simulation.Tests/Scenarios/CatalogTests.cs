@@ -138,7 +138,7 @@ public sealed class CatalogTests
 
     private static T Grain<T>(SimulatedNode node) where T : IGrainWithIntegerKey => node.Service<IGrainFactory>().GetGrain<T>(0);
 
-    private static string CatalogOf(SimulatedNode node) => Encoding.UTF8.GetString(node.Service<NodeCatalog>().State.Snapshot().Changes);
+    private static string CatalogOf(SimulatedNode node) => node.Service<NodeCatalog>().State.Snapshot().Changes;
 
     private static string? ProblemOf(AccessReply reply) => reply.IsUnknown ? "no such key" : reply.Error?.Detail ?? reply.Refusal;
 

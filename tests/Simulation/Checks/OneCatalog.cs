@@ -1,4 +1,3 @@
-using System.Text;
 using OrleansKv.Simulation.Histories;
 
 namespace OrleansKv.Simulation.Checks;
@@ -15,7 +14,7 @@ internal sealed class OneCatalog : ICheck
         foreach (var version in history.Catalog.Versions.GroupBy(static each => each.State.Version))
         {
             var contents = version.DistinctBy(
-                static each => (each.State.Cluster, Encoding.UTF8.GetString(each.State.Snapshot().Changes)));
+                static each => (each.State.Cluster, each.State.Snapshot().Changes));
             if (contents.ToList() is [var first, var other, ..])
                 yield return (other.At, $"{other.Node} has another version {version.Key} of the catalog than {first.Node} had");
         }
