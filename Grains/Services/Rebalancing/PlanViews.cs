@@ -132,7 +132,10 @@ internal sealed record PlanTime(TimeSpan DropDelay)
         }
 
         var dropping = draining.Min(static range => range.Age) - DropDelay;
-        return dropping < TimeSpan.Zero ? Least - dropping : Max(Scale(dropping, draining.Count, ranges), Least);
+        if (dropping < TimeSpan.Zero) return Least - dropping;
+        var left = Max(Scale(dropping, draining.Count, ranges), Least);
+        // Until all nodes have reported, the few ranges that are done say nothing of the pace.
+        return dropping < Steps && left > Steps ? Steps : left;
     }
 
     /// <summary>The time that the rest takes, after what was done took so long; as long again where nothing is done yet.</summary>
