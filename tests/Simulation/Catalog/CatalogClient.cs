@@ -104,6 +104,10 @@ internal sealed class CatalogClient(SimulatedWorld world)
             History.FinalNodes.Add((world.Now, node.Name, node.Service<NodeCatalog>().State, accepted));
         }
 
+        // The ring may have shrunk below the default N.
+        var members = world.Nodes.Where(static node => node.IsUp).Select(static node => node.Service<Peers>().Ring.Snapshot)
+            .MaxBy(static ring => ring.Version)!.MostMembers;
+        var defaults = History.FinalDefaults = world.Plan.NodeOptions.Coordination.DefaultBucketAmong(members);
         var keys = History.Writes.Select(static write => write.Key).Distinct().ToList();
         foreach (var bucket in History.Changes.Select(static call => call.Bucket).Union(keys.Select(static key => key.Bucket)))
         {
@@ -116,7 +120,7 @@ internal sealed class CatalogClient(SimulatedWorld world)
             var (own, aside) = (await InsistAsync(key), await InsistAsync((key.Bucket + ".set-aside", key.Key)));
             History.FinalValues[key] = (ValuesOf(own), own.Revision, ValuesOf(aside));
         }));
-        await _any.InsistAsync(static node => node.Coordinator.PutBucketAsync("final", Plain, default), static set => set.Error is null);
+        await _any.InsistAsync(node => node.Coordinator.PutBucketAsync("final", defaults, default), static set => set.Error is null);
     }
 
     private static string[] ValuesOf(GetResult read) =>

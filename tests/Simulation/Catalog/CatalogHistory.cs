@@ -26,6 +26,8 @@ internal sealed class CatalogHistory
 
     public Dictionary<string, BucketProperties> FinalBuckets { get; } = [];
 
+    public BucketProperties? FinalDefaults { get; set; }
+
     public Dictionary<ObjectKey, (string[] Values, long? Revision, string[] SetAside)> FinalValues { get; } = [];
 }
 

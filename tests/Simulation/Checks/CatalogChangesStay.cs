@@ -16,7 +16,7 @@ internal sealed class CatalogChangesStay : ICheck
         {
             var calls = seen.Changes.FindAll(call => call.Bucket == bucket);
             var last = calls.Where(static call => call.Acknowledged is not null).MaxBy(static call => call.Started);
-            if (last is null && final == history.Plan.NodeOptions.Coordination.DefaultBucket) continue;
+            if (last is null && final == seen.FinalDefaults) continue;
             if (!calls.Exists(call => call.Properties == final && !(call.Acknowledged < last?.Started)))
                 yield return (last?.Acknowledged ?? history.Healed, $"{bucket} ends with {final}; the last acknowledged change: {last}");
         }
