@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using OrleansKv.Catalog;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Membership;
@@ -174,7 +175,10 @@ public sealed class AccessTests
         RequestContext.Clear();
     }
 
-    /// <summary>Nobody can tell Silo_2 of a change. It can still ask.</summary>
+    /// <summary>
+    /// Nobody can tell Silo_2 of a change. It can still ask, but only Silo_0: it would not wait for a second answer, and a late one could
+    /// bring the next change.
+    /// </summary>
     private static async Task<KvTestCluster> StartWithDeafNodeAsync(bool deafToGossip)
     {
         var isDeaf = false;
@@ -186,7 +190,12 @@ public sealed class AccessTests
                     ? deafToGossip
                     : node == "Silo_2" && call.MethodName is "SyncAsync" or "AcceptAsync" or "PromiseAsync")
                     ? throw new IOException("The call was lost.")
-                    : call.Invoke()));
+                    : call.Invoke())
+                .AddOutgoingGrainCallFilter(call =>
+                    isDeaf && node == "Silo_2" && $"{call.TargetId.Key}" == "Silo_1"
+                    && call.InterfaceMethod.DeclaringType == typeof(ICatalogGrain)
+                        ? throw new IOException("The call was lost.")
+                        : call.Invoke()));
         (isDeaf, kv.EntersByNode) = (true, "Silo_0");
         return kv;
     }

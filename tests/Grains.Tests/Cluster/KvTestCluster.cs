@@ -58,9 +58,10 @@ internal sealed class KvTestCluster : IAsyncDisposable
     /// <param name="isFormed">
     /// Whether to wait until all nodes count in strict requests and know all buckets and access keys, which one that is killed before would keep them from.
     /// </param>
+    /// <param name="pausesAntiEntropy">For tests that need replicas to differ, or count what the stores do.</param>
     public static async Task<KvTestCluster> StartAsync(
         int nodes, Func<KvNodeOptions, KvNodeOptions>? configure = null, Func<string, INodeStore>? stores = null, long? ringVersion = null,
-        Action<string, ISiloBuilder>? configureSilo = null, bool isFormed = true)
+        Action<string, ISiloBuilder>? configureSilo = null, bool isFormed = true, bool pausesAntiEntropy = false)
     {
         var options = new KvNodeOptions
         {
@@ -89,8 +90,15 @@ internal sealed class KvTestCluster : IAsyncDisposable
                 $"{silo.Name} has the catalog");
         }
 
-        return new KvTestCluster(cluster);
+        var kv = new KvTestCluster(cluster);
+        if (pausesAntiEntropy) await kv.PauseAntiEntropyAsync();
+        return kv;
     }
+
+    /// <summary>Returns when no exchange runs. A long interval is not enough: all are due a second after a node's start.</summary>
+    public Task PauseAntiEntropyAsync() => Eventually.TrueAsync(
+        async () => (await Grains.GetGrain<IRepairGrain>(0).SetPausedAsync(true)).All(static node => node.Status is { Running: 0 }),
+        "no exchange runs");
 
     /// <summary>What a node has kept of the others, and of what it lost; nothing where it has kept nothing that could be read.</summary>
     public Task<FillState> NotesAsync(string node) =>

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
@@ -76,7 +75,7 @@ public sealed class StatusTests : IAsyncLifetime
         await SeenAsync(nodes => nodes.Single(node => node.Node == homes[0]).Report!.Reaping is { Pending: 1, LastRound: not null }, "the first home replica counts the tombstone");
 
         // A version that one replica alone has.
-        await _kv.Grains.GetGrain<IRepairGrain>(0).SetPausedAsync(true);
+        await _kv.PauseAntiEntropyAsync();
         Assert.All(await NodesAsync(), static node => Assert.True(node.Report!.AntiEntropy.IsPaused));
         var replica = _kv.Grains.GetGrain<IKeyRangeGrain>(new KeyRangeId((await _kv.LocateAsync(key)).Range, homes[1]).ToString());
         Assert.Equal(WriteStatus.Stored, await replica.MergeAsync(new MergeCommand(key, FakeReplicas.Minted("elsewhere", 1, "one replica alone"), ConflictPolicy.Siblings, 1)));

@@ -26,10 +26,10 @@ public sealed class LinearizableCluster : IAsyncLifetime
         static options => options with
         {
             Ring = KvTestCluster.SmallRing,
-            AntiEntropy = options.AntiEntropy with { Interval = TimeSpan.FromHours(1) },
             Reaping = options.Reaping with { Interval = TimeSpan.FromHours(1) },
         },
-        node => _stores[node] = new FaultyNodeStore(new Actor(node, 1)) { BeforeWrite = (key, _) => WriteAsync(node, key) });
+        node => _stores[node] = new FaultyNodeStore(new Actor(node, 1)) { BeforeWrite = (key, _) => WriteAsync(node, key) },
+        pausesAntiEntropy: true);
 
     public async Task DisposeAsync() => await Kv.DisposeAsync();
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
@@ -212,7 +213,7 @@ public sealed class DataGrainTests(DataGrainTests.ThreeNodes nodes) : IClassFixt
     [Fact]
     public async Task An_add_to_a_large_set_writes_one_small_cell_on_each_replica_and_the_limit_of_elements_holds()
     {
-        var stores = new Dictionary<string, FaultyNodeStore>(StringComparer.Ordinal);
+        var stores = new ConcurrentDictionary<string, FaultyNodeStore>(StringComparer.Ordinal);
         await using var kv = await KvTestCluster.StartAsync(
             3, static options => options with { DataTypes = new DataTypeOptions { MaxElements = 2_001 } },
             node => stores[node] = new FaultyNodeStore(new Actor(node, 1)));
@@ -221,7 +222,7 @@ public sealed class DataGrainTests(DataGrainTests.ThreeNodes nodes) : IClassFixt
         foreach (var some in Enumerable.Range(0, 2_000).Chunk(1_000))
             Assert.Null(await ChangeAsync([.. some.Select(i => $"element-{i}")], []));
 
-        var written = new System.Collections.Concurrent.ConcurrentBag<(string Key, long Bytes)>();
+        var written = new ConcurrentBag<(string Key, long Bytes)>();
         foreach (var store in stores.Values)
             store.BeforeWrite = (cell, set) =>
             {

@@ -230,7 +230,8 @@ public sealed class DifficultValueTests(DifficultValueTests.SmallLimits nodes) :
             configureSilo: (node, silo) => silo.AddIncomingGrainCallFilter(call =>
                 node == Earlier && call.InterfaceMethod.Name is (nameof(IKeyRangeGrain.ApplyAsync) or nameof(IRingGrain.KnowsAsync))
                     ? throw new NotSupportedException("The call is not known.")
-                    : call.Invoke()));
+                    : call.Invoke()),
+            pausesAntiEntropy: true);
 
         public async Task DisposeAsync() => await Kv.DisposeAsync();
 

@@ -209,8 +209,12 @@ public sealed class HandoffTests : IAsyncLifetime
             VersionSet.Empty, new Dot(new Actor(nodes[3], 7), 1), ValueChecksum.Create([.. "alone"u8], null), CausalContext.Empty, new HybridTimestamp(1L << HybridTimestamp.LogicalBits),
             ConflictPolicy.Siblings, new VersioningOptions());
         var replica = _kv.Grains.GetGrain<IKeyRangeGrain>(new KeyRangeId(located.Range, nodes[3]).ToString());
+        // A sweep may come at any time. It must not remove the copy before the test has seen it.
+        var isSeen = false;
+        _stores[nodes[3]].BeforeWrite = (_, next) => next.IsNothing && !isSeen ? throw new StoreFullException("full") : Task.CompletedTask;
         Assert.Equal(WriteStatus.Stored, await replica.MergeAsync(new MergeCommand(key, set, ConflictPolicy.Siblings, (await _kv.Cluster.GetRingAsync()).Version)));
         Assert.Contains(nodes[3], await NodesWithAsync(key));
+        isSeen = true;
         await OnlyAtHomeAsync(key, "alone");
     }
 

@@ -18,7 +18,9 @@ public sealed class ReplicaHandOverTests : IAsyncLifetime
 
     private IReplicaHandOverGrain HandOver => Replica.AsReference<IReplicaHandOverGrain>();
 
-    public async Task InitializeAsync() => _kv = await KvTestCluster.StartAsync(1);
+    // The hint sender must not run: it drops hints for a node that is not in the ring.
+    public async Task InitializeAsync() => _kv = await KvTestCluster.StartAsync(
+        1, static options => options with { Handoff = options.Handoff with { RetryInterval = TimeSpan.FromHours(1) } });
 
     public async Task DisposeAsync() => await _kv.DisposeAsync();
 

@@ -60,7 +60,7 @@ public sealed class ReapingTests : IAsyncLifetime
         Assert.Null((await _kv.Coordinator.PutAsync(new PutRequest(expired, [1], null, null, null, All, null, null, TimeSpan.FromSeconds(1)), CancellationToken.None)).Error);
         await GoneAsync(deleted);
         await GoneAsync(expired);
-        Assert.True(await ReapedAsync() >= 2);
+        await Eventually.TrueAsync(async () => await ReapedAsync() >= 2, "both are counted");
 
         Assert.Null((await _kv.PutAsync(deleted, "new", w: All)).Error);
         Assert.Equal(["new"], await _kv.ValuesAsync(deleted));

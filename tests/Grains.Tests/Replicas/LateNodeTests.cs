@@ -39,7 +39,8 @@ public sealed class LateNodeTests : IAsyncLifetime
                 if (node == First && _firstHangs && isWrite) await _caughtUp.Task;
                 if (_failsReads && isRead) throw new IOException("unreadable");
                 await context.Invoke();
-            }));
+            }),
+            pausesAntiEntropy: true);
         (_key, _) = await _kv.FindKeyAsync(static homes => homes[0] == First);
         _kv.EntersByNode = First;
     }

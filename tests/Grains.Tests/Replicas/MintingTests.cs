@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Deletions;
@@ -11,7 +12,7 @@ namespace OrleansKv.Replicas;
 /// <summary>Writes by the coordinator of a node that is home of the key: its replica makes the version.</summary>
 public sealed class MintingTests : IAsyncLifetime
 {
-    private readonly Dictionary<string, FaultyNodeStore> _stores = [];
+    private readonly ConcurrentDictionary<string, FaultyNodeStore> _stores = new();
     private readonly TaskCompletionSource _gate = new();
     private KvTestCluster? _kv;
 

@@ -28,7 +28,8 @@ public sealed class SameAnswerTests : IAsyncLifetime
             {
                 await context.Invoke();
                 if (context.MethodName == nameof(IKeyRangeGrain.ReadUnlessAsync)) _answers.Enqueue(((ReadReply)context.Result!).Status);
-            }));
+            }),
+        pausesAntiEntropy: true);
 
     public async Task DisposeAsync()
     {
