@@ -15,6 +15,7 @@ Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
     ["bulk"] = args => AloneAsync(args, BulkBenchmark.RunAsync),
     ["cache"] = args => AloneAsync(args, CacheBenchmark.RunAsync),
     ["peers"] = PeersBenchmark.RunAsync,
+    ["against"] = AgainstBenchmark.RunAsync,
     ["changes"] = args => AloneAsync(args, ChangesBenchmark.RunAsync),
     ["start"] = args => AloneAsync(args, StartBenchmark.RunAsync),
     ["heal"] = HealBenchmark.RunAsync,

@@ -44,6 +44,9 @@ public sealed class WrapperTests : IDisposable
 
     [Theory]
     [InlineData("bench frobnicate")]
+    [InlineData("bench against")]
+    [InlineData("bench against no-such-commit")]
+    [InlineData("bench against missing.nupkg")]
     [InlineData("test one two")]
     [InlineData("pack it")]
     public async Task Wrong_words_of_a_developer_end_with_2_and_the_help(string line)

@@ -7,7 +7,7 @@ namespace OrleansKv.Benchmarks.Http;
 /// <summary>One run of <c>wrk</c>, in a process of its own, and what it reported.</summary>
 internal sealed partial record WrkRun(long Requests, double RequestsPerSecond, TimeSpan P50, TimeSpan P99, long Errors)
 {
-    public static async Task<WrkRun> RunAsync(string url, string script, int connections, TimeSpan time)
+    public static async Task<WrkRun> RunAsync(string url, string script, int connections, TimeSpan time, int timeoutSeconds = 2)
     {
         var file = Path.GetTempFileName();
         try
@@ -15,7 +15,10 @@ internal sealed partial record WrkRun(long Requests, double RequestsPerSecond, T
             await File.WriteAllTextAsync(file, script);
             using var wrk = Process.Start(new ProcessStartInfo("wrk")
             {
-                ArgumentList = { "-t1", $"-c{connections}", $"-d{time.TotalSeconds:0}s", "--latency", "-s", file, url },
+                ArgumentList =
+                {
+                    "-t1", $"-c{connections}", $"-d{time.TotalSeconds:0}s", $"-T{timeoutSeconds}s", "--latency", "-s", file, url,
+                },
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,
             }) ?? throw new InvalidOperationException("wrk could not be started.");

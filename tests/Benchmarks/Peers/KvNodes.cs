@@ -16,6 +16,9 @@ internal sealed class KvNodes(DirectoryInfo data, string? tool = null) : Peer("O
     /// <summary>Whether the load goes to the nodes' Redis listeners.</summary>
     public bool SpeaksResp { get; init; }
 
+    /// <summary>Changes each node's environment before it starts.</summary>
+    public Action<Dictionary<string, string>>? Adjust { get; init; }
+
     public override IPEndPoint[] Doors =>
         SpeaksResp ? [.. Ports[(3 * Nodes)..].Select(static port => new IPEndPoint(IPAddress.Loopback, port))] : base.Doors;
 
@@ -98,6 +101,7 @@ internal sealed class KvNodes(DirectoryInfo data, string? tool = null) : Peer("O
             settings["DOTNET_PROCESSOR_COUNT"] = $"{(Environment.ProcessorCount + Nodes - 1) / Nodes}";
         }
 
+        Adjust?.Invoke(settings);
         return ServerProcess.Start(Path.Combine(data.FullName, $"{name}.log"), ["dotnet", tool ?? Silo, "serve"], settings);
     }
 

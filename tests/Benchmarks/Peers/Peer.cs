@@ -49,7 +49,7 @@ internal abstract class Peer(string name) : IAsyncDisposable
 
     protected string Url(int portIndex) => $"http://127.0.0.1:{Ports[portIndex]}";
 
-    protected static HttpClient NewHttp() => new(new SocketsHttpHandler { UseProxy = false });
+    internal static HttpClient NewHttp() => new(new SocketsHttpHandler { UseProxy = false });
 
     internal static async Task<bool> AnswersAsync(string url, CancellationToken cancellationToken)
     {

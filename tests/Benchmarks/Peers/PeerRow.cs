@@ -9,8 +9,8 @@ internal sealed record PeerRow(string Name, string Bucket, Func<Workload> NewWor
 {
     public const int Many = 64;
     public const string Linearizable = "\"consistency\":\"linearizable\"";
+    public const string Siblings = "\"conflict\":\"siblings\"", Lww = "\"conflict\":\"lww\"";
     private const int FixedRate = 1_000;
-    private const string Siblings = "\"conflict\":\"siblings\"", Lww = "\"conflict\":\"lww\"";
     private const string Strong = Lww + ",\"consistency\":\"strong\"";
 
     public static readonly PeerRow[] All =

@@ -66,8 +66,14 @@ internal sealed class PeersBenchmark(int rounds, TimeSpan roundTime)
     {
         var package = Environment.GetEnvironmentVariable("KV_PACKAGE")
             ?? throw new InvalidOperationException("KV_PACKAGE must name the tool's package. ./kv bench builds it.");
+        return (package, await UnpackAsync(package, data, token));
+    }
+
+    internal static async Task<string> UnpackAsync(string package, DirectoryInfo data, CancellationToken token)
+    {
         await ZipFile.ExtractToDirectoryAsync(package, Path.Combine(data.FullName, "tool"), token);
-        return (package, data.GetFiles("kv.dll", SearchOption.AllDirectories).Single().FullName);
+        return data.GetFiles("kv.dll", SearchOption.AllDirectories).SingleOrDefault()?.FullName
+            ?? throw new InvalidOperationException($"{package} is not a package of the tool.");
     }
 
     private async Task<int> CompareAsync(PeerRow[] rows, bool hasSet, DirectoryInfo data, CancellationToken token)

@@ -1,0 +1,121 @@
+using System.Globalization;
+using System.Net;
+using System.Text;
+using OrleansKv.Benchmarks.Http;
+
+namespace OrleansKv.Benchmarks.Peers;
+
+/// <summary>The rate of one round, and the cost of a request in it. Null where a side does not count.</summary>
+internal sealed record AgainstRound(double Rate, double Microseconds, double? Bytes, double? Messages, double? Syncs);
+
+/// <summary>A cluster in <c>bench against</c>, and the way in which it is loaded.</summary>
+internal sealed class AgainstSide(string name, Peer peer)
+{
+    private const int TimeoutSeconds = 15;
+
+    private readonly HashSet<AgainstRow> _lacks = [];
+    private int _runs;
+
+    public string Name => name;
+
+    /// <summary>For etcd: <c>wrk</c> can only reach its slower JSON gateway.</summary>
+    public bool SpeaksGrpc { get; init; }
+
+    public bool CountsMessages { get; init; }
+
+    public bool Has(AgainstRow row) => peer is KvNodes ? !_lacks.Contains(row) : row.KeysAtOnce == 1;
+
+    /// <summary>Makes the row's bucket, and writes the keys that it reads or overwrites.</summary>
+    /// <param name="mayLack">Whether a refusal only means that the commit is older than the feature.</param>
+    public async Task PrepareAsync(AgainstRow row, bool mayLack, CancellationToken token)
+    {
+        if (peer is not KvNodes kv)
+        {
+            var load = new SocketLoad(peer.Doors, peer.NewWire, Workload.NewKeys(Operation.Put));
+            Check(row, await load.RunAsync(1, Timeout.InfiniteTimeSpan, 1).WaitAsync(token));
+            return;
+        }
+
+        try
+        {
+            await kv.ConfigureAsync(row.Name, row.Bucket, token);
+            if (row.KeysAtOnce > 1) await TryBulkAsync(row, token);
+        }
+        catch (HttpRequestException refusal) when (mayLack && (int?)refusal.StatusCode is >= 400 and < 500)
+        {
+            Console.WriteLine($"{name} skips {row.Name}: it answers {(int?)refusal.StatusCode}.");
+            _lacks.Add(row);
+            return;
+        }
+
+        if (row.HasNewKeys) return;
+        var filling = kv.PutAsync(row.Name, Workload.ValueBytes, PeerRow.Many, Timeout.InfiniteTimeSpan, Workload.Keys);
+        Check(row, await filling.WaitAsync(token));
+    }
+
+    /// <exception cref="InvalidOperationException">A request failed.</exception>
+    public async Task<AgainstRound> MeasureAsync(AgainstRow row, int round, TimeSpan time, CancellationToken token)
+    {
+        // A single caller gets another server in each round: etcd's leader is faster than its followers.
+        IPEndPoint[] doors = [.. peer.Doors[(round % Peer.Nodes)..], .. peer.Doors[..(round % Peer.Nodes)]];
+        var (before, busy) = (await CountAsync(token), peer.ProcessorTime);
+        var (keys, rate) = await (SpeaksGrpc ? LoadGrpcAsync(row, doors, time) : LoadHttpAsync(row, doors, time)).WaitAsync(token);
+        var (used, after) = (peer.ProcessorTime - busy, await CountAsync(token));
+        return new(
+            rate, used.TotalMicroseconds / keys, (after.Bytes - before.Bytes) / keys, (after.Messages - before.Messages) / keys,
+            (after.Syncs - before.Syncs) / keys);
+    }
+
+    private async Task TryBulkAsync(AgainstRow row, CancellationToken token)
+    {
+        using var http = Peer.NewHttp();
+        using var body = new StringContent("""{"puts":[{"key":"0","value":"MA=="}]}""", Encoding.UTF8, "application/json");
+        using var answer = await http.PostAsync($"http://{peer.Doors[0]}{row.Path}", body, token);
+        answer.EnsureSuccessStatusCode();
+    }
+
+    private async Task<(long Keys, double Rate)> LoadHttpAsync(AgainstRow row, IPEndPoint[] doors, TimeSpan time)
+    {
+        var runs = await Task.WhenAll(doors.Take(row.Connections).Select((door, i) => WrkRun.RunAsync(
+            $"http://{door}", peer is KvNodes ? row.Script(++_runs) : row.EtcdScript,
+            (row.Connections + doors.Length - 1 - i) / doors.Length, time, TimeoutSeconds)));
+        foreach (var run in runs) Check(row, run.Requests, run.Errors);
+        return (row.KeysAtOnce * runs.Sum(static run => run.Requests), row.KeysAtOnce * runs.Sum(static run => run.RequestsPerSecond));
+    }
+
+    private async Task<(long Keys, double Rate)> LoadGrpcAsync(AgainstRow row, IPEndPoint[] doors, TimeSpan time)
+    {
+        var workload = Workload.Uniform(row.Operation == Operation.Read ? Operation.Read : Operation.Put, keys: 1);
+        var report = await new SocketLoad(doors, peer.NewWire, workload).RunAsync(row.Connections, time);
+        Check(row, report);
+        return (report.Answers, report.Rate);
+    }
+
+    private void Check(AgainstRow row, LoadReport report) => Check(row, report.Answers, report.Errors);
+
+    private void Check(AgainstRow row, long answers, long errors)
+    {
+        if (errors > 0) throw new InvalidOperationException($"{name}, {row.Name}: {errors} requests failed.");
+        if (answers == 0) throw new InvalidOperationException($"{name}, {row.Name}: a server answered nothing for a whole round.");
+    }
+
+    private async Task<(double? Bytes, double? Messages, double? Syncs)> CountAsync(CancellationToken token)
+    {
+        if (peer is not KvNodes) return default;
+        using var http = Peer.NewHttp();
+        var metrics = await Task.WhenAll(peer.Doors.Select(door => http.GetStringAsync($"http://{door}/metrics", token)));
+        // No release has a metric of syncs. The log makes one write call for each, and sockets use other calls.
+        var calls = await Task.WhenAll(peer.Servers.Select(server => File.ReadAllTextAsync($"/proc/{server.Id}/io", token)));
+        return (
+            Sum(metrics, "dotnet_gc_heap_total_allocated"),
+            CountsMessages ? Sum(metrics, "orleans_messaging_sent_messages_size_bytes_count") : null,
+            Sum(calls, "syscw"));
+    }
+
+    private double Sum(string[] texts, string counter)
+    {
+        var lines = texts.SelectMany(static text => text.Split('\n')).Where(line => line.StartsWith(counter, StringComparison.Ordinal));
+        var values = lines.Select(static line => double.Parse(line.AsSpan(line.LastIndexOf(' ')), CultureInfo.InvariantCulture)).ToList();
+        return values.Count > 0 ? values.Sum() : throw new InvalidOperationException($"{name} does not count {counter}.");
+    }
+}
