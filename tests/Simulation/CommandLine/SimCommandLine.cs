@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OrleansKv.Simulation.Costs;
 using OrleansKv.Simulation.Membership;
 using OrleansKv.Simulation.Scale;
 
@@ -17,6 +18,7 @@ internal sealed class SimCommandLine(TextWriter output, TextWriter error, TextWr
     {
         if (args is [MembershipArguments.Name, .. var rest]) return await new MembershipProgram(output, error).RunAsync(rest);
         if (args is [ScaleArguments.Name, .. var options]) return await new ScaleProgram(output, error).RunAsync(options);
+        if (args is ["cost"]) return await CostMeasurement.PrintAsync(output);
 
         var arguments = new SimArguments();
         var parsed = arguments.Parse(args, RunAsync);

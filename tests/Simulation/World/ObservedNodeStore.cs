@@ -53,7 +53,12 @@ internal sealed class ObservedNodeStore : INodeStore
 
     IEnumerable<ObjectKey> INodeStore.KeysAfterTornWrite() => _store.KeysAfterTornWrite();
 
-    public static void Sends(WriteCommand command) => Contexts.AddOrUpdate(command, RequestContext.Values);
+    public static void Sends(WriteCommand command)
+    {
+        // The table's growth depends on when the garbage collector runs, which would make counts of allocations vary.
+        if (RequestContext.Values is { } values) Contexts.AddOrUpdate(command, values);
+        else Contexts.Remove(command);
+    }
 
     public static void Receives(WriteCommand command) => RequestContext.Values = Contexts.TryGetValue(command, out var sent) ? sent : null;
 

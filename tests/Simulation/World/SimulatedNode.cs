@@ -151,7 +151,8 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
         var life = _lives;
         var clock = new ProcessClock(world.Loop, process, Clock);
         var random = Randomness.Stream(world.Plan.Seed, $"{name} life {life}");
-        var store = new ObservedNodeStore(_store = await OpenStoreAsync(process, clock, random), world, clock, name, life);
+        INodeStore store = _store = await OpenStoreAsync(process, clock, random);
+        if (world.RecordsStores) store = new ObservedNodeStore(store, world, clock, name, life);
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddSingleton<IHostLifetime, NoSignals>();
         builder.UseOrleans(silo =>
@@ -167,7 +168,7 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
             if (world.Links is { } links) silo.Services.AddSingleton(links(clock));
             // By the wall clock: the supervisor has a limit by the world's.
             silo.Services.Configure<HostOptions>(static options => options.ShutdownTimeout = Timeout.InfiniteTimeSpan);
-            silo.Services.AddSingleton<INodeStore>(store);
+            silo.Services.AddSingleton(store);
             silo.AddOrleansKv(world.NodeOptions with { Joining = world.Plan.Spares.FirstOrDefault(spare => spare.Node == name) });
             silo.Services.AddSingleton(new CurrentRing(OlderRing ?? new RingSnapshot(1, world.Plan.Ring)) { Became = OnRing });
         });

@@ -50,6 +50,9 @@ internal sealed class SimulatedWorld
     /// <summary>The settings with which nodes start from now on.</summary>
     public KvNodeOptions NodeOptions { get; set; }
 
+    /// <summary>Whether the history gets all that the stores do. The checks need that; a count of allocations must not have it.</summary>
+    public bool RecordsStores { get; init; } = true;
+
     public Trace Trace { get; }
 
     public EventLoop Loop { get; }

@@ -53,6 +53,9 @@ internal sealed class SiloRuntime : ILocalSiloDetails
     /// <summary>Runs the silo's own work.</summary>
     public TurnScheduler Scheduler { get; }
 
+    /// <summary>The turns that its grains have had. Exact only if the executor has one thread.</summary>
+    public long GrainTurns { get; set; }
+
     public GrainLocator Locator { get; }
 
     public SiloMembership Membership { get; }

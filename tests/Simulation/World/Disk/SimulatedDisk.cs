@@ -12,6 +12,7 @@ namespace OrleansKv.Simulation.World.Disk;
 internal sealed class SimulatedDisk(EventLoop loop, Random random, string machine)
 {
     private static readonly TimeSpan AccessTime = TimeSpan.FromMicroseconds(100);
+    private static readonly TimeSpan SteadySyncTime = TimeSpan.FromMilliseconds(1);
 
     private readonly TimeSpan _syncTime = TimeSpan.FromMilliseconds(random.Pick([0.3, 1, 5]));
     private readonly SortedDictionary<string, DiskFile> _names = new(StringComparer.Ordinal);
@@ -46,6 +47,12 @@ internal sealed class SimulatedDisk(EventLoop loop, Random random, string machin
     /// <summary>What every access takes on average beyond the usual.</summary>
     public TimeSpan Slowness { get; set; }
 
+    /// <summary>Whether accesses take fixed times, and all reads find their data in the page cache.</summary>
+    public bool IsSteady { get; set; }
+
+    /// <summary>What the simulator has allocated to keep the files' contents. A real disk needs none of it.</summary>
+    public long AllocatedBytes { get; private set; }
+
     /// <summary>Reads that failed.</summary>
     public int FailedReads { get; private set; }
 
@@ -73,9 +80,12 @@ internal sealed class SimulatedDisk(EventLoop loop, Random random, string machin
     private IEnumerable<DiskFile> Files => _names.Values.Union(_durableNames.Values);
 
     /// <summary>The time of a read, a write, or a change of a name.</summary>
-    public TimeSpan NextAccess() => Prolong(random.Exponential(AccessTime));
+    public TimeSpan NextAccess() => IsSteady ? AccessTime : Prolong(random.Exponential(AccessTime));
 
-    public TimeSpan NextSync() => Prolong((_syncTime / 2) + random.Exponential(_syncTime / 2));
+    public TimeSpan NextSync() => IsSteady ? SteadySyncTime : Prolong((_syncTime / 2) + random.Exponential(_syncTime / 2));
+
+    /// <summary>Adds what this thread allocates until the scope ends to <see cref="AllocatedBytes"/>.</summary>
+    public AllocationScope CountAllocations() => new(this, GC.GetAllocatedBytesForCurrentThread());
 
     /// <summary>Ends what the disk suffers from; what it lost stays lost.</summary>
     public void Heal()
@@ -254,5 +264,10 @@ internal sealed class SimulatedDisk(EventLoop loop, Random random, string machin
         if (Slowness == TimeSpan.Zero) return time;
         Slowed++;
         return time + random.Exponential(Slowness);
+    }
+
+    internal readonly ref struct AllocationScope(SimulatedDisk disk, long before)
+    {
+        public void Dispose() => disk.AllocatedBytes += GC.GetAllocatedBytesForCurrentThread() - before;
     }
 }

@@ -13,7 +13,7 @@ internal sealed class SimulatedStoreFile(SimulatedDisk disk, DiskFile file, Time
     public bool TryRead(Memory<byte> buffer, long offset)
     {
         ObjectDisposedException.ThrowIf(_isClosed, this);
-        return disk.Random.Chance(0.5) && file.Read(offset, buffer.Span) == buffer.Length;
+        return (disk.IsSteady || disk.Random.Chance(0.5)) && file.Read(offset, buffer.Span) == buffer.Length;
     }
 
     public async ValueTask<int> ReadAsync(Memory<byte> buffer, long offset)
@@ -45,7 +45,7 @@ internal sealed class SimulatedStoreFile(SimulatedDisk disk, DiskFile file, Time
         await clock.DelayAsync(disk.NextSync());
         if (refusal is null)
         {
-            file.Sync(writes);
+            using (disk.CountAllocations()) file.Sync(writes);
             return;
         }
 
@@ -58,7 +58,7 @@ internal sealed class SimulatedStoreFile(SimulatedDisk disk, DiskFile file, Time
     {
         ObjectDisposedException.ThrowIf(_isClosed, this);
         if (disk.RefuseWrite(0) is { } refusal) throw refusal;
-        await ApplyAsync(disk.NewWrite(offset, new byte[length]));
+        await ApplyAsync(disk.NewWrite(offset, NewBytes(length)));
     }
 
     public async ValueTask TruncateAsync(long length)
@@ -72,7 +72,7 @@ internal sealed class SimulatedStoreFile(SimulatedDisk disk, DiskFile file, Time
     {
         ObjectDisposedException.ThrowIf(_isClosed, this);
         if (disk.RefuseWrite(0) is { } refusal and not StoreFullException) throw refusal;
-        await ApplyAsync(disk.NewWrite(offset, new byte[file.Length - offset]));
+        await ApplyAsync(disk.NewWrite(offset, NewBytes(file.Length - offset)));
     }
 
     public ValueTask DisposeAsync()
@@ -91,9 +91,14 @@ internal sealed class SimulatedStoreFile(SimulatedDisk disk, DiskFile file, Time
         write.IsUnderWay = false;
     }
 
-    private static byte[] Join(IReadOnlyList<ReadOnlyMemory<byte>> buffers)
+    private byte[] NewBytes(long length)
     {
-        var bytes = new byte[buffers.Sum(static buffer => buffer.Length)];
+        using (disk.CountAllocations()) return new byte[length];
+    }
+
+    private byte[] Join(IReadOnlyList<ReadOnlyMemory<byte>> buffers)
+    {
+        var bytes = NewBytes(buffers.Sum(static buffer => buffer.Length));
         var at = 0;
         foreach (var buffer in buffers)
         {

@@ -16,6 +16,7 @@ internal sealed class TurnScheduler(SiloRuntime silo, Activation? activation) : 
 
     /// <summary>Tasks and actions.</summary>
     private readonly ConcurrentQueue<object> _turns = new();
+    private Action? _runNext;
     private int _isScheduled;
 
     public static bool IsInTurn => _current is not null;
@@ -47,9 +48,10 @@ internal sealed class TurnScheduler(SiloRuntime silo, Activation? activation) : 
             return;
         }
 
+        if (activation is not null) silo.GrainTurns++;
         var outer = _current;
         _current = this;
-        RunWith(null, RunNext);
+        RunWith(null, _runNext ??= RunNext);
         _current = outer;
         Interlocked.Exchange(ref _isScheduled, 0);
         if (!_turns.IsEmpty) Schedule();
