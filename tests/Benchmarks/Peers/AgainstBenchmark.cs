@@ -148,7 +148,7 @@ internal sealed class AgainstBenchmark(AgainstRow[] rows, int rounds, int second
 
     private static double? Median(List<AgainstRound> measured, Func<AgainstRound, double?> of)
     {
-        var sorted = measured.Select(of).Order().ToList();
-        return (sorted[(sorted.Count - 1) / 2] + sorted[sorted.Count / 2]) / 2;
+        var sorted = measured.Select(of).OfType<double>().Order().ToList();
+        return sorted.Count == 0 ? null : (sorted[(sorted.Count - 1) / 2] + sorted[sorted.Count / 2]) / 2;
     }
 }

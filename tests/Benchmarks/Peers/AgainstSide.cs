@@ -58,12 +58,17 @@ internal sealed class AgainstSide(string name, Peer peer)
     {
         // A single caller gets another server in each round: etcd's leader is faster than its followers.
         IPEndPoint[] doors = [.. peer.Doors[(round % Peer.Nodes)..], .. peer.Doors[..(round % Peer.Nodes)]];
+        var earlier = await CountAsync(token);
         var (before, busy) = (await CountAsync(token), peer.ProcessorTime);
         var (keys, rate) = await (SpeaksGrpc ? LoadGrpcAsync(row, doors, time) : LoadHttpAsync(row, doors, time)).WaitAsync(token);
         var (used, after) = (peer.ProcessorTime - busy, await CountAsync(token));
+        // .NET's count stands still for a while after the GC gives up a heap. A scrape allocates, so two in a row show that.
+        var isCounted = Grew(earlier.Bytes, before.Bytes) && Grew(after.Bytes, (await CountAsync(token)).Bytes);
         return new(
-            rate, used.TotalMicroseconds / keys, (after.Bytes - before.Bytes) / keys, (after.Messages - before.Messages) / keys,
-            (after.Syncs - before.Syncs) / keys);
+            rate, used.TotalMicroseconds / keys, isCounted ? (after.Bytes.Sum() - before.Bytes.Sum()) / keys : null,
+            (after.Messages - before.Messages) / keys, (after.Syncs - before.Syncs) / keys);
+
+        static bool Grew(double[] from, double[] to) => from.Length > 0 && from.Zip(to).All(static node => node.Second > node.First);
     }
 
     private async Task TryBulkAsync(AgainstRow row, CancellationToken token)
@@ -99,15 +104,15 @@ internal sealed class AgainstSide(string name, Peer peer)
         if (answers == 0) throw new InvalidOperationException($"{name}, {row.Name}: a server answered nothing for a whole round.");
     }
 
-    private async Task<(double? Bytes, double? Messages, double? Syncs)> CountAsync(CancellationToken token)
+    private async Task<(double[] Bytes, double? Messages, double? Syncs)> CountAsync(CancellationToken token)
     {
-        if (peer is not KvNodes) return default;
+        if (peer is not KvNodes) return ([], null, null);
         using var http = Peer.NewHttp();
         var metrics = await Task.WhenAll(peer.Doors.Select(door => http.GetStringAsync($"http://{door}/metrics", token)));
         // No release has a metric of syncs. The log makes one write call for each, and sockets use other calls.
         var calls = await Task.WhenAll(peer.Servers.Select(server => File.ReadAllTextAsync($"/proc/{server.Id}/io", token)));
         return (
-            Sum(metrics, "dotnet_gc_heap_total_allocated"),
+            Array.ConvertAll(metrics, node => Sum([node], "dotnet_gc_heap_total_allocated")),
             CountsMessages ? Sum(metrics, "orleans_messaging_sent_messages_size_bytes_count") : null,
             Sum(calls, "syscw"));
     }
