@@ -10,7 +10,7 @@ public sealed partial class CoordinatorGrain
 
     private async Task<PutResult> WriteDataAsync(DataTarget target, bool isPut, bool isConditional)
     {
-        var type = OperationPlan.NameOf(target.Bucket.Type!.Value);
+        var type = EnumText.Of(target.Bucket.Type!.Value);
         var are = $"The values of the bucket are of the type '{type}'";
         if (isPut) return Refused(RequestRules.Invalid($"{are}: they are changed by operations, not written as a whole."));
         if (isConditional)

@@ -1,6 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
 using OrleansKv.Access.Clients;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
@@ -11,8 +9,7 @@ using OrleansKv.Telemetry;
 namespace OrleansKv.DataTypes;
 
 /// <summary>Runs requests for values that merge by themselves, as <see cref="CoordinatorGrain"/> does all others.</summary>
-[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
-public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IExtendedDataGrain, IOpenToClients
+public sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataGrain, IExtendedDataGrain, IOpenToClients
 {
     private readonly Peers _peers = services.GetRequiredService<Peers>();
     private readonly RequestRunner _runner = services.GetRequiredService<RequestRunner>();
@@ -65,9 +62,9 @@ public sealed class DataGrain(IServiceProvider services) : Grain, IDataGrain, IE
         if (target!.IsLinearizable) return await _linearizable.IncrementAsync(target, request);
         if (target.Bucket.Type != operation.Type)
         {
-            var type = OperationPlan.NameOf(target.Bucket.Type!.Value);
+            var type = EnumText.Of(target.Bucket.Type!.Value);
             return Answer(RequestRules.Invalid(
-                $"The values of the bucket are of the type '{type}', and the operation is for a {OperationPlan.NameOf(operation.Type)}."));
+                $"The values of the bucket are of the type '{type}', and the operation is for a {EnumText.Of(operation.Type)}."));
         }
 
         var ttl = request.Ttl ?? target.Bucket.Ttl;

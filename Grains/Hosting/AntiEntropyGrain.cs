@@ -1,7 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
-using Orleans.Placement;
 using OrleansKv.Changes;
 using OrleansKv.Coordination;
 using OrleansKv.Handoff;
@@ -22,9 +19,8 @@ namespace OrleansKv.AntiEntropy;
 /// Runs a node's hinted handoff and anti-entropy; pinned to the node. A reminder starts each round of either.
 /// Reentrant: exchanges run beside each other and beside questions about them.
 /// </summary>
-[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing ring, INodeStore store, IServiceProvider services)
-    : Grain, IAntiEntropyGrain, INodePaceGrain, IRemindable
+    : PinnedGrain, IAntiEntropyGrain, INodePaceGrain, IRemindable
 {
     internal const string HandoffReminder = "handoff";
     internal const string ExchangeReminder = "anti_entropy";
@@ -44,7 +40,6 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
     private readonly ForegroundLatency _foreground = services.GetRequiredService<ForegroundLatency>();
     private readonly NodeMemory _memory = services.GetRequiredService<NodeMemory>();
     private readonly FirstCopies _firstCopies = services.GetRequiredService<FirstCopies>();
-    private readonly RecordChannels _channels = services.GetRequiredService<RecordChannels>();
     private readonly TransferPace _pace = services.GetRequiredService<TransferPace>();
     private readonly TransferProgress _progress = services.GetRequiredService<TransferProgress>();
     private readonly List<ExchangeResult> _running = [];
@@ -99,7 +94,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         _bandwidth = new BackgroundPace(options.BytesPerSecond, options.MaxSlowdown, _foreground, _peers.Time);
         var bandwidth = new BackgroundPace(handoff.BytesPerSecond, handoff.MaxSlowdown, _foreground, _peers.Time);
         _handOver = new HandOver(
-            store, ring, hints, handoff, options, _peers, ConflictOfAsync, _channels, _pace,
+            store, ring, hints, handoff, options, _peers, ConflictOfAsync, _pace,
             bytes => bandwidth.SpendAsync(bytes, CancellationToken.None), _logger);
         var (journal, completeness) = (services.GetRequiredService<RingJournal>(), services.GetRequiredService<RangeCompleteness>());
         var kept = services.GetRequiredService<NodeStates>().KeeperOf<FillState>("filled", this.GetGrainId());
@@ -109,7 +104,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         _widest = Math.Max(_buckets.Defaults.N, _buckets.Reserved.N);
         Follow();
         var tick = options.Interval / 4 is var quarter && quarter < LongestTick ? quarter : LongestTick;
-        _hintSender = new HintSender(hints, handoff, _peers, ConflictOfAsync, _channels, _pace, _foreground, _logger);
+        _hintSender = new HintSender(hints, handoff, _peers, ConflictOfAsync, _pace, _foreground, _logger);
         _meeting = this.RegisterGrainTimer(
             MeetOthersAsync, new GrainTimerCreationOptions(MeetInterval, MeetInterval) { Interleave = true });
         // Not the silo's reminder service, which may be an application's and depend on other silos.
@@ -278,7 +273,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         try
         {
             var scope = new ExchangeScope(pair.Version, pair.SharedBy);
-            var (own, peer) = pair.Replicas ??= (_channels.Open(pair.Range, Node), _channels.Open(pair.Range, pair.Peer));
+            var (own, peer) = pair.Replicas ??= (_peers.ChannelTo(pair.Range, Node), _peers.ChannelTo(pair.Range, pair.Peer));
             await new RangeExchange(scope, own, peer, ConflictOfAsync, _pace, SpendAsync, options, _peers.Time, result)
             {
                 Stopping = stopping,
@@ -339,18 +334,12 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         if (ranges.Count == 0) return;
         var range = ranges[_verified++ % ranges.Count];
         _verifyAt = Now + (options.VerifyInterval / ranges.Count);
-        try
-        {
-            var replica = GrainFactory.Replica<IReplicaExchangeGrain>(range, Node);
-            var reply = await replica.VerifyAsync().AsTask().WaitAsync(VerifyTimeout, _peers.Time);
-            if (reply.Differing == 0) return;
-            _rebuilt++;
-            AntiEntropyMetrics.RebuiltTrees.Add(1);
-        }
-        catch (Exception exception)
-        {
-            _logger.VerificationFailed(range, exception.Reason());
-        }
+        var replica = GrainFactory.Replica<IReplicaExchangeGrain>(range, Node);
+        var reply = await Fallible.TryAsync(
+            () => replica.VerifyAsync().AsTask().WaitAsync(VerifyTimeout, _peers.Time), why => _logger.VerificationFailed(range, why));
+        if (reply is not { Differing: > 0 }) return;
+        _rebuilt++;
+        AntiEntropyMetrics.RebuiltTrees.Add(1);
     }
 
     private async ValueTask<ConflictPolicy?> ConflictOfAsync(string bucket) =>

@@ -1,8 +1,6 @@
 using System.Reflection;
 using Microsoft.Extensions.Options;
-using Orleans.Concurrency;
 using Orleans.Configuration;
-using Orleans.GrainDirectory;
 using OrleansKv.Access;
 using OrleansKv.Access.Clients;
 using OrleansKv.AntiEntropy;
@@ -20,11 +18,10 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Membership;
 
 /// <summary>Answers questions about the cluster, and starts deletions, on the silo that took the call.</summary>
-[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
 internal sealed class ClusterGrain(
     CurrentRing currentRing, IOptions<ClusterOptions> cluster, IMemberStates states, Peers peers, BucketLookup buckets,
     DeletionRequests deletions, AccessLookup access, RequestRunner runner, RangeCompleteness completeness)
-    : Grain, IClusterGrain, IDeletionGrain, IHealthGrain, IOpenToClients
+    : WorkerGrain, IClusterGrain, IDeletionGrain, IHealthGrain, IOpenToClients
 {
     private static readonly string Release =
         typeof(ClusterGrain).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "unknown";

@@ -1,7 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
-using Orleans.Placement;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Changes;
 using OrleansKv.Consensus;
@@ -22,11 +19,10 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Replicas;
 
 /// <summary>A vnode as a grain. It connects a replica with its observers, and passes each call to the mechanism that serves it.</summary>
-[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 public sealed partial class KeyRangeGrain(
     INodeStore store, CurrentRing ring, HybridLogicalClock clock, TimeProvider time, VersioningOptions options, StoreFailure failure,
     HintTable hints, RangeCompleteness completeness, OwnReplicas replicas, ILogger<KeyRangeGrain> logger)
-    : Grain, IKeyRangeGrain, IReplicaExchangeGrain, IReplicaReapGrain, IReplicaHandOverGrain, IReplicaListGrain, IReapPageGrain,
+    : PinnedGrain, IKeyRangeGrain, IReplicaExchangeGrain, IReplicaReapGrain, IReplicaHandOverGrain, IReplicaListGrain, IReapPageGrain,
         IReplicaTransferGrain
 {
     private Replica _replica = null!;

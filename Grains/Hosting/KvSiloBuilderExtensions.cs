@@ -51,7 +51,8 @@ public static class KvSiloBuilderExtensions
         // Every metric is there, at 0, before its first event.
         KvMetrics.Start(
             typeof(MembershipMetrics), typeof(ReplicaMetrics), typeof(CoordinationMetrics), typeof(ListMetrics), typeof(HandoffMetrics),
-            typeof(AntiEntropyMetrics), typeof(ReapMetrics), typeof(ConsensusMetrics), typeof(DeletionMetrics), typeof(TransferMetrics));
+            typeof(AntiEntropyMetrics), typeof(ReapMetrics), typeof(ConsensusMetrics), typeof(DeletionMetrics), typeof(TransferMetrics),
+            typeof(ChangeMetrics), typeof(ReplicationMetrics), typeof(CatalogMetrics));
         silo.Services.AddNode(options);
         silo.Services.AddCoordination(options);
         silo.Services.AddChanges(options.Changes);
@@ -66,6 +67,11 @@ public static class KvSiloBuilderExtensions
         silo.AddPlacementDirector<PinnedPlacement, PinnedPlacementDirector>();
         silo.AddGrainDirectory(PinnedPlacement.Directory, static (_, _) => new PinnedGrainDirectory());
         silo.AddStartupTask((provider, _) => CheckName(NodeOf(provider), options), ServiceLifecycleStage.First);
+        // Each journal is read in a stage of its own: two reads may share a lock, and a wait for it leaves the simulator's thread.
+        silo.AddStartupTask((sp, _) => sp.GetRequiredService<ReplicationJournal>().LoadAsync(), ServiceLifecycleStage.RuntimeServices - 3);
+        silo.AddStartupTask((sp, _) => sp.GetRequiredService<DeletionJournal>().LoadAsync(), ServiceLifecycleStage.RuntimeServices - 1);
+        silo.AddStartupTask((sp, _) => sp.GetRequiredService<RingJournal>().LoadAsync(), ServiceLifecycleStage.RuntimeServices);
+        silo.AddStartupTask((sp, _) => sp.GetRequiredService<CatalogJournal>().LoadAsync(), ServiceLifecycleStage.RuntimeServices + 2);
         silo.AddStartupTask(
             static (provider, _) =>
                 provider.GetRequiredService<IGrainFactory>().GetGrain<ICatalogGrain>(NodeOf(provider)).StartAsync().AsTask(),
@@ -120,14 +126,14 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<OwnReplicas>();
         services.AddSingleton<RangeCompleteness>();
         services.AddSingleton(new CurrentRing(new RingSnapshot(1, new HashRing(options.Members, options.Ring))));
-        services.AddLifecycle<RingJournal>();
+        services.AddSingleton<RingJournal>();
         services.AddSingleton(WithRingLog<RingAgreement>);
         services.AddSingleton(WithRingLog<RingChanges>);
         services.AddSingleton<PlanViews>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<TransferPace>(
             provider, options.AntiEntropy.MaxBatchKeys, options.AntiEntropy.MaxSlowdown, options.AntiEntropy.CallTimeout));
-        services.AddSingleton<RecordChannels>().AddMeasured(TransferMetrics.Nodes);
-        services.AddSingleton<DeletionTable>().AddLifecycle<DeletionJournal>().AddSingleton<StoreSweep>().AddSingleton<DeletionRequests>();
+        services.AddMeasured(TransferMetrics.Nodes);
+        services.AddSingleton<DeletionTable>().AddSingleton<DeletionJournal>().AddSingleton<StoreSweep>().AddSingleton<DeletionRequests>();
         services.AddLifecycle<NodeReminders>();
         services.AddSingleton<ActiveNodes>();
         services.AddSingleton(static provider => MembershipMetrics.Beliefs.Add(NodeOf(provider), new MemberStates()));
@@ -167,25 +173,22 @@ public static class KvSiloBuilderExtensions
 
     private static void AddCatalog(this IServiceCollection services)
     {
-        KvMetrics.Start(typeof(CatalogMetrics));
-        services.AddSingleton<NodeCatalog>().AddLifecycle<CatalogJournal>().AddSingleton<CatalogSync>().AddSingleton<ClusterCatalog>();
+        services.AddSingleton<NodeCatalog>().AddSingleton<CatalogJournal>().AddSingleton<CatalogSync>().AddSingleton<ClusterCatalog>();
         services.AddSingleton<BucketLookup>().AddSingleton<BucketChanges>().AddSingleton<StrayWrites>().LogSparingly<ClusterCatalog>();
     }
 
     private static void AddChanges(this IServiceCollection services, ChangesOptions options)
     {
-        KvMetrics.Start(typeof(ChangeMetrics));
         services.AddSingleton(options).AddSingleton<JournalStore>().AddSingleton<FirstCopies>().LogSparingly<JournalGrain>();
         services.AddMeasured(ChangeMetrics.Nodes);
         services.AddLifecycle<NodeJournals>();
         services.AddSingleton<JournalCalls>().AddSingleton<Watchers>().AddSingleton<LatestStates>().AddSingleton<ShownStates>();
-        services.AddSingleton<FeedListing>().AddSingleton<FeedFollowing>().AddSingleton<FeedReader>().AddSingleton<RecordFeed>();
+        services.AddSingleton<FeedListing>().AddSingleton<FeedFollowing>().AddSingleton<FeedReader>();
     }
 
     private static void AddReplication(this IServiceCollection services, ReplicationOptions options)
     {
-        KvMetrics.Start(typeof(ReplicationMetrics));
-        services.AddSingleton(options).AddSingleton<ReplicationTable>().AddLifecycle<ReplicationJournal>().AddSingleton<ReplicationSync>();
+        services.AddSingleton(options).AddSingleton<ReplicationTable>().AddSingleton<ReplicationJournal>().AddSingleton<ReplicationSync>();
         services.AddSingleton<LinkedBuckets>().AddSingleton<LinkRequests>().AddSingleton<LinkReceiver>().AddSingleton<RecordMerger>();
         services.AddTransient<BucketSender>().LogSparingly<ReplicatorGrain>();
         services.TryAddSingleton<ILinkTransport, HttpLinkTransport>();

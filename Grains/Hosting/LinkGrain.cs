@@ -1,6 +1,3 @@
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
-using Orleans.Placement;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.Handoff;
@@ -11,10 +8,9 @@ using OrleansKv.Telemetry;
 namespace OrleansKv.Replicas;
 
 /// <summary>The end of other nodes' links on this node. It hands each call to its replica, and each reply to its caller.</summary>
-[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 internal sealed class LinkGrain(
     NodeLinks links, ConsensusCalls consensus, NodeScan scan, Broadcast broadcast, Resignation resignation, HintTable hints, Peers peers)
-    : Grain, ILinkGrain
+    : PinnedGrain, ILinkGrain
 {
     private static readonly TimeSpan AddressPoll = TimeSpan.FromMilliseconds(20);
 

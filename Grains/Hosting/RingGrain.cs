@@ -1,9 +1,6 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
-using Orleans.Concurrency;
 using Orleans.Configuration;
-using Orleans.GrainDirectory;
-using Orleans.Placement;
 using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
@@ -17,29 +14,26 @@ using OrleansKv.Pinning;
 using OrleansKv.Reaping;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
-using OrleansKv.Telemetry;
 using OrleansKv.Time;
 using OrleansKv.Transfer;
 
 namespace OrleansKv.Ring;
 
 /// <summary>A node's place in the ring; pinned to the node. Reentrant, so that no query waits for the store but the one that asks what is in it.</summary>
-[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 internal sealed partial class RingGrain(
     CurrentRing ring, RingAgreement agreement, RingChanges changes, PlanViews plans, Peers peers, ClusterCatalog catalog,
     AccessLookup access, HintTable hints, IMemberStates members, INodeStore store, NodeStates states, KvNodeOptions options,
     BucketChanges buckets, StrayWrites strays, ReadRepair readRepair, WorkUnderWay requests, NodeJournals journals,
     IOptions<ClusterOptions> cluster, ILogger<RingGrain> logger, IHostApplicationLifetime? lifetime = null)
-    : Grain, IRingGrain, IRingAgreementGrain
+    : PinnedGrain, IRingGrain, IRingAgreementGrain
 {
     private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly RingHistory _history =
         new(states.KeeperOf<RingHistoryState>("ring", GrainId.Create("ring", peers.Node)), peers.Time);
-    private readonly HashSet<string> _jobs = [];
+    private readonly NamedJobs _jobs = new();
     private IGrainTimer? _asking;
-    private Task _following = Task.CompletedTask;
     private bool _isEnding;
     private (RingSnapshot Snapshot, RingView View)? _view;
 
@@ -69,8 +63,7 @@ internal sealed partial class RingGrain(
     public ValueTask<TokensView> GetTokensAsync()
     {
         var present = Current().Ring;
-        var count = present.Contains(Node) ? present.Member(Node).Weight * present.Parameters.TokensPerWeight : 0;
-        var tokens = Enumerable.Range(0, count).Select(index => KeySpace.TokenOf(Node, index)).Order();
+        var tokens = (present.Contains(Node) ? present.Tokens(Node) : []).Select(static token => token.Position).Order();
         return ValueTask.FromResult(new TokensView(Node, [.. tokens.Select(RingViews.Position)]));
     }
 
@@ -133,21 +126,17 @@ internal sealed partial class RingGrain(
         await agreement.KeepAsync();
         if (!ring.Snapshot.Contains(Node)) await CatchUpAsSpareAsync();
         var identity = agreement.Identity ?? throw new IOException("Its data directory cannot be written.");
-        var own = options.Joining ?? options.Members.FirstOrDefault(member => member.Node == Node) ?? new RingMember(Node);
+        var own = options.MemberOf(Node);
         var holdsKeys = (await store.ListRangesAsync()).Any(range => range < options.Ring.KeyRanges);
-        return new NodeIntroduction(
+        return WithLevelOneFlags(new NodeIntroduction(
             cluster.Value.ClusterId, options.Ring.KeyRanges, options.Ring.TokensPerWeight, options.Ring.LoadBound,
             agreement.State.Catalog is null ? NodeFormat.Version : NodeIntroduction.CatalogFormat,
             peers.Time.GetUtcNow(), identity, own.Weight, own.Zone, holdsKeys)
         {
-            KnowsConsensus = true,
-            KnowsExpiry = true,
-            AllKnowExpiry = true,
-            KnowsChanges = true,
             ReleaseLevel = FeatureLevel.Latest,
             AllowedLevel = peers.Options.MaxFeatureLevel,
             ClusterLevel = peers.Catalog.State.Level,
-        };
+        });
     }
 
     public async ValueTask<MoveReport> GetMovesAsync()
@@ -170,8 +159,6 @@ internal sealed partial class RingGrain(
         };
     }
 
-    public async ValueTask<bool> HasKeysAsync(string bucket) => await peers.HasOwnKeysAsync(store, bucket);
-
     /// <summary>A node whose store is new, because it lost its disk perhaps, asks until it has the catalog.</summary>
     private async Task JoinAsync()
     {
@@ -179,53 +166,34 @@ internal sealed partial class RingGrain(
         else if (catalog.Starting.IsCompleted) await catalog.JoinAsync();
     }
 
-    /// <summary>Runs a job unless its last run is still under way. Jobs wait for other nodes, but not for each other.</summary>
-    private async Task RunAsync(string name, Func<Task> job, CancellationToken stopping)
+    private Task LookAsync(CancellationToken stopping)
     {
-        if (!peers.Catalog.Known.IsCompleted || !_jobs.Add(name)) return;
-        try
-        {
-            await job();
-        }
-        catch (Exception exception)
-        {
-            if (!stopping.IsCancellationRequested) logger.CatalogWorkFailed(exception.Reason());
-        }
-        _jobs.Remove(name);
-    }
-
-    private Task LookAsync(CancellationToken cancellationToken)
-    {
-        _ = RunAsync("follow", catalog.FollowAsync, cancellationToken);
-        _ = RunAsync("maintain", catalog.MaintainAsync, cancellationToken);
-        _ = RunAsync("key", () => access.ShareConfiguredAsync(peers.Time.GetUtcNow() + peers.Options.RequestTimeout), cancellationToken);
-        _ = RunAsync("reservations", buckets.EndOldReservationsAsync, cancellationToken);
-        _ = RunAsync("strays", () => strays.SetAsideAsync(cancellationToken), cancellationToken);
-        if (_following.IsCompleted) _following = FollowRingAsync(cancellationToken);
+        _ = _jobs.RunAsync("ring", FollowRingAsync, logger.ProgressFailed, stopping);
+        if (!peers.Catalog.Known.IsCompleted) return Task.CompletedTask;
+        var deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
+        _ = _jobs.RunAsync("follow", catalog.FollowAsync, logger.CatalogWorkFailed, stopping);
+        _ = _jobs.RunAsync("maintain", catalog.MaintainAsync, logger.CatalogWorkFailed, stopping);
+        _ = _jobs.RunAsync("key", () => access.ShareConfiguredAsync(deadline), logger.CatalogWorkFailed, stopping);
+        _ = _jobs.RunAsync("reservations", buckets.EndOldReservationsAsync, logger.CatalogWorkFailed, stopping);
+        _ = _jobs.RunAsync("strays", () => strays.SetAsideAsync(stopping), logger.CatalogWorkFailed, stopping);
         return Task.CompletedTask;
     }
 
     /// <summary>Learns of a newer ring that somebody gossips about, and has a change of the ring go on.</summary>
-    private async Task FollowRingAsync(CancellationToken stopping)
+    private async Task FollowRingAsync()
     {
-        try
-        {
-            if (journals is { IsUsed: true, Turns: null }) await GrainFactory.GetGrain<IJournalGrain>(Node).StartAsync();
-            // One that is dead cannot tell what it knew.
-            var others = members.Current.Members.Select(static member => member.Record);
-            var newest = others.Where(other => other.Node != Node && members.IsReachable(other.Node)).MaxBy(static other => other.Facts.RingVersion);
-            if (newest?.Facts.RingVersion > agreement.State.Version) await FollowAsync(newest.Node);
-            await agreement.KeepAsync();
-            _ = Current();
-            await _history.KeepAsync();
-            End();
-            await agreement.FinishAsync(peers.Time.GetUtcNow() + peers.Options.RequestTimeout);
-            await changes.ContinueAsync();
-        }
-        catch (Exception exception)
-        {
-            if (!stopping.IsCancellationRequested) logger.ProgressFailed(exception.Reason());
-        }
+        if (journals is { IsUsed: true, Turns: null }) await GrainFactory.GetGrain<IJournalGrain>(Node).StartAsync();
+        // One that is dead cannot tell what it knew.
+        var others = members.Current.Members.Select(static member => member.Record);
+        var newest = others.Where(other => other.Node != Node && members.IsReachable(other.Node))
+            .MaxBy(static other => other.Facts.RingVersion);
+        if (newest?.Facts.RingVersion > agreement.State.Version) await FollowAsync(newest.Node);
+        await agreement.KeepAsync();
+        _ = Current();
+        await _history.KeepAsync();
+        End();
+        await agreement.FinishAsync(peers.Time.GetUtcNow() + peers.Options.RequestTimeout);
+        await changes.ContinueAsync();
     }
 
     /// <summary>Asks all nodes for the newest ring: the client may have heard of it from another one.</summary>

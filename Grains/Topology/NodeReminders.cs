@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Orleans.Timers;
-using OrleansKv.Telemetry;
 
 namespace OrleansKv.Reminders;
 
@@ -53,16 +52,9 @@ internal sealed partial class NodeReminders(IGrainFactory grains, TimeProvider t
     /// <summary>The period counts from the end of a tick, so ticks of a slow grain do not pile up.</summary>
     private async Task TickAsync(Reminder reminder)
     {
-        try
-        {
-            var status = new TickStatus(reminder.First.UtcDateTime, reminder.Period, time.GetUtcNow().UtcDateTime);
-            await reminder.Grain.ReceiveReminder(reminder.ReminderName, status);
-        }
-        catch (Exception exception)
-        {
-            if (!_isStopped) LogFailed(logger, reminder.ReminderName, exception.Reason());
-        }
-
+        var status = new TickStatus(reminder.First.UtcDateTime, reminder.Period, time.GetUtcNow().UtcDateTime);
+        var failure = await Fallible.FailureOfAsync(() => reminder.Grain.ReceiveReminder(reminder.ReminderName, status));
+        if (failure is not null && !_isStopped) LogFailed(logger, reminder.ReminderName, failure);
         Schedule(reminder, reminder.Period);
     }
 

@@ -199,7 +199,7 @@ internal sealed class BucketObjects(
         if (answers.ContainsValue(true))
         {
             var present =
-                former.N != wanted.N ? $"n={former.N}" : former.Type is { } type ? $"the type '{OperationPlan.NameOf(type)}'" : "no type";
+                former.N != wanted.N ? $"n={former.N}" : former.Type is { } type ? $"the type '{EnumText.Of(type)}'" : "no type";
             return new RequestError(
                 KvErrorCode.BucketInUse,
                 $"The bucket has keys, with {present}, which cannot change under them. Give another bucket the {what} that is wanted "

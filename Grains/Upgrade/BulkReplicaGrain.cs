@@ -1,6 +1,3 @@
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
-using Orleans.Placement;
 using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
@@ -8,8 +5,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Coordination;
 
 /// <summary>Serves the bulk writes of the previous release, which does not send them over the link.</summary>
-[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
-internal sealed class BulkReplicaGrain(Peers peers) : Grain, IBulkReplicaGrain
+internal sealed class BulkReplicaGrain(Peers peers) : PinnedGrain, IBulkReplicaGrain
 {
     private readonly BulkReplicas _replicas = new(peers);
 

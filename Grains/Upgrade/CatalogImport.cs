@@ -1,6 +1,3 @@
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
-using Orleans.Placement;
 using OrleansKv.Access;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
@@ -44,8 +41,7 @@ internal static class CatalogImport
 }
 
 /// <summary>Exports this node's metadata of feature level 1.</summary>
-[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
-internal sealed class UpgradeGrain(LevelOne old, CatalogJournal journal, Peers peers, INodeStore store) : Grain, IUpgradeGrain
+internal sealed class UpgradeGrain(LevelOne old, CatalogJournal journal, Peers peers, INodeStore store) : PinnedGrain, IUpgradeGrain
 {
     public async ValueTask<CatalogRecord?> ExportAsync()
     {

@@ -31,6 +31,8 @@ internal sealed partial class RingGrain
         return new(known with { AccessKeys = keys.IsEmpty ? null : keys });
     }
 
+    public async ValueTask<bool> HasKeysAsync(string bucket) => await peers.HasOwnKeysAsync(store, bucket);
+
     public ValueTask<bool> KnowsAsync(BucketProperties properties) =>
         ValueTask.FromResult(Enum.IsDefined(properties.Conflict) && (properties.Type is not { } type || Enum.IsDefined(type)));
 
@@ -67,6 +69,10 @@ internal sealed partial class RingGrain
         Cache.Access.Join(keys, peers.Time.GetUtcNow());
         await Old.KeepAsync();
     }
+
+    /// <summary>The last release asks for each feature by itself.</summary>
+    private static NodeIntroduction WithLevelOneFlags(NodeIntroduction node) =>
+        node with { KnowsConsensus = true, KnowsExpiry = true, AllKnowExpiry = true, KnowsChanges = true };
 
     /// <summary>A spare may have been away when a bucket became linearizable.</summary>
     private async Task CatchUpAsSpareAsync()

@@ -32,4 +32,7 @@ internal static partial class UpgradeLog
 
     [LoggerMessage(1800, LogLevel.Warning, "The access keys could not be read again: {Reason}; the known ones stay in force")]
     public static partial void AccessNotRead(this ILogger logger, string reason);
+
+    [LoggerMessage(1904, LogLevel.Information, "All nodes are upgraded: the cluster has feature level {FeatureLevel}")]
+    public static partial void LevelRaised(this ILogger logger, int featureLevel);
 }

@@ -1,5 +1,4 @@
 using OrleansKv.Catalog;
-using OrleansKv.DataTypes;
 using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 
@@ -114,7 +113,7 @@ internal class BucketChanges(
     {
         var (what, present) = former.N != wanted.N
             ? ("n", $"n={former.N}")
-            : ("type", former.Type is { } type ? $"the type '{OperationPlan.NameOf(type)}'" : "no type");
+            : ("type", former.Type is { } type ? $"the type '{EnumText.Of(type)}'" : "no type");
         var detail = former.Kind() == wanted.Kind() ? "The bucket has keys, so it keeps its conflict rule."
             : wanted.Kind().IsLinearizable
                 ? "The bucket has keys. Make another bucket linearizable before its first write, and copy the keys."

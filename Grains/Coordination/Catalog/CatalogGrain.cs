@@ -1,6 +1,3 @@
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
-using Orleans.Placement;
 using OrleansKv.Coordination;
 using OrleansKv.Pinning;
 using OrleansKv.Ring;
@@ -9,9 +6,8 @@ using OrleansKv.Storage;
 namespace OrleansKv.Catalog;
 
 /// <summary>Serves other nodes' calls about the catalog.</summary>
-[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 internal sealed class CatalogGrain(ClusterCatalog catalog, RingAgreement agreement, CatalogJournal journal, Peers peers, INodeStore store)
-    : Grain, ICatalogGrain
+    : PinnedGrain, ICatalogGrain
 {
     public async ValueTask StartAsync() => await catalog.Starting;
 

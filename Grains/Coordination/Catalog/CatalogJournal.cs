@@ -8,7 +8,6 @@ namespace OrleansKv.Catalog;
 /// takes a write that the node has promised to refuse. Used in the turns of the ring grain.
 /// </summary>
 internal sealed class CatalogJournal(NodeStates states, NodeCatalog catalog, RingJournal agreed, CurrentRing ring)
-    : ILifecycleParticipant<ISiloLifecycle>
 {
     public const string Name = NodeStates.Catalog;
 
@@ -27,9 +26,6 @@ internal sealed class CatalogJournal(NodeStates states, NodeCatalog catalog, Rin
 
     /// <summary>False if the start found no catalog, or less than the node had stored.</summary>
     public bool WasWhole { get; private set; }
-
-    public void Participate(ISiloLifecycle lifecycle) =>
-        lifecycle.Subscribe(nameof(CatalogJournal), ServiceLifecycleStage.RuntimeServices + 2, _ => LoadAsync());
 
     /// <summary>What a node with that version lacks.</summary>
     public ImmutableArray<CatalogRecord> Since(long version) =>
@@ -92,7 +88,7 @@ internal sealed class CatalogJournal(NodeStates states, NodeCatalog catalog, Rin
     }
 
     /// <summary>The places behind the log's end hold records from before the snapshot. They do not continue the log.</summary>
-    private async Task LoadAsync()
+    public async Task LoadAsync()
     {
         for (var place = 0; place == _log.Count; place++)
             Learn((await KeeperOf(place, 0).ReadAsync()).Record, (await KeeperOf(place, 1).ReadAsync()).Record);

@@ -1,6 +1,5 @@
 using OrleansKv.Coordination;
 using OrleansKv.Ring;
-using OrleansKv.Telemetry;
 
 namespace OrleansKv.Catalog;
 
@@ -14,7 +13,10 @@ internal sealed class CatalogSync(Peers peers, RingAgreement agreement, ILogger<
     public async Task<CatalogReach> RunAsync(DateTimeOffset deadline, bool waitsForAll, long version = 0)
     {
         var (reached, majority, grace) = (new HashSet<string>(), new TaskCompletionSource(), peers.Options.ReplicaTimeout / 2);
-        var calls = peers.Nodes.Names.Union([peers.Node]).ToDictionary(static node => node, ExchangeAsync);
+        var calls = peers.Nodes.Names.Union([peers.Node]).ToDictionary(static node => node, async node =>
+        {
+            if (await Fallible.FailureOfAsync(() => ExchangeAsync(node)) is { } reason) logger.CatalogNotSynced(node, reason);
+        });
         var hasHope = 2 * Members().Count(node => !peers.Nodes.IsAway(node)) > Members().Count();
         await WaitAsync(Task.WhenAny(majority.Task, Task.WhenAll(calls.Values)), hasHope ? TimeSpan.MaxValue : grace);
         var expected = calls.Keys.Where(node => waitsForAll && !peers.Nodes.IsSilent(node) && !IsLate(node)).ToList();
@@ -32,16 +34,9 @@ internal sealed class CatalogSync(Peers peers, RingAgreement agreement, ILogger<
 
         async Task ExchangeAsync(string node)
         {
-            try
-            {
-                if ((node == peers.Node && version == 0) || await agreement.ExchangeAsync(node) >= version) reached.Add(node);
-                _late.Remove(node);
-                if (HasMajority()) majority.TrySetResult();
-            }
-            catch (Exception exception)
-            {
-                logger.CatalogNotSynced(node, exception.Reason());
-            }
+            if ((node == peers.Node && version == 0) || await agreement.ExchangeAsync(node) >= version) reached.Add(node);
+            _late.Remove(node);
+            if (HasMajority()) majority.TrySetResult();
         }
     }
 

@@ -21,9 +21,6 @@ internal static partial class CatalogLog
         "This node took writes to bucket {Bucket} before it heard that the bucket's kind had changed. It moves them to bucket {Aside}")]
     public static partial void WritesSetAside(this ILogger logger, string bucket, string aside);
 
-    [LoggerMessage(1904, LogLevel.Information, "All nodes are upgraded: the cluster has feature level {FeatureLevel}")]
-    public static partial void LevelRaised(this ILogger logger, int featureLevel);
-
     [LoggerMessage(
         1905, LogLevel.Warning,
         "This node began a new cluster on an empty disk, and has now found its old one. It discards the catalog that it began")]

@@ -1,4 +1,3 @@
-using System.Globalization;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
 using OrleansKv.Ring;
@@ -18,7 +17,7 @@ internal class ClusterCatalog(
     private const int PausesAfterFailure = 15;
     private static readonly TimeSpan Retry = TimeSpan.FromMilliseconds(50);
 
-    private readonly string _newIdentity = random.NextInt64().ToString("x16", CultureInfo.InvariantCulture);
+    private readonly string _newIdentity = $"{random.NextInt64():x16}";
     private readonly List<Request> _queue = [];
     private readonly TaskCompletionSource _attached = new();
     private Turns _turns = null!;
@@ -34,8 +33,6 @@ internal class ClusterCatalog(
     public Task Starting { get; private set; } = Task.CompletedTask;
 
     protected Peers Peers => peers;
-
-    protected CatalogJournal Journal => journal;
 
     protected DateTimeOffset Now => peers.Time.GetUtcNow();
 
@@ -99,7 +96,7 @@ internal class ClusterCatalog(
 
         bool IsNeeded() => journal.State.Version == 0
             ? peers.IsFirstMember && completeness.IsRemembered
-            : agreement.IsUnsure && completeness.MayHaveLostVotes;
+            : completeness.IsUnsure && completeness.MayHaveLostVotes;
     }
 
     private async Task DrainAsync()

@@ -30,9 +30,6 @@ internal sealed class RingAgreement(
     /// <summary>The newest state that the node knows.</summary>
     public RingState State => ring.Snapshot.State with { Catalog = journal.Record.Catalog };
 
-    /// <inheritdoc cref="RangeCompleteness.IsUnsure"/>
-    public bool IsUnsure => completeness.IsUnsure;
-
     /// <inheritdoc cref="RingJournal.DurableIdentity"/>
     public string? Identity => journal.DurableIdentity;
 
@@ -126,7 +123,7 @@ internal sealed class RingAgreement(
         journal.Change(proposal is null ? promised : promised with { AcceptedBallot = ballot, Accepted = proposal });
         // As of now: what others have it accept while the store is at work is no part of this promise.
         var doubt = DoubtOf(member);
-        var vote = Vote(isGiven: doubt is null) with { Refusal = doubt, IsUnsure = IsUnsure || doubt is not null };
+        var vote = Vote(isGiven: doubt is null) with { Refusal = doubt, IsUnsure = completeness.IsUnsure || doubt is not null };
         return await journal.SaveAsync() ? vote : vote with { IsGiven = false, IsUnsure = false, Refusal = "its store did not take it" };
     }
 

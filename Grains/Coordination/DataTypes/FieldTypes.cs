@@ -77,7 +77,7 @@ internal static class FieldTypes
     private static RequestError Refusal(string stem, DataType stored)
     {
         var place = string.Concat(stem.Split(CellNames.End)[..^1].Select(static part => OperationPlace.OfField(part[1..])));
-        var (has, wanted) = (OperationPlan.NameOf(stored), OperationPlan.NameOf(Types.First(type => StemOf(stem, type) == stem)));
+        var (has, wanted) = (EnumText.Of(stored), EnumText.Of(Types.First(type => StemOf(stem, type) == stem)));
         return RequestRules.Invalid(OperationPlace.Explain(
             place, $"the field is a {has}, and the operation is for a {wanted}. To change its type, remove the field first."));
     }

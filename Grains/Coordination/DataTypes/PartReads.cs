@@ -15,7 +15,7 @@ internal sealed class PartReads(QuorumReader reader, DataValues values, DataType
             return RequestRules.Invalid("No part is named.");
         if (part is { Element: not null, IsCount: true }) return RequestRules.Invalid("contains and count exclude each other.");
         var has =
-            type is { } known ? $"The values of the bucket are of the type '{OperationPlan.NameOf(known)}'" : "The bucket has no type";
+            type is { } known ? $"The values of the bucket are of the type '{EnumText.Of(known)}'" : "The bucket has no type";
         if (!part.Fields.IsEmpty && type != DataType.Map) return RequestRules.Invalid($"{has}, and only a map has fields.");
         if (part.Fields.IsEmpty && type != DataType.Set)
             return RequestRules.Invalid($"{has}. contains and count are for a set, or for a map's field that is one.");

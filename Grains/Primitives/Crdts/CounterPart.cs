@@ -54,10 +54,8 @@ internal sealed record CounterPart(
         var (upTo, sum) = Later((left.UpTo, left.Sum), (right.UpTo, right.Sum));
         var (removedUpTo, removedSum) = Later((left.RemovedUpTo, left.RemovedSum), (right.RemovedUpTo, right.RemovedSum));
         var entries = SortedUnion.Of(left.Entries, right.Entries, static (one, other) => one.Counter.CompareTo(other.Counter), Smaller);
-        return new CounterPart(left.Actor, upTo, sum, removedUpTo, removedSum, entries.RemoveAll(entry => entry.Counter <= upTo))
-        {
-            ExpiresAt = left.ExpiresAt,
-        };
+        entries = entries.RemoveAll(entry => entry.Counter <= upTo);
+        return left with { UpTo = upTo, Sum = sum, RemovedUpTo = removedUpTo, RemovedSum = removedSum, Entries = entries };
     }
 
     private static (ulong, long) Later((ulong, long) left, (ulong, long) right) => left.CompareTo(right) >= 0 ? left : right;

@@ -29,15 +29,6 @@ internal sealed class OperationPlan(DataTypeOptions options, int maxJsonBytes, u
     /// <summary>Why the operation is refused; null when it is not.</summary>
     public RequestError? Refusal { get; private set; }
 
-    /// <summary>The type as clients write it.</summary>
-    public static string NameOf(DataType type) => type switch
-    {
-        DataType.Counter => "counter",
-        DataType.Register => "register",
-        DataType.Set => "set",
-        _ => "map",
-    };
-
     /// <summary>About how many bytes an operation writes.</summary>
     /// <param name="operation">The operation, which nobody has checked yet.</param>
     /// <param name="depth">So deep it is looked into: what is deeper is refused.</param>
@@ -61,9 +52,7 @@ internal sealed class OperationPlan(DataTypeOptions options, int maxJsonBytes, u
                 return TryWrite(
                     path + CellNames.LastPart(DataType.Counter), CellOperationKind.Increment, $"{place}.increment", operation.Amount);
             case DataType.Register:
-                place += ".assign";
-                return CheckJson(operation.Json, place) is { } value
-                    && TryWrite(path + CellNames.LastPart(DataType.Register), CellOperationKind.Put, place, value: value);
+                return TryAssign(operation.Json, path, $"{place}.assign");
             case DataType.Set:
                 return TryChangeSet(operation, path, place);
             case DataType.Map:
@@ -158,25 +147,19 @@ internal sealed class OperationPlan(DataTypeOptions options, int maxJsonBytes, u
         }
     }
 
-    /// <summary>The bytes of a register's JSON; null when it is none.</summary>
-    private ImmutableArray<byte>? CheckJson(string? json, string place)
+    private bool TryAssign(string? json, string path, string place)
     {
         try
         {
             var bytes = RequestRules.StrictUtf8.GetBytes(json ?? "");
             if (bytes.Length > maxJsonBytes)
-            {
-                Refuse(place, $"the value has {bytes.Length} bytes; {maxJsonBytes} is the limit", KvErrorCode.ValueTooLarge);
-                return null;
-            }
-
+                return Refuse(place, $"the value has {bytes.Length} bytes; {maxJsonBytes} is the limit", KvErrorCode.ValueTooLarge);
             using var document = JsonDocument.Parse(bytes);
-            return [.. bytes];
+            return TryWrite(path + CellNames.LastPart(DataType.Register), CellOperationKind.Put, place, value: [.. bytes]);
         }
         catch (Exception exception) when (exception is JsonException or EncoderFallbackException)
         {
-            Refuse(place, "the value is not JSON");
-            return null;
+            return Refuse(place, "the value is not JSON");
         }
     }
 

@@ -75,9 +75,8 @@ internal class ReplicationTable(ReplicationOptions options)
         var checkpoints = Join(
             known.Checkpoints, news.Checkpoints,
             static each => $"{each.LinkId}/{each.Bucket}", static each => (each.UpTo.UtcTicks, each.MadeAt.UtcTicks));
-        var joined = new ReplicationState
+        var joined = known with
         {
-            Links = links,
             Checkpoints = checkpoints.RemoveAll(each => !links.Any(link => link.Id == each.LinkId && link.Buckets.Contains(each.Bucket))),
             Copies = Join(known.Copies, news.Copies, static each => each.Bucket, static each => (each.Version, 0)),
         };

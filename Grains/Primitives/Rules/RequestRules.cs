@@ -1,4 +1,5 @@
 using System.Text;
+using OrleansKv.Listing;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.Coordination;
@@ -51,6 +52,9 @@ internal static class RequestRules
         timeout is { } asked && (asked < TimeSpan.FromMilliseconds(1) || asked > options.MaxRequestTimeout)
             ? Invalid($"The time-out must be 1 ms to {options.MaxRequestTimeout.TotalMilliseconds:0} ms; it is {asked.TotalMilliseconds:0} ms.")
             : null;
+
+    public static RequestError? CheckLimit(int limit) =>
+        limit is >= 1 and <= ListLimits.MaxPage ? null : Invalid($"limit must be 1 to {ListLimits.MaxPage}; it is {limit}.");
 
     public static RequestError? CheckId(string? id) => id is null or { Length: > 0 and <= MaxIdLength }
         ? null

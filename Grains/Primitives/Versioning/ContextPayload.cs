@@ -81,7 +81,20 @@ internal static class ContextPayload
         {
             var previous = actor;
             if (!TryReadActor(ref bytes, ref actor) || (i > 0 && previous.CompareTo(actor) >= 0)) return false;
-            if (!TryReadCounters(ref bytes, actor, latestTouch, vector, ref dots)) return false;
+            if (!Varint.TryRead(ref bytes, out var counter)) return false;
+            if (counter > 0)
+            {
+                if (!Varint.TryRead(ref bytes, out var sinceTouched)) return false;
+                vector.Add(new VectorEntry(actor, counter, unchecked(latestTouch - (long)sinceTouched)));
+            }
+
+            if (!Varint.TryRead(ref bytes, out var count) || (counter == 0 && count == 0)) return false;
+            for (; count > 0; count--)
+            {
+                if (!Varint.TryRead(ref bytes, out var distance) || distance == 0 || distance > ulong.MaxValue - counter) return false;
+                counter += distance;
+                (dots ??= ImmutableArray.CreateBuilder<Dot>()).Add(new Dot(actor, counter));
+            }
         }
 
         if (!bytes.IsEmpty) return false;
@@ -96,31 +109,6 @@ internal static class ContextPayload
         if (node is null) return false;
         actor = new Actor(node, BinaryPrimitives.ReadUInt64LittleEndian(bytes));
         bytes = bytes[sizeof(ulong)..];
-        return true;
-    }
-
-    private static bool TryReadCounters(
-        ref ReadOnlySpan<byte> bytes,
-        Actor actor,
-        long latestTouch,
-        ImmutableArray<VectorEntry>.Builder vector,
-        ref ImmutableArray<Dot>.Builder? dots)
-    {
-        if (!Varint.TryRead(ref bytes, out var counter)) return false;
-        if (counter > 0)
-        {
-            if (!Varint.TryRead(ref bytes, out var sinceTouched)) return false;
-            vector.Add(new VectorEntry(actor, counter, unchecked(latestTouch - (long)sinceTouched)));
-        }
-
-        if (!Varint.TryRead(ref bytes, out var count) || (counter == 0 && count == 0)) return false;
-        for (ulong i = 0; i < count; i++)
-        {
-            if (!Varint.TryRead(ref bytes, out var distance) || distance == 0 || distance > ulong.MaxValue - counter) return false;
-            counter += distance;
-            (dots ??= ImmutableArray.CreateBuilder<Dot>()).Add(new Dot(actor, counter));
-        }
-
         return true;
     }
 

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Numerics;
 using System.Text;
 
@@ -49,10 +48,7 @@ public static class ValueChecksum
     private static uint AppendText(uint crc, string text)
     {
         var length = Encoding.UTF8.GetMaxByteCount(text.Length);
-        byte[]? rented = null;
-        var bytes = length <= StackBytes ? stackalloc byte[StackBytes] : rented = ArrayPool<byte>.Shared.Rent(length);
-        crc = Crc32C.Append(crc, bytes[..Encoding.UTF8.GetBytes(text, bytes)]);
-        if (rented is not null) ArrayPool<byte>.Shared.Return(rented);
-        return crc;
+        var bytes = length <= StackBytes ? stackalloc byte[StackBytes] : new byte[length];
+        return Crc32C.Append(crc, bytes[..Encoding.UTF8.GetBytes(text, bytes)]);
     }
 }

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.Buffers.Text;
 using System.Security.Cryptography;
@@ -32,13 +31,11 @@ public static class VersionSetTag
         }
 
         if (!live) return null;
-        byte[]? rented = null;
-        var buffer = length <= StackBytes ? stackalloc byte[StackBytes] : rented = ArrayPool<byte>.Shared.Rent(length);
+        var buffer = length <= StackBytes ? stackalloc byte[StackBytes] : new byte[length];
         Span<byte> digest = stackalloc byte[SHA256.HashSizeInBytes];
         var hash = _hash ??= IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         hash.AppendData(buffer[..WriteDots(set, now, buffer)]);
         hash.GetHashAndReset(digest);
-        if (rented is not null) ArrayPool<byte>.Shared.Return(rented);
         return Base64Url.EncodeToString(digest[..DigestBytes]);
     }
 

@@ -1,6 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
 using OrleansKv.Access.Clients;
 using OrleansKv.Pinning;
 using OrleansKv.Time;
@@ -8,8 +6,7 @@ using OrleansKv.Time;
 namespace OrleansKv.Access;
 
 /// <summary>Answers questions about access keys, and changes them, on the silo that took the call.</summary>
-[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
-public sealed class AccessGrain(IServiceProvider services) : Grain, IAccessGrain, IOpenToClients
+public sealed class AccessGrain(IServiceProvider services) : WorkerGrain, IAccessGrain, IOpenToClients
 {
     private readonly AccessLookup _lookup = services.GetRequiredService<AccessLookup>();
     private readonly ClockSync _clocks = services.GetRequiredService<ClockSync>();

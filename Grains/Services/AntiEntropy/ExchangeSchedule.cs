@@ -16,9 +16,6 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
 
     private readonly List<ExchangePair> _pairs = [];
 
-    /// <summary>By so many home replicas the danger is judged in which a range is that lost some.</summary>
-    private const int UsualReplicas = 3;
-
     private RingSnapshot? _ring;
     private string[] _peers = [];
     private int _widest;
@@ -52,7 +49,8 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
                 if (!old.Remove((range, peer), out var pair))
                     pair = new ExchangePair(range, peer) { Due = !isFilled && layout.IsFilled(peer, most) ? now + options.Interval : now };
                 (pair.SharedBy, pair.Version) = (Math.Max(place, layout.PlaceOf(peer)) + 1, layout.Version);
-                pair.Copies = isFilled && pair.LastVersion != layout.Version ? layout.From.Take(UsualReplicas).Count(holder => !ring.State.IsRemoved(holder)) : int.MaxValue;
+                pair.Copies = isFilled && pair.LastVersion != layout.Version
+                    ? layout.From.Take(RingBuilder.UsualReplicas).Count(holder => !ring.State.IsRemoved(holder)) : int.MaxValue;
                 if (pair.Copies < int.MaxValue) (pair.Due, pair.Failures) = (now < pair.Due ? now : pair.Due, 0);
                 pair.Turn = (index + range) % others.Count;
                 _pairs.Add(pair);

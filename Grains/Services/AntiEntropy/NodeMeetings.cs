@@ -1,6 +1,5 @@
 using OrleansKv.Coordination;
 using OrleansKv.Ring;
-using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.AntiEntropy;
@@ -55,26 +54,16 @@ internal sealed class NodeMeetings(
     {
         var pause = _next.TryGetValue(other, out var last) ? last.Pause : Retry.First;
         _next[other] = (TimeSpan.MaxValue, pause);
-        var reason = "it could not keep it";
-        try
-        {
-            var notes = await peers.Grains.GetGrain<IAntiEntropyGrain>(other).MeetAsync(node, identity).AsTask()
-                .WaitAsync(callTimeout, peers.Time);
-            Learn(other, notes);
-            if (notes.IsKept) _told.Add(other);
-        }
-        catch (Exception exception)
-        {
-            reason = exception.Reason();
-        }
-
+        var failure = await Fallible.FailureOfAsync(() => AskAsync(other, identity));
         _next[other] = (Now + pause, Retry.After(pause));
         // Nodes that start together are not all ready at once: only trouble that lasts is worth a line.
-        if (!_told.Contains(other) && pause == Retry.Longest) logger.NotMet(node, other, reason);
+        if (!_told.Contains(other) && pause == Retry.Longest) logger.NotMet(node, other, failure ?? "it could not keep it");
     }
 
-    private void Learn(string other, NodeNotes notes)
+    private async Task AskAsync(string other, string identity)
     {
+        var notes = await peers.Grains.GetGrain<IAntiEntropyGrain>(other).MeetAsync(node, identity).AsTask()
+            .WaitAsync(callTimeout, peers.Time);
         foreach (var (known, identities) in notes.Nodes)
         {
             if (identities.Count(identity => remembered.Note(known, identity)) > 0 && known == node) metWithAnother(other);
@@ -82,6 +71,7 @@ internal sealed class NodeMeetings(
 
         NewestRing = Math.Max(NewestRing, notes.RingVersion);
         _answered.Add(other);
+        if (notes.IsKept) _told.Add(other);
     }
 
     /// <summary>All that may know something, also outside the ring: after a lost disk, the ring may be that of the founders.</summary>
@@ -98,9 +88,6 @@ internal sealed class NodeMeetings(
 /// </summary>
 internal sealed class RememberedNodes(string self)
 {
-    /// <summary>Of a directory that was met by a version that did not keep what tells it from others.</summary>
-    public const string Unknown = "";
-
     private const int MaxIdentities = 2;
 
     /// <summary>The directories of each node.</summary>

@@ -151,12 +151,9 @@ internal sealed class RangeExchange(
         ImmutableArray<KeyVersions> versions, Func<string, ValueTask<ConflictPolicy?>> conflictOf, long ringVersion, long ticket)
     {
         var commands = ImmutableArray.CreateBuilder<MergeCommand>(versions.Length);
-        var (bucket, conflict) = (default(string), default(ConflictPolicy));
         foreach (var (key, set) in versions)
         {
-            if (key.Bucket != bucket)
-                conflict = await conflictOf(key.Bucket) ?? throw new ExchangeFailedException("the properties of a bucket cannot be read");
-            bucket = key.Bucket;
+            var conflict = await conflictOf(key.Bucket) ?? throw new ExchangeFailedException("the properties of a bucket cannot be read");
             commands.Add(new MergeCommand(key, set, conflict, ringVersion) { RepairTicket = ticket });
         }
 

@@ -116,15 +116,10 @@ internal sealed class RangeFilling(
         _remembered.Note(other, identity, isMet: true);
         // One that gave up waiting comes back: a store that hangs is waited for once for each.
         if (!_noting.Add(other)) throw new IOException($"The store of node {node} has not kept it yet.");
-        try
-        {
-            ImmutableArray<NodeNote> notes = [.. _remembered.All.Select(static known => new NodeNote(known.Key, [.. known.Value]))];
-            return new NodeNotes(notes, ringVersion, await KeepAsync());
-        }
-        finally
-        {
-            _noting.Remove(other);
-        }
+        ImmutableArray<NodeNote> notes = [.. _remembered.All.Select(static known => new NodeNote(known.Key, [.. known.Value]))];
+        var isKept = await KeepAsync();
+        _noting.Remove(other);
+        return new NodeNotes(notes, ringVersion, isKept);
     }
 
     private TimeSpan Now => peers.Time.GetElapsedTime(0);
@@ -178,13 +173,9 @@ internal sealed class RangeFilling(
         completeness.Set(null);
         foreach (var (other, identities) in state.Nodes ?? [])
             foreach (var each in identities) _remembered.Note(other, each);
-        foreach (var other in state.Filled) _remembered.Note(other, RememberedNodes.Unknown);
         _remembered.Note(node, identity, isMet: true);
-        completeness.IsRemembered |= state.IsRemembered ?? state.IsFilled;
-        // A version that kept names alone met this directory before it was told from others.
-        var own = _remembered.All[node].ToList();
-        var place = own.IndexOf(identity);
-        var hadAnother = own.Index().Any(each => each.Index != place && (each.Item != RememberedNodes.Unknown || each.Index > place));
+        completeness.IsRemembered |= state.IsRemembered;
+        var hadAnother = _remembered.All[node].Length > 1;
         var isOwn = state.Nodes is null || state.Nodes.GetValueOrDefault(node, []).Contains(identity);
         // What this life of the node has learnt may not have been kept.
         var isNews = completeness.LostDisk == true && !hadAnother;
@@ -199,10 +190,8 @@ internal sealed class RangeFilling(
             return;
         }
 
-        // Such a version kept the name alone of a node, too, that it was about to fill.
-        var wasFilling = !state.IsFilled && state.Filled.Contains(node);
-        if (hadAnother || wasFilling) completeness.LostDisk = true;
-        if (hadAnother || wasFilling || state.HasForgotten || keeper.WasDamaged || !isWhole || (state.Nodes is not null && !hasVotes))
+        if (hadAnother) completeness.LostDisk = true;
+        if (hadAnother || state.HasForgotten || keeper.WasDamaged || !isWhole || (state.Nodes is not null && !hasVotes))
             FillAll(hasVotes ? RecordKinds.Plain : RecordKinds.All);
     }
 
@@ -238,15 +227,12 @@ internal sealed class FillState
     /// <summary>The <see cref="INodeStore.Origin"/> of the store that has all of the node's votes; null while they are rebuilt.</summary>
     public string? Origin { get; init; }
 
-    /// <summary>True when most of the others have kept that this node is there: see <see cref="RangeCompleteness.IsRemembered"/>. Null in states of versions that did not ask for that: they told the others once the node was filled.</summary>
-    public bool? IsRemembered { get; init; }
+    /// <summary>True when most of the others have kept that this node is there: see <see cref="RangeCompleteness.IsRemembered"/>.</summary>
+    public bool IsRemembered { get; init; }
 
     /// <summary>What the store was known to have lost when it did: see <see cref="Storage.INodeStore.Losses"/>.</summary>
     public string[] Losses { get; init; } = [];
 
-    /// <summary>The nodes that are known to be there, or to have been, this one among them, each with what tells its data directories from others of that name; null in states of versions that kept names alone.</summary>
+    /// <summary>The identities of the data directories of all nodes that were met, and of this one; null in a new state.</summary>
     public SortedDictionary<string, string[]>? Nodes { get; init; }
-
-    /// <summary>The nodes' names, in states of versions that kept nothing else of them.</summary>
-    public string[] Filled { get; init; } = [];
 }

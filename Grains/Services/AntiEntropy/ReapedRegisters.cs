@@ -1,7 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
 
 namespace OrleansKv.AntiEntropy;
 
@@ -46,19 +45,13 @@ internal sealed class ReapedRegisters(Replica replica, RangeCompleteness complet
     {
         if (!peers.IsReachable(node)) return null;
         var other = peers.Grains.Replica<IKeyRangeGrain>(Range, node);
-        try
-        {
-            var floorKey = RegisterRecords.FloorOf(key.Bucket, Range);
-            var reads = await Task.WhenAll(other.ReadDigestAsync(key, version).AsTask(), other.ReadDigestAsync(floorKey, version).AsTask())
-                .WaitAsync(peers.Options.ReplicaTimeout, peers.Time);
-            if (reads.Any(static read => read.Status == ReadStatus.StaleRing)) return null;
-            return reads is [{ Status: ReadStatus.Missing } missing, { Set: { } floor }]
-                && missing.CompleteUpTo >= n && RegisterRecords.BallotOf(floor) >= ballot;
-        }
-        catch (Exception exception)
-        {
-            logger.ExchangePutOff(Range, node, exception.Reason());
-            return null;
-        }
+        var floorKey = RegisterRecords.FloorOf(key.Bucket, Range);
+        var reads = await Fallible.TryAsync(
+            () => Task.WhenAll(other.ReadDigestAsync(key, version).AsTask(), other.ReadDigestAsync(floorKey, version).AsTask())
+                .WaitAsync(peers.Options.ReplicaTimeout, peers.Time),
+            reason => logger.ExchangePutOff(Range, node, reason));
+        if (reads is null || reads.Any(static read => read.Status == ReadStatus.StaleRing)) return null;
+        return reads is [{ Status: ReadStatus.Missing } missing, { Set: { } floor }]
+            && missing.CompleteUpTo >= n && RegisterRecords.BallotOf(floor) >= ballot;
     }
 }

@@ -1,6 +1,3 @@
-using System.Globalization;
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
 using OrleansKv.Access.Clients;
 using OrleansKv.Membership;
 using OrleansKv.Pinning;
@@ -11,10 +8,9 @@ using OrleansKv.Transfer;
 namespace OrleansKv.AntiEntropy;
 
 /// <summary>Asks the anti-entropy of every node, each for as long as one call may take, all at once.</summary>
-[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
 public sealed class RepairGrain(
     CurrentRing ring, ActiveNodes nodes, AntiEntropyOptions options, TimeProvider time, Random random, ILogger<RepairGrain> logger)
-    : Grain, IRepairGrain, IPaceGrain, IOpenToClients
+    : WorkerGrain, IRepairGrain, IPaceGrain, IOpenToClients
 {
     /// <inheritdoc/>
     public async ValueTask<RepairStarted> StartAsync(int? range, string? node)
@@ -23,8 +19,8 @@ public sealed class RepairGrain(
         if (range is { } number && (number < 0 || number >= snapshot.KeyRanges)) return Refused($"The ring has the key ranges 0 to {snapshot.KeyRanges - 1}; there is no range {number}.");
         if (node is not null && !snapshot.Contains(node)) return Refused($"'{node}' is no member of the ring.");
 
-        var id = random.NextInt64().ToString("x16", CultureInfo.InvariantCulture);
-        var asked = await AskAsync(grain => grain.RepairAsync(id, range), node);
+        var id = $"{random.NextInt64():x16}";
+        var asked = await AskAsync(grain => grain.RepairAsync(id, range), node is null ? null : [node]);
         var unreached = asked.Where(static each => each.Failure is not null).Select(static each => each.Node);
         return new RepairStarted(null, id, asked.Sum(static each => each.Answer), [.. unreached]);
     }
@@ -45,7 +41,7 @@ public sealed class RepairGrain(
         if (percent is < 1 or > 100) throw new ArgumentOutOfRangeException(nameof(percent), percent, "The pace is 1 to 100 percent.");
         // Also nodes that leave, or are about to join.
         var all = ring.Snapshot.Nodes.Union(nodes.Names.Where(node => !nodes.IsAway(node)));
-        var asked = await AskAsync(all, async grain =>
+        var asked = await AskAsync(asked: all, ask: async grain =>
         {
             if ((await grain.GetSummaryAsync()).Transfer is null) return false;
             await grain.AsReference<INodePaceGrain>().SetPaceAsync(percent);
@@ -59,13 +55,10 @@ public sealed class RepairGrain(
 
     private static RepairStarted Refused(string why) => new(why, "", 0, []);
 
-    /// <summary>Asks one member of the ring, or all.</summary>
-    private Task<(string Node, T? Answer, string? Failure)[]> AskAsync<T>(Func<IAntiEntropyGrain, ValueTask<T>> ask, string? only = null) =>
-        AskAsync(ring.Snapshot.Ring.Members.Select(static member => member.Node).Where(node => only is null || node == only), ask);
-
+    /// <summary>Asks some nodes, or all members of the ring.</summary>
     private Task<(string Node, T? Answer, string? Failure)[]> AskAsync<T>(
-        IEnumerable<string> asked, Func<IAntiEntropyGrain, ValueTask<T>> ask) =>
-        Task.WhenAll(asked.Select(async node =>
+        Func<IAntiEntropyGrain, ValueTask<T>> ask, IEnumerable<string>? asked = null) =>
+        Task.WhenAll((asked ?? ring.Snapshot.Ring.Members.Select(static member => member.Node)).Select(async node =>
         {
             if (nodes.IsAway(node) || nodes.Resigned.IsStopping(node)) return (node, default(T), "the node is down");
             try

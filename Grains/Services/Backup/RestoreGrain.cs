@@ -1,7 +1,5 @@
 using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
 using OrleansKv.Access.Clients;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
@@ -13,15 +11,13 @@ using OrleansKv.Pinning;
 using OrleansKv.Reaping;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
-using OrleansKv.Telemetry;
 using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Backup;
 
 /// <summary>Stores what a backup has, by the calls that repair uses.</summary>
-[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
-public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGrain, IOpenToClients
+public sealed class RestoreGrain(IServiceProvider services) : WorkerGrain, IRestoreGrain, IOpenToClients
 {
     private const int RegistersAtOnce = 128;
     private const int BucketsAtOnce = 32;
@@ -33,7 +29,6 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
     private static readonly TimeSpan LongestRest = TimeSpan.FromSeconds(3);
 
     private readonly Peers _peers = services.GetRequiredService<Peers>();
-    private readonly RecordChannels _channels = services.GetRequiredService<RecordChannels>();
     private readonly RestoreActivity _activity = services.GetRequiredService<RestoreActivity>();
     private readonly WorkUnderWay _requests = services.GetRequiredService<WorkUnderWay>();
     private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
@@ -109,7 +104,7 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
         foreach (var some in sets.Where(IsProperties).Chunk(BucketsAtOnce))
             if (Array.Find(await Task.WhenAll(some.Select(SetAsync)), static each => each.Error is not null) is { } bad) return bad.Error;
         sets.RemoveAll(IsProperties);
-        var merges = new Dictionary<KeyRangeId, List<MergeCommand>>();
+        var merges = new List<(KeyRangeId Replica, MergeCommand Merge)>();
         var registers = new List<(ObjectKey Key, int N, RegisterOperation Restore)>();
         foreach (var (key, set) in sets)
         {
@@ -129,11 +124,7 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
                 RepairTicket = RecordChannel.PacedTicket,
             };
             foreach (var home in table.HomeReplicas(range, properties.N).Concat(table.OtherHomeReplicas(range, properties.N)))
-            {
-                var id = new KeyRangeId(range, home.Node);
-                if (!merges.TryGetValue(id, out var commands)) merges.Add(id, commands = []);
-                commands.Add(merge);
-            }
+                merges.Add((new KeyRangeId(range, home.Node), merge));
         }
 
         foreach (var some in registers.Chunk(RegistersAtOnce))
@@ -141,7 +132,8 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
             var results = await Task.WhenAll(some.Select(each => _registers.RunAsync(each.Key, each.N, each.Restore, Deadline)));
             if (results.FirstOrDefault(static result => result.Error is not null).Error is { } failure) return failure;
         }
-        var refusals = await Task.WhenAll(merges.Select(of => StoreAsync(of.Key, [.. of.Value])));
+        var refusals = await Task.WhenAll(
+            merges.GroupBy(static each => each.Replica, static each => each.Merge, (replica, all) => StoreAsync(replica, [.. all])));
         return refusals.FirstOrDefault(static refusal => refusal is not null);
 
         static bool IsProperties(KeyVersions held) => held.Key.Bucket == BucketLookup.ReservedBucket;
@@ -162,24 +154,19 @@ public sealed class RestoreGrain(IServiceProvider services) : Grain, IRestoreGra
     private async Task<RequestError?> StoreAsync(KeyRangeId replica, ImmutableArray<MergeCommand> merges)
     {
         if (_peers.Nodes.IsDown(replica.Node)) return NotStored("it is down");
-        try
+        var (channel, failure) = (_peers.ChannelTo(replica.Range, replica.Node), "");
+        var reply = await Fallible.TryAsync(() => channel.StoreAsync(merges, CallTimeout), reason => failure = reason);
+        if (reply is null) return NotStored(failure);
+        if (reply.Cost is { Rest: var rest }) await Task.Delay(rest < LongestRest ? rest : LongestRest, _peers.Time);
+        return reply.Refusal switch
         {
-            var reply = await _channels.Open(replica.Range, replica.Node).StoreAsync(merges, CallTimeout);
-            if (reply.Cost is { Rest: var rest }) await Task.Delay(rest < LongestRest ? rest : LongestRest, _peers.Time);
-            return reply.Refusal switch
-            {
-                WriteStatus.Stored => null,
-                WriteStatus.StoreFull => new RequestError(KvErrorCode.StoreFull, $"Node {replica.Node} has no disk space left."),
-                WriteStatus.MemoryFull => new RequestError(KvErrorCode.StoreFull, $"Node {replica.Node} has no memory left for new keys."),
-                WriteStatus.StoreOverloaded => new RequestError(
-                    KvErrorCode.Overloaded, $"Too much waits for the disk of node {replica.Node}."),
-                var other => NotStored(other.ToString()),
-            };
-        }
-        catch (Exception exception)
-        {
-            return NotStored(exception.Reason());
-        }
+            WriteStatus.Stored => null,
+            WriteStatus.StoreFull => new RequestError(KvErrorCode.StoreFull, $"Node {replica.Node} has no disk space left."),
+            WriteStatus.MemoryFull => new RequestError(KvErrorCode.StoreFull, $"Node {replica.Node} has no memory left for new keys."),
+            WriteStatus.StoreOverloaded => new RequestError(
+                KvErrorCode.Overloaded, $"Too much waits for the disk of node {replica.Node}."),
+            var other => NotStored(other.ToString()),
+        };
 
         RequestError NotStored(string reason) => new(KvErrorCode.QuorumNotMet, $"Node {replica.Node} has not stored all: {reason}");
     }

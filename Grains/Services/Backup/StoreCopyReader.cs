@@ -129,17 +129,8 @@ public sealed class StoreCopyReader : IAsyncDisposable
             {
                 var (key, place, _) = wanted[first];
                 var record = run.AsMemory(place.Offset - start.Offset, place.Length);
-                if (!TryOpen(record.Span, place, out var head))
-                {
-                    // By itself, so that one place that cannot be read costs one record.
-                    await FillAsync(place, record);
-                    if (!TryOpen(record.Span, place, out head))
-                    {
-                        Damaged++;
-                        continue;
-                    }
-                }
-
+                // Again by itself, so that one place that cannot be read costs one record.
+                if ((Open(record.Span, place) ?? await ReadAloneAsync(place, record)) is not { } head) continue;
                 if (part != BackupPart.Buckets && HasEnded(record.Span, head, place, now) != (part == BackupPart.Ended)) continue;
                 record = Settle(record, head);
                 if (record.IsEmpty) continue;
@@ -177,9 +168,8 @@ public sealed class StoreCopyReader : IAsyncDisposable
     private async ValueTask<ImmutableArray<byte>?> ReadStateAsync(RecordPlace place)
     {
         var record = new byte[place.Length];
-        await FillAsync(place, record);
-        if (TryOpen(record, place, out var head) && VersionSetCodec.TryRead(head.BodyOf(record), out var set)
-            && set.Siblings is [var state])
+        if (await ReadAloneAsync(place, record) is not { } head) return null;
+        if (VersionSetCodec.TryRead(head.BodyOf(record), out var set) && set.Siblings is [var state])
             return state.Content.Value;
         Damaged++;
         return null;
@@ -210,8 +200,16 @@ public sealed class StoreCopyReader : IAsyncDisposable
         return new(versions.Aggregate(CausalContext.Empty, static (context, each) => context.With(each.Dot, each.Written)), versions);
     }
 
-    private bool TryOpen(ReadOnlySpan<byte> record, RecordPlace place, out RecordHead head) =>
-        RecordFormat.TryRead(record, _storeId, place.Position, out head) && head.Length == place.Length;
+    private RecordHead? Open(ReadOnlySpan<byte> record, RecordPlace place) =>
+        RecordFormat.TryRead(record, _storeId, place.Position, out var head) && head.Length == place.Length ? head : null;
+
+    private async ValueTask<RecordHead?> ReadAloneAsync(RecordPlace place, Memory<byte> record)
+    {
+        await FillAsync(place, record);
+        var head = Open(record.Span, place);
+        if (head is null) Damaged++;
+        return head;
+    }
 
     private async ValueTask FillAsync(RecordPlace start, Memory<byte> run)
     {

@@ -19,7 +19,7 @@ internal sealed class FeedFollowing(Peers peers, BucketLookup buckets, JournalCa
         var guess = Math.Max(now, JournalEntry.NumberAt(query.Known.Written.Time));
         var nodes = ring.Nodes.ToImmutableSortedDictionary(FeedCursor.IdOf, _ => new NodeCursor(new(0, guess), guess));
         var cursor = new FeedCursor(ring.Version, nodes) { Began = now };
-        foreach (var (node, reply) in journals) cursor = cursor.With(node, new NodeCursor(reply.From, reply.UpTo, IsStart: true));
+        foreach (var (node, reply, _) in journals) cursor = cursor.With(node, new NodeCursor(reply.From, reply.UpTo, IsStart: true));
         return new FeedPage(cursor, [], More: false);
     }
 
@@ -71,7 +71,7 @@ internal sealed class FeedFollowing(Peers peers, BucketLookup buckets, JournalCa
 
     private FeedCursor NoteLosses(FeedCursor cursor, RingSnapshot ring, List<string> nodes, List<Read> journals)
     {
-        foreach (var (node, reply) in journals)
+        foreach (var (node, reply, _) in journals)
         {
             var (before, isGap) = (cursor.Of(node), reply.Status == JournalStatus.Gap);
             var after = before with { Position = reply.From, HasGap = before.HasGap || isGap };
@@ -166,17 +166,12 @@ internal sealed class FeedFollowing(Peers peers, BucketLookup buckets, JournalCa
         if (replies.Any(static each => each.Reply?.Status == JournalStatus.Off)
             && await buckets.ReadAsync(query.Bucket, query.Deadline) is { Properties.Changes: false })
             return null;
-        var journals = replies.Where(static each => each.Reply?.Entries is not null).Select(static each => new Read(each.Node, each.Reply!))
-            .ToList();
+        return [.. replies.Where(static each => each.Reply?.Entries is not null).Select(each => Of(each.Node, each.Reply!))];
+
         // The bucket was empty when it got or lost its type. Keys from before are read as they would be stored now.
-        foreach (var entries in journals.Select(static journal => journal.Entries))
-            for (var i = 0; i < entries.Count; i++)
-                if (entries[i].IsCell && !query.HasCells) entries[i] = entries[i] with { Key = entries[i].Name };
-        return journals;
+        Read Of(string node, JournalReply reply) => new(node, reply, JournalEntry.Unpack(reply.Entries!.Value.AsSpan(), reply.From.Number)
+            .ConvertAll(entry => query.HasCells ? entry : entry with { Key = entry.Name }));
     }
 
-    private sealed record Read(string Node, JournalReply Reply)
-    {
-        public List<JournalEntry> Entries { get; } = JournalEntry.Unpack(Reply.Entries!.Value.AsSpan(), Reply.From.Number);
-    }
+    private sealed record Read(string Node, JournalReply Reply, List<JournalEntry> Entries);
 }

@@ -67,8 +67,7 @@ internal sealed class FeedListing(Peers peers, LatestStates states, ShownStates 
         var holders = replicas.Answers.Where(static answer => !answer.Names.Keys.IsEmpty).Select(static answer => answer.Node).ToList();
         var keys = NameMerge.Of(replicas.Answers.Select(static answer => answer.Names), int.MaxValue, out var isLast)
             .DistinctBy(found => query.NameOf(found.Name))
-            .Select(found => new KeyState((query.Stored, found.Name), range, ring, n)).ToList();
-        foreach (var key in keys) key.Sources.AddRange(holders);
+            .Select(found => new KeyState((query.Stored, found.Name), range, ring, n) { Sources = [.. holders] }).ToList();
         return (null, keys, isLast);
     }
 }

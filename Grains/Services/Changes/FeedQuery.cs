@@ -11,7 +11,7 @@ internal enum FeedDetail
     Names,
     Values,
 
-    /// <summary>The stored records, with cells and tombstones.</summary>
+    /// <summary>The stored records, with cells and tombstones. A register has one version, whose counter is its revision.</summary>
     Records,
 }
 
@@ -56,7 +56,7 @@ internal sealed record FeedPage(FeedCursor? Next, List<FeedItem> Items, bool Mor
     /// <summary>The nodes whose journals were read to their end.</summary>
     public IReadOnlyCollection<string> Ended { get; init; } = [];
 
-    /// <inheritdoc cref="RecordPage.IsComplete"/>
+    /// <summary>Whether every node was read to its end, so that all commits from before the request are delivered.</summary>
     public bool IsComplete { get; init; }
 
     /// <summary>The number of the oldest entry that is left.</summary>

@@ -1,6 +1,5 @@
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
-using OrleansKv.Listing;
 
 namespace OrleansKv.Changes;
 
@@ -53,8 +52,7 @@ internal sealed class FeedReader(
 
     private static RequestError? Check(FeedQuery query, TimeSpan wait)
     {
-        if (query.Limit is < 1 or > ListLimits.MaxPage)
-            return RequestRules.Invalid($"limit must be 1 to {ListLimits.MaxPage}; it is {query.Limit}.");
+        if (RequestRules.CheckLimit(query.Limit) is { } invalid) return invalid;
         if (wait < TimeSpan.Zero || wait > ChangesRequest.MaxWait)
             return RequestRules.Invalid($"wait must be 0 to {ChangesRequest.MaxWait.TotalSeconds} seconds.");
         return RequestRules.CheckBucket(query.Bucket) ?? RequestRules.CheckLength(query.Prefix, "prefix");

@@ -1,5 +1,4 @@
 using OrleansKv.Coordination;
-using OrleansKv.Telemetry;
 
 namespace OrleansKv.Changes;
 
@@ -24,18 +23,8 @@ internal sealed class JournalCalls(Peers peers, ILogger<JournalGrain> logger)
     }
 
     /// <summary>The default if the call fails or is late.</summary>
-    public async Task<T?> TryAsync<T>(string node, Func<ValueTask<T>> call, TimeSpan wait = default)
-    {
-        try
-        {
-            return await call().AsTask().WaitAsync(wait + peers.Options.ReplicaTimeout, peers.Time);
-        }
-        catch (Exception exception)
-        {
-            logger.JournalNotRead(node, exception.Reason());
-            return default;
-        }
-    }
+    public Task<T?> TryAsync<T>(string node, Func<ValueTask<T>> call, TimeSpan wait = default) => Fallible.TryAsync(
+        () => call().AsTask().WaitAsync(wait + peers.Options.ReplicaTimeout, peers.Time), reason => logger.JournalNotRead(node, reason));
 
     private bool CanSpare(string node, BucketProperties bucket) => bucket.N > 2
         && peers.Ring.Snapshot.Nodes.All(other => other == node || (IsUp(other) && !_failing.ContainsKey(other)));

@@ -39,7 +39,7 @@ internal sealed class KeyState(ObjectKey key, int range, RingSnapshot ring, int 
     public int Majority { get; } = QuorumArithmetic.Majority(Math.Min(n, ring.LayoutOf(range).ReadList.Length));
 
     /// <summary>The nodes that have named the key. They may be fallbacks.</summary>
-    public List<string> Sources { get; } = [];
+    public List<string> Sources { get; init; } = [];
 
     public List<(string Node, HeldState Held)> Answers { get; } = [];
 
@@ -66,10 +66,5 @@ internal sealed class KeyState(ObjectKey key, int range, RingSnapshot ring, int 
     public bool HasAnswered(string node) => Answers.Exists(answer => answer.Node == node);
 
     /// <summary>The same key, to be read again.</summary>
-    public KeyState Anew()
-    {
-        var state = new KeyState(key, range, ring, n);
-        state.Sources.AddRange(Sources);
-        return state;
-    }
+    public KeyState Anew() => new(key, range, ring, n) { Sources = [.. Sources] };
 }

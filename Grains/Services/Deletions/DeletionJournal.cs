@@ -8,7 +8,6 @@ namespace OrleansKv.Deletions;
 /// what it has swept. Used in the turns of the sweep grain.
 /// </summary>
 internal sealed class DeletionJournal(NodeStates states, DeletionTable table, ILocalSiloDetails silo)
-    : ILifecycleParticipant<ISiloLifecycle>
 {
     private readonly StateKeeper<DeletionRecord> _keeper =
         states.KeeperOf<DeletionRecord>(DeletionRecord.Name, GrainId.Create("sweep", silo.Name));
@@ -21,10 +20,6 @@ internal sealed class DeletionJournal(NodeStates states, DeletionTable table, IL
     /// <summary>Whether this node has yet to sweep for the key's last deletion. It may be called on any thread.</summary>
     public bool AwaitsSweep(ObjectKey key) => table.FindUnfinished(key) is { } deletion && !Swept.Contains(deletion.Id);
 
-    /// <summary>Not in the ring journal's stage: two reads may share a lock, and a wait for it leaves the simulator's thread.</summary>
-    public void Participate(ISiloLifecycle lifecycle) =>
-        lifecycle.Subscribe(nameof(DeletionJournal), ServiceLifecycleStage.RuntimeServices - 1, _ => LoadAsync());
-
     /// <summary>False if the store did not take it. A state is always synced, and with it the removals before it.</summary>
     public Task<bool> SaveAsync() => _keeper.SaveAsync(stored =>
     {
@@ -34,7 +29,7 @@ internal sealed class DeletionJournal(NodeStates states, DeletionTable table, IL
         return record == stored ? stored : record;
     });
 
-    private async Task LoadAsync()
+    public async Task LoadAsync()
     {
         var stored = await _keeper.ReadAsync();
         table.Learn(stored.Deletions, stored.ForgottenUpTo);

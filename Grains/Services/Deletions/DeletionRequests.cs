@@ -1,4 +1,3 @@
-using System.Globalization;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Reaping;
@@ -39,7 +38,7 @@ internal sealed partial class DeletionRequests(
 
         var written = scope == DeletionScope.Bucket ? peers.Catalog.FindWritten(bucket)?.Written.UnixMilliseconds : null;
         var cutoff = Math.Max(clocks.Values.Max(static report => report.Clock), written ?? 0);
-        var deletion = new Deletion(random.NextInt64().ToString("x16", CultureInfo.InvariantCulture), bucket, scope, prefix, cutoff);
+        var deletion = new Deletion($"{random.NextInt64():x16}", bucket, scope, prefix, cutoff);
         if (await catalog.ChangeAsync(state => state.Delete([deletion], DeletionTable.Capacity), deadline) is { } error)
             return error.Outcome == FailureOutcome.Unknown ? new(InDoubt, []) : Refused(error);
         logger.DeletionStarted(deletion.Id, bucket, scope);

@@ -1,6 +1,3 @@
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
-using Orleans.Placement;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Pinning;
@@ -14,10 +11,9 @@ namespace OrleansKv.Deletions;
 /// Sweeps this node's store for the catalog's deletions. It notes in the catalog when all nodes have done so, and forgets the deletions in
 /// the end. Every node does all of this, so a deletion does not depend on the node that took the call.
 /// </summary>
-[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 internal sealed class SweepGrain(
     Peers peers, DeletionTable table, DeletionJournal journal, StoreSweep sweep, HybridLogicalClock clock, ReapingOptions reaping,
-    ClusterCatalog catalog, ILogger<SweepGrain> logger) : Grain, ISweepGrain
+    ClusterCatalog catalog, ILogger<SweepGrain> logger) : PinnedGrain, ISweepGrain
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
     private static readonly Backoff Retry = new(Interval, TimeSpan.FromSeconds(16));
@@ -100,14 +96,10 @@ internal sealed class SweepGrain(
     private async Task SweepAsync(CancellationToken cancellationToken)
     {
         List<Deletion> swept = [];
-        try
-        {
-            swept = await sweep.RunAsync([.. Unswept], cancellationToken);
-        }
-        catch (Exception exception)
+        if (await Fallible.FailureOfAsync(async () => swept = await sweep.RunAsync([.. Unswept], cancellationToken)) is { } reason)
         {
             if (cancellationToken.IsCancellationRequested) return;
-            logger.SweepFailed(exception.Reason());
+            logger.SweepFailed(reason);
         }
         foreach (var deletion in swept) logger.Swept(deletion.Id, deletion.Bucket);
         journal.Swept = journal.Swept.Union(swept.Select(static each => each.Id));

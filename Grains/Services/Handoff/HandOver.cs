@@ -3,7 +3,6 @@ using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
-using OrleansKv.Telemetry;
 using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
@@ -22,7 +21,6 @@ internal sealed class HandOver(
     AntiEntropyOptions options,
     Peers peers,
     Func<string, ValueTask<ConflictPolicy?>> conflictOf,
-    RecordChannels channels,
     TransferPace pace,
     Func<long, Task> bandwidth,
     ILogger logger)
@@ -155,18 +153,11 @@ internal sealed class HandOver(
     private async Task TryHandOverAsync(int range, HeldRange held)
     {
         held.Due = Now + Pause;
-        try
-        {
-            held.WaitsFor = await HandOverAsync(range, held);
-            held.Failures = 0;
-        }
-        catch (Exception exception)
-        {
-            held.WaitsFor = exception is TimeoutException ? "a call was not answered in time" : exception.Reason();
-            // One failure is no trouble: other nodes may not have heard of the ring yet. What lasts is logged once.
-            if (++held.Failures == FailuresToLog) logger.NotDrained(range, held.WaitsFor);
-        }
-
+        var failure = await Fallible.FailureOfAsync(
+            async () => held.WaitsFor = await HandOverAsync(range, held), "a call was not answered in time");
+        (held.WaitsFor, held.Failures) = failure is null ? (held.WaitsFor, 0) : (failure, held.Failures + 1);
+        // One failure is no trouble: other nodes may not have heard of the ring yet. What lasts is logged once.
+        if (held.Failures == FailuresToLog) logger.NotDrained(range, failure!);
         if (held.WaitsFor is null && !IsDrained(range)) _ranges.Remove(range);
     }
 
@@ -247,7 +238,7 @@ internal sealed class HandOver(
             // The first that is left gets what those before it would.
             var isFirst = layout.WriteHomes(layout.PlaceOf(home)).All(ring.Snapshot.IsRemoved);
             var scope = new ExchangeScope(held.Version, isFirst ? 1 : layout.PlaceOf(home) + 1);
-            var (own, peer) = (channels.Open(range, peers.Node), channels.Open(range, home));
+            var (own, peer) = (peers.ChannelTo(range, peers.Node), peers.ChannelTo(range, home));
             await new RangeExchange(scope, own, peer, conflictOf, pace, bandwidth, options, peers.Time, new(), pushesOnly: true)
             {
                 Leaves = leaves,

@@ -2,7 +2,6 @@ using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
 using OrleansKv.Pacing;
 using OrleansKv.Replicas;
-using OrleansKv.Telemetry;
 using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
@@ -17,7 +16,6 @@ internal sealed class HintSender(
     HandoffOptions options,
     Peers peers,
     Func<string, ValueTask<ConflictPolicy?>> conflictOf,
-    RecordChannels channels,
     TransferPace pace,
     ForegroundLatency foreground,
     ILogger logger)
@@ -28,7 +26,7 @@ internal sealed class HintSender(
     private readonly Dictionary<string, BackgroundPace> _bandwidths = new(StringComparer.Ordinal);
 
     /// <summary>The nodes that something is being sent to.</summary>
-    private readonly HashSet<string> _busy = new(StringComparer.Ordinal);
+    private readonly NamedJobs _sending = new();
 
     /// <summary>Goes on with all nodes that something is kept for. It waits for none, so that a slow one holds up no other.</summary>
     public Task ContinueAsync()
@@ -41,7 +39,8 @@ internal sealed class HintSender(
             queue.Follow(ring);
             if (!peers.IsReachable(target) && peers.Clocks?.IsChecked != false)
                 queue.DropOlderThan(peers.Time.GetUtcNow() - options.MaxAge);
-            else if (!queue.IsEmpty && _busy.Add(target)) _ = SendAllAsync(target, queue);
+            else if (!queue.IsEmpty)
+                _ = _sending.RunAsync(target, () => SendAllAsync(target, queue), reason => logger.HandOverFailed(target, reason));
         }
 
         return Task.CompletedTask;
@@ -52,33 +51,22 @@ internal sealed class HintSender(
     {
         if (!_bandwidths.TryGetValue(target, out var bandwidth))
             _bandwidths.Add(target, bandwidth = new BackgroundPace(options.BytesPerSecond, options.MaxSlowdown, foreground, peers.Time));
-        try
+        while (peers.IsReachable(target) && queue.Due() is { Count: > 0 } some)
         {
-            while (peers.IsReachable(target) && queue.Due() is { Count: > 0 } some)
-            {
-                // Before they go, so that the time that they take counts.
-                var spent = bandwidth.SpendAsync(some.Sum(static due => due.Hint.Bytes), CancellationToken.None);
-                // A hint that was refused travels alone, so that one bad key holds up no other.
-                var batches = some.GroupBy(due => (due.Hint.Range, queue.WasPutOff(due.Hint) ? due.Hint.Key : default(ObjectKey?)));
-                var delivered = await Task.WhenAll(batches.Select(batch => SendAsync(target, queue, batch.Key.Range, [.. batch])));
-                await spent;
-                if (delivered.Contains(false)) break;
-            }
-        }
-        catch (Exception exception)
-        {
-            logger.HandOverFailed(target, exception.Reason());
-        }
-        finally
-        {
-            _busy.Remove(target);
+            // Before they go, so that the time that they take counts.
+            var spent = bandwidth.SpendAsync(some.Sum(static due => due.Hint.Bytes), CancellationToken.None);
+            // A hint that was refused travels alone, so that one bad key holds up no other.
+            var batches = some.GroupBy(due => (due.Hint.Range, queue.WasPutOff(due.Hint) ? due.Hint.Key : default(ObjectKey?)));
+            var delivered = await Task.WhenAll(batches.Select(batch => SendAsync(target, queue, batch.Key.Range, [.. batch])));
+            await spent;
+            if (delivered.Contains(false)) break;
         }
     }
 
     private async Task<bool> SendAsync(string target, HintQueue queue, int range, List<(Hint Hint, int Writes)> batch)
     {
         var begun = pace.Now;
-        var read = await channels.Open(range, peers.Node).FetchAsync(
+        var read = await peers.ChannelTo(range, peers.Node).FetchAsync(
             [.. batch.Select(static due => KeyHash.Of(due.Hint.Key))], (int)options.MaxBytesInFlight, Timeout.InfiniteTimeSpan);
         var stored = read.Versions.IsEmpty ? null : await TryGiveAsync(target, range, read.Versions);
         var isOver = read.Status == ExchangeStatus.Ok && (read.Versions.IsEmpty || stored?.Refusal == WriteStatus.Stored);
@@ -96,20 +84,14 @@ internal sealed class HintSender(
 
     private async Task<RepairReply?> TryGiveAsync(string target, int range, ImmutableArray<KeyVersions> records)
     {
-        try
-        {
-            var ringVersion = peers.Replicas.Ring.VersionOf(range);
-            var merges = await RangeExchange.CommandsAsync(records, conflictOf, ringVersion, RecordChannel.PacedTicket);
-            var seconds = records.Sum(static record => record.Set.ValueBytes()) / Math.Min(options.BytesPerSecond, SlowBytesPerSecond);
-            var patience = peers.Options.ReplicaTimeout + TimeSpan.FromSeconds(seconds);
-            var reply = await channels.Open(range, target).StoreAsync(merges, patience);
-            if (reply.Refusal != WriteStatus.Stored) logger.HintRefused(target, reply.Refusal);
-            return reply;
-        }
-        catch (Exception exception)
-        {
-            logger.HandOverFailed(target, exception.Reason());
-            return null;
-        }
+        var ringVersion = peers.Replicas.Ring.VersionOf(range);
+        var seconds = records.Sum(static record => record.Set.ValueBytes()) / Math.Min(options.BytesPerSecond, SlowBytesPerSecond);
+        var patience = peers.Options.ReplicaTimeout + TimeSpan.FromSeconds(seconds);
+        var reply = await Fallible.TryAsync(
+            async () => await peers.ChannelTo(range, target).StoreAsync(
+                await RangeExchange.CommandsAsync(records, conflictOf, ringVersion, RecordChannel.PacedTicket), patience),
+            reason => logger.HandOverFailed(target, reason));
+        if (reply is { Refusal: not WriteStatus.Stored }) logger.HintRefused(target, reply.Refusal);
+        return reply;
     }
 }

@@ -79,17 +79,9 @@ internal sealed class EndingKeys(IKeyNames? names = null) : IKeyNames
 
     public int CountWhere(Func<Ending, bool> isWanted) => _keys.Values.Count(isWanted);
 
-    public List<EndingKey> List(Func<Ending, bool> isWanted, int maxKeys)
-    {
-        List<EndingKey> found = [];
-        foreach (var (hash, ending) in _keys)
-        {
-            if (isWanted(ending) && NameOf(hash) is { } key) found.Add(new EndingKey(hash, key, ending));
-            if (found.Count == maxKeys) break;
-        }
-
-        return found;
-    }
+    public List<EndingKey> List(Func<Ending, bool> isWanted, int maxKeys) => _keys.Where(each => isWanted(each.Value))
+        .Select(each => NameOf(each.Key) is { } key ? new EndingKey(each.Key, key, each.Value) : (EndingKey?)null)
+        .OfType<EndingKey>().Take(maxKeys).ToList();
 
     /// <summary>Yields each wanted key once. Keys may change between two pages; those wait for the next pass. One pass at a time.</summary>
     public IEnumerable<List<EndingKey>> Pages(Func<Ending, bool> isWanted, int maxKeys)

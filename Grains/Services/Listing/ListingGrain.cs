@@ -55,7 +55,7 @@ public sealed class ListingGrain(IServiceProvider services) : Grain, IListingGra
     public async ValueTask<NamePage> ListBucketsAsync(string? after, int? limit, CancellationToken cancellationToken)
     {
         var page = await MakePageAsync(after, limit ?? ListLimits.DefaultPage, cancellationToken);
-        ListMetrics.Listed(ListMetrics.Buckets, page.Names.Length, page.Error is not null);
+        ListMetrics.Listed("buckets", page.Names.Length, page.Error is not null);
         return page;
     }
 
@@ -74,7 +74,7 @@ public sealed class ListingGrain(IServiceProvider services) : Grain, IListingGra
     {
         await _next.WaitAsync(cancellationToken);
         var page = await MakePageAsync(request, withValues, cancellationToken);
-        ListMetrics.Listed(withValues ? ListMetrics.Values : ListMetrics.Keys, page.Keys.Length, page.Error is not null);
+        ListMetrics.Listed(withValues ? "values" : "keys", page.Keys.Length, page.Error is not null);
         _next = _pace.SpendAsync(page.Keys.Sum(static listed => BytesOfKey + listed.Key.Length + listed.ValueBytes()), CancellationToken.None);
         return page;
     }
@@ -87,7 +87,8 @@ public sealed class ListingGrain(IServiceProvider services) : Grain, IListingGra
     {
         var (prefix, limit) = (request.Prefix ?? "", request.Limit ?? ListLimits.DefaultPage);
         var ranges = _peers.Replicas.Ring.KeyRanges;
-        var refusal = RequestRules.CheckBucket(request.Bucket) ?? RequestRules.CheckLength(prefix, "prefix") ?? CheckLimit(limit);
+        var refusal = RequestRules.CheckBucket(request.Bucket) ?? RequestRules.CheckLength(prefix, "prefix")
+            ?? RequestRules.CheckLimit(limit);
         if (refusal is not null) return new(refusal, [], null);
         if (ListToken.Read(request.After, request.Bucket, prefix, ranges) is not { } start) return new(BadToken, [], null);
 
@@ -136,9 +137,6 @@ public sealed class ListingGrain(IServiceProvider services) : Grain, IListingGra
             new(null, keys.DrainToImmutable(), range == ranges ? null : new ListToken(range, after).Write(request.Bucket, prefix));
     }
 
-    private static RequestError? CheckLimit(int limit) =>
-        limit is >= 1 and <= ListLimits.MaxPage ? null : RequestRules.Invalid($"limit must be 1 to {ListLimits.MaxPage}; it is {limit}.");
-
     /// <summary>How many ranges to ask next: about as many as fill the page, going by those before.</summary>
     private static int AskNext(int asked, int done, double filled) =>
         filled == 0 ? Math.Min(asked * 2, MaxRangesAtOnce) : (int)Math.Clamp((1 - filled) * done / filled, 1, MaxRangesAtOnce);
@@ -146,20 +144,27 @@ public sealed class ListingGrain(IServiceProvider services) : Grain, IListingGra
     /// <summary>A page of the list of buckets. All nodes are asked: a bucket may have keys on any of them.</summary>
     private async Task<NamePage> MakePageAsync(string? after, int limit, CancellationToken cancellationToken)
     {
-        if (CheckLimit(limit) is { } refusal) return new(refusal, [], null);
+        if (RequestRules.CheckLimit(limit) is { } refusal) return new(refusal, [], null);
         if (ListToken.Read(after, BucketLookup.ReservedBucket, "", 1) is not { } start) return new(BadToken, [], null);
         var from = start.After ?? "";
         var deadline = _peers.Time.GetUtcNow() + _peers.Options.RequestTimeout;
         while (true)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var answers = await Task.WhenAll(_peers.Replicas.Ring.Nodes.Select(node => AskAsync(node, from, deadline)))
+            var (nodes, left) = (_peers.Ring.Snapshot.Nodes.ToList(), deadline - _peers.Time.GetUtcNow());
+            var unasked = left > TimeSpan.Zero ? ReplicaStatus.Down : ReplicaStatus.TimedOut;
+            var outcomes = nodes.ToDictionary(static node => node, node => new ReplicaOutcome(node, unasked, null));
+            var answers = await _peers.AskAllAsync(
+                nodes.Where(node => left > TimeSpan.Zero && _peers.IsReachable(node)),
+                (INodeListGrain node) => node.ListBucketsAsync(from, MostNames), left,
+                (node, why) => outcomes[node] =
+                    new(node, why is TimeoutException ? ReplicaStatus.TimedOut : ReplicaStatus.Failed, why.Reason()))
                 .WaitAsync(cancellationToken);
-            if (Missed([.. answers.Select(static answer => answer.Outcome)]) is { } error) return new(error, [], null);
+            foreach (var node in answers.Keys) outcomes[node] = new(node, ReplicaStatus.Ok, null);
+            if (Missed(answers.ContainsKey, [.. outcomes.Values]) is { } error) return new(error, [], null);
             // A node that has more than it could answer may lack some after its last one.
-            var end = answers.Where(static answer => answer.Names?.Length == MostNames).Select(static answer => answer.Names!.Value[^1])
-                .Min(StringComparer.Ordinal);
-            var names = answers.SelectMany(static answer => answer.Names ?? [])
+            var end = answers.Values.Where(static all => all.Length == MostNames).Select(static all => all[^1]).Min(StringComparer.Ordinal);
+            var names = answers.Values.SelectMany(static all => all)
                 .Where(name => (end is null || string.CompareOrdinal(name, end) <= 0) && Caller.MayList(name))
                 .Distinct().Order(StringComparer.Ordinal).ToList();
             if (end is null && names.Count <= limit) return new(null, [.. names], null);
@@ -175,17 +180,14 @@ public sealed class ListingGrain(IServiceProvider services) : Grain, IListingGra
     }
 
     /// <summary>The failure when a key range may have buckets that nobody has named; null when none has.</summary>
-    private RequestError? Missed(ImmutableArray<ReplicaOutcome> outcomes)
+    private RequestError? Missed(Func<string, bool> hasAnswered, ImmutableArray<ReplicaOutcome> outcomes)
     {
         var ring = _peers.Replicas.Ring;
-        var answered = outcomes.Where(static outcome => outcome.Status == ReplicaStatus.Ok).Select(static outcome => outcome.Node)
-            .ToHashSet(StringComparer.Ordinal);
-        var n = _peers.Options.DefaultBucketAmong(ring.MostMembers).N;
         // Buckets whose n is another one were given it: every node knows their names.
         foreach (var range in Enumerable.Range(0, ring.KeyRanges))
         {
-            var homes = ring.LayoutOf(range).ReadList.Take(n).ToList();
-            if (homes.Count(answered.Contains) is var got && got < QuorumArithmetic.Majority(homes.Count))
+            var homes = ring.LayoutOf(range).ReadList.Take(_buckets.Defaults.N).ToList();
+            if (homes.Count(hasAnswered) is var got && got < QuorumArithmetic.Majority(homes.Count))
             {
                 return new RequestError(
                     KvErrorCode.QuorumNotMet,
@@ -196,38 +198,11 @@ public sealed class ListingGrain(IServiceProvider services) : Grain, IListingGra
 
         return null;
     }
-
-    private async Task<(ImmutableArray<string>? Names, ReplicaOutcome Outcome)> AskAsync(string node, string after, DateTimeOffset deadline)
-    {
-        var left = deadline - _peers.Time.GetUtcNow();
-        if (left <= TimeSpan.Zero) return (null, new ReplicaOutcome(node, ReplicaStatus.TimedOut, null));
-        if (!_peers.IsReachable(node)) return (null, new ReplicaOutcome(node, ReplicaStatus.Down, null));
-        try
-        {
-            var names = await _peers.Grains.GetGrain<INodeListGrain>(node).ListBucketsAsync(after, MostNames).AsTask()
-                .WaitAsync(left, _peers.Time);
-            return (names, new ReplicaOutcome(node, ReplicaStatus.Ok, null));
-        }
-        catch (Exception exception)
-        {
-            return (null, new ReplicaOutcome(node, exception is TimeoutException ? ReplicaStatus.TimedOut : ReplicaStatus.Failed,
-                exception.Reason()));
-        }
-    }
 }
 
 /// <summary>The metrics of listings, on the one meter.</summary>
 internal static class ListMetrics
 {
-    /// <summary>Pages of buckets.</summary>
-    public const string Buckets = "buckets";
-
-    /// <summary>Pages of keys.</summary>
-    public const string Keys = "keys";
-
-    /// <summary>Pages of keys with their values.</summary>
-    public const string Values = "values";
-
     private static readonly KnownCounter Pages = Create("kv.list.pages", "{page}", "Pages of lists that a node was asked for");
     private static readonly KnownCounter Names = Create("kv.list.names", "{name}", "Names of buckets and keys that a node has listed");
     private static readonly KnownCounter Failures = Create("kv.list.failures", "{page}", "Pages of lists that were refused or failed");
@@ -239,7 +214,8 @@ internal static class ListMetrics
         Names.Add(names, kind);
         if (hasFailed) Failures.Add(1, kind);
     }
+
     private static KnownCounter Create(string name, string unit, string what) =>
         new(KvMetrics.Meter, name, unit, $"{what}, by kind: buckets, keys, or values for keys with their values.", "kv.kind",
-            Buckets, Keys, Values);
+            "buckets", "keys", "values");
 }

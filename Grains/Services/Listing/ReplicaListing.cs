@@ -1,7 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
-using Orleans.Placement;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
@@ -54,18 +51,10 @@ internal sealed class ReplicaListing(
                     var order = await OrderAsync(request);
                     var some = Math.Min(CellsPerTurn, request.MaxKeys - cells.All.Count);
                     var page = order.Page(request.Prefix, after, some, MaxBytes, out isLast, onlyThere: request.OnlyThere, at: request.At);
-                    foreach (var held in page)
-                    {
-                        if (cells.Bytes >= MaxBytes)
-                        {
-                            isLast = false;
-                            break;
-                        }
-
-                        await cells.AddAsync(held, order);
-                        after = held.Name;
-                    }
-
+                    var taken = 0;
+                    for (; taken < page.Count && cells.Bytes < MaxBytes; after = page[taken++].Name)
+                        await cells.AddAsync(page[taken], order);
+                    isLast &= taken == page.Count;
                     if (!isLast) await Task.Yield();
                 }
 
@@ -120,8 +109,7 @@ internal static partial class ListLog
 }
 
 /// <summary>Knows the buckets of its node; pinned to it. Reentrant: nothing is kept from one question to the next.</summary>
-[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
-public sealed class NodeListGrain(INodeStore store, CurrentRing ring, IServiceProvider services) : Grain, INodeListGrain
+public sealed class NodeListGrain(INodeStore store, CurrentRing ring, IServiceProvider services) : PinnedGrain, INodeListGrain
 {
     private readonly Peers _peers = services.GetRequiredService<Peers>();
 

@@ -1,7 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
-using Orleans.Placement;
 using OrleansKv.Coordination;
 using OrleansKv.Pinning;
 using OrleansKv.Replicas;
@@ -15,9 +12,9 @@ namespace OrleansKv.Reaping;
 /// Runs a node's rounds of reaping, which remove deleted and expired keys; pinned to the node. A round covers the ranges of which the node
 /// is the first home replica. The faster keys are written, the sooner it comes.
 /// </summary>
-[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 public sealed class ReapGrain(
-    ReapingOptions options, CurrentRing ring, INodeStore store, ILogger<ReapGrain> logger, IServiceProvider services) : Grain, IReapGrain
+    ReapingOptions options, CurrentRing ring, INodeStore store, ILogger<ReapGrain> logger, IServiceProvider services)
+    : PinnedGrain, IReapGrain
 {
     /// <summary>A round comes early when the node's new keys take so much memory.</summary>
     internal const int BytesPerRound = 2 << 20;
@@ -80,19 +77,10 @@ public sealed class ReapGrain(
     {
         if (Now < _dueAt && _memory.AddedBytes - _addedBytes < BytesPerRound && !_memory.IsNearlyFull) return;
         _addedBytes = _memory.AddedBytes;
-        try
-        {
-            await RunRoundAsync(cancellationToken);
-            (_endedAt, _failingSince) = (_peers.Time.GetTimestamp(), null);
-            ReapMetrics.Tombstones.Record(_pending, KvMetrics.Of(Node));
-        }
-        catch (Exception exception)
-        {
-            // Whatever it was, nothing was removed that was not confirmed.
-            _waitsFor = exception is TimeoutException ? "a node did not answer in time" : exception.Reason();
-            if (Now - (_failingSince ??= Now) >= LongFailure) logger.RoundFailed(_waitsFor);
-        }
-
+        // Whatever fails, nothing is removed that was not confirmed.
+        var failure = await Fallible.FailureOfAsync(() => RunRoundAsync(cancellationToken), "a node did not answer in time");
+        _waitsFor = failure ?? _waitsFor;
+        if (failure is not null && Now - (_failingSince ??= Now) >= LongFailure) logger.RoundFailed(failure);
         // The wait counts from the end, so that with the defaults the next round brings the second confirmations.
         _dueAt = _hasUnread ? Now : Now + options.Interval;
     }
@@ -116,6 +104,8 @@ public sealed class ReapGrain(
         await Task.WhenAll(failures);
         (_pending, _confirmed) = (tallies.Sum(static tally => (long)tally.Pending), tallies.Sum(static tally => tally.Confirmed));
         _waitsFor = _pending > 0 ? obstacle : null;
+        (_endedAt, _failingSince) = (_peers.Time.GetTimestamp(), null);
+        ReapMetrics.Tombstones.Record(_pending, KvMetrics.Of(Node));
 
         async Task ReapAsync(int range)
         {

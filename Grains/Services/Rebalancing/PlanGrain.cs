@@ -1,13 +1,10 @@
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
 using OrleansKv.Access.Clients;
 using OrleansKv.Pinning;
 
 namespace OrleansKv.Ring;
 
 /// <summary>Takes what clients want of plans to the ring grain of the silo that took the call.</summary>
-[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
-internal sealed class PlanGrain(ILocalSiloDetails silo) : Grain, IPlanGrain, IOpenToClients
+internal sealed class PlanGrain(ILocalSiloDetails silo) : WorkerGrain, IPlanGrain, IOpenToClients
 {
     public ValueTask<RingPlanReply> StageAsync(ImmutableArray<RingChange> changes) => AskAsync(new RingPlanRequest(RingPlanAction.Stage, null, changes));
 

@@ -2,6 +2,7 @@ using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
 using OrleansKv.Changes;
 using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
 using OrleansKv.Deletions;
 using OrleansKv.Telemetry;
 
@@ -12,7 +13,7 @@ namespace OrleansKv.Replication;
 /// values may be deleted and forgotten. Runs in the replicator grain's turns.
 /// </summary>
 internal sealed class BucketSender(
-    Peers peers, ReplicationTable table, RecordFeed feed, LinkedBuckets buckets, NodeCatalog catalog, ILinkTransport transport,
+    Peers peers, ReplicationTable table, FeedReader feed, LinkedBuckets buckets, NodeCatalog catalog, ILinkTransport transport,
     ReplicationOptions options, ILogger<ReplicatorGrain> logger)
 {
     /// <summary>The pause between batches, in which changes gather.</summary>
@@ -65,9 +66,9 @@ internal sealed class BucketSender(
         if (at.LinkVersion != link.Version || began - at.AnsweredAt > options.IdleCheck || UnsentDeletions(at).Length > 0)
             return await SendAsync(at, at with { LinkVersion = link.Version }, null, [], cancellationToken);
         var (maxRecords, maxBytes) = (Math.Max(1, options.MaxBatchRecords >> _halvings), options.MaxBatchBytes >> _halvings);
-        var request = new RecordsRequest(at.Cursor, maxRecords, maxBytes, at.IsFollowing ? Poll : default);
+        var query = new FeedQuery(at.Bucket, "", maxRecords, maxBytes, FeedDetail.Records);
         // The wait is short, and ends when the node stops.
-        var page = await feed.ReadAsync(at.Bucket, request, CancellationToken.None);
+        var page = await feed.ReadAsync(query, at.Cursor, at.IsFollowing ? Poll : default, CancellationToken.None);
         cancellationToken.ThrowIfCancellationRequested();
         switch (page.Error)
         {
@@ -81,10 +82,14 @@ internal sealed class BucketSender(
 
         // The page may hold what was written after a new deletion, perhaps to a bucket of another type.
         if (UnsentDeletions(at).Length > 0) return at;
-        var next = at with { Cursor = page.Next, IsFollowing = at.IsFollowing || !page.More };
-        if (next.IsFollowing) next = next with { UpTo = Later(at.UpTo, Now - page.Lag) };
+        var next = at with { Cursor = page.Next?.Write(at.Bucket), IsFollowing = at.IsFollowing || !page.More };
+        var lag = TimeSpan.FromMicroseconds(Math.Max(0, (JournalEntry.NumberAt(Now) - page.Oldest) ?? 0));
+        if (next.IsFollowing) next = next with { UpTo = Later(at.UpTo, Now - lag) };
         if (page.IsComplete) next = next with { CompleteAt = began };
-        var records = page.Records.Where(static each => !each.Set.IsNothing).ToList();
+        var stored = page.HasCells ? CellNames.BucketOf(at.Bucket) : at.Bucket;
+        // Nothing is left of a key that was swept or reaped, or is damaged on all replicas.
+        var records = page.Items.Where(static item => !item.Set.IsNothing)
+            .Select(item => new KeyVersions((stored, item.Key), item.Set)).ToList();
         if (records.Count == 0 && at.Cursor is not null) return next;
         var bucket = catalog.FindWritten(at.Bucket) ?? throw new LinkFailedException("The bucket's properties are not known yet.");
         return await SendAsync(at, next, bucket, records, cancellationToken);

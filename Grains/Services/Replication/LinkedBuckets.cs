@@ -1,6 +1,5 @@
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Replication;
 
@@ -77,6 +76,5 @@ internal sealed class LinkedBuckets(
     private static string KindOf(BucketProperties bucket) =>
         bucket.Consistency == Consistency.Linearizable ? "consistency 'linearizable'"
         : bucket.Type is { } type ? $"type '{EnumText.Of(type)}'"
-        : bucket.Conflict == ConflictPolicy.LastWriteWins ? "conflict 'lww'"
         : $"conflict '{EnumText.Of(bucket.Conflict)}'";
 }

@@ -5,7 +5,6 @@ using OrleansKv.DataTypes;
 using OrleansKv.Reaping;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
-using OrleansKv.Telemetry;
 using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
@@ -13,7 +12,7 @@ namespace OrleansKv.Replication;
 
 /// <summary>Merges another cluster's records into this one's replicas, by the calls that repair uses.</summary>
 internal sealed class RecordMerger(
-    Peers peers, RecordChannels channels, Registers registers, ReplicationSync sync, ReapingOptions reaping,
+    Peers peers, Registers registers, ReplicationSync sync, ReapingOptions reaping,
     ILogger<ReplicatorGrain> logger)
 {
     private const int RegistersAtOnce = 256;
@@ -139,16 +138,11 @@ internal sealed class RecordMerger(
 
         async Task StoreAsync(string node, ImmutableArray<MergeCommand> commands)
         {
-            try
-            {
-                var status = (await channels.Open(range, node).StoreAsync(commands, peers.Options.RequestTimeout)).Refusal;
-                if (status == WriteStatus.Stored) stored.Add(node);
-                else trouble = $"node {node} answers {status}";
-            }
-            catch (Exception exception)
-            {
-                trouble = exception is TimeoutException ? $"node {node} is too slow" : $"node {node}: {exception.Reason().TrimEnd('.')}";
-            }
+            var reply = await Fallible.TryAsync(
+                () => peers.ChannelTo(range, node).StoreAsync(commands, peers.Options.RequestTimeout),
+                reason => trouble = $"node {node}: {reason.TrimEnd('.')}");
+            if (reply?.Refusal == WriteStatus.Stored) stored.Add(node);
+            else if (reply is not null) trouble = $"node {node} answers {reply.Refusal}";
         }
     }
 }

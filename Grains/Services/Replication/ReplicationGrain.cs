@@ -1,5 +1,3 @@
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
 using OrleansKv.Access;
 using OrleansKv.Access.Clients;
 using OrleansKv.Backup;
@@ -10,9 +8,8 @@ using OrleansKv.Pinning;
 namespace OrleansKv.Replication;
 
 /// <summary>Takes the requests of operators and the batches of other clusters, on the silo that took the call.</summary>
-[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
 internal sealed class ReplicationGrain(LinkRequests links, LinkReceiver receiver, RequestRunner runner, WorkUnderWay requests)
-    : Grain, IReplicationGrain, IOpenToClients
+    : WorkerGrain, IReplicationGrain, IOpenToClients
 {
     public async ValueTask<LinkReply> ManageAsync(LinkRequest request) => await links.RunAsync(request);
 

@@ -10,7 +10,6 @@ namespace OrleansKv.Replication;
 /// </summary>
 internal sealed class ReplicationJournal(
     NodeStates states, INodeStore store, ReplicationTable table, ILocalSiloDetails silo, IOptions<ClusterOptions> cluster)
-    : ILifecycleParticipant<ISiloLifecycle>
 {
     private readonly StateKeeper<Kept> _keeper = states.KeeperOf<Kept>("replication", GrainId.Create("replicator", silo.Name));
     private bool _wasLinked;
@@ -23,10 +22,6 @@ internal sealed class ReplicationJournal(
         || kept.Origin != Origin || kept.State.Links != table.State.Links || kept.State.Copies != table.State.Copies;
 
     private string? Origin => store.Origin.Length == 0 ? null : $"{cluster.Value.ClusterId}/{store.Origin}";
-
-    /// <summary>In a stage of its own, as the other journals are.</summary>
-    public void Participate(ISiloLifecycle lifecycle) =>
-        lifecycle.Subscribe(nameof(ReplicationJournal), ServiceLifecycleStage.RuntimeServices - 3, _ => LoadAsync());
 
     /// <summary>False if the store did not take it. For the turns of the replicator grain.</summary>
     public async Task<bool> SaveAsync()
@@ -42,7 +37,7 @@ internal sealed class ReplicationJournal(
         if (Origin is not null) (await store.OpenRangeAsync(NodeStates.FirstRange, CancellationToken.None)).Counter.Renew(store.Actor);
     }
 
-    private async Task LoadAsync()
+    public async Task LoadAsync()
     {
         var kept = await _keeper.ReadAsync();
         // A store from an earlier release has kept no origin, so it may be a copy.

@@ -1,4 +1,3 @@
-using System.Globalization;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Telemetry;
@@ -60,7 +59,7 @@ internal sealed class ReplicationSync(
         Func<IReplicatorGrain, ValueTask<T>> ask, TimeSpan wait, IEnumerable<string>? nodes = null) =>
         peers.AskAllAsync(nodes ?? peers.MembersAndSpares, ask, wait, (node, exception) => logger.LinksNotSynced(node, exception.Reason()));
 
-    private static string IdOf(Random random) => random.NextInt64().ToString("x16", CultureInfo.InvariantCulture);
+    private static string IdOf(Random random) => $"{random.NextInt64():x16}";
 
     /// <summary>
     /// A cluster in which no node has its original store is a clone. It must not send, and it may lack what it had received.

@@ -1,7 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
-using Orleans.Placement;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
 using OrleansKv.Pinning;
@@ -16,16 +13,15 @@ namespace OrleansKv.Replication;
 /// Spreads checkpoints, and runs this node's share of the linked buckets. Nodes may disagree on who runs one: two senders only repeat
 /// work. Without links it sends nothing.
 /// </summary>
-[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 internal sealed class ReplicatorGrain(
     Peers peers, ReplicationTable table, ReplicationJournal journal, ReplicationSync sync, INodeStore store,
-    RangeCompleteness completeness, ILogger<ReplicatorGrain> logger) : Grain, IReplicatorGrain
+    RangeCompleteness completeness, ILogger<ReplicatorGrain> logger) : PinnedGrain, IReplicatorGrain
 {
     private const int TicksPerSave = 20;
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
 
     private readonly Dictionary<string, (SiloAddress? Address, ReplicationState Told)> _met = [];
-    private readonly HashSet<string> _calling = [];
+    private readonly NamedJobs _calling = new();
     private readonly Dictionary<(string LinkId, string Bucket), IGrainTimer> _running = [];
     private Task _saving = Task.CompletedTask;
     private Task _confirming = Task.CompletedTask;
@@ -89,8 +85,9 @@ internal sealed class ReplicatorGrain(
 
         // Now and then one node is asked for all, in case this one cannot hear a sender.
         var others = peers.Nodes.Names.Where(node => node != peers.Node && !peers.Nodes.IsSilent(node)).ToList();
-        foreach (var (i, node) in others.Index())
-            if (_calling.Add(node)) _ = TellAsync(node, isWhole: isRound && i == _ticks / TicksPerSave % others.Count);
+        var asked = isRound && others.Count > 0 ? others[(int)(_ticks / TicksPerSave % others.Count)] : null;
+        foreach (var node in others)
+            _ = _calling.RunAsync(node, () => TellAsync(node, isWhole: node == asked), reason => logger.LinksNotSynced(node, reason));
 
         var ring = peers.Ring.Snapshot.Nodes.Order(StringComparer.Ordinal).ToList();
         if (!sync.IsConfirmed) return Task.CompletedTask;
@@ -125,29 +122,18 @@ internal sealed class ReplicatorGrain(
     /// <summary>A restarted node is told all again: its disk may be new.</summary>
     private async Task TellAsync(string node, bool isWhole)
     {
-        try
+        var (address, state, wait) = (peers.Nodes.AddressOf(node), table.State, peers.Options.RequestTimeout);
+        var other = GrainFactory.GetGrain<IReplicatorGrain>(node);
+        if (isWhole || !_met.TryGetValue(node, out var met) || !Equals(met.Address, address)
+            || met.Told.Links != state.Links || met.Told.Copies != state.Copies)
         {
-            var (address, state, wait) = (peers.Nodes.AddressOf(node), table.State, peers.Options.RequestTimeout);
-            var other = GrainFactory.GetGrain<IReplicatorGrain>(node);
-            if (isWhole || !_met.TryGetValue(node, out var met) || !Equals(met.Address, address)
-                || met.Told.Links != state.Links || met.Told.Copies != state.Copies)
-            {
-                table.Learn((await other.SyncAsync(state).AsTask().WaitAsync(wait, peers.Time)).State);
-            }
-            else if (state.Checkpoints.RemoveAll(each => each.Node != peers.Node || met.Told.Checkpoints.Contains(each)) is [_, ..] news)
-            {
-                await other.AdvanceAsync(news).AsTask().WaitAsync(wait, peers.Time);
-            }
+            table.Learn((await other.SyncAsync(state).AsTask().WaitAsync(wait, peers.Time)).State);
+        }
+        else if (state.Checkpoints.RemoveAll(each => each.Node != peers.Node || met.Told.Checkpoints.Contains(each)) is [_, ..] news)
+        {
+            await other.AdvanceAsync(news).AsTask().WaitAsync(wait, peers.Time);
+        }
 
-            _met[node] = (address, state);
-        }
-        catch (Exception exception)
-        {
-            logger.LinksNotSynced(node, exception.Reason());
-        }
-        finally
-        {
-            _calling.Remove(node);
-        }
+        _met[node] = (address, state);
     }
 }

@@ -18,7 +18,7 @@ internal sealed class StrayWrites(
     QuorumReader reader, QuorumWriter writer, TransferPace pace, ILogger<ClusterCatalog> logger)
 {
     private const string Suffix = ".set-aside";
-    private const int MaxNameLength = 64;
+    private const int MaxNameLength = RequestRules.MaxBucketLength;
     private const int NamesAtOnce = 2_048;
     private const int KeysAtOnce = 16;
 

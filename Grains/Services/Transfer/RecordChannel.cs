@@ -5,11 +5,11 @@ using OrleansKv.Replicas;
 
 namespace OrleansKv.Transfer;
 
-/// <summary>Opens the channels of a node. Safe for concurrent use.</summary>
-internal sealed class RecordChannels(Peers peers)
+/// <summary>Opens the channels of a node.</summary>
+internal static class RecordChannels
 {
     /// <summary>Calls within a node are not serialized, so packing would only cost.</summary>
-    public RecordChannel Open(int range, string node) => new(
+    public static RecordChannel ChannelTo(this Peers peers, int range, string node) => new(
         peers.Grains.Replica<IReplicaExchangeGrain>(range, node), peers.Time,
         packs: node != peers.Node && peers.Catalog.State.Level >= FeatureLevel.Catalog);
 }

@@ -1,7 +1,6 @@
 using OrleansKv.Membership;
 using OrleansKv.Ring;
 using OrleansKv.Storage.States;
-using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Time;
@@ -29,9 +28,6 @@ internal sealed class ClockSync(
 
     /// <summary>False while the node's time rests on its own machine alone.</summary>
     public bool IsChecked => _clock?.IsChecked != false;
-
-    /// <summary>Whether a restarted process would go on with this time.</summary>
-    public bool IsStored => _keeper.Stored?.BootId is not null;
 
     public void Participate(ISiloLifecycle lifecycle)
     {
@@ -118,16 +114,10 @@ internal sealed class ClockSync(
 
     private async Task<ClockSample?> AskAsync(string node)
     {
-        try
-        {
-            var askedAt = time.GetTimestamp();
-            return _clock!.Measure(await ReadAsync(node).WaitAsync(options.CallTimeout, time), askedAt);
-        }
-        catch (Exception exception)
-        {
-            logger.ExchangeFailed(node, exception.Reason());
-            return null;
-        }
+        var askedAt = time.GetTimestamp();
+        var reading = await Fallible.TryAsync(
+            () => ReadAsync(node).WaitAsync(options.CallTimeout, time), reason => logger.ExchangeFailed(node, reason));
+        return reading is null ? null : _clock!.Measure(reading, askedAt);
     }
 
     /// <summary>Release f102031 and earlier ones tell their time only in an introduction.</summary>

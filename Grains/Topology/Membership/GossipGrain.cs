@@ -1,6 +1,3 @@
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
-using Orleans.Placement;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
@@ -16,12 +13,11 @@ namespace OrleansKv.Membership;
 /// A node's part in the gossip about members; pinned to the node. Reentrant: two nodes may open an exchange with each other at the same
 /// moment. The state changes within one turn always.
 /// </summary>
-[Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive, Reentrant]
 internal sealed class GossipGrain(
     GossipOptions options, CoordinationOptions coordination, OwnZone own,
     CurrentRing ring, ActiveNodes nodes, RangeCompleteness completeness, MemberStates beliefs, NodeCatalog catalog,
     NodeStates states, ILocalSiloDetails silo, TimeProvider time, ClockSync clocks, Random random, ILogger<GossipGrain> logger)
-    : Grain, IGossipGrain
+    : PinnedGrain, IGossipGrain
 {
     private readonly int _n = coordination.DefaultBucketAmong(ring.Snapshot.Ring.Members.Length).N;
 
@@ -128,21 +124,15 @@ internal sealed class GossipGrain(
             if (delta is not null) await grain.DeliverAsync(delta);
             MembershipMetrics.GossipExchanges.Add(1, "done");
         }
-        catch (TimeoutException)
-        {
-            MembershipMetrics.GossipExchanges.Add(1, "timed_out");
-        }
         catch (Exception exception)
         {
             // Whatever kept the peer from answering: that it does not is the failure detector's matter.
-            MembershipMetrics.GossipExchanges.Add(1, "failed");
+            MembershipMetrics.GossipExchanges.Add(1, exception is TimeoutException ? "timed_out" : "failed");
             logger.ExchangeFailed(peer, exception.Reason());
         }
-        finally
-        {
-            nodes.NoteCall(peer, address, isAnswered, beliefs.Current);
-            _inExchange.Remove(peer);
-        }
+
+        nodes.NoteCall(peer, address, isAnswered, beliefs.Current);
+        _inExchange.Remove(peer);
     }
 
     /// <summary>States the ring that the node goes by, and of how many ranges it is a home replica and lacks nothing. Nodes that were removed are forgotten.</summary>

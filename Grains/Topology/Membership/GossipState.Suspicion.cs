@@ -64,7 +64,7 @@ public sealed partial class GossipState
         var live = _members.Count(static member => member.Record.IsLive());
         foreach (var member in _members)
         {
-            if (member.Status == MemberStatus.Suspect && suspecting.TryGetValue(member, out var names) && names.Count * 2 > live)
+            if (member.Status == MemberStatus.Suspect && suspecting[member.Suspicion].Count() * 2 > live)
                 member.SuspectedByMajoritySince ??= now;
             else
                 member.SuspectedByMajoritySince = null;
@@ -81,21 +81,9 @@ public sealed partial class GossipState
     /// Who suspects whom, of those whose word counts: live members that this node does not itself suspect. What a node said before it
     /// fell silent is no part of a majority now.
     /// </summary>
-    private Dictionary<Member, List<string>> Suspecting()
-    {
-        var suspecting = new Dictionary<Member, List<string>>();
-        foreach (var voter in _members)
-        {
-            if (voter.Status != MemberStatus.Alive) continue;
-            foreach (var suspicion in voter.Record.Facts.Suspicions)
-            {
-                if (!_byName.TryGetValue(suspicion.Node, out var member) || member.Record.Incarnation != suspicion.Incarnation) continue;
-                if (!suspecting.TryGetValue(member, out var names)) suspecting.Add(member, names = []);
-                names.Add(voter.Record.Node);
-            }
-        }
-        return suspecting;
-    }
+    private ILookup<Suspicion, string> Suspecting() => _members.Where(static voter => voter.Status == MemberStatus.Alive)
+        .SelectMany(static voter => voter.Record.Facts.Suspicions, static (voter, suspicion) => (Voter: voter.Record.Node, Of: suspicion))
+        .ToLookup(static each => each.Of, static each => each.Voter);
 
     private void Heard(Member member, bool isNewLife, TimeSpan now)
     {
@@ -128,7 +116,7 @@ public sealed partial class GossipState
             [.. _members.Where(static member => member.Status == MemberStatus.Suspect)
                 .OrderBy(static member => member.Record.Node, StringComparer.Ordinal)
                 .Take(_options.MaxSuspicions)
-                .Select(static member => new Suspicion(member.Record.Node, member.Record.Incarnation))];
+                .Select(static member => member.Suspicion)];
         if (suspicions.SequenceEqual(Own.Facts.Suspicions)) return;
         _self.Record = Own with { Facts = Own.Facts with { Version = Own.Facts.Version + 1, Suspicions = suspicions } };
     }

@@ -13,7 +13,7 @@ public sealed partial class GossipState
     private readonly Random _random;
     private readonly List<Member> _members = [];
     private readonly Dictionary<string, Member> _byName = new(StringComparer.Ordinal);
-    private readonly List<MembershipChange> _changes = [];
+    private readonly ImmutableArray<MembershipChange>.Builder _changes = ImmutableArray.CreateBuilder<MembershipChange>();
     private readonly HashSet<string> _forgotten = new(StringComparer.Ordinal);
     private readonly Member _self;
     private TimeSpan _lastTick;
@@ -80,17 +80,15 @@ public sealed partial class GossipState
             (member.Status == MemberStatus.Alive ? alive : others).Add(member.Record.Node);
         }
 
-        var peers = ImmutableArray.CreateBuilder<string>(3);
+        var peers = new List<string>(3);
         AddOne(alive);
         if (_random.NextDouble() < _options.SeedChance) AddOne([.. _options.Seeds.Where(seed => seed != _node && isCallable?.Invoke(seed) != false)]);
         if (_random.NextDouble() < _options.DownChance || alive.Count == 0) AddOne(others);
-        return peers.ToImmutable();
+        return [.. peers.Distinct()];
 
         void AddOne(List<string> candidates)
         {
-            if (candidates.Count == 0) return;
-            var peer = candidates[_random.Next(candidates.Count)];
-            if (!peers.Contains(peer)) peers.Add(peer);
+            if (candidates.Count > 0) peers.Add(candidates[_random.Next(candidates.Count)]);
         }
     }
 
@@ -110,48 +108,38 @@ public sealed partial class GossipState
     {
         RefreshOpinions();
         var newer = ImmutableArray.CreateBuilder<MemberDigest>();
-        var records = ImmutableArray.CreateBuilder<MemberRecord>();
-        var wanted = ImmutableArray.CreateBuilder<string>();
+        var records = new List<MemberRecord>();
+        var wanted = new List<string>();
         var unnamed = _members.Count;
         foreach (var received in digest.Members)
         {
             if (!_byName.TryGetValue(received.Node, out var member))
             {
-                if (_members.Count < _options.MaxMembers && !_forgotten.Contains(received.Node)) Want(received.Node);
+                if (_members.Count < _options.MaxMembers && !_forgotten.Contains(received.Node)) wanted.Add(received.Node);
                 continue;
             }
 
             unnamed--;
             if (received.Incarnation > member.Record.Incarnation && member != _self)
             {
-                Want(received.Node);
+                wanted.Add(received.Node);
                 continue;
             }
 
             Merge(member, received, now);
             var known = member.Record;
-            if (received.Incarnation < known.Incarnation || received.FactsVersion < known.Facts.Version) Send(known);
-            else if (received.FactsVersion > known.Facts.Version) Want(received.Node);
+            if (received.Incarnation < known.Incarnation || received.FactsVersion < known.Facts.Version) records.Add(known);
+            else if (received.FactsVersion > known.Facts.Version) wanted.Add(received.Node);
             else if (received.Status < known.Status || received.Heartbeat < known.Heartbeat) newer.Add(known.Digest());
         }
 
         if (digest.IsWhole && unnamed > 0)
         {
             var named = digest.Members.Select(static member => member.Node);
-            foreach (var member in _members.ExceptBy(named, static member => member.Record.Node)) Send(member.Record);
+            foreach (var member in _members.ExceptBy(named, static member => member.Record.Node)) records.Add(member.Record);
         }
         Judge(now);
-        return new GossipReply(newer.ToImmutable(), records.ToImmutable(), wanted.ToImmutable());
-
-        void Send(MemberRecord record)
-        {
-            if (records.Count < _options.MaxRecords) records.Add(record);
-        }
-
-        void Want(string node)
-        {
-            if (wanted.Count < _options.MaxRecords) wanted.Add(node);
-        }
+        return new GossipReply(newer.ToImmutable(), [.. records.Take(_options.MaxRecords)], [.. wanted.Take(_options.MaxRecords)]);
     }
 
     /// <summary>Takes the answer to a digest; returns what it asked for, or null when that is nothing.</summary>
@@ -176,13 +164,7 @@ public sealed partial class GossipState
     }
 
     /// <summary>What happened to members since it was last asked for.</summary>
-    public ImmutableArray<MembershipChange> TakeChanges()
-    {
-        if (_changes.Count == 0) return [];
-        ImmutableArray<MembershipChange> changes = [.. _changes];
-        _changes.Clear();
-        return changes;
-    }
+    public ImmutableArray<MembershipChange> TakeChanges() => _changes.DrainToImmutable();
 
     /// <summary>All members as the node sees them, in the order in which it got to know them.</summary>
     public ImmutableArray<MemberState> Members(TimeSpan now)
@@ -194,7 +176,7 @@ public sealed partial class GossipState
             member == _self ? 0 : member.Detector.Phi(now),
             now - member.StatusSince,
             now - (member == _self ? _lastTick : member.Detector.LastArrival),
-            suspecting.TryGetValue(member, out var names) ? [.. names.Order(StringComparer.Ordinal)] : []))];
+            [.. suspecting[member.Suspicion].Order(StringComparer.Ordinal)]))];
     }
 
     /// <summary>A digest is news only of the incarnation that is known; facts that are newer come as a record.</summary>

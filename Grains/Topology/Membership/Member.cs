@@ -16,5 +16,8 @@ internal sealed class Member(MemberRecord record, PhiAccrualDetector detector, T
     /// <summary>Since when it has had its status.</summary>
     public TimeSpan StatusSince { get; set; } = now;
 
+    /// <summary>What those say who suspect this incarnation.</summary>
+    public Suspicion Suspicion => new(Record.Node, Record.Incarnation);
+
     public MemberStatus Status => IsSuspected && Record.IsLive() ? MemberStatus.Suspect : Record.Status;
 }

@@ -77,14 +77,9 @@ internal sealed class MemberStates : IMemberStates
 
     public async Task<MemberSnapshot> ChangedAsync(long version, CancellationToken cancellationToken)
     {
-        while (true)
-        {
-            // In this order: a change in between completes the task that was taken before it.
-            var changed = _changed.Task;
-            var current = _current;
-            if (current.Version > version) return current;
-            await changed.WaitAsync(cancellationToken);
-        }
+        // In this order: a change in between completes the task that was taken before it.
+        for (var changed = _changed.Task; _current.Version <= version; changed = _changed.Task) await changed.WaitAsync(cancellationToken);
+        return _current;
     }
 
     /// <summary>Makes a newer view the current one. For the gossip grain alone.</summary>

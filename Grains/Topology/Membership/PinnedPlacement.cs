@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
 using Orleans.Runtime.Placement;
@@ -12,6 +13,14 @@ namespace OrleansKv.Pinning;
 /// </summary>
 [AttributeUsage(AttributeTargets.Class)]
 public sealed class PinnedAttribute() : PlacementAttribute(new PinnedPlacement());
+
+/// <summary>A reentrant grain that lives on the node that its key names, for as long as that node runs.</summary>
+[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
+public abstract class PinnedGrain : Grain;
+
+/// <summary>A reentrant grain that runs on the silo that took the call.</summary>
+[StatelessWorker, Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
+public abstract class WorkerGrain : Grain;
 
 /// <summary>The placement strategy of <see cref="PinnedAttribute"/>.</summary>
 public sealed class PinnedPlacement : PlacementStrategy

@@ -16,7 +16,8 @@ internal sealed class RingHistory(StateKeeper<RingHistoryState> keeper, TimeProv
     {
         if (ReferenceEquals(snapshot, _last)) return;
         _last = snapshot;
-        _noted = Append(_noted, [ViewOf(snapshot)]);
+        var members = snapshot.Ring.Members.Select(static member => new RingVersionMember(member.Node, member.Weight, member.Zone));
+        _noted = Append(_noted, [new(snapshot.Version, clock.GetUtcNow(), [.. members])]);
     }
 
     /// <summary>Keeps what was noted and is not kept yet.</summary>
@@ -48,11 +49,6 @@ internal sealed class RingHistory(StateKeeper<RingHistoryState> keeper, TimeProv
     /// </summary>
     private static bool IsNewer(RingVersionView version, RingVersionView last) =>
         version.Version > last.Version || (version.Version == last.Version && !version.Members.SequenceEqual(last.Members));
-
-    private RingVersionView ViewOf(RingSnapshot snapshot) => new(
-        snapshot.Version,
-        clock.GetUtcNow(),
-        [.. snapshot.Ring.Members.Select(static member => new RingVersionMember(member.Node, member.Weight, member.Zone))]);
 }
 
 /// <summary>What a node keeps of the rings that it has gone by.</summary>

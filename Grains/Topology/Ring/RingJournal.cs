@@ -1,4 +1,3 @@
-using System.Globalization;
 using OrleansKv.Catalog;
 using OrleansKv.Storage.States;
 
@@ -8,7 +7,7 @@ namespace OrleansKv.Ring;
 /// Keeps the node's <see cref="RingRecord"/> in the node's store. It is read before the silo takes calls, so that no replica ever goes by an older ring than the node has said that it goes by.
 /// Changed in the turns of the ring grain alone.
 /// </summary>
-internal sealed class RingJournal(NodeStates states, CurrentRing ring, Random random, ILocalSiloDetails silo) : ILifecycleParticipant<ISiloLifecycle>
+internal sealed class RingJournal(NodeStates states, CurrentRing ring, Random random, ILocalSiloDetails silo)
 {
     private readonly StateKeeper<RingRecord> _keeper = states.KeeperOf<RingRecord>("agreement", GrainId.Create("ring", silo.Name));
 
@@ -20,9 +19,6 @@ internal sealed class RingJournal(NodeStates states, CurrentRing ring, Random ra
 
     /// <summary>The newest version of the catalog that the node knows to be decided after a restart as well.</summary>
     public long DurableCatalog => _keeper.Stored?.Catalog?.Version ?? 0;
-
-    /// <inheritdoc/>
-    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(nameof(RingJournal), ServiceLifecycleStage.RuntimeServices, _ => LoadAsync());
 
     /// <summary>Goes by a state, and by a record that says so, from this turn on.</summary>
     public void Change(RingRecord changed)
@@ -40,10 +36,10 @@ internal sealed class RingJournal(NodeStates states, CurrentRing ring, Random ra
     }
 
     /// <exception cref="IOException">The store cannot be read: the node must not start as if it had promised nothing.</exception>
-    private async Task LoadAsync()
+    public async Task LoadAsync()
     {
         var stored = await _keeper.ReadAsync();
-        var identity = stored.Identity.Length > 0 ? stored.Identity : random.NextInt64().ToString("x16", CultureInfo.InvariantCulture);
+        var identity = stored.Identity.Length > 0 ? stored.Identity : $"{random.NextInt64():x16}";
         Change(stored with { Identity = identity });
         ring.DurableVersion = ring.Snapshot.Version;
         if (Record.State?.FindFormer(silo.Name) is { WasRemoved: true } removed)

@@ -85,15 +85,9 @@ public sealed class RingSnapshot
     public RangePlacement PlacementOf(int range) => _ranges[range].Placement;
 
     /// <summary>Where a key range lies. Made on first use of the range, then kept.</summary>
-    public RangeLayout LayoutOf(int range)
-    {
+    public RangeLayout LayoutOf(int range) =>
         // Two callers may both make it: equal ones.
-        if (Volatile.Read(ref _layouts[range]) is { } layout) return layout;
-        var (placement, from, to) = _ranges[range];
-        layout = new RangeLayout(placement.Version, range, placement.Phase, from, to);
-        Volatile.Write(ref _layouts[range], layout);
-        return layout;
-    }
+        _layouts[range] ??= new RangeLayout(VersionOf(range), range, PlacementOf(range).Phase, _ranges[range].From, _ranges[range].To);
 
     /// <summary>True for a member of the ring that a key range goes to, or lies by.</summary>
     public bool IsMemberAt(int range, string node) => _ranges[range].To.Contains(node);

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using OrleansKv.Coordination;
-using OrleansKv.Telemetry;
 
 namespace OrleansKv.Ring;
 
@@ -17,19 +16,10 @@ internal sealed class RingSync(IGrainFactory grains, ILocalSiloDetails silo, Coo
 
     private async Task<bool> RunAsync(string node)
     {
-        try
-        {
-            await grains.GetGrain<IRingGrain>(silo.Name).FollowAsync(node).AsTask().WaitAsync(options.ReplicaTimeout, time);
-            return true;
-        }
-        catch (Exception exception)
-        {
-            logger.RingNotTold(node, exception.Reason());
-            return false;
-        }
-        finally
-        {
-            _running.TryRemove(node, out _);
-        }
+        var failure = await Fallible.FailureOfAsync(
+            () => grains.GetGrain<IRingGrain>(silo.Name).FollowAsync(node).AsTask().WaitAsync(options.ReplicaTimeout, time));
+        _running.TryRemove(node, out _);
+        if (failure is not null) logger.RingNotTold(node, failure);
+        return failure is null;
     }
 }

@@ -43,17 +43,6 @@ public sealed class NodeMeetingsTests : ThreeFoundersTests
     }
 
     [Fact]
-    public async Task A_node_whose_state_does_not_say_whether_it_is_remembered_is()
-    {
-        await StartAsync();
-        await AllAreRememberedAsync();
-        await Kv.KillAsync("Silo_1");
-        await ForgetIdentitiesAsync("Silo_2");
-        await Kv.RestartAsync("Silo_2");
-        await Eventually.TrueAsync(async () => (await Kv.GetAsync(Key, QuorumSize.Quorum, TimeSpan.FromSeconds(2))).Error is null, "two of three count");
-    }
-
-    [Fact]
     public async Task Nodes_that_have_just_started_do_not_outvote_those_that_remember()
     {
         await StartAsync();
@@ -224,23 +213,5 @@ public sealed class NodeMeetingsTests : ThreeFoundersTests
             Stores["Silo_2"] = store;
             await Kv.RestartAsync("Silo_2");
         }
-    }
-
-    [Fact]
-    public async Task A_node_of_which_the_name_alone_was_kept_is_remembered()
-    {
-        await StartAsync();
-        await AllAreRememberedAsync();
-        await Kv.KillAsync("Silo_1");
-        await ForgetIdentitiesAsync("Silo_2");
-        Stores["Silo_1"] = NewStore("Silo_1");
-        await Kv.RestartAsync("Silo_2");
-        (Kv.EntersByFirstNode, Kv.EntersByNode) = (false, "Silo_2");
-        await Kv.KillUnseenAsync("Silo_0");
-        await Kv.StartUnseenAsync("Silo_1");
-        await Eventually.TrueAsync(() => Task.FromResult(CompletenessOf("Silo_1").LostDisk is true), "the node knows what it lost");
-        Assert.False(CompletenessOf("Silo_2").LostDisk);
-        await Kv.StartUnseenAsync("Silo_0");
-        await AllAreRememberedAsync();
     }
 }

@@ -67,21 +67,6 @@ public sealed class RangeFillingTests : ThreeFoundersTests
     }
 
     [Fact]
-    public async Task Damage_to_a_node_of_which_names_alone_were_kept_once_is_no_lost_disk()
-    {
-        await StartAsync();
-        await AllAreRememberedAsync();
-        await ForgetIdentitiesAsync("Silo_2");
-        await Kv.RestartAsync("Silo_2");
-        await AllAreRememberedAsync();
-        await Kv.KillAsync("Silo_2");
-        Stores["Silo_2"].Losses = ["1:1000-1100"];
-        await Kv.RestartAsync("Silo_2");
-        await Eventually.TrueAsync(() => Task.FromResult(CompletenessOf("Silo_2") is { LostDisk: not null, Lacking: 0 }), "the node is filled");
-        Assert.False(CompletenessOf("Silo_2").LostDisk);
-    }
-
-    [Fact]
     public async Task What_an_activation_hears_after_its_end_changes_nothing()
     {
         await StartAsync();

@@ -3,7 +3,6 @@ using OrleansKv.Cluster;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
-using OrleansKv.Storage.States;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.AntiEntropy;
@@ -47,14 +46,6 @@ public abstract class ThreeFoundersTests : IAsyncLifetime
         foreach (var node in Founders)
             await Eventually.TrueAsync(
                 async () => await Kv.NotesAsync(node) is { IsRemembered: true, IsFilled: true, Nodes: { } nodes } && Founders.All(nodes.ContainsKey), $"{node} knows all, and is remembered");
-    }
-
-    /// <summary>Kills a node, and leaves in its notes what versions kept that knew names alone.</summary>
-    private protected async Task ForgetIdentitiesAsync(string node)
-    {
-        var keeper = Kv.ServiceOf<NodeStates>(node).KeeperOf<FillState>("filled", Kv.Grains.GetGrain<IAntiEntropyGrain>(node).GetGrainId());
-        await Kv.KillAsync(node);
-        await keeper.SaveAsync(static stored => new FillState { IsFilled = true, Filled = Founders, Losses = stored.Losses });
     }
 
     private protected FaultyNodeStore NewStore(string node) => new(new Actor(node, 1))

@@ -117,7 +117,7 @@ public sealed class DataGrainTests(DataGrainTests.ThreeNodes nodes) : IClassFixt
             var error = (await Data.UpdateAsync(new DataUpdate(key, change), CancellationToken.None)).Error;
             Assert.Equal(first.Type == second.Type ? null : KvErrorCode.InvalidArgument, error?.Code);
             if (error is null) continue;
-            Assert.Contains($"the field is a {OperationPlan.NameOf(first.Type)},", error.Detail, StringComparison.Ordinal);
+            Assert.Contains($"the field is a {first.Type.ToString().ToLowerInvariant()},", error.Detail, StringComparison.Ordinal);
             Assert.Equal(before, await Kv.ValuesAsync(key));
             await UpdateAsync(key, DataOperation.ChangeMap([], ["c"]));
             await UpdateAsync(key, change);

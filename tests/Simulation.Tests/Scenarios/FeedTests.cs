@@ -136,13 +136,13 @@ public sealed class FeedTests
         Assert.Equal(["-s"], feed.Drain(limit: 1));
         Assert.Empty(feed.Read(new()).Changes);
         var listed = Records(null);
-        Assert.Equal(["s\0sx", "s\0sy", "s\0sz"], listed.Records.Select(static record => record.Key.Key));
+        Assert.Equal(["s\0sx", "s\0sy", "s\0sz"], listed.Items.Select(static item => item.Key));
         Assert.True(Records(listed.Next).IsComplete);
         kv.Nodes[2].Kill();
         Assert.False(Records(listed.Next).IsComplete);
 
-        RecordPage Records(string? since) =>
-            kv.At<RecordPage>(0, node => new(node.Service<RecordFeed>().ReadAsync("b", new(since), default)));
+        FeedPage Records(FeedCursor? since) => kv.At<FeedPage>(0, node => new(node.Service<FeedReader>().ReadAsync(
+            new("b", "", 1_000, 1 << 20, FeedDetail.Records), since?.Write("b"), TimeSpan.Zero, default)));
     });
 
     [Fact]

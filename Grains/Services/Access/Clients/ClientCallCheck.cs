@@ -30,7 +30,8 @@ internal sealed class ClientCallCheck(AccessLookup access) : IAccessCheck
     public Task InvokeAsync(IIncomingGrainCallContext context) =>
         context.SourceId is { } source && source.IsClient() && access.State != AccessState.Off
             && context.InterfaceMethod.DeclaringType!.Name != Cancellation
-            ? CheckAsync(context, source)
+            && (Presented is not null || !source.Key.AsSpan().StartsWith(OwnPrefix))
+            ? CheckAsync(context)
             : context.Invoke();
 
     /// <summary>A call without a key is the node's own, as in <see cref="InvokeAsync"/>.</summary>
@@ -39,14 +40,8 @@ internal sealed class ClientCallCheck(AccessLookup access) : IAccessCheck
 
     private static string? Presented => RequestContext.Get(PresentedKey.ContextName) as string;
 
-    private async Task CheckAsync(IIncomingGrainCallContext context, GrainId source)
+    private async Task CheckAsync(IIncomingGrainCallContext context)
     {
-        if (Presented is null && source.Key.AsSpan().StartsWith(OwnPrefix))
-        {
-            await context.Invoke();
-            return;
-        }
-
         // All that is not marked is closed, also what Orleans adds to every grain, such as to end it.
         if (_needs.GetOrAdd(context.InterfaceMethod, NeedOf) is not { } need)
             throw new AccessRefusedException(true, $"{context.InterfaceMethod.Name} is for the nodes of the cluster alone.");

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Buffers.Binary;
 using System.IO.Pipelines;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
@@ -69,22 +68,19 @@ internal sealed class GatewayGuard(PipeReader messages, Func<ReadOnlySpan<byte>,
     /// <summary>The length of what the buffer begins with; 0 when too little of it is there.</summary>
     private long LengthOf(ReadOnlySequence<byte> buffer)
     {
-        Span<byte> lengths = stackalloc byte[Lengths];
+        var reader = new SequenceReader<byte>(buffer);
+        if (!reader.TryReadLittleEndian(out int first)) return 0;
+        long head = unchecked((uint)first);
         if (!_hasGreeted)
         {
-            if (buffer.Length < sizeof(int)) return 0;
-            buffer.Slice(0, sizeof(int)).CopyTo(lengths);
             _hasGreeted = true;
-            return sizeof(int) + (long)BinaryPrimitives.ReadUInt32LittleEndian(lengths);
+            return sizeof(int) + head;
         }
 
-        if (buffer.Length < Lengths) return 0;
-        buffer.Slice(0, Lengths).CopyTo(lengths);
-        var head = (long)BinaryPrimitives.ReadUInt32LittleEndian(lengths);
-        if (buffer.Length < Lengths + head) return 0;
+        if (!reader.TryReadLittleEndian(out int body) || reader.Remaining < head) return 0;
         if (!IsAllowed(new SequenceReader<byte>(buffer.Slice(Lengths, head))))
             throw new InvalidDataException("A message through a gateway does not come from a client, or goes where none may.");
-        return Lengths + head + BinaryPrimitives.ReadUInt32LittleEndian(lengths[sizeof(int)..]);
+        return Lengths + head + unchecked((uint)body);
     }
 
     /// <summary>A head begins with flags, the message's number, who sends it, and to whom. Both are a type and a name.</summary>

@@ -1,7 +1,4 @@
 using System.Buffers;
-using Orleans.Concurrency;
-using Orleans.GrainDirectory;
-using Orleans.Placement;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Configuration;
 using OrleansKv.Consensus;
@@ -10,16 +7,14 @@ using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
-using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Changes;
 
 /// <summary>Serves and trims a node's journals, and numbers the keys that expire; pinned to the node.</summary>
-[Reentrant, Pinned, GrainDirectory(PinnedPlacement.Directory), Immovable, KeepAlive]
 internal sealed class JournalGrain(
     NodeJournals journals, JournalStore store, BucketLookup buckets, Peers peers, RangeCompleteness completeness, ChangesOptions options,
-    INodeStore nodeStore, ILogger<JournalGrain> logger) : Grain, IJournalGrain
+    INodeStore nodeStore, ILogger<JournalGrain> logger) : PinnedGrain, IJournalGrain
 {
     /// <summary>Bound the work for one call, or for one journal in one tick.</summary>
     private const int MaxPages = 256, MaxReplyBytes = 128 << 10;
@@ -144,22 +139,20 @@ internal sealed class JournalGrain(
 
     private async Task TickAsync()
     {
-        try
+        if (await Fallible.FailureOfAsync(MaintainAsync) is { } reason && !journals.Stopping.IsCompleted) logger.JournalNotKept(reason);
+    }
+
+    private async Task MaintainAsync()
+    {
+        foreach (var journal in journals.All)
         {
-            foreach (var journal in journals.All)
-            {
-                // An unchecked clock may be far ahead, and would empty the journal.
-                var knowsTime = peers.Clocks?.IsChecked != false;
-                if (knowsTime) await NumberExpiredAsync(journal);
-                journal.Trim(knowsTime ? JournalEntry.NumberAt(peers.Time.GetUtcNow() - options.Retention) : 0, _maxBytes);
-            }
-            await store.FlushAsync();
-            await store.CollectGarbageAsync();
+            // An unchecked clock may be far ahead, and would empty the journal.
+            var knowsTime = peers.Clocks?.IsChecked != false;
+            if (knowsTime) await NumberExpiredAsync(journal);
+            journal.Trim(knowsTime ? JournalEntry.NumberAt(peers.Time.GetUtcNow() - options.Retention) : 0, _maxBytes);
         }
-        catch (Exception exception)
-        {
-            if (!journals.Stopping.IsCompleted) logger.JournalNotKept(exception.Reason());
-        }
+        await store.FlushAsync();
+        await store.CollectGarbageAsync();
     }
 
     /// <summary>Nothing is committed when a value expires. So entries carry their expiry, and their pages serve as timers.</summary>

@@ -16,7 +16,8 @@ public sealed class RingAgreementTests : IAsyncLifetime
     {
         _kv = await KvTestCluster.StartAsync(3);
         foreach (var node in Nodes)
-            await Eventually.TrueAsync(() => Task.FromResult(!_kv.ServiceOf<RingAgreement>(node).IsUnsure), "it has lost no vote");
+            await Eventually.TrueAsync(
+                () => Task.FromResult(!_kv.ServiceOf<AntiEntropy.RangeCompleteness>(node).IsUnsure), "it has lost no vote");
         _state = State("Silo_0");
     }
 
