@@ -51,11 +51,14 @@ public interface IKeyRangeGrain : IGrainWithStringKey
     [Alias("ReadUnless"), ResponseTimeout(LongestCall)]
     ValueTask<ReadReply> ReadUnlessAsync(ObjectKey key, long ringVersion, uint digest);
 
-    /// <summary>Always refused: nodes batch over their links. A release that has none then calls <see cref="MergeAsync"/>.</summary>
+    /// <summary>Makes many calls of <see cref="MergeAsync"/> on replicas of this node. Returns the status of each.</summary>
     [Alias("MergeBatch"), ResponseTimeout(LongestCall)]
     ValueTask<CallBatch> MergeBatchAsync(CallBatch batch);
 
-    /// <summary>Always refused too. Such a release then calls <see cref="ReadUnlessAsync"/>.</summary>
+    /// <summary>
+    /// Compares many digests with what replicas of this node hold. Returns <see cref="ReadStatus.Same"/> where
+    /// <see cref="ReadUnlessAsync"/> would, else <see cref="SendAlone"/>. It reads no value, so that no key holds up the others.
+    /// </summary>
     [Alias("CompareBatch"), ResponseTimeout(LongestCall)]
     ValueTask<CallBatch> CompareBatchAsync(CallBatch batch);
 }
@@ -131,7 +134,12 @@ public sealed record StandIn(
 public sealed record WriteReply(
     [property: Id(0)] WriteStatus Status,
     [property: Id(1)] VersionSet? Set,
-    [property: Id(2)] Dot Dot);
+    [property: Id(2)] Dot Dot)
+{
+    /// <summary>Where a condition has failed: the writes that the replica knew of.</summary>
+    [Id(3)]
+    internal CausalContext? Seen { get; init; }
+}
 
 /// <summary>How a replica answered a write.</summary>
 [GenerateSerializer, Alias("kv.WriteStatus")]

@@ -88,7 +88,7 @@ internal sealed partial class Replica(
             var cutoff = Math.Max(node.Deletions.CutoffOf(command.Key), DeletedCounts.MarkOf(command.Key, current));
             current = node.Deletions.Apply(command.Key, current);
             if (command.Precondition is { } precondition && !PreconditionCheck.Holds(precondition, current, node.Time.GetUtcNow()))
-                return Refused(WriteStatus.PreconditionFailed);
+                return Refused(WriteStatus.PreconditionFailed) with { Seen = current.Context };
             if (Mint(command, current, around, cutoff, out var dot, out var next) is { } reason) return Refused(reason);
             if (flight.IsNewKey && !node.Memory.Admits(command.Key, !current.IsNothing || !NodeMemory.AddsValue(command.Key, next)))
                 return Refused(WriteStatus.MemoryFull);

@@ -1,3 +1,5 @@
+using Microsoft.Extensions.DependencyInjection;
+using OrleansKv.Coordination;
 using OrleansKv.Handoff;
 using OrleansKv.Reaping;
 
@@ -8,15 +10,17 @@ public sealed partial class KeyRangeGrain
 {
     private ReapingByName _reapingByName = null!;
 
+    private BatchReceiver Batches => new(replicas, ServiceProvider.GetRequiredService<Peers>());
+
     /// <inheritdoc/>
     public ValueTask<ForeignKeysReply> ListForeignAsync(long ringVersion, int replicas, ImmutableArray<string> away, bool getHints) =>
         _handOver.ListForeignAsync(ringVersion, replicas, away, getHints, firstLeaf: 0, maxKeys: int.MaxValue);
 
     /// <inheritdoc/>
-    public ValueTask<CallBatch> MergeBatchAsync(CallBatch batch) => throw new NotSupportedException("Call MergeAsync for each key.");
+    public ValueTask<CallBatch> MergeBatchAsync(CallBatch batch) => Batches.MergeBatchAsync(batch);
 
     /// <inheritdoc/>
-    public ValueTask<CallBatch> CompareBatchAsync(CallBatch batch) => throw new NotSupportedException("Call ReadUnlessAsync for each key.");
+    public ValueTask<CallBatch> CompareBatchAsync(CallBatch batch) => Batches.CompareBatchAsync(batch);
 
     /// <inheritdoc/>
     public ValueTask<EndedKeysReply> ListEndedAsync(long ringVersion, DateTimeOffset endedBefore, int maxKeys) =>

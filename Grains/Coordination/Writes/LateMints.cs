@@ -16,6 +16,7 @@ internal sealed class LateMints(
     /// <summary>The versions that nothing has replaced yet.</summary>
     private readonly List<WriteReply> _made = [];
     private readonly List<Task> _watched = [];
+    private readonly List<string> _unanswered = [];
 
     /// <summary>What stands for the write: the first version that was stored late, until one is kept.</summary>
     private WriteReply? _standing;
@@ -36,7 +37,12 @@ internal sealed class LateMints(
     }
 
     /// <summary>Waits for the answer of a replica that was given up.</summary>
-    public void Watch(Task<WriteReply> call) => _watched.Add(WatchAsync(call));
+    public void Watch(string node, Task<WriteReply> call) => _watched.Add(WatchAsync(node, call));
+
+    /// <summary>True if a replica that has not answered made one of the seen versions, after the read that came before the write.</summary>
+    public bool MayBeAmong(CausalContext seen, CausalContext before) =>
+        seen.Vector.Select(static entry => new Dot(entry.Actor, entry.Counter)).Concat(seen.Dots)
+            .Any(dot => _unanswered.Contains(dot.Actor.Node) && !before.Contains(dot));
 
     /// <summary>Waits for those answers, and returns the version that stands for the write; null if none is known to be stored.</summary>
     public async Task<WriteReply?> FindStoredAsync(TimeSpan wait)
@@ -45,11 +51,13 @@ internal sealed class LateMints(
         return _standing;
     }
 
-    private async Task WatchAsync(Task<WriteReply> call)
+    private async Task WatchAsync(string node, Task<WriteReply> call)
     {
+        _unanswered.Add(node);
         try
         {
             Add(await call);
+            _unanswered.Remove(node);
         }
         catch (Exception)
         {

@@ -93,7 +93,7 @@ internal sealed class QuorumWrite
                 Spread(i, reply);
                 if (storing is not null) _ = AwaitStoreAsync(i, storing, content.Value.Length);
             }
-            else if (reply is not null && Refusal(reply.Status) is { } error) return await RefusedAsync(error, reply.Status);
+            else if (reply is not null && Refusal(reply.Status) is { } error) return await RefusedAsync(error, reply);
             else if (_peers.Time.GetUtcNow() >= _target.Deadline) return Expired();
         }
 
@@ -125,7 +125,7 @@ internal sealed class QuorumWrite
     public Task<WriteOutcome> ResumeAsync(string minter, Task<WriteReply> reply)
     {
         (_givenUp, _mayBeMinted) = (minter, true);
-        Late().Watch(reply);
+        Late().Watch(minter, reply);
         return RunAsync(TimeSpan.Zero);
     }
 
@@ -183,11 +183,15 @@ internal sealed class QuorumWrite
     }
 
     /// <summary>The refusal may be due to this very write, as a slow minter has made it. The client would then make it again.</summary>
-    private async Task<WriteOutcome> RefusedAsync(RequestError error, WriteStatus status) =>
-        status == WriteStatus.PreconditionFailed && _late is not null
-        && await _late.FindStoredAsync(Waits.Half(_peers, _target.Deadline)) is { } stored
-            ? await new QuorumWrite(_writer, _target, _intent, _policy) { _late = _late }.ResumeAsync(stored)
-            : new WriteOutcome(error, Refusal: status);
+    private async Task<WriteOutcome> RefusedAsync(RequestError error, WriteReply refusal)
+    {
+        if (refusal.Status != WriteStatus.PreconditionFailed || _late is null) return new(error, Refusal: refusal.Status);
+        if (await _late.FindStoredAsync(Waits.Half(_peers, _target.Deadline)) is { } stored)
+            return await new QuorumWrite(_writer, _target, _intent, _policy) { _late = _late }.ResumeAsync(stored);
+        return refusal.Seen is { } seen && _late.MayBeAmong(seen, _intent.Known?.Context ?? CausalContext.Empty)
+            ? new(_quorum.Failure("The replica that checked the condition did not answer. The key's new version may be this write."))
+            : new(error, Refusal: refusal.Status);
+    }
 
     private void LeaveOutTheUnreachable()
     {
@@ -255,7 +259,7 @@ internal sealed class QuorumWrite
             Replace(replica);
             _quorum.Failed(replica, exception);
             // It may have been answered between the time-out and this turn.
-            if (call is { IsFaulted: false, IsCanceled: false }) Late().Watch(call);
+            if (call is not null) Late().Watch(target.Node, call);
             return default;
         }
         finally

@@ -150,6 +150,19 @@ public sealed class QuorumWriteTests
     }
 
     [Theory]
+    [InlineData(0, KvErrorCode.QuorumNotMet)]
+    [InlineData(1, KvErrorCode.PreconditionFailed)]
+    public void A_condition_that_fails_on_a_new_version_of_the_silent_minter_has_an_unknown_outcome(int maker, KvErrorCode code)
+    {
+        var write = Start(needed: 2, timeout: TimeSpan.FromSeconds(60));
+        var seen = FakeReplicas.Minted(_replicas.Homes[maker].Node, 1, "v").Context;
+        _replicas.Time.Advance(ReplicaTimeout);
+        _replicas.Homes[1].Writes[0].Answer(new WriteReply(WriteStatus.PreconditionFailed, null, default) { Seen = seen });
+        _replicas.Time.Advance(ReplicaTimeout);
+        Assert.Equal(code, write.Finished().Error!.Code);
+    }
+
+    [Theory]
     [InlineData(4_999, 1)]
     [InlineData(5_000, 0)]
     public void A_returning_node_that_never_asks_for_its_roles_mints_again_after_five_seconds(int milliseconds, int minter)
