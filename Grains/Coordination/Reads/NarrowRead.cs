@@ -25,7 +25,8 @@ internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
     /// Returns what a quorum knows; null when all home replicas are to be asked. They are from the outset where one that would be asked has lately come back, or its latency is not known yet; and of large
     /// values, one for the value and the others for digests, where this node's own replica cannot tell the others what it holds.
     /// </summary>
-    public async ValueTask<VersionSet?> RunAsync()
+    /// <param name="required">The replicas to ask; none if any quorum will do.</param>
+    public async ValueTask<VersionSet?> RunAsync(ImmutableArray<ReplicaReference> required)
     {
         var needed = target.R;
         var turn = reader.NextRead();
@@ -36,7 +37,7 @@ internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
         var range = KeySpace.RangeOf(_position, table.Ring.KeyRanges);
         var homes = table.HomeReplicas(range, target.Bucket.N);
         if (needed.Count >= homes.Length) return null;
-        var asked = Choose(homes, needed.Count, turn);
+        var asked = required.IsEmpty ? Choose(homes, needed.Count, turn) : Choose(required, required.Length, turn);
         var isLarge = reader.ValueSizes.Find(_position) >= _peers.Options.DigestReadFromBytes;
         if (PatienceWith(asked, table.MayMissWrites(target), isLarge) is not { } patience
             || patience >= Waits.Replica(_peers, target.Deadline)) return null;

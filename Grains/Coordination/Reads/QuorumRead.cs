@@ -79,7 +79,9 @@ internal sealed partial class QuorumRead
     {
         var peers = reader.Peers;
         var minters = isForCondition ? MintersOfOtherZones(peers, target) : [];
-        if (minters.IsEmpty && await new NarrowRead(reader, target).RunAsync() is { } known) return (null, known);
+        // A create needs nothing from the replica that checks its condition, so the other minters may be the whole quorum.
+        var isNarrow = minters.IsEmpty || (target.IsCreate && minters.Length >= target.R.Count);
+        if (isNarrow && await new NarrowRead(reader, target).RunAsync(minters) is { } known) return (null, known);
         var deadline = target.Deadline;
         RequestError? missed = null;
         var haveKeepersSpoken = !target.IsSloppy;
@@ -134,7 +136,7 @@ internal sealed partial class QuorumRead
     }
 
     /// <summary>Asks every home replica whose node can be reached; the answers come in while the caller waits for the quorum.</summary>
-    public static QuorumRead Start(QuorumReader reader, DataTarget target, ImmutableArray<string> awaited = default)
+    public static QuorumRead Start(QuorumReader reader, DataTarget target, ImmutableArray<ReplicaReference> awaited = default)
     {
         var read = new QuorumRead(reader, target);
         for (var i = 0; i < read._homes.Length; i++)
@@ -143,7 +145,7 @@ internal sealed partial class QuorumRead
             {
                 var call = read.AskAsync(i, read._homes[i], isLate: false, forDigest: read._fetch is { } other && other.Source != i);
                 if (read._fetch is { } fetch && fetch.Source == i) fetch.SourceCall = call;
-                if (!awaited.IsDefault && awaited.Contains(read._homes[i].Node)) (read._awaited ??= []).Add(call);
+                if (!awaited.IsDefault && awaited.Any(each => each.Node == read._homes[i].Node)) (read._awaited ??= []).Add(call);
                 continue;
             }
 
@@ -194,12 +196,12 @@ internal sealed partial class QuorumRead
     /// The first reachable home replica of each zone, except the one that checks a condition. Each has all local writes of its zone, which
     /// a read quorum may miss. Any write may ask for a local quorum, unless the bucket is strong.
     /// </summary>
-    private static ImmutableArray<string> MintersOfOtherZones(Peers peers, DataTarget target)
+    private static ImmutableArray<ReplicaReference> MintersOfOtherZones(Peers peers, DataTarget target)
     {
         if (target.Bucket.Consistency == Consistency.Strong) return [];
         var table = peers.Replicas;
         var homes = table.HomeReplicas(KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, table.Ring.KeyRanges), target.Bucket.N);
-        return [.. homes.Where(home => peers.IsReachable(home.Node)).DistinctBy(table.ZoneOf).Skip(1).Select(static home => home.Node)];
+        return [.. homes.Where(home => peers.IsReachable(home.Node)).DistinctBy(table.ZoneOf).Skip(1)];
     }
 
     private uint Lagging()
