@@ -12,6 +12,10 @@ internal interface ILinkGrain : IGrainWithStringKey
     [Alias("Deliver"), OneWay]
     ValueTask DeliverAsync(LinkBatch batch);
 
+    /// <summary>The same, once all nodes can read this form.</summary>
+    [Alias("DeliverPacked"), OneWay]
+    ValueTask DeliverPackedAsync(PackedBatch packed);
+
     /// <summary>Shows that messages pass in both directions.</summary>
     [Alias("Ping"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
     ValueTask PingAsync(LinkSender from);

@@ -35,12 +35,12 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     private readonly OwnCoordinators _own = services.GetRequiredService<OwnCoordinators>();
 
     /// <summary>For callers on the node.</summary>
-    internal Turns Turns { get; private set; } = null!;
+    internal SharedTurns Turns { get; private set; } = null!;
 
     /// <inheritdoc/>
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
-        Turns = new Turns();
+        Turns = new SharedTurns();
         _own.Add(this.GetPrimaryKeyLong(), this);
         return Task.CompletedTask;
     }

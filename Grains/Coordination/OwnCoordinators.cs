@@ -57,7 +57,7 @@ internal sealed class OwnCoordinators(IGrainFactory grains, IAccessCheck access)
         return new(own.Turns.RunAsync(() => ((IRedisGrain)own).RunAsync(key, batch, cancellationToken).AsTask()));
     }
 
-    /// <summary>Calls the next one in a turn of its own; by a message where it is not active yet, which that changes.</summary>
+    /// <summary>Calls the next one in a shared turn; by a message where it is not active yet, which that changes.</summary>
     private ValueTask<TResult> CallNextAsync<TRequest, TResult>(
         AccessNeed need, TRequest request, Func<ICoordinatorGrain, TRequest, CancellationToken, ValueTask<TResult>> call,
         CancellationToken cancellationToken)

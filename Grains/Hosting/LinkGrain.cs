@@ -14,8 +14,12 @@ internal sealed class LinkGrain(
 {
     private static readonly TimeSpan AddressPoll = TimeSpan.FromMilliseconds(20);
 
+    private SharedTurns? _turns;
+
     public async ValueTask DeliverAsync(LinkBatch batch)
     {
+        // The replies that one sync has made ready then share a turn. An async method restores its caller's context itself.
+        SynchronizationContext.SetSynchronizationContext(_turns ??= new());
         if (!await KnowsAsync(batch.From)) return;
         var link = links.To(batch.From.Node);
         foreach (var (id, message) in batch.Messages)
@@ -29,6 +33,8 @@ internal sealed class LinkGrain(
                 link.Complete(id, message);
         }
     }
+
+    public ValueTask DeliverPackedAsync(PackedBatch packed) => DeliverAsync(packed.Batch);
 
     public async ValueTask PingAsync(LinkSender from)
     {

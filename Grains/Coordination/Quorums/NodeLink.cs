@@ -7,7 +7,7 @@ namespace OrleansKv.Coordination;
 
 /// <summary>
 /// The way to one other node. Messages that are ready together share a batch. If replies stop, a ping decides whether the node is down.
-/// That takes about a second, where gossip takes several. Safe on any thread.
+/// That takes a second at most, where gossip takes several. Safe on any thread.
 /// </summary>
 internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork work, ILogger logger)
 {
@@ -16,6 +16,9 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
 
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan PingInterval = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>Both times while calls are young. A ping to a killed process fails at once, and its calls can then go elsewhere.</summary>
+    private static readonly TimeSpan FirstLook = TimeSpan.FromMilliseconds(20);
 
     private readonly Lock _lock = new();
     private readonly Dictionary<long, Call> _calls = [];
@@ -75,7 +78,7 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
                 _failure = peers.Nodes.IsSilent(node) ? CallFailed.TimedOut : null;
             if (_failure is null) return true;
         }
-        _ = PingAsync();
+        _ = PingAsync(PingInterval);
         return false;
     }
 
@@ -159,7 +162,10 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
         }
         try
         {
-            if (peers.Nodes.IsActive(node)) await Grain.DeliverAsync(new LinkBatch(Self, [.. batch]));
+            // Packing copies each value once more, which does not pay for a large one.
+            var packs = peers.Catalog.State.Level >= FeatureLevel.Catalog && batch[0].Message.Bytes() <= MaxBatchBytes;
+            var whole = new LinkBatch(Self, [.. batch]);
+            if (peers.Nodes.IsActive(node)) await (packs ? Grain.DeliverPackedAsync(new(whole)) : Grain.DeliverAsync(whole));
         }
         catch (Exception exception)
         {
@@ -175,32 +181,32 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
     {
         for (var (isWatching, silo) = (true, peers.Nodes.AddressOf(node)); isWatching;)
         {
-            await Task.Delay(Tick, peers.Time);
+            await Task.Delay(IsOwn || IsSlow ? Tick : FirstLook, peers.Time);
             var (now, before) = (Now, silo);
             var isReplaced = !IsOwn && !Equals(silo = peers.Nodes.AddressOf(node), before);
             List<Call> ended;
             CallFailed? failure;
-            bool isSlow;
+            TimeSpan oldest;
             lock (_lock)
             {
-                isSlow = !IsOwn && _calls.Values.Any(call => now - call.Sent >= PingInterval);
+                oldest = IsOwn || _calls.Count == 0 ? TimeSpan.Zero : now - _calls.Values.Min(static call => call.Sent);
                 failure = isReplaced ? new CallFailed("The node's process has ended.") : _failure;
                 ended = [.. _calls.Values.Where(call => call.EndsWith(failure) || now - call.Sent >= call.Wait)];
                 foreach (var call in ended) _calls.Remove(call.Id);
                 isWatching = _isWatching = _calls.Count > 0;
-                IsSlow = isSlow && isWatching;
+                IsSlow = oldest >= PingInterval && isWatching;
             }
-            if (isSlow) _ = PingAsync();
+            if (oldest >= FirstLook) _ = PingAsync(IsSlow ? PingInterval : FirstLook);
             foreach (var call in ended) call.OnReply(failure ?? CallFailed.TimedOut);
         }
     }
 
-    private async Task PingAsync()
+    private async Task PingAsync(TimeSpan silence)
     {
         var began = Now;
         lock (_lock)
         {
-            if (_isPinging || began - _knownAt < PingInterval) return;
+            if (_isPinging || began - _knownAt < silence) return;
             _isPinging = true;
         }
         CallFailed? failure = null;
@@ -223,7 +229,7 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
             (_, exception) => logger.NodeNotReached(node, exception.Reason()));
         if (answers.TryGetValue(node, out var introduction))
         {
-            if (introduction.KnowsConsensus) await PingAsync();
+            if (introduction.KnowsConsensus) await PingAsync(PingInterval);
             lock (_lock) _release = (silo, introduction.KnowsConsensus, introduction.ReleaseLevel >= FeatureLevel.Catalog);
         }
         asking.SetResult();

@@ -17,6 +17,8 @@ internal sealed class ReplicaCalls(WorkUnderWay requests, NodeLinks links, Proce
 
     private static readonly TimeSpan LongestCall = TimeSpan.Parse(IKeyRangeGrain.LongestCall, null);
 
+    private Tuple<MergeCommand, MergeCall>? _lastMerge;
+
     /// <summary>How many client requests run on this node; in its whole process where that has several nodes.</summary>
     public int RunningRequests => Math.Max(requests.Pieces, process?.Requests ?? 0);
 
@@ -26,11 +28,9 @@ internal sealed class ReplicaCalls(WorkUnderWay requests, NodeLinks links, Proce
     /// <summary>With a digest, a replica that holds that version set only says so.</summary>
     public ValueTask<ReadReply> ReadAsync(ReplicaReference replica, ObjectKey key, long ringVersion, uint? digest = null)
     {
-        if (LinkTo(replica) is { } link) return CallAsync(link, new ReadCall(replica.Range, ringVersion, key, digest));
+        if (LinkTo(replica) is { } link)
+            return new(CallAsync(link, new ReadCall(replica.Range, ringVersion, key, digest), static done => ((ReadDone)done).Reply));
         return digest is { } known ? replica.Grain.ReadUnlessAsync(key, ringVersion, known) : replica.ReadAsync(key, ringVersion);
-
-        static async ValueTask<ReadReply> CallAsync(NodeLink link, ReadCall call) =>
-            As<ReadDone>(await link.CallAsync(call, LongestCall)).Reply;
     }
 
     public Task<WriteStatus> MergeAsync(ReplicaReference replica, MergeCommand command)
@@ -38,11 +38,10 @@ internal sealed class ReplicaCalls(WorkUnderWay requests, NodeLinks links, Proce
         if (replica.Own is { } own) return own.MergeAsync(command);
         var isSmallWrite = command is { IsNewWrite: true, StandIn: null } && command.Set.ValueBytes() <= MaxEncodedBytes;
         if (!isSmallWrite || LinkTo(replica) is not { } link) return replica.Grain.MergeAsync(command).AsTask();
-        var merge = new BulkMerge(new BulkKey(command.Key.Key, replica.Range, command.RingVersion), EncodedSets.Encode(command.Set));
-        return CallAsync(link, new MergeCall(command.Key.Bucket, command.Conflict, merge) { KindVersion = command.KindVersion });
-
-        static async Task<WriteStatus> CallAsync(NodeLink link, MergeCall call) =>
-            As<MergeDone>(await link.CallAsync(call, LongestCall)).Status;
+        // A write sends one command to its replicas in a row, so it is encoded once.
+        if (_lastMerge is not var (last, call) || !ReferenceEquals(last, command))
+            _lastMerge = new(command, call = EncodedSets.CallOf(command, replica.Range));
+        return CallAsync(link, call, static done => ((MergeDone)done).Status);
     }
 
     /// <inheritdoc cref="Replica.MintAsync"/>
@@ -61,7 +60,7 @@ internal sealed class ReplicaCalls(WorkUnderWay requests, NodeLinks links, Proce
     /// <summary>Calls another node. A late ping neither prevents nor ends the call: single writes would load a busy node more.</summary>
     public async Task<LinkMessage> SendAsync(ReplicaReference replica, BulkCall call) =>
         links.To(replica.Node) is var link && (await link.ProveAsync() || link.IsReleaseKnown) && link.KnowsRoles
-            ? As<LinkMessage>(await link.CallAsync(call, LongestCall, onEarly: static _ => { }))
+            ? await CallAsync(link, call, static reply => reply, onEarly: static _ => { })
             : throw new IOException("The node is down, or runs an earlier release.");
 
     /// <summary>A minter's reply, without the value that its caller has.</summary>
@@ -70,9 +69,9 @@ internal sealed class ReplicaCalls(WorkUnderWay requests, NodeLinks links, Proce
             ? new MintDone(WithContent(reply, RegisterRecords.Nothing), LacksValue: true, isEarly)
             : new MintDone(reply, LacksValue: false, isEarly);
 
-    private static async Task<WriteReply> MintAsync(NodeLink link, MintCall call, TaskCompletionSource<WriteReply>? early)
+    private static Task<WriteReply> MintAsync(NodeLink link, MintCall call, TaskCompletionSource<WriteReply>? early)
     {
-        return Whole(As<MintDone>(await link.CallAsync(call, LongestCall, done => early!.TrySetResult(Whole(done)))));
+        return CallAsync(link, call, done => Whole((MintDone)done), done => early!.TrySetResult(Whole(done)));
 
         WriteReply Whole(MintDone done) => done.LacksValue ? WithContent(done.Reply, call.Command.Content) : done.Reply;
     }
@@ -84,12 +83,19 @@ internal sealed class ReplicaCalls(WorkUnderWay requests, NodeLinks links, Proce
         return reply with { Set = reply.Set with { Siblings = siblings.Replace(minted, minted with { Content = content }) } };
     }
 
-    private static T As<T>(LinkMessage reply) where T : LinkMessage => reply switch
+    /// <summary>The reply is unwrapped where it arrives. An await here would cost each call another task.</summary>
+    private static Task<T> CallAsync<T>(NodeLink link, LinkMessage call, Func<LinkMessage, T> unwrap, Action<MintDone>? onEarly = null)
     {
-        CallFailed failed when failed == CallFailed.TimedOut => throw new TimeoutException(failed.Reason),
-        CallFailed failed => throw new IOException(failed.Reason),
-        _ => (T)reply,
-    };
+        var result = new TaskCompletionSource<T>();
+        link.Post(link.Expect(LongestCall, Complete, onEarly), call);
+        return result.Task;
+
+        void Complete(LinkMessage reply)
+        {
+            if (reply is not CallFailed failed) result.SetResult(unwrap(reply));
+            else result.SetException(failed == CallFailed.TimedOut ? new TimeoutException(failed.Reason) : new IOException(failed.Reason));
+        }
+    }
 
     private NodeLink? LinkTo(ReplicaReference replica, bool evenAlone = false) =>
         replica.OfThisNode is null && (evenAlone || RunningRequests > 1) && links.To(replica.Node) is var link && link.IsProven() ? link

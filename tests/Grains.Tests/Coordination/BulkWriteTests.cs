@@ -118,8 +118,8 @@ public sealed class BulkWriteTests : IAsyncLifetime
             && KeyRangeId.Parse($"{context.TargetId.Key}").Node == Other)
             throw new IOException("The node is away.");
         var node = $"{context.TargetId.Key}";
-        if (context.Request.GetArgumentCount() > 0 && context.Request.GetArgument(0) is LinkBatch batch)
-            context.Request.SetArgument(0, batch with { Messages = [.. batch.Messages.Where(each => Passes(node, each))] });
+        if (context.Request.GetArgumentCount() > 0 && context.Request.GetArgument(0) is PackedBatch(var batch))
+            context.Request.SetArgument(0, new PackedBatch(new(batch.From, [.. batch.Messages.Where(each => Passes(node, each))])));
         await context.Invoke();
         if (_isOtherOlder && node == Other && context.MethodName == nameof(IRingAgreementGrain.IntroduceAsync))
             context.Result = (NodeIntroduction)context.Result! with { ReleaseLevel = Catalog.FeatureLevel.Oldest };

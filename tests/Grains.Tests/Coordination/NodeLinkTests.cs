@@ -56,7 +56,7 @@ public sealed class NodeLinkTests
     {
         _other.Ping.SetException(new IOException("refused"));
         var (merge, mint) = (Call(), Call(onEarly: static _ => { }));
-        Pass(300);
+        Pass(60);
         Assert.All([merge, mint], static call => Assert.IsType<CallFailed>(call.Finished()));
         Assert.False(_link.IsUp());
     }
@@ -131,6 +131,8 @@ public sealed class NodeLinkTests
             Batches.Add(batch);
             return ValueTask.CompletedTask;
         }
+
+        public ValueTask DeliverPackedAsync(PackedBatch packed) => throw new NotSupportedException("The feature level is too low.");
 
         public ValueTask ResignAsync() => throw new NotSupportedException();
 

@@ -20,7 +20,7 @@ public sealed class WriteCostTests(WriteCostTests.CountedCluster cluster) : ICla
     [InlineData("put", ConflictPolicy.Siblings, Consistency.Eventual, 2, 2, 1)]
     [InlineData("put", ConflictPolicy.LastWriteWins, Consistency.Eventual, 2, 2, 1)]
     [InlineData("put", ConflictPolicy.LastWriteWins, Consistency.Strong, 2, 2, 2)]
-    [InlineData("create", ConflictPolicy.Siblings, Consistency.Eventual, 4, 4, 1)]
+    [InlineData("create", ConflictPolicy.Siblings, Consistency.Eventual, 4, 3, 1)]
     [InlineData("create", ConflictPolicy.Siblings, Consistency.Strong, 3, 3, 1)]
     [InlineData("replace", ConflictPolicy.LastWriteWins, Consistency.Eventual, 4, 4, 1)]
     [InlineData("replace", ConflictPolicy.LastWriteWins, Consistency.Strong, 3, 3, 2)]
@@ -127,8 +127,8 @@ public sealed class WriteCostTests(WriteCostTests.CountedCluster cluster) : ICla
             if (context.Request.GetArgumentCount() == 0 || PinnedPlacement.NodeOf($"{context.TargetId.Key}") == node)
                 return context.Invoke();
             var argument = context.Request.GetArgument(0);
-            foreach (var call in argument is LinkBatch batch ? batch.Messages.Select(static object? (each) => each.Message) : [argument])
-                WatchOf(KeyOf(call))?.Calls.Enqueue(call);
+            var calls = argument is PackedBatch(var batch) ? batch.Messages.Select(static object? (each) => each.Message) : [argument];
+            foreach (var call in calls) WatchOf(KeyOf(call))?.Calls.Enqueue(call);
             return context.Invoke();
         }
 

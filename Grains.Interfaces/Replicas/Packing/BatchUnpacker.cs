@@ -1,0 +1,186 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Text;
+using Orleans.Serialization;
+using OrleansKv.AntiEntropy;
+using OrleansKv.Consensus;
+using OrleansKv.Deletions;
+using OrleansKv.Redis;
+using OrleansKv.Replication;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Replicas;
+
+/// <summary>Reads what <see cref="BatchPacker"/> wrote. It relies on C# evaluating arguments and initializers from left to right.</summary>
+internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer serializer)
+{
+    private int _at;
+
+    public static FormatException Damaged() => new("A batch of calls arrived damaged.");
+
+    /// <exception cref="FormatException">The bytes are no batch.</exception>
+    public LinkBatch Unpack()
+    {
+        var batch = new LinkBatch(new(Text(), Int()), List(static source => new Envelope(source.Number(), source.Message())));
+        return _at == bytes.Count ? batch : throw Damaged();
+    }
+
+    private LinkMessage Message() => (PackedKind)Number() switch
+    {
+        PackedKind.ReadCall => new ReadCall(Int(), Number(), Key(), (uint?)NumberOrNull()),
+        PackedKind.ReadDone => new ReadDone(Read()),
+        PackedKind.MintCall => new MintCall(Int(), Write(), Flag(), Flag()),
+        PackedKind.MintDone => new MintDone(new((WriteStatus)Number(), Set(), Dot()) { Seen = Context() }, Flag(), Flag()),
+        PackedKind.MergeCall => new MergeCall(Text(), (ConflictPolicy)Number(), Merge()) { KindVersion = NumberOrNull() },
+        PackedKind.MergeDone => new MergeDone((WriteStatus)Number()),
+        PackedKind.ConsensusRequest => Request(),
+        PackedKind.ConsensusReply => Reply(),
+        PackedKind.BulkProbeCall =>
+            new BulkProbeCall(Text(), Int(), List(static source => source.BulkKey())) { KindVersion = NumberOrNull() },
+        PackedKind.BulkProbeDone => new BulkProbeDone(List(static source => new Probed((Holding)source.Number(), (uint)source.Number()))),
+        PackedKind.BulkMintCall => new BulkMintCall(Text(), (ConflictPolicy)Number(), Time(), Mints()) { KindVersion = NumberOrNull() },
+        PackedKind.BulkMintDone =>
+            new BulkMintDone(List(static source => new BulkMinted((WriteStatus)source.Number(), source.EncodedSet(), source.Int()))),
+        PackedKind.BulkMergeCall =>
+            new BulkMergeCall(Text(), (ConflictPolicy)Number(), List(static source => source.Merge())) { KindVersion = NumberOrNull() },
+        PackedKind.BulkMergeDone => new BulkMergeDone(List(static source => (WriteStatus)source.Number())),
+        PackedKind.Other => Rare<LinkMessage>()!,
+        _ => throw Damaged(),
+    };
+
+    private ReadReply Read() => new((ReadStatus)Number(), Set(), Int())
+    {
+        Deletion = Rare<Deletion>(),
+        IsFenced = Flag(),
+        KindVersion = Number(),
+        IsUnsure = Flag(),
+    };
+
+    private WriteCommand Write() => new(
+        Key(), Content()!, Context()!, (ConflictPolicy)Number(), Condition(), Set(), Number(), Time(), StandIn(), Flag(),
+        (uint?)NumberOrNull())
+    {
+        KindVersion = NumberOrNull(),
+    };
+
+    private ConsensusRequest Request() => new((ConsensusStep)Number(), Int(), Number(), Int(), Key(), Number())
+    {
+        Known = Number(),
+        Proposal = Proposal(),
+        Operation = Flag() ? Operation() : null,
+        CopyVersion = NumberOrNull(),
+    };
+
+    private ConsensusReply Reply() => new((ConsensusStatus)Number(), Number())
+    {
+        Accepted = Proposal(),
+        Names = Rare<ImmutableArray<string>?>(),
+        Answer = Flag() ? new((AnswerKind)Number(), Number(), Number(), Content(), new(Number()), Strings()) : null,
+        Now = Number(),
+        Copy = Rare<BucketCopy>(),
+        Keys = Rare<ImmutableArray<KeyDigest>?>(),
+    };
+
+    private RegisterOperation Operation() => new((RegisterAction)Number())
+    {
+        Content = Content(),
+        Condition = Condition(),
+        Ttl = Number(),
+        Amount = Number(),
+        Id = (ulong)Number(),
+        Restored = Proposal(),
+        Doubts = Rare<ImmutableArray<ConsensusReply>?>(),
+        Deadline = Number(),
+        KeepsExpiry = Flag(),
+        CopySince = Number(),
+        Commands = Flag() ? Commands() : null,
+    };
+
+    private Proposal? Proposal() => Flag() ? new(Number(), new(Number()), Content()!, Content()!) : null;
+
+    private CommandBatch Commands() =>
+        new(List(static source => source.Strings() ?? throw Damaged()), Flag(), NumberOrNull()) { MaxBytes = NumberOrNull() };
+
+    private ByteStrings? Strings() =>
+        Flag() ? ByteStrings.Of(ImmutableCollectionsMarshal.AsArray(List(static source => source.Bytes()!))!) : null;
+
+    private Precondition? Condition() => Flag() ? new(Flag(), List(static source => source.Text())) : null;
+
+    private StandIn? StandIn() => Flag() ? new(List(static source => source.Text()), Int()) : null;
+
+    private VersionSet? Set() =>
+        Flag() ? new(Context()!, List(static source => new VersionedValue(source.Dot(), new(source.Number()), source.Content()!))) : null;
+
+    private CausalContext? Context() =>
+        Flag() ? new(List(static source => source.Entry()), List(static source => source.Dot()), new(Number())) : null;
+
+    private ValueContent? Content() => Flag() ? new(Value(), Text(), (uint)Number(), Flag(), NumberOrNull()) : null;
+
+    private CallBatch? EncodedSet() => Flag() ? new(Value()) : null;
+
+    private ImmutableArray<BulkMint> Mints() =>
+        List(static source => new BulkMint(source.BulkKey(), source.Content()!, source.Context(), source.Flag()));
+
+    private BulkMerge Merge() => new(BulkKey(), EncodedSet()!);
+
+    private BulkKey BulkKey() => new(Text(), Int(), Number());
+
+    private ObjectKey Key() => new(Text(), Text());
+
+    private VectorEntry Entry() => new(Actor(), (ulong)Number(), Number());
+
+    private Dot Dot() => new(Actor(), (ulong)Number());
+
+    private Actor Actor() => new(Text(), (ulong)Number());
+
+    private DateTimeOffset Time() => new(Number(), TimeSpan.Zero);
+
+    private bool Flag() => Number() != 0;
+
+    private int Int() => (int)Number();
+
+    private long? NumberOrNull() => Flag() ? Number() : null;
+
+    private ImmutableArray<byte> Value() => ImmutableCollectionsMarshal.AsImmutableArray(Bytes());
+
+    private T? Rare<T>() => Length() is { } length ? serializer.Deserialize<T>(Take(length)) : default;
+
+    private ImmutableArray<T> List<T>(Func<BatchUnpacker, T> read)
+    {
+        if (Length() is not { } length) return default;
+        var items = length == 0 ? [] : new T[length];
+        for (var i = 0; i < items.Length; i++) items[i] = read(this);
+        return ImmutableCollectionsMarshal.AsImmutableArray(items);
+    }
+
+    /// <summary>Each item takes a byte or more, so a damaged length cannot claim much memory.</summary>
+    private int? Length() => (ulong)Number() switch
+    {
+        0 => null,
+        var stored when stored - 1 <= (ulong)(bytes.Count - _at) => (int)stored - 1,
+        _ => throw Damaged(),
+    };
+
+    private ReadOnlySpan<byte> Take(int length) => bytes.AsSpan((_at += length) - length, length);
+
+    /// <summary>Null where null was written.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private string Text() => Length() is { } length ? Encoding.UTF8.GetString(Take(length)) : null!;
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private byte[]? Bytes() => Length() is { } length ? Take(length).ToArray() : null;
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private long Number()
+    {
+        var number = 0L;
+        for (var shift = 0; shift < 64 && _at < bytes.Count; shift += 7)
+        {
+            var next = bytes[_at++];
+            number |= (long)(next & 0x7F) << shift;
+            if (next < 0x80) return number;
+        }
+
+        throw Damaged();
+    }
+}
