@@ -37,6 +37,13 @@ internal readonly record struct LinkSender([property: Id(0)] string Node, [prope
 [GenerateSerializer, Immutable, Alias("kv.LinkBatch")]
 internal sealed record LinkBatch([property: Id(0)] LinkSender From, [property: Id(1)] ImmutableArray<Envelope> Messages);
 
+/// <summary>
+/// A batch that travels as one run of bytes. Orleans' generated codecs take a header, a type and a reference for each small object, and
+/// the JIT needs seconds to optimize their large methods. The format has no field ids, so a change needs a new feature level.
+/// </summary>
+[Immutable, Alias("kv.PackedBatch")]
+internal sealed record PackedBatch(LinkBatch Batch);
+
 /// <summary>A call, or a reply to the call with the same id.</summary>
 [GenerateSerializer, Immutable, Alias("kv.Envelope")]
 internal readonly record struct Envelope([property: Id(0)] long Id, [property: Id(1)] LinkMessage Message);

@@ -7,7 +7,7 @@ namespace OrleansKv.Coordination;
 
 /// <summary>
 /// The way to one other node. Messages that are ready together share a batch. If replies stop, a ping decides whether the node is down.
-/// That takes a second at most, where gossip takes several. Safe on any thread.
+/// That takes up to a second, where gossip takes several. Safe on any thread.
 /// </summary>
 internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork work, ILogger logger)
 {

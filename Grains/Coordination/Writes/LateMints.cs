@@ -39,9 +39,9 @@ internal sealed class LateMints(
     /// <summary>Waits for the answer of a replica that was given up.</summary>
     public void Watch(string node, Task<WriteReply> call) => _watched.Add(WatchAsync(node, call));
 
-    /// <summary>True if a replica that has not answered made one of the seen versions, after the read that came before the write.</summary>
-    public bool MayBeAmong(CausalContext seen, CausalContext before) =>
-        seen.Vector.Select(static entry => new Dot(entry.Actor, entry.Counter)).Concat(seen.Dots)
+    /// <summary>True if a seen version is of this write, or came from a silent minter after the read before the write.</summary>
+    public bool MayBeAmong(CausalContext seen, CausalContext before) => _made.Exists(made => seen.Contains(made.Dot))
+        || seen.Vector.Select(static entry => new Dot(entry.Actor, entry.Counter)).Concat(seen.Dots)
             .Any(dot => _unanswered.Contains(dot.Actor.Node) && !before.Contains(dot));
 
     /// <summary>Waits for those answers, and returns the version that stands for the write; null if none is known to be stored.</summary>

@@ -189,7 +189,7 @@ internal sealed class QuorumWrite
         if (await _late.FindStoredAsync(Waits.Half(_peers, _target.Deadline)) is { } stored)
             return await new QuorumWrite(_writer, _target, _intent, _policy) { _late = _late }.ResumeAsync(stored);
         return refusal.Seen is { } seen && _late.MayBeAmong(seen, _intent.Known?.Context ?? CausalContext.Empty)
-            ? new(_quorum.Failure("The replica that checked the condition did not answer. The key's new version may be this write."))
+            ? new(_quorum.Failure("The replica that checked the condition has failed. The key's new version may be this write."))
             : new(error, Refusal: refusal.Status);
     }
 

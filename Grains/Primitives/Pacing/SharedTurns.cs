@@ -10,7 +10,7 @@ internal sealed class SharedTurns : SynchronizationContext
     private readonly Lock _lock = new();
     private List<(SendOrPostCallback Step, object? State)> _waiting = [], _running = [];
 
-    /// <summary>Begins a call in a shared turn, where it also resumes. It gets the caller's async locals, unless their flow is off.</summary>
+    /// <summary>Runs a call in shared turns. It gets the caller's async locals, unless their flow is off.</summary>
     public Task<TResult> RunAsync<TResult>(Func<Task<TResult>> call)
     {
         var begin = new Task<Task<TResult>>(call);

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
 using OrleansKv.Replicas;
@@ -28,6 +29,18 @@ public sealed class PackedBatchTests
         }
     }
 
+    /// <summary>Nodes of two releases exchange these bytes. Another layout needs a new feature level.</summary>
+    [Fact]
+    public void The_layout_of_each_kind_stays_the_same()
+    {
+        var random = new Random(1);
+        var kinds = Enum.GetNames<PackedKind>()[1..]
+            .SelectMany(static name => Enumerable.Repeat(Kinds.Single(kind => kind.Name == name), 10));
+        using var packer = new BatchPacker(Wire);
+        var bytes = packer.Pack(BatchOf([.. kinds.Select(kind => (LinkMessage)Make(kind, random, mayBeNull: false)!)]));
+        Assert.Equal("HASH", Convert.ToHexString(SHA256.HashData(bytes))[..16]);
+    }
+
     [Fact]
     public void A_batch_may_outgrow_the_first_buffer()
     {
@@ -51,7 +64,8 @@ public sealed class PackedBatchTests
 
     private static LinkBatch Carry(LinkBatch batch) => Wire.Deserialize<PackedBatch>(Wire.SerializeToArray(new PackedBatch(batch)))!.Batch;
 
-    private static FieldInfo[] FieldsOf(Type type) => type.GetFields(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic);
+    private static IEnumerable<FieldInfo> FieldsOf(Type type) =>
+        type.GetFields(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic).OrderBy(static field => field.MetadataToken);
 
     private static object? Make(Type type, Random random, bool mayBeNull)
     {

@@ -58,7 +58,10 @@ internal sealed class CostMeasurement(SimulatedWorld world, RequestKind kind)
             await world.DelayAsync(TimeSpan.FromSeconds(5));
         });
         // Activates the grains, and fills pools and caches.
-        Send(2 * kind.Requests, ManyCallers);
+        Send(kind.Requests, ManyCallers);
+        // The first passes of background work over new replicas must not be charged to a row.
+        Run(() => world.DelayAsync(TimeSpan.FromSeconds(20)));
+        Send(kind.Requests, ManyCallers);
         return MeasureRow(1) + MeasureRow(ManyCallers);
     }
 

@@ -6,13 +6,6 @@ using Orleans.Serialization.WireProtocol;
 
 namespace OrleansKv.Replicas;
 
-/// <summary>
-/// A batch that travels as one run of bytes. Orleans' generated codecs take a header, a type and a reference for each small object, and
-/// the JIT needs seconds to optimize their large methods. The format has no field ids, so a change needs a new feature level.
-/// </summary>
-[Immutable, Alias("kv.PackedBatch")]
-internal sealed record PackedBatch(LinkBatch Batch);
-
 /// <summary>The first number of a packed message.</summary>
 internal enum PackedKind
 {
