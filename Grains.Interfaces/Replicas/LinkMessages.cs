@@ -70,7 +70,14 @@ internal sealed record ReadDone([property: Id(0)] ReadReply Reply) : LinkMessage
     public override long Bytes() => BytesOf(Reply.Set);
 }
 
-/// <summary>A new write for a home replica. Its set is encoded as in the log, which costs less than its many small objects.</summary>
+/// <summary>A new write for a replica, which replies with a <see cref="MergeDone"/>.</summary>
+[GenerateSerializer, Immutable, Alias("kv.StoreCall")]
+internal sealed record StoreCall([property: Id(0)] int Range, [property: Id(1)] MergeCommand Command) : LinkMessage
+{
+    public override long Bytes() => BytesOf(Command.Set);
+}
+
+/// <summary>The same at feature level 1, where batches are not packed. Its set is encoded as in the log.</summary>
 [GenerateSerializer, Immutable, Alias("kv.MergeCall")]
 internal sealed record MergeCall(
     [property: Id(0)] string Bucket, [property: Id(1)] ConflictPolicy Conflict, [property: Id(2)] BulkMerge Merge) : LinkMessage

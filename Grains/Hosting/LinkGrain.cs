@@ -26,7 +26,7 @@ internal sealed class LinkGrain(
         {
             if (message is ConsensusRequest request)
                 _ = consensus.ServeAsync(link, id, request);
-            else if (message is ReadCall or MergeCall or MintCall or BulkCall or ScanCall or BroadcastCall
+            else if (message is ReadCall or StoreCall or MergeCall or MintCall or BulkCall or ScanCall or BroadcastCall
                 or YieldCall or ReturnCall or ResignCall)
                 _ = ServeAsync(link, id, message);
             else
@@ -63,6 +63,7 @@ internal sealed class LinkGrain(
             link.Post(id, call switch
             {
                 ReadCall read => new ReadDone(await ReadAsync(read)),
+                StoreCall(var range, var merge) => new MergeDone(await (await peers.OpenOwnAsync(range)).MergeAsync(merge)),
                 MergeCall(var bucket, var conflict, var merge) { KindVersion: var kind } => new MergeDone(
                     await (await peers.OpenOwnAsync(merge.Key.Range)).MergeAsync(EncodedSets.CommandOf(bucket, conflict, merge, kind))),
                 MintCall mint => await MintAsync(link, id, mint),

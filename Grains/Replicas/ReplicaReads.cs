@@ -151,8 +151,10 @@ internal sealed class ReplicaReads(
     }
 
     /// <summary>A restored disk may lack only votes, and a crash without syncs may take only plain records.</summary>
-    private int CompleteUpTo(ObjectKey key, long ringVersion) => completeness.CompleteUpTo(
-        id.Range, ringVersion, stateOf(key.Bucket) == BucketState.Linearizable ? RecordKinds.Votes : RecordKinds.Plain);
+    /// <remarks>A range that lacks nothing needs no look at the bucket.</remarks>
+    private int CompleteUpTo(ObjectKey key, long ringVersion) =>
+        completeness.CompleteUpTo(id.Range, ringVersion, RecordKinds.All) == int.MaxValue ? int.MaxValue : completeness.CompleteUpTo(
+            id.Range, ringVersion, stateOf(key.Bucket) == BucketState.Linearizable ? RecordKinds.Votes : RecordKinds.Plain);
 
     private bool IsFenced(ObjectKey key) => stateOf(key.Bucket) != BucketState.Plain || hasType(key.Bucket);
 

@@ -37,7 +37,8 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
         MintCall call => Add(PackedKind.MintCall).Add(call.Range).Add(call.Command).Add(call.IsOperation).Add(call.TellsEarly),
         MintDone { Reply: var reply } done => Add(PackedKind.MintDone).Add((long)reply.Status).Add(reply.Set).Add(reply.Dot).Add(reply.Seen)
             .Add(done.LacksValue).Add(done.IsEarly),
-        MergeCall call => Add(PackedKind.MergeCall).Add(call.Bucket).Add((long)call.Conflict).Add(call.Merge).Add(call.KindVersion),
+        StoreCall(var range, var merge) => Add(PackedKind.StoreCall).Add(range).Add(merge.Key).Add(merge.Set).Add((long)merge.Conflict)
+            .Add(merge.RingVersion).Add(merge.StandIn).Add(merge.IsNewWrite).Add(merge.RepairTicket).Add(merge.KindVersion),
         MergeDone done => Add(PackedKind.MergeDone).Add((long)done.Status),
         ConsensusRequest call => Add(PackedKind.ConsensusRequest).Add((long)call.Step).Add(call.Range).Add(call.RingVersion).Add(call.N)
             .Add(call.Key).Add(call.Ballot).Add(call.Known).Add(call.Proposal).Add(call.Operation).Add(call.CopyVersion),

@@ -31,7 +31,7 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
         PackedKind.ReadDone => new ReadDone(Read()),
         PackedKind.MintCall => new MintCall(Int(), Write(), Flag(), Flag()),
         PackedKind.MintDone => new MintDone(new((WriteStatus)Number(), Set(), Dot()) { Seen = Context() }, Flag(), Flag()),
-        PackedKind.MergeCall => new MergeCall(Text(), (ConflictPolicy)Number(), Merge()) { KindVersion = NumberOrNull() },
+        PackedKind.StoreCall => new StoreCall(Int(), Store()),
         PackedKind.MergeDone => new MergeDone((WriteStatus)Number()),
         PackedKind.ConsensusRequest => Request(),
         PackedKind.ConsensusReply => Reply(),
@@ -60,6 +60,13 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
         Key(), Content()!, Context()!, (ConflictPolicy)Number(), Condition(), Set(), Number(), Time(), StandIn(), Flag(),
         (uint?)NumberOrNull())
     {
+        KindVersion = NumberOrNull(),
+    };
+
+    private MergeCommand Store() => new(Key(), Set()!, (ConflictPolicy)Number(), Number(), StandIn())
+    {
+        IsNewWrite = Flag(),
+        RepairTicket = Number(),
         KindVersion = NumberOrNull(),
     };
 

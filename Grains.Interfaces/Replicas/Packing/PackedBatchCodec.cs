@@ -15,7 +15,7 @@ internal enum PackedKind
     ReadDone,
     MintCall,
     MintDone,
-    MergeCall,
+    StoreCall,
     MergeDone,
     ConsensusRequest,
     ConsensusReply,

@@ -62,6 +62,8 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
     /// <summary>Whether a call had waited long at the last look.</summary>
     public bool IsSlow { get; private set; }
 
+    public bool Packs => peers.Catalog.State.Level >= FeatureLevel.Catalog;
+
     public LinkSender Self => new(peers.Node, peers.Nodes.AddressOf(peers.Node)?.Generation ?? 0);
 
     private ILinkGrain Grain => field ??= peers.Grains.GetGrain<ILinkGrain>(node);
@@ -163,7 +165,7 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
         try
         {
             // Packing copies each value once more, which does not pay for a large one.
-            var packs = peers.Catalog.State.Level >= FeatureLevel.Catalog && batch[0].Message.Bytes() <= MaxBatchBytes;
+            var packs = Packs && batch[0].Message.Bytes() <= MaxBatchBytes;
             var whole = new LinkBatch(Self, [.. batch]);
             if (peers.Nodes.IsActive(node)) await (packs ? Grain.DeliverPackedAsync(new(whole)) : Grain.DeliverAsync(whole));
         }

@@ -17,8 +17,6 @@ internal sealed class ReplicaCalls(WorkUnderWay requests, NodeLinks links, Proce
 
     private static readonly TimeSpan LongestCall = TimeSpan.Parse(IKeyRangeGrain.LongestCall, null);
 
-    private Tuple<MergeCommand, MergeCall>? _lastMerge;
-
     /// <summary>How many client requests run on this node; in its whole process where that has several nodes.</summary>
     public int RunningRequests => Math.Max(requests.Pieces, process?.Requests ?? 0);
 
@@ -36,11 +34,10 @@ internal sealed class ReplicaCalls(WorkUnderWay requests, NodeLinks links, Proce
     public Task<WriteStatus> MergeAsync(ReplicaReference replica, MergeCommand command)
     {
         if (replica.Own is { } own) return own.MergeAsync(command);
-        var isSmallWrite = command is { IsNewWrite: true, StandIn: null } && command.Set.ValueBytes() <= MaxEncodedBytes;
-        if (!isSmallWrite || LinkTo(replica) is not { } link) return replica.Grain.MergeAsync(command).AsTask();
-        // A write sends one command to its replicas in a row, so it is encoded once.
-        if (_lastMerge is not var (last, call) || !ReferenceEquals(last, command))
-            _lastMerge = new(command, call = EncodedSets.CallOf(command, replica.Range));
+        var isSmallWrite = command.IsNewWrite && command.Set.ValueBytes() <= MaxEncodedBytes;
+        if (!isSmallWrite || LinkTo(replica) is not { } link || (command.StandIn is not null && !link.Packs))
+            return replica.Grain.MergeAsync(command).AsTask();
+        LinkMessage call = link.Packs ? new StoreCall(replica.Range, command) : EncodedSets.CallOf(command, replica.Range);
         return CallAsync(link, call, static done => ((MergeDone)done).Status);
     }
 

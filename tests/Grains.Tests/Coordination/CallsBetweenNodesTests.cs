@@ -126,7 +126,7 @@ public sealed class CallsBetweenNodesTests : IAsyncLifetime
     private async Task CountAsync(IOutgoingGrainCallContext context)
     {
         _hasUsedLinks |= context.Request.GetArgumentCount() > 0 && context.Request.GetArgument(0) is PackedBatch(var batch)
-            && batch.Messages.Any(static each => each.Message is ReadCall or MergeCall or MintCall);
+            && batch.Messages.Any(static each => each.Message is ReadCall or StoreCall or MintCall);
         // The properties of buckets are read from replicas too, now and then.
         var isOfRequest = context.InterfaceMethod.DeclaringType == typeof(IKeyRangeGrain)
             && context.Request.GetArgument(0) is ObjectKey { Bucket: "b" } or MergeCommand { Key.Bucket: "b" } or WriteCommand;

@@ -107,7 +107,7 @@ public sealed class WriteCostTests(WriteCostTests.CountedCluster cluster) : ICla
             MergeCommand merge => merge.Key,
             ReadCall read => read.Key,
             MintCall mint => mint.Command.Key,
-            MergeCall merge => new ObjectKey(merge.Bucket, merge.Merge.Key.Key),
+            StoreCall store => store.Command.Key,
             ConsensusRequest step => step.Key,
             _ => null,
         };
