@@ -7,7 +7,7 @@ namespace OrleansKv.Coordination;
 
 /// <summary>
 /// The way to one other node. Messages that are ready together share a batch. If replies stop, a ping decides whether the node is down.
-/// That takes up to a second, where gossip takes several. Safe on any thread.
+/// That takes about a second, where gossip takes several. Safe on any thread.
 /// </summary>
 internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork work, ILogger logger)
 {
@@ -214,7 +214,8 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
         CallFailed? failure = null;
         try
         {
-            await Grain.PingAsync(Self).AsTask().WaitAsync(peers.Options.ReplicaTimeout, peers.Time);
+            // An early ping gives a slow node no less time.
+            await Grain.PingAsync(Self).AsTask().WaitAsync(peers.Options.ReplicaTimeout + PingInterval - silence, peers.Time);
         }
         catch (Exception exception)
         {

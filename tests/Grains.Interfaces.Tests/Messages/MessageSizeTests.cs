@@ -25,6 +25,7 @@ public sealed class MessageSizeTests
     [
         new BackupRecords(Content.Value),
         new LinkBatch(new("node-1", 1), [new Envelope(1, new ReadDone(new(ReadStatus.Found, Set)))]),
+        new PackedBatch(new(new("node-1", 1), [new Envelope(1, new ReadDone(new(ReadStatus.Found, Set)))])),
         new CallBatch(Content.Value),
         new PackedMerges([new CallBatch(Content.Value)], new CallBatch([0]), 1, 1, null),
         new BulkRequest("bucket", [new BulkPut("key", Content.Value)]),
@@ -72,6 +73,7 @@ public sealed class MessageSizeTests
     {
         BackupRecords records => records.Value,
         PackedMerges merges => merges.Records[0].Value,
+        PackedBatch packed => ValueIn(packed.Batch),
         CallBatch batch => batch.Value,
         LinkBatch { Messages: [{ Message: ReadDone done }] } => ValueIn(done.Reply),
         CommandBatch batch => [.. batch.Commands[0].Items[0]],

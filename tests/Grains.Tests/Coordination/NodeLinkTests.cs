@@ -86,7 +86,8 @@ public sealed class NodeLinkTests
         _link.Complete(_other.Batches[0].Messages[0].Id, Stored);
 
         Assert.Equal(Stored, call.Finished());
-        Pass(2_100);
+        // The link is idle from the end of the ping that the call has caused.
+        Pass(3_300);
         Assert.False(_link.IsUp());
     }
 
