@@ -102,9 +102,13 @@ internal sealed class FinalReads(SimulatedWorld world, ImmutableArray<SimulatedC
             if (equal || world.Now >= end) return (replicas, equal);
             await world.DelayAsync(Retry);
             // Damage that the first reads did not see, since what they returned was in a cache, is found only now: one more read repairs it.
-            await ReadAllAsync([.. keys.Where((_, i) => replicas[i].Any(static replica => replica.Set is null))]);
+            await ReadAllAsync([.. keys.Where((_, i) => replicas[i].Any(static each => each.Set is null) || IsHalfReaped(replicas[i]))]);
         }
     }
+
+    /// <summary>Reaping may overlap the first read, whose repair then puts a dead key back on some of the replicas.</summary>
+    private static bool IsHalfReaped(ImmutableArray<(string Node, VersionSet? Set)> replicas) =>
+        replicas.Any(static each => each.Set!.IsNothing) && replicas.Any(static each => each.Set!.MayEnd());
 
     /// <summary>The same siblings and the same dots seen; the times kept with vector entries are for pruning only.</summary>
     private static bool AreEqual(VersionSet left, VersionSet right) =>
