@@ -1,6 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Storage.Index;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage;
@@ -36,6 +37,12 @@ public interface INodeStore
 
     /// <summary>Bytes of the records that it keeps, replaced ones included; null where it does not know.</summary>
     long? DataBytes => null;
+
+    /// <summary>The index of its keys; null if it keeps none. A rebuild replaces it, so nobody holds on to it.</summary>
+    internal KeyIndex? Index => null;
+
+    /// <inheritdoc cref="Files.IStoreDirectory.GetSpaceAsync"/>
+    internal ValueTask<(long Total, long Free)?> GetSpaceAsync() => default;
 
     /// <summary>Asks the store to free space soon, because many keys may have been removed.</summary>
     internal void Shrink()
@@ -112,10 +119,6 @@ public interface IRangeStore
     /// <exception cref="IOException">The store cannot be read.</exception>
     ValueTask<IReadOnlyList<StoredKey>> ListAsync();
 
-    /// <summary>The same keys. A store that can yields them bit by bit, and need not show those that are removed meanwhile.</summary>
-    /// <exception cref="IOException">The store cannot be read.</exception>
-    internal async ValueTask<IEnumerable<StoredKey>> ScanAsync() => await ListAsync();
-
     /// <summary>True only if the key's last completed write left a record with a lower ballot. False where that takes a read.</summary>
     internal bool HoldsLower(ObjectKey key, long ballot) => false;
 }
@@ -140,13 +143,6 @@ internal static class SyncedWrites
     public const string Buckets = Deletions.DeletionTable.PropertiesBucket;
 
     public static bool Include(ObjectKey key, VersionSet set) => set.IsRegister() || key.Bucket is States or Buckets;
-}
-
-/// <summary>Finds the keys of a range by their hashes. A store with its keys in memory offers it, so that nobody copies them.</summary>
-internal interface IKeyNames
-{
-    /// <summary>The key with a <see cref="AntiEntropy.KeyHash"/>, or null. It may be removed or damaged.</summary>
-    ObjectKey? NameOf(ulong hash);
 }
 
 /// <summary>A key that a range holds.</summary>

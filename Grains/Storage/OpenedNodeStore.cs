@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Hosting;
 using OrleansKv.Replicas;
+using OrleansKv.Storage.Index;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage;
@@ -22,6 +23,10 @@ internal sealed class OpenedNodeStore(Func<ValueTask<INodeStore>> open) : INodeS
     public IReadOnlyCollection<string> Losses => Store.Losses;
 
     public long? DataBytes => Store.DataBytes;
+
+    KeyIndex? INodeStore.Index => Store.Index;
+
+    ValueTask<(long Total, long Free)?> INodeStore.GetSpaceAsync() => Store.GetSpaceAsync();
 
     void INodeStore.Shrink() => Store.Shrink();
 

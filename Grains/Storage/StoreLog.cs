@@ -57,22 +57,20 @@ internal static partial class StoreLog
     [LoggerMessage(1215, LogLevel.Error, "Store {Directory}: maintenance has stopped; the store goes on without compaction until the node is restarted")]
     public static partial void MaintenanceStopped(this ILogger logger, string directory, Exception exception);
 
-    [LoggerMessage(1216, LogLevel.Information, "Store {Directory}: index snapshot of the segments up to {Segment} written: {Keys} keys, {Bytes} bytes")]
-    public static partial void SnapshotWritten(this ILogger logger, string directory, int segment, long keys, long bytes);
+    [LoggerMessage(1216, LogLevel.Information, "Building the index: {Percent}% of {Megabytes} MiB of log, {Records} records")]
+    public static partial void IndexProgress(this ILogger logger, long percent, long megabytes, long records);
 
-    [LoggerMessage(1217, LogLevel.Warning, "Store {Directory}: an index snapshot could not be written; the next start may take longer")]
-    public static partial void SnapshotNotWritten(this ILogger logger, string directory, Exception exception);
+    [LoggerMessage(1217, LogLevel.Debug, "Store {Directory}: the index was not flushed, so the next start may take longer: {Reason}")]
+    public static partial void IndexNotFlushed(this ILogger logger, string directory, string reason);
 
-    [LoggerMessage(1218, LogLevel.Warning, "Index snapshot {Snapshot} is not used, {Reason}; the segments are read instead")]
-    public static partial void SnapshotRefused(this ILogger logger, string snapshot, string reason);
+    [LoggerMessage(1218, LogLevel.Warning, "The index cannot be used, and is rebuilt from the log. {Reason}")]
+    public static partial void IndexRefused(this ILogger logger, string reason);
 
-    [LoggerMessage(1219, LogLevel.Error, "The newest records of {Keys} keys are not where the index snapshot has them; the keys read as damaged")]
-    public static partial void SnapshotRecordsMissing(this ILogger logger, long keys);
+    [LoggerMessage(1219, LogLevel.Error, "The newest records of {Keys} keys are not where the index has them; the keys read as damaged")]
+    public static partial void IndexedRecordsMissing(this ILogger logger, long keys);
 
-    [LoggerMessage(
-        1220, LogLevel.Warning,
-        "{Snapshot} is of no use any more but could not be deleted; it is tried again later. Until then, removed keys may stay in memory")]
-    public static partial void SnapshotNotDeleted(this ILogger logger, string snapshot, Exception exception);
+    [LoggerMessage(1220, LogLevel.Information, "Store {Directory}: the index is rebuilt, with {Keys} keys")]
+    public static partial void IndexRebuilt(this ILogger logger, string directory, long keys);
 
     [LoggerMessage(1221, LogLevel.Warning, "Key range {Range}: the record at byte {Offset} of segment {Segment} is damaged; its value is in memory still, and nothing is lost")]
     public static partial void RecordMadeAgain(this ILogger logger, int range, int segment, int offset);

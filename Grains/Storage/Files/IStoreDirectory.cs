@@ -1,3 +1,5 @@
+using OrleansKv.Storage.Index;
+
 namespace OrleansKv.Storage.Files;
 
 /// <summary>A directory of a node's store: the only way to the disk, so that a test or a simulator can put another disk there.</summary>
@@ -51,6 +53,13 @@ public interface IStoreDirectory
     /// </summary>
     /// <param name="work">What to do. It awaits nothing but calls of this directory and its files.</param>
     ValueTask RunAsync(Func<ValueTask> work);
+
+    /// <summary>Opens the store's index; an empty one if it is missing or unreadable. The caller holds the lock.</summary>
+    internal ValueTask<IOrderedIndex> OpenIndexAsync(ILogger logger) => new(new MemoryIndex());
+
+    /// <summary>The size of the disk, and how much of it is free; null if the directory cannot tell.</summary>
+    /// <exception cref="IOException">The disk cannot be examined.</exception>
+    internal ValueTask<(long Total, long Free)?> GetSpaceAsync() => default;
 }
 
 /// <summary>

@@ -5,32 +5,33 @@ namespace OrleansKv.Storage.Log;
 
 /// <summary>
 /// An upper bound for the ballots of each linearizable bucket in a range, at no memory for each key. Invariant: a record that stands in
-/// the log after all recovered ones has no higher ballot than its bucket's ceiling. Not thread-safe.
+/// the log after all recovered ones has no higher ballot than its bucket's ceiling.
 /// </summary>
-internal sealed class BallotCeilings
+/// <param name="recovered">The end of the records whose ballots are unknown.</param>
+internal sealed class BallotCeilings(LogPosition recovered)
 {
     private readonly Dictionary<string, long> _ceilings = new(StringComparer.Ordinal);
 
-    /// <summary>The position of the last record whose ballot is unknown. Recovery does not decode records.</summary>
-    private ulong _unknownUpTo;
-
-    public bool IsBelow(string bucket, RecordPlace place, long ballot) =>
-        place.Position > _unknownUpTo && _ceilings.GetValueOrDefault(bucket) < ballot;
-
-    /// <summary>The set is null for a recovered record.</summary>
-    public void NoteWrite(string bucket, RecordPlace place, VersionSet? set)
+    public bool IsBelow(string bucket, RecordPlace place, long ballot)
     {
-        if (set is null) _unknownUpTo = Math.Max(_unknownUpTo, place.Position);
-        else if (set.IsRegister()) _ceilings[bucket] = Math.Max(_ceilings.GetValueOrDefault(bucket), RegisterRecords.BallotOf(set));
+        lock (_ceilings) return !recovered.Covers(place) && _ceilings.GetValueOrDefault(bucket) < ballot;
     }
 
-    /// <summary>Compaction may carry a recovered record past <see cref="_unknownUpTo"/>, so its ballot counts from then on.</summary>
-    public void NoteCopy(string bucket, RecordPlace from, RecordPlace to, ReadOnlySpan<byte> record)
+    /// <summary>The set is null if it cannot be decoded.</summary>
+    public void NoteWrite(string bucket, VersionSet? set)
     {
-        if (from.Position > _unknownUpTo) return;
+        if (set?.IsRegister() == false) return;
+        var ballot = set is null ? long.MaxValue : RegisterRecords.BallotOf(set);
+        lock (_ceilings) _ceilings[bucket] = Math.Max(_ceilings.GetValueOrDefault(bucket), ballot);
+    }
+
+    /// <summary>Compaction may carry a recovered record to the end of the log, so its ballot counts from then on.</summary>
+    public void NoteCopy(string bucket, RecordPlace from, ReadOnlySpan<byte> record)
+    {
+        if (!recovered.Covers(from)) return;
         var body = record[RecordFormat.BodyOf(record)];
         // Most plain records have one sibling, and need not be decoded.
         if (VersionSetCodec.CountSiblings(body) == RegisterRecords.Siblings)
-            NoteWrite(bucket, to, VersionSetCodec.TryRead(body, out var set) ? set : null);
+            NoteWrite(bucket, VersionSetCodec.TryRead(body, out var set) ? set : null);
     }
 }

@@ -1,6 +1,6 @@
 using System.Buffers;
-using System.Runtime.InteropServices;
 using OrleansKv.Pacing;
+using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Storage.Log;
@@ -15,7 +15,8 @@ internal sealed class Compaction(
     IStoreDirectory directory,
     SegmentLog log,
     GroupCommit<PendingRecord> commits,
-    Func<IEnumerable<LogRangeStore>> ranges,
+    Func<int, LogRangeStore> rangeOf,
+    IndexUpkeep upkeep,
     DotEpochs epochs,
     RecoveredLog state,
     LogStoreOptions options,
@@ -28,14 +29,13 @@ internal sealed class Compaction(
     /// <summary>Bytes between two live records that are sooner read than skipped.</summary>
     private const int GapBytes = 16 * 1024;
 
-    /// <summary>Live bytes that one look through the index finds the places of, in a small store.</summary>
+    /// <summary>So many live bytes are copied before their segments go, unless one segment has more.</summary>
     private const long BytesAtOnce = 16 * 1024 * 1024;
 
-    /// <summary>A larger store is rewritten with so many looks. Otherwise their cost would grow with the square of its size.</summary>
-    private const int LooksPerRewrite = 32;
+    /// <summary>A scan passes about so many keys in the time of one lookup.</summary>
+    private const int KeysPerLookup = 8;
 
-    /// <summary>After a look through a range with more keys, requests get the thread.</summary>
-    private const int KeysPerTurn = 16_384;
+    private const int KeysAtOnce = 8_192;
 
     private const int LeastShrunk = 4 * 1024 * 1024;
 
@@ -59,6 +59,7 @@ internal sealed class Compaction(
             // With the oldest segment gone, the removals of the next one may be dead.
             while (Uses().FindAll(static use => use.IsDead) is { Count: > 0 } dead)
                 await RemoveAsync(dead.ConvertAll(static use => use.Segment));
+            if (upkeep.IsFlushDue) await upkeep.FlushAsync();
             var chosen = Choose();
             if (chosen.Count == 0) return;
             await CopyAsync(chosen, cancellationToken);
@@ -81,17 +82,17 @@ internal sealed class Compaction(
         var live = candidates.Sum(static candidate => candidate.KeptBytes);
         var data = candidates.Sum(static candidate => (long)candidate.Segment.DataBytes);
         var chosen = new List<Segment>();
-        var (copied, atOnce) = (0L, Math.Max(BytesAtOnce, live / LooksPerRewrite));
+        var copied = 0L;
         foreach (var (segment, kept, _) in candidates.OrderBy(static use => (double)use.KeptBytes / Math.Max(1, use.Segment.DataBytes)))
         {
             copied += kept;
-            if (live >= options.CompactionLiveShare * data || (chosen.Count > 0 && copied > atOnce)) break;
+            if (live >= options.CompactionLiveShare * data || (chosen.Count > 0 && copied > BytesAtOnce)) break;
             chosen.Add(segment);
             data -= segment.DataBytes - kept;
         }
 
         // Removals are dropped only with the oldest segment. Oldest first, all of them get there.
-        if (chosen.Count == 0 && uses is [{ MustStay: false } oldest, ..] && state.HasManyRemovals(log.Sealed().Where(IsInAllSnapshots)))
+        if (chosen.Count == 0 && uses is [{ MustStay: false } oldest, ..] && state.HasManyRemovals(log.Sealed()))
             chosen.Add(oldest.Segment);
         return chosen;
     }
@@ -100,74 +101,92 @@ internal sealed class Compaction(
     private List<SegmentUse> Uses() => [.. log.Sealed().Select((segment, older) =>
     {
         var use = state.Usage.Of(segment.Number);
+        // A damaged index has missed records, so their segment may look dead.
+        state.Index.ThrowIfDamaged();
         var removals = NeedsRemovals(segment, isOldest: older == 0) ? use.RemovalBytes : 0;
         var mustStay = use.DamagedKeys > 0 || (removals > 0 && _unreadable.Contains(segment.Number));
         return new SegmentUse(segment, use.LiveBytes + removals, mustStay);
     })];
 
-    /// <summary>Without its removals, a start would find their keys in an older segment, or in a snapshot from before them.</summary>
-    private bool NeedsRemovals(Segment segment, bool isOldest) =>
-        !(isOldest && IsInAllSnapshots(segment)) && !state.Removed.Contains(segment.Number);
+    /// <summary>Without its removals, a rebuild of the index would find their keys in an older segment.</summary>
+    private bool NeedsRemovals(Segment segment, bool isOldest) => !isOldest && !state.Removed.Contains(segment.Number);
 
-    private bool IsInAllSnapshots(Segment segment) => state.Snapshots.All(covers => segment.Number <= covers);
-
-    /// <summary>Copies what is live, in the order of the log. Only that is read: the index says where it is.</summary>
+    /// <summary>
+    /// Copies what is live. A small index is scanned for it, so that dead records are not read. With a large one, the segments' records
+    /// are looked up, and a scan is needed only for those that damage hides.
+    /// </summary>
     private async ValueTask CopyAsync(List<Segment> segments, CancellationToken cancellationToken)
     {
-        var before = _copiedBytes;
-        var numbers = segments.Select(static segment => segment.Number).ToHashSet();
-        // Without their keys: a node near its memory limit has no room for a copy of those.
-        var records = new List<(LogRangeStore Range, RecordPlace Place)>();
-        foreach (var range in ranges())
+        var (before, oldest) = (_copiedBytes, log.Sealed()[0]);
+        var (allKeys, allBytes) = (state.Index.Ranges.Sum(static range => range.Count), Math.Max(1, state.Usage.LiveBytes));
+        var liveKeys = (double)allKeys * segments.Sum(segment => state.Usage.Of(segment.Number).LiveBytes) / allBytes;
+        var isLarge = liveKeys > KeysAtOnce || allBytes > KeysPerLookup * segments.Sum(static segment => (long)segment.DataBytes);
+        foreach (var segment in segments)
+            await CopyScannedAsync(segment, withValues: isLarge, NeedsRemovals(segment, segment == oldest), cancellationToken);
+        var left = segments.Select(static segment => segment.Number).Where(number => state.Usage.Of(number).LiveBytes > 0).ToHashSet();
+        List<Candidate> found = [];
+        foreach (var keys in left.Count > 0 ? state.Index.Ranges : [])
         {
-            foreach (var (_, place) in range.Index.Scan(place => numbers.Contains(place.Segment) && !place.IsDamaged))
-                records.Add((range, place));
-            if (range.Index.Count > KeysPerTurn) await Task.Yield();
+            await foreach (var page in keys.PagePlacesAsync(place => left.Contains(place.Segment) && !place.IsDamaged))
+            {
+                found.AddRange(page.Select(key => new Candidate(rangeOf(keys.Range), key.State.Key, key.Place)));
+                if (found.Count >= KeysAtOnce) await CopyLiveAsync(found, cancellationToken);
+            }
         }
 
-        records.Select(static record => record.Place.Position).ToArray().AsSpan().Sort(CollectionsMarshal.AsSpan(records));
-        for (var first = 0; first < records.Count;)
-        {
-            var behind = RecordPlace.EndOfRun(records, static record => record.Place, first, GapBytes, CopyBytes);
-            await CopyAsync(records.GetRange(first, behind - first), cancellationToken);
-            first = behind;
-        }
-
-        await FlushAsync(cancellationToken);
-        var oldest = log.Sealed()[0];
-        foreach (var segment in segments.Where(segment => NeedsRemovals(segment, segment == oldest)))
-            await CopyRemovalsAsync(segment, cancellationToken);
+        await CopyLiveAsync(found, cancellationToken);
         logger.SegmentsCompacted(directory.Name, segments.Count, _copiedBytes - before);
     }
 
-    /// <summary>Removed keys take no memory, so the segment is scanned for them.</summary>
-    private async ValueTask CopyRemovalsAsync(Segment segment, CancellationToken cancellationToken)
+    /// <summary>Removed keys are not in the index, so only a scan of the segment finds their records.</summary>
+    private async ValueTask CopyScannedAsync(Segment segment, bool withValues, bool withRemovals, CancellationToken cancellationToken)
     {
-        var (expected, found, paid) = (state.Usage.Of(segment.Number).RemovalBytes, 0L, 0);
-        if (expected == 0) return;
+        var (expected, removals, paid) = (withRemovals ? state.Usage.Of(segment.Number).RemovalBytes : 0, 0L, 0);
+        if (expected == 0 && !withValues) return;
         var scanner = new SegmentScanner(segment.File, segment.Number, log.StoreId, segment.End);
+        List<Candidate> found = [];
         while (await scanner.MoveNextAsync())
         {
             if (scanner.Offset - paid >= CopyBytes)
             {
+                await CopyLiveAsync(found, cancellationToken);
                 await pace.SpendAsync(scanner.Offset - paid, cancellationToken);
                 paid = scanner.Offset;
             }
 
             if (scanner is not { Kind: StretchKind.Record, Head.Kind: RecordKind.Set, Place: var place }
-                || !RecordCodec.TryReadKey(scanner.Key, out var range, out var key) || !Removal.Is(key, place))
+                || !RecordCodec.TryReadKey(scanner.Key, out var range, out var key))
                 continue;
-            found += place.Length;
-            if (state.IndexOf(range) is var index && index.IsAt(key, place))
-                await AddAsync(new PendingRecord(index, key, place, scanner.Record), cancellationToken);
+            var isRemoval = Removal.Is(key, place);
+            if (isRemoval) removals += place.Length;
+            if (isRemoval ? expected > 0 : withValues) found.Add(new Candidate(rangeOf(range), key, place, scanner.Record.ToArray()));
+        }
+
+        await CopyLiveAsync(found, cancellationToken);
+        if (removals >= expected) state.Usage.AddRemovals(segment.Number, -expected);
+        else if (_unreadable.Add(segment.Number)) logger.SegmentDamaged(segment.Name, extents: 1, expected - removals);
+    }
+
+    /// <summary>Copies those candidates that are still live, in the order of the log, and empties the list.</summary>
+    private async ValueTask CopyLiveAsync(List<Candidate> candidates, CancellationToken cancellationToken)
+    {
+        if (candidates.Count == 0) return;
+        var live = await state.Index.RunAsync(() => candidates
+            .Where(static each => each.Range.IsAt(each.Key, each.Place)).OrderBy(static each => each.Place.Position).ToList());
+        candidates.Clear();
+        for (var first = 0; first < live.Count;)
+        {
+            var (range, key, place, record) = live[first];
+            var behind = record is null ? RecordPlace.EndOfRun(live, static each => each.Place, first, GapBytes, CopyBytes) : first + 1;
+            if (record is null) await ReadAndCopyAsync(live.GetRange(first, behind - first), cancellationToken);
+            else await AddAsync(new PendingRecord(range, key, place, record), cancellationToken);
+            first = behind;
         }
 
         await FlushAsync(cancellationToken);
-        if (found >= expected) state.Usage.AddRemovals(segment.Number, -expected);
-        else if (_unreadable.Add(segment.Number)) logger.SegmentDamaged(segment.Name, extents: 1, expected - found);
     }
 
-    private async ValueTask CopyAsync(List<(LogRangeStore Range, RecordPlace Place)> run, CancellationToken cancellationToken)
+    private async ValueTask ReadAndCopyAsync(List<Candidate> run, CancellationToken cancellationToken)
     {
         var (start, last) = (run[0].Place, run[^1].Place);
         var length = last.Offset + last.Length - start.Offset;
@@ -182,13 +201,12 @@ internal sealed class Compaction(
             // Each record is read by itself then, and what cannot be read is said.
         }
 
-        foreach (var (range, place) in run)
+        foreach (var (range, key, place, _) in run)
         {
             var record = buffer.AsMemory(place.Offset - start.Offset, place.Length);
-            if (range.KeyAt(place, record.Span) is not { } key || !range.Index.IsAt(key, place)) continue;
             // What is not whole is read once more by itself, and marked if it is not whole then.
             if (!range.IsWhole(record.Span, key, place) && !await range.TryReadAsync(key, place, record)) continue;
-            await AddAsync(new PendingRecord(range.Index, key, place, record.Span), cancellationToken);
+            await AddAsync(new PendingRecord(range, key, place, record.Span), cancellationToken);
         }
 
         ArrayPool<byte>.Shared.Return(buffer);
@@ -222,6 +240,8 @@ internal sealed class Compaction(
         if (dead.Count == 0) return;
         // Their records are dead because of later ones, which a relaxed policy may not have made durable yet.
         if (options.Fsync.IsRelaxed) await commits.AppendAsync(PendingRecord.ForSync());
+        // A start cannot replay a segment that is gone, and would rebuild the whole index.
+        if (dead[^1].Number >= state.Flushed.Segment) await upkeep.FlushAsync();
         foreach (var segment in dead) epochs.Remove(segment.Number, log.EndOf(segment.Number - 1));
         await commits.AppendAsync(PendingRecord.ForSync());
         await DeleteAsync(dead);
@@ -233,7 +253,7 @@ internal sealed class Compaction(
         foreach (var segment in removed)
         {
             epochs.Forget(segment.Number);
-            state.Usage.Forget(segment.Number);
+            state.Usage.ForgetRemovals(segment.Number);
             _unreadable.Remove(segment.Number);
             await log.RemoveAsync(segment);
             try
@@ -248,6 +268,9 @@ internal sealed class Compaction(
 
         logger.SegmentsRemoved(directory.Name, removed.Count, removed.Sum(static segment => (long)segment.DataBytes));
     }
+
+    /// <summary>A record that may be live, with its bytes if they have been read.</summary>
+    private readonly record struct Candidate(LogRangeStore Range, ObjectKey Key, RecordPlace Place, byte[]? Record = null);
 
     /// <summary>A full segment, the bytes that must be copied before it goes, and whether damage keeps it.</summary>
     private readonly record struct SegmentUse(Segment Segment, long KeptBytes, bool MustStay)

@@ -4,13 +4,14 @@ using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Storage.Files;
+using OrleansKv.Storage.Index;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 
 /// <summary>
 /// A node's store in a directory: an append-only log in segments, one write and one sync for all appends that wait, and an
-/// index in memory. What it promises and how it recovers is in <c>docs/internals/storage.md</c>.
+/// index that is derived from it. What it promises and how it recovers is in <c>docs/internals/storage.md</c>.
 /// </summary>
 public sealed class LogNodeStore : INodeStore, IAsyncDisposable
 {
@@ -31,8 +32,9 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     private readonly GroupCommit<PendingRecord> _commits;
     private readonly ConcurrentDictionary<int, LogRangeStore> _ranges = new();
     private readonly Compaction _compaction;
-    private readonly IndexSnapshots _snapshots;
-    private readonly BackgroundPace _snapshotPace;
+    private readonly IOrderedIndex _engine;
+    private readonly IndexUpkeep _upkeep;
+    private readonly VersionSetCache _cache;
     private readonly CancellationTokenSource _stop = new();
     private Task _maintenance = Task.CompletedTask;
     private bool _isShrinkDue;
@@ -46,8 +48,9 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
 
     private LogNodeStore(
         IStoreDirectory directory, IAsyncDisposable directoryLock, string node, List<Segment> segments, RecoveredLog recovered,
-        LogStoreOptions options, TimeProvider time, Random random, ILogger logger)
+        IOrderedIndex engine, LogStoreOptions options, TimeProvider time, Random random, ILogger logger)
     {
+        (_engine, _cache) = (engine, new VersionSetCache(options.CacheBytes, isForHotKeys: true));
         (_directory, _lock, _recovered, _options, _time, _logger) = (directory, directoryLock, recovered, options, time, logger);
         _epochs = new DotEpochs(node, recovered.Epoch, recovered.Recovery.NewEpoch ? null : recovered.Mark, time, random, recovered);
         var storeId = recovered.StoreId ?? (ulong)random.NextInt64(long.MinValue, long.MaxValue);
@@ -55,11 +58,8 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
         foreach (var segment in segments) _log.Add(segment);
         _commits = new GroupCommit<PendingRecord>(directory.RunAsync, WriteAsync, options);
         var pace = new BackgroundPace(options.CompactionBytesPerSecond, maxSlowdown: 1, foreground: null, time);
-        // A snapshot keeps a processor busy, not the disk: requests wait for as long as it goes on without a pause.
-        _snapshotPace = new(options.CompactionBytesPerSecond / 4, maxSlowdown: 1, foreground: null, time) { Burst = TimeSpan.Zero };
-        _snapshots = new IndexSnapshots(directory, node, _log, _commits, recovered, options, logger);
-        _compaction = new Compaction(
-            directory, _log, _commits, () => recovered.Indexes.Keys.Order().Select(RangeOf), _epochs, recovered, options, pace, logger);
+        _upkeep = new IndexUpkeep(directory, _log, _commits, recovered, options, logger);
+        _compaction = new Compaction(directory, _log, _commits, RangeOf, _upkeep, _epochs, recovered, options, pace, logger);
     }
 
     /// <summary>What opening found, and what it dropped.</summary>
@@ -111,6 +111,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
         IAsyncDisposable? directoryLock = null;
         List<Segment> segments = [];
         LogNodeStore? store = null;
+        IOrderedIndex? engine = null;
         try
         {
             directoryLock = await directory.LockAsync();
@@ -118,11 +119,12 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
             foreach (var name in await directory.ListAsync())
                 if (name.EndsWith(Segment.UnfinishedSuffix, StringComparison.Ordinal)) await directory.DeleteAsync(name);
             segments = await SegmentCatalog.OpenAsync(directory, node);
-            var recovered = await IndexSnapshots.ReadNewestAsync(directory, segments, options.CacheBytes, logger);
-            var recovery = new LogRecovery([.. segments], recovered, logger);
-            await recovery.RunAsync();
+            foreach (var name in (await directory.ListAsync()).Where(IndexUpkeep.IsSnapshot)) await directory.DeleteAsync(name);
+            engine = await directory.OpenIndexAsync(logger);
+            var index = new KeyIndex(engine, options.IndexBufferBytes);
+            var recovery = await LogRecovery.RunAsync(segments, index, options.SnapshotAfterBytes, logger);
             await recovery.SyncAsync(directory);
-            store = new LogNodeStore(directory, directoryLock, node, segments, recovered, options, time, random, logger);
+            store = new LogNodeStore(directory, directoryLock, node, segments, recovery.Log, engine, options, time, random, logger);
             await store.BeginAsync();
             store.StartMaintenance();
             StoreMetrics.Stores.Add(node, store);
@@ -132,6 +134,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
         {
             if (store is not null) await store._log.DisposeAsync();
             else foreach (var segment in segments) await segment.File.DisposeAsync();
+            engine?.Dispose();
             if (directoryLock is not null) await directoryLock.DisposeAsync();
             if (exception is not IOException or StoreUnusableException) throw;
             throw new StoreUnusableException(
@@ -148,11 +151,12 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public ValueTask<IReadOnlyList<int>> ListRangesAsync() => new([.. _recovered.Indexes.Where(static entry => entry.Value.Count > 0).Select(static entry => entry.Key)]);
+    public ValueTask<IReadOnlyList<int>> ListRangesAsync() =>
+        new([.. _recovered.Index.Ranges.Where(static range => range.Count > 0).Select(static range => range.Range)]);
 
     /// <inheritdoc/>
-    public ValueTask<IReadOnlyList<RangeSize>> GetSizesAsync() =>
-        new([.. _recovered.Indexes.Select(static entry => new RangeSize(entry.Key, entry.Value.Count, entry.Value.LiveBytes)).Where(static size => size.Keys > 0)]);
+    public ValueTask<IReadOnlyList<RangeSize>> GetSizesAsync() => new([.. _recovered.Index.Ranges.Where(static range => range.Count > 0)
+        .Select(static range => new RangeSize(range.Range, range.Count, range.Sum(static bucket => bucket.Bytes)))]);
 
     /// <summary>Makes everything durable that was acknowledged, for policies that sync later.</summary>
     /// <exception cref="StoreFullException">No space is left.</exception>
@@ -171,7 +175,6 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
 #pragma warning restore CA1849
         await _maintenance;
         _stop.Dispose();
-        if (Failure is null) await _snapshots.WriteIfDueAsync(null, CancellationToken.None);
         try
         {
             await _commits.AppendAsync(PendingRecord.ForSync(), isLast: true);
@@ -180,30 +183,31 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
             // By itself, behind all that is durable: what is torn ahead of it is damage.
             await _directory.RunAsync(() => _log.WriteAsync([new PendingRecord(RecordCodec.Closed()) { MustSync = true }]));
             await _log.TrimAsync();
+            if (_recovered.Index.Damage is null) await _upkeep.FlushAsync();
         }
         catch (IOException exception)
         {
             _logger.NotClosedInOrder(_directory.Name, exception);
         }
 
+        _engine.Dispose();
         await _log.DisposeAsync();
         await _lock.DisposeAsync();
     }
 
-    /// <summary>Does one round of what the store does by itself: compacts what it can, then writes a snapshot if one is due.</summary>
+    /// <summary>Does one round of what the store does by itself: looks after the index, and compacts what it can.</summary>
     internal async ValueTask MaintainAsync(CancellationToken cancellationToken = default)
     {
         try
         {
+            if (_recovered.Index.Damage is not null) await _upkeep.RebuildAsync(cancellationToken);
             // The last records may say that segments are dead or removed. They must be durable before compaction deletes those.
             if (_log.HasUnsure) await SyncAsync();
             var shrinks = (HaveRemovalsEnded() || Interlocked.Exchange(ref _isShrinkDue, false)) && _compaction.IsNewestOversized();
             if (shrinks) await _commits.AppendAsync(new PendingRecord([]) { SealsSegment = true });
-            if (_snapshots.HoldsBackRemovals()) await _snapshots.WriteIfDueAsync(_snapshotPace, cancellationToken);
             await _compaction.RunAsync(cancellationToken);
             // A segment gets its size from that of the log, which is small only now.
             if (shrinks) await _commits.AppendAsync(new PendingRecord([]) { SealsSegment = true });
-            await _snapshots.WriteIfDueAsync(_snapshotPace, cancellationToken);
             _isMaintenanceWaiting = _lackedMemory = false;
         }
         catch (OutOfMemoryException) when (!_lackedMemory)
@@ -227,11 +231,13 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     }
 
     bool INodeStore.TryAttach(IBatchPrefix prefix) =>
-        _commits.TryAttach(prefix, (range, key, set) => new PendingRecord(_recovered.IndexOf(range), key, set, Array.MaxLength));
+        _commits.TryAttach(prefix, (range, key, set) => new PendingRecord(RangeOf(range), key, set, Array.MaxLength));
 
-    IEnumerable<ObjectKey> INodeStore.KeysAfterTornWrite() => _recovered.FirstTorn is not { } torn ? [] : _recovered.Indexes.Values
-        .SelectMany(index => index.Where(place => place.Position > RecordFormat.Position(torn.Segment, torn.Start)))
-        .OrderBy(static held => held.Place.Position).Select(static held => held.Key).Concat(_recovered.RemovedAfterTorn);
+    IEnumerable<ObjectKey> INodeStore.KeysAfterTornWrite() => _recovered.KeysAfterTorn.Distinct();
+
+    KeyIndex INodeStore.Index => _recovered.Index;
+
+    ValueTask<(long Total, long Free)?> INodeStore.GetSpaceAsync() => _directory.GetSpaceAsync();
 
     /// <summary>True once, when keys were removed and then none for some rounds of maintenance.</summary>
     private bool HaveRemovalsEnded()
@@ -260,7 +266,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
                 {
                     await round(_stop.Token);
                 }
-                catch (Exception exception) when (exception is StoreFullException or StoreOverloadedException)
+                catch (Exception exception) when (exception is StoreFullException or StoreOverloadedException or StoreUnavailableException)
                 {
                     // What could not be written was the store's own; a later round brings it.
                 }
@@ -284,7 +290,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     private ValueTask SyncWhatIsDueAsync(CancellationToken cancellationToken) => _log.HasUnsynced ? SyncAsync() : default;
 
     private LogRangeStore RangeOf(int range) => _ranges.GetOrAdd(
-        range, number => new LogRangeStore(_recovered.IndexOf(number), _log, _commits, _epochs, _options.MaxRecordBytes, _logger));
+        range, number => new LogRangeStore(number, _recovered, _cache, _log, _commits, _epochs, _options.MaxRecordBytes, _logger));
 
     /// <summary>
     /// Begins a segment of this run, whose header makes the end of the data that was found durable, and moves the mark of the
@@ -296,6 +302,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
         try
         {
             await _log.WriteAsync([]);
+            Apply(_recovered.Index, []);
         }
         catch (StoreFullException exception)
         {
@@ -305,13 +312,30 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
         _logger.StoreOpened(_directory.Name, Actor.Epoch, Recovery);
     }
 
+    /// <summary>Makes a batch that is in the log visible to reads.</summary>
+    private void Apply(KeyIndex index, IReadOnlyList<PendingRecord> batch) => index.Change(() =>
+    {
+        // Each start begins a segment, so one that the index has not reached has no earlier record of a key.
+        if (_log.Newest is { } newest && newest.Number != index.Position.Segment) index.Position = LogPosition.StartOf(newest);
+        foreach (var append in batch) append.Apply();
+    });
+
     private async ValueTask WriteAsync(IReadOnlyList<PendingRecord> batch)
     {
         try
         {
+            var index = _recovered.Index;
+            if (batch.Any(static append => append.IsCopy)) index.Change(() => batch = SegmentLog.CopiesFirst(batch));
+            if (batch.Any(static append => append.Length > 0)) index.MakeRoom();
             await _log.WriteAsync(batch);
-            foreach (var append in batch) append.Apply();
+            Apply(index, batch);
             _isFullLogged = false;
+        }
+        catch (StoreUnavailableException)
+        {
+            // The rebuild of the index reports it.
+            _refusedUnder = _epochs.Actor;
+            throw;
         }
         catch (StoreFullException exception)
         {

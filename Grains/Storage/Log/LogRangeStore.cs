@@ -1,15 +1,20 @@
 using System.Buffers;
 using OrleansKv.Replicas;
+using OrleansKv.Storage.Index;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 
 /// <summary>One key range of a log store.</summary>
 internal sealed class LogRangeStore(
-    RangeIndex index, SegmentLog log, GroupCommit<PendingRecord> commits, DotEpochs epochs, int maxRecordBytes, ILogger logger)
-    : IRangeStore, IKeyNames
+    int range, RecoveredLog state, VersionSetCache cache, SegmentLog log, GroupCommit<PendingRecord> commits, DotEpochs epochs,
+    int maxRecordBytes, ILogger logger) : IRangeStore
 {
-    public RangeIndex Index => index;
+    public int Range => range;
+
+    public RangeKeys Keys => state.Index[range];
+
+    public BallotCeilings Ballots { get; } = new(state.End);
 
     public IDotCounter Counter { get; } = new LogDotCounter(epochs);
 
@@ -18,22 +23,45 @@ internal sealed class LogRangeStore(
     /// <summary>Reads what the store or the system has in memory.</summary>
     public bool TryRead(ObjectKey key, out VersionSet? set)
     {
-        var isThere = index.TryFind(key, out var place, out set);
-        return !isThere || set is not null || (!place.IsDamaged && TryReadCached(key, place, out set));
+        set = null;
+        return Keys.TryFind(key, out var found) && (found is not { Place: var place } || TryReadCached(key, place, out set));
     }
 
-    public uint? FindDigest(ObjectKey key) => index.TryFindHeld(key, out var place) ? place.Digest : null;
+    public uint? FindDigest(ObjectKey key) => FindHeld(key)?.Digest;
 
-    public bool HoldsLower(ObjectKey key, long ballot) => index.HoldsLower(key, ballot);
+    public bool HoldsLower(ObjectKey key, long ballot) => FindHeld(key) is { } place && Ballots.IsBelow(key.Bucket, place, ballot);
 
-    public ObjectKey? NameOf(ulong hash) => index.NameOf(hash);
+    public ValueTask<uint> WriteAsync(ObjectKey key, VersionSet set)
+    {
+        state.Index.ThrowIfDamaged();
+        return commits.AppendAsync(new PendingRecord(this, key, set, maxRecordBytes));
+    }
 
-    public ValueTask<uint> WriteAsync(ObjectKey key, VersionSet set) =>
-        commits.AppendAsync(new PendingRecord(index, key, set, maxRecordBytes));
+    public ValueTask<IReadOnlyList<StoredKey>> ListAsync() =>
+        Keys.ScanAsync<IReadOnlyList<StoredKey>>(
+            static scan => [.. scan.ByHash().Select(static key => new StoredKey(key.Key, key.Digest))]);
 
-    public ValueTask<IReadOnlyList<StoredKey>> ListAsync() => new([.. index.List()]);
+    /// <summary>True for a key's newest record unless it is marked as damaged, and for a removal of an absent key. It may block.</summary>
+    internal bool IsAt(ObjectKey key, RecordPlace place) => Keys.Find(key) is { } known ? known.Place == place : Removal.Is(key, place);
 
-    ValueTask<IEnumerable<StoredKey>> IRangeStore.ScanAsync() => new(index.List());
+    /// <summary>Makes a write what reads see. Part of a <see cref="KeyIndex.Change"/>.</summary>
+    internal void Apply(ObjectKey key, RecordPlace place, VersionSet set)
+    {
+        if (state.Enter(range, key, place, set, isWrite: true) is null) return;
+        if (set.IsNothing) cache.Remove(range, key);
+        // What nobody has read is not worth the place of another: the system's cache has it, and each value that lives on costs the
+        // collector more than a first read.
+        else cache.Put(range, key, set, place.Length, onlyInPlace: true, place.Position);
+    }
+
+    /// <summary>The same for a copy. Damage that was found meanwhile at the old place matters no more.</summary>
+    internal void Move(ObjectKey key, RecordPlace from, RecordPlace to)
+    {
+        state.Advance(to);
+        if (Keys.Find(key) is not { } known) state.Usage.AddRemovals(to.Segment, to.Length);
+        else Keys.Set(key, known with { Place = to });
+        if (cache.Find(range, key, from.Position) is { } set) cache.Put(range, key, set, to.Length, onlyInPlace: true, to.Position);
+    }
 
     /// <summary>
     /// Reads a key's newest record as it stands, or makes it again from the cache; false when neither is possible. If it still is the newest one,
@@ -52,46 +80,47 @@ internal sealed class LogRangeStore(
         }
 
         if (TryMakeAgain(key, place, buffer.Span)) return true;
-        MarkDamaged(key, place, unreadable);
+        await MarkDamagedAsync(key, place, unreadable);
         return false;
-    }
-
-    /// <summary>The key of a record. If its head is damaged, the index is searched: null then means that the record is dead.</summary>
-    internal ObjectKey? KeyAt(RecordPlace place, ReadOnlySpan<byte> record)
-    {
-        var hasHead = RecordFormat.TryReadHead(record, log.StoreId, place.Position, out var head);
-        if (hasHead && RecordCodec.TryReadKey(head.KeyOf(record), out _, out var key)) return key;
-        return index.Where(place.Equals) is [var found] ? found.Key : default(ObjectKey?);
     }
 
     /// <summary>True for the bytes of the whole record of the key that was written there.</summary>
     internal bool IsWhole(ReadOnlySpan<byte> record, ObjectKey key, RecordPlace place) =>
         RecordFormat.TryRead(record, log.StoreId, place.Position, out var head)
         && head.Length == record.Length && RecordDigest.Is(place.Digest, head.BodyChecksum)
-        && RecordCodec.TryReadKey(head.KeyOf(record), out var range, out var stored) && range == index.Range && stored == key;
+        && RecordCodec.TryReadKey(head.KeyOf(record), out var number, out var stored) && number == range && stored == key;
 
     /// <summary>Equal sets have equal bytes, so that the checksum in the index says whether they are those that were written.</summary>
     private bool TryMakeAgain(ObjectKey key, RecordPlace place, Span<byte> buffer)
     {
-        if (!index.TryFind(key, out var known, out var cached) || known != place || cached is null) return false;
-        var (record, length) = RecordCodec.Set(index.Range, key, cached, maxRecordBytes);
+        if (cache.Find(range, key, place.Position) is not { } cached) return false;
+        var (record, length) = RecordCodec.Set(range, key, cached, maxRecordBytes);
         var isSame = length == place.Length && RecordCodec.DigestOf(record, cached) == place.Digest;
         if (isSame) record.AsSpan(0, length).CopyTo(buffer);
-        if (isSame) logger.RecordMadeAgain(index.Range, place.Segment, place.Offset);
+        if (isSame) logger.RecordMadeAgain(range, place.Segment, place.Offset);
         RecordBuffers.Return(record);
         return isSame;
     }
 
-    private void MarkDamaged(ObjectKey key, RecordPlace place, IOException? unreadable)
+    private RecordPlace? FindHeld(ObjectKey key) =>
+        Keys.TryFind(key, out var found) && found?.Place is { IsDamaged: false } place ? place : null;
+
+    private async ValueTask MarkDamagedAsync(ObjectKey key, RecordPlace place, IOException? unreadable)
     {
-        if (!index.TryMarkDamaged(key, place)) return;
-        epochs.RenewBecauseOf(new DamagedExtent(place.Segment, place.Offset, place.Offset + place.Length, IsTorn: false));
-        logger.RecordDamaged(index.Range, place.Segment, place.Offset, epochs.Actor.Epoch, unreadable);
+        var keys = Keys;
+        await keys.Index.RunAsync(() => keys.Index.Change(() =>
+        {
+            if (keys.Find(key) is not { } known || known.Place != place) return;
+            epochs.RenewBecauseOf(new DamagedExtent(place.Segment, place.Offset, place.Offset + place.Length, IsTorn: false));
+            keys.Set(key, known.AsDamaged());
+            logger.RecordDamaged(range, place.Segment, place.Offset, epochs.Actor.Epoch, unreadable);
+        }));
     }
 
     private bool TryReadCached(ObjectKey key, RecordPlace place, out VersionSet? set)
     {
-        set = null;
+        set = place.IsDamaged ? null : cache.Find(range, key, place.Position);
+        if (place.IsDamaged || set is not null) return !place.IsDamaged;
         var buffer = ArrayPool<byte>.Shared.Rent(place.Length);
         var record = buffer.AsMemory(0, place.Length);
         if (log.TryRead(place.Segment, place.Offset, record) && IsWhole(record.Span, key, place)) set = Decode(key, place, record.Span);
@@ -99,19 +128,19 @@ internal sealed class LogRangeStore(
         return set is not null;
     }
 
-    /// <summary>The version set of a whole record, which the index may keep; null where the bytes are none.</summary>
+    /// <summary>The version set of a whole record, which the cache may keep; null where the bytes are none.</summary>
     private VersionSet? Decode(ObjectKey key, RecordPlace place, ReadOnlySpan<byte> record)
     {
         if (!VersionSetCodec.TryRead(record[RecordFormat.BodyOf(record)], out var set)) return null;
-        index.Keep(key, place, set);
+        cache.Put(range, key, set, place.Length, tag: place.Position);
         return set;
     }
 
     private async ValueTask<VersionSet?> LoadAsync(ObjectKey key)
     {
-        while (index.TryFind(key, out var place, out var cached))
+        while (await Keys.FindAsync(key) is { Place: var place })
         {
-            if (cached is not null) return cached;
+            if (TryReadCached(key, place, out var cached)) return cached;
             if (place.IsDamaged) throw new RecordDamagedException($"The record at byte {place.Offset} of {Segment.NameOf(place.Segment)} is damaged; it is not served.");
             var buffer = ArrayPool<byte>.Shared.Rent(place.Length);
             var isWhole = await TryReadAsync(key, place, buffer.AsMemory(0, place.Length));
@@ -120,7 +149,7 @@ internal sealed class LogRangeStore(
             if (set is not null) return set;
 
             // Unless it is damaged, another write has replaced the record since, or it was moved and its segment removed.
-            if (isWhole) MarkDamaged(key, place, null);
+            if (isWhole) await MarkDamagedAsync(key, place, null);
         }
 
         return null;

@@ -1,5 +1,6 @@
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
+using OrleansKv.Storage.Index;
 
 namespace OrleansKv.Storage.Log;
 
@@ -8,8 +9,9 @@ namespace OrleansKv.Storage.Log;
 /// are taken out of the list. Damage in what was durable when something later was written is damage; damage behind that is what
 /// a crash left of writes that nobody acknowledged. Neither is ever read as a record.
 /// </summary>
-internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILogger logger)
+internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILogger logger, CancellationToken cancellationToken = default)
 {
+    private readonly IndexReplay _replay = new(log, logger);
     private readonly List<Suspect> _damage = [];
     private readonly List<Suspect> _suspects = [];
     private readonly HashSet<DamagedExtent> _known = [];
@@ -26,15 +28,43 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
     /// batch was torn: all that replaced those segments was durable by then.
     /// </summary>
     private int _listedIn;
+    private int _firstScanned;
     private long _tornBytes;
     private bool _isClosed;
 
-    internal async ValueTask RunAsync()
+    internal RecoveredLog Log => log;
+
+    /// <summary>Recovers a store with an index, which is emptied if it turns out to be damaged.</summary>
+    internal static async ValueTask<LogRecovery> RunAsync(List<Segment> segments, KeyIndex index, long verifiedBytes, ILogger logger)
+    {
+        var storeId = segments.Find(static segment => segment.Header is not null)?.Header!.StoreId;
+        for (var isRetry = false; ; isRetry = true)
+        {
+            var recovery = new LogRecovery([.. segments], new RecoveredLog(storeId, index), logger);
+            try
+            {
+                await recovery.RunAsync(verifiedBytes);
+                return recovery;
+            }
+            catch (StoreUnavailableException) when (!isRetry && recovery.Log.Index.Damage is { } damage)
+            {
+                logger.IndexRefused(damage.Message);
+                index = await recovery.Log.Index.RestartAsync();
+            }
+        }
+    }
+
+    /// <summary>Reads what the index lacks, and looks for damage in so many bytes of the full segments before that.</summary>
+    internal async ValueTask RunAsync(long verifiedBytes = 0)
     {
         for (var i = segments.Count - 1; i >= 0 && _listedIn == 0; i--)
             await FindRemovedAsync(segments[i], segments.ElementAtOrDefault(i + 1));
         // What compaction had no time to delete, or could not, it deletes in its next round.
         segments.RemoveAll(segment => log.Removed.Contains(segment.Number));
+        await _replay.BeginAsync(segments, i => EndOf(segments[i], segments.ElementAtOrDefault(i + 1)));
+        _firstScanned = Math.Min(log.Flushed.Segment, _listedIn);
+        for (var i = segments.Count - 2; i >= 0 && (verifiedBytes -= segments[i].Length) > 0; i--)
+            _firstScanned = Math.Min(_firstScanned, segments[i].Number);
         for (var i = 0; i < segments.Count; i++) await ReadAsync(segments[i], segments.ElementAtOrDefault(i + 1));
 
         var last = segments.Count > 0 ? segments[^1] : null;
@@ -49,7 +79,7 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
         var isCutShort = last is { Header: { } header } && !_isClosed && last.Length < header.Capacity;
         if (isCutShort) logger.SegmentCutShort(last!.Name);
         if (isCutShort) log.Damage.Add(new DamagedExtent(last!.Number, last.Length, last.Capacity, false));
-        Conclude(isCutShort, isRelaxed: last?.Header?.IsRelaxed == true);
+        await ConcludeAsync(numbers, isCutShort, isRelaxed: last?.Header?.IsRelaxed == true);
     }
 
     /// <summary>Whole records that were read, of a kind.</summary>
@@ -85,8 +115,7 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
 
     private async ValueTask FindRemovedAsync(Segment segment, Segment? next)
     {
-        var end = Math.Min(SaidEnd(segment, next) ?? segment.Length, segment.Length);
-        var scanner = new SegmentScanner(segment.File, segment.Number, log.StoreId!.Value, end);
+        var scanner = new SegmentScanner(segment.File, segment.Number, log.StoreId!.Value, EndOf(segment, next));
         while (await scanner.MoveNextAsync())
         {
             if (scanner is not { Kind: StretchKind.Record, Head.Kind: RecordKind.Removed }) continue;
@@ -97,7 +126,7 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
     }
 
     /// <summary>
-    /// Reads a segment, unless a snapshot has entered its records: damage in it is found by reads, compaction and checks. Only if later
+    /// Reads a segment, unless the index has its records: damage in it is found by reads, compaction and checks. Only if later
     /// segments have lost the list of removed ones, it is needed all the same.
     /// </summary>
     private async ValueTask ReadAsync(Segment segment, Segment? next)
@@ -107,10 +136,7 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
         if (segment.Header is { } header) log.Observe(header.Epoch, 0);
         else _damage.Add(new Suspect(new DamagedExtent(segment.Number, 0, SegmentHeader.Bytes, false), null, LogStoreDamageReason.DamagedHeader));
         var saidEnd = SaidEnd(segment, next);
-        var end = Math.Min(saidEnd ?? segment.Length, segment.Length);
-        var isCovered = segment.Number <= log.Covers && segment.Number < _listedIn;
-        // The scan counts them again.
-        if (!isCovered) log.Usage.AddRemovals(segment.Number, -log.Usage.Of(segment.Number).RemovalBytes);
+        var (end, isCovered) = (EndOf(segment, next), segment.Number < _firstScanned);
         var dataEnd = isCovered ? end : await ScanAsync(segment, end, isEndKnown: saidEnd is not null, isLast: next is null);
         if (saidEnd > segment.Length)
             AddSuspect(segment.Number, Math.Max(SegmentHeader.Bytes, segment.Length), saidEnd.Value, null, LogStoreDamageReason.CutShort);
@@ -121,6 +147,8 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
         segment.End = next is null ? dataEnd : isCovered ? end : saidEnd ?? end;
     }
 
+    private int EndOf(Segment segment, Segment? next) => Math.Min(SaidEnd(segment, next) ?? segment.Length, segment.Length);
+
     /// <summary>Only the header of the very next segment says where this one ended, or what was kept of that header.</summary>
     private int? SaidEnd(Segment segment, Segment? next) =>
         next is not null && next.Number == segment.Number + 1 ? next.Header?.PreviousEnd : log.Removed.EndOf(segment.Number);
@@ -130,6 +158,7 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
     {
         var scanner = new SegmentScanner(segment.File, segment.Number, log.StoreId!.Value, end);
         var dataEnd = SegmentHeader.Bytes;
+        log.End = LogPosition.StartOf(segment);
         while (await scanner.MoveNextAsync())
         {
             var stretchEnd = scanner.Offset + scanner.Length;
@@ -155,9 +184,17 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
             }
 
             if (scanner.WasWritten) dataEnd = _damage[^1].Extent.End;
+            if (_replay.IsBatchFull) await ApplyAsync();
         }
 
+        await ApplyAsync();
         return dataEnd;
+
+        ValueTask ApplyAsync()
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            return _replay.ApplyAsync(hasFoundDamage: _damage.Count + log.KeysAfterTorn.Count > 0);
+        }
     }
 
     /// <summary>Keeps in mind how the last segment ends.</summary>
@@ -177,10 +214,9 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
         {
             case RecordKind.Set when RecordCodec.TryReadKey(scanner.Key, out var range, out var key):
                 var place = scanner.Place;
-                log.IndexOf(range).Apply(key, place, null);
-                if (!Removal.Is(key, place)) break;
-                if (_removedAt.ContainsKey((range, key))) _removedAt[(range, key)] = place.Position;
-                if (_suspects.Count > 0) log.RemovedAfterTorn.Add(key);
+                _replay.Add(range, key, place, scanner.Body);
+                if (_suspects.Count > 0) log.KeysAfterTorn.Add(key);
+                if (Removal.Is(key, place) && _removedAt.ContainsKey((range, key))) _removedAt[(range, key)] = place.Position;
                 break;
             case RecordKind.Epoch when RecordCodec.NumbersOf(scanner.Body) is [var epoch, var mark]:
                 log.Observe(epoch, mark);
@@ -199,7 +235,7 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
 
     private void ConfirmSuspects()
     {
-        log.RemovedAfterTorn.Clear();
+        log.KeysAfterTorn.Clear();
         _damage.AddRange(_suspects);
         _suspects.Clear();
     }
@@ -213,7 +249,6 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
         foreach (var suspect in _suspects)
         {
             _tornBytes += suspect.Bytes;
-            log.FirstTorn ??= suspect.Extent;
             if (suspect.Extent.Start < dataEnd) log.Damage.Add(suspect.Extent with { IsTorn = true });
         }
 
@@ -221,27 +256,28 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
         if (_tornBytes > 0) logger.TornRecordsDropped(segment.Name, _tornBytes);
     }
 
-    private void Conclude(bool isCutShort, bool isRelaxed)
+    private async ValueTask ConcludeAsync(HashSet<int> numbers, bool isCutShort, bool isRelaxed)
     {
         _damage.RemoveAll(damage => _known.Contains(damage.Extent with { IsTorn = true }));
         var found = _damage.FindAll(damage => !_known.Contains(damage.Extent));
         foreach (var damage in _damage)
         {
             var place = new RecordPlace(damage.Extent.Segment, damage.Extent.Start, 0, 0);
-            if (damage.Key is { } at && _removedAt[at] < place.Position) log.IndexOf(at.Range).Apply(at.Key, place, null);
+            if (damage.Key is { } at && _removedAt[at] < place.Position) await _replay.MarkAsync(at.Range, at.Key, place);
         }
 
-        MarkMissing();
+        var unnamed = _damage.Where(static damage => damage is { Key: null, Reason: not LogStoreDamageReason.DamagedHeader });
+        await _replay.MarkMissingAsync(numbers, unnamed.Select(static damage => damage.Extent));
         log.Damage.AddRange(found.Select(damage => damage.Extent));
         log.Damage.AddRange(_known.Where(extent => !log.Removed.Contains(extent.Segment)));
         var isNotDurable = isRelaxed && !_isClosed;
         log.HasNewDamage = found.Count > 0 || isCutShort;
         log.Recovery = new LogStoreRecovery(
             Segments: segments.Count,
-            CoveredSegments: segments.Count(segment => segment.Number <= log.Covers),
+            CoveredSegments: segments.Count(segment => segment.Number < _firstScanned),
             Records: _records.Sum(),
-            Keys: log.Indexes.Values.Sum(index => (long)index.Count),
-            DamagedKeys: log.Indexes.Values.Sum(static index => (long)index.Where(static place => place.IsDamaged).Count),
+            Keys: log.Index.Ranges.Sum(static range => range.Count),
+            DamagedKeys: log.Index.Ranges.Sum(static range => range.Sum(static bucket => bucket.Damaged)),
             DamagedExtents: found.Count(damage => damage.Bytes > 0),
             DamagedBytes: found.Sum(damage => damage.Bytes),
             TornBytes: _tornBytes,
@@ -253,24 +289,6 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
             NewEpoch: !_isClosed || found.Count > 0 || _tornBytes > 0);
     }
 
-    /// <summary>
-    /// Marks the keys whose newest record, by the snapshot and all that was read, is in a segment that is not there or behind a segment's end. Of a
-    /// removed segment nothing was the newest any more: what replaced it was later, and is damaged beyond telling its key. The damage itself is counted where it is found.
-    /// </summary>
-    private void MarkMissing()
-    {
-        if (log.Covers == 0) return;
-        var missing = 0L;
-        var ends = segments.ToDictionary(static segment => segment.Number, static segment => segment.End);
-        foreach (var index in log.Indexes.Values)
-        {
-            foreach (var (key, place) in index.Where(place => ends.GetValueOrDefault(place.Segment) < place.Offset + place.Length))
-                if (!place.IsDamaged && index.TryMarkDamaged(key, place)) missing++;
-        }
-
-        if (missing > 0) logger.SnapshotRecordsMissing(missing);
-    }
-
     private readonly record struct Suspect(DamagedExtent Extent, (int Range, ObjectKey Key)? Key, LogStoreDamageReason Reason)
     {
         public long Bytes => Extent.End - Extent.Start;
@@ -279,7 +297,7 @@ internal sealed class LogRecovery(List<Segment> segments, RecoveredLog log, ILog
 
 /// <summary>What opening a log store found, and what it dropped.</summary>
 /// <param name="Segments">Segments of the log.</param>
-/// <param name="CoveredSegments">Segments among them that were not read, because an index snapshot covers them.</param>
+/// <param name="CoveredSegments">Segments among them that were not read, because the index covers them.</param>
 /// <param name="Records">Whole records found in the segments that were read, of every kind.</param>
 /// <param name="Keys">Keys found, damaged ones included.</param>
 /// <param name="DamagedKeys">Keys whose newest record is damaged: their reads fail until they are written or merged again.</param>

@@ -16,17 +16,20 @@ public sealed record LogStoreOptions : NodeStoreOptions
     /// </summary>
     public double CompactionLiveShare { get; init; } = 0.5;
 
-    /// <summary>Rate limit for compaction and index snapshots. 64 KiB to 64 GiB; default 64 MiB.</summary>
+    /// <summary>Rate limit for compaction. 64 KiB to 64 GiB; default 64 MiB.</summary>
     public long CompactionBytesPerSecond { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>How often the store looks for something to compact. 10 ms to 1 hour; default 1 s.</summary>
     public TimeSpan MaintenanceInterval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The least log between index snapshots; large ones come further apart. A start reads the snapshot and the log after it. 4 KiB to 1
-    /// TiB; default 16 MiB.
+    /// The least log between flushes of the index; a large store has up to 128 MiB. A start replays the log after the last flush. 4 KiB to
+    /// 1 TiB; default 16 MiB.
     /// </summary>
     public long SnapshotAfterBytes { get; init; } = 16 * 1024 * 1024;
+
+    /// <summary>The size of the index's write buffer.</summary>
+    internal long IndexBufferBytes { get; init; } = Index.KeyIndex.DefaultBufferBytes;
 
     /// <inheritdoc/>
     public override void Validate()

@@ -6,7 +6,7 @@ namespace OrleansKv.Storage.Log;
 /// <summary>A record on its way to the disk.</summary>
 internal sealed class PendingRecord : QueuedWrite
 {
-    private readonly RangeIndex? _range;
+    private readonly LogRangeStore? _range;
     private readonly ObjectKey _key;
     private readonly VersionSet? _set;
     private readonly RecordPlace? _copied;
@@ -17,18 +17,20 @@ internal sealed class PendingRecord : QueuedWrite
     internal PendingRecord(byte[] record) => (_buffer, Length) = (record, record.Length);
 
     /// <summary>Takes along what a key holds.</summary>
-    internal PendingRecord(RangeIndex range, ObjectKey key, VersionSet set, int maxBytes)
+    internal PendingRecord(LogRangeStore range, ObjectKey key, VersionSet set, int maxBytes)
     {
         (_range, _key, _set) = (range, key, set);
         MustSync = SyncedWrites.Include(key, set);
+        range.Ballots.NoteWrite(key.Bucket, set);
         (_buffer, Length) = RecordCodec.Set(range.Range, key, set, maxBytes);
         Digest = RecordCodec.DigestOf(_buffer, set);
     }
 
     /// <summary>Takes along a copy of a key's newest record.</summary>
-    internal PendingRecord(RangeIndex range, ObjectKey key, RecordPlace copied, ReadOnlySpan<byte> record)
+    internal PendingRecord(LogRangeStore range, ObjectKey key, RecordPlace copied, ReadOnlySpan<byte> record)
     {
         (_range, _key, _copied, Length, Digest) = (range, key, copied, record.Length, copied.Digest);
+        range.Ballots.NoteCopy(key.Bucket, copied, record);
         _buffer = RecordBuffers.Rent(Length);
         record.CopyTo(_buffer);
     }
@@ -67,8 +69,8 @@ internal sealed class PendingRecord : QueuedWrite
     internal void Apply()
     {
         if (_range is null || _place is not { } place) return;
-        if (_copied is { } copied) _range.Move(_key, copied, place, _buffer.AsSpan(0, Length));
-        else _range.Apply(_key, place, _set);
+        if (_copied is { } copied) _range.Move(_key, copied, place);
+        else _range.Apply(_key, place, _set!);
     }
 
     public override void ReturnBuffer()

@@ -79,7 +79,7 @@ internal static class RecordCodec
     }
 
     /// <summary>Bytes of the key part, but for the two numbers in it.</summary>
-    internal static int KeyLengthOf(KeyText key) => Text.GetByteCount(key.Bucket) + Text.GetByteCount(key.Key.Span);
+    internal static int KeyLengthOf(ObjectKey key) => Text.GetByteCount(key.Bucket) + Text.GetByteCount(key.Key);
 
     private static int WriteKey(int range, ObjectKey key, Span<byte> buffer)
     {

@@ -1,21 +1,20 @@
-using System.Collections.Concurrent;
 using OrleansKv.Replicas;
+using OrleansKv.Storage.Index;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 
 /// <summary>What a store's segments say.</summary>
 /// <param name="storeId">The store's id; null for an empty directory.</param>
-/// <param name="cacheBytes">Bytes of version sets that are kept in memory.</param>
-internal sealed class RecoveredLog(ulong? storeId, long cacheBytes)
+/// <param name="index">An index that has not been loaded yet.</param>
+internal sealed class RecoveredLog(ulong? storeId, KeyIndex index)
 {
     internal const int LeastRemovalBytes = 32 * 1024;
 
-    private readonly VersionSetCache _cache = new(cacheBytes, isForHotKeys: true);
-    private readonly ConcurrentDictionary<string, string> _buckets = new(StringComparer.Ordinal);
-
     public ulong? StoreId => storeId;
 
-    public ConcurrentDictionary<int, RangeIndex> Indexes { get; } = new();
+    /// <summary>A rebuild puts another in its place.</summary>
+    public KeyIndex Index { get; set; } = index;
 
     /// <summary>The last epoch; 0 for none.</summary>
     public ulong Epoch { get; private set; }
@@ -26,38 +25,38 @@ internal sealed class RecoveredLog(ulong? storeId, long cacheBytes)
     /// <summary>Damage in segments that were not removed.</summary>
     public List<DamagedExtent> Damage { get; } = [];
 
-    /// <summary>The last segment that the newest snapshot covers; 0 for none.</summary>
-    public int Covers { get; set; }
+    /// <summary>How far the index is known to be durable.</summary>
+    public LogPosition Flushed { get; set; }
 
-    /// <summary>The bytes of that snapshot.</summary>
-    public long SnapshotBytes { get; set; }
-
-    /// <summary>
-    /// The last segment of each snapshot that the next start may find. That start may use any of them, also one that this start could not
-    /// read.
-    /// </summary>
-    public HashSet<int> Snapshots { get; init; } = [];
+    /// <summary>Where the log ended when it was opened.</summary>
+    public LogPosition End { get; set; }
 
     public RemovedSegments Removed { get; set; } = RemovedSegments.None;
 
-    public SegmentUsage Usage { get; } = new();
+    public SegmentUsage Usage => Index.Usage;
 
     public LogStoreRecovery Recovery { get; set; } = null!;
 
     /// <summary>True when records were lost although they were synced.</summary>
     public bool HasNewDamage { get; set; }
 
-    /// <summary>The first record that the last crash tore; null if it tore none.</summary>
-    public DamagedExtent? FirstTorn { get; set; }
+    /// <summary>The keys of the records behind the first one that the last crash tore.</summary>
+    public List<ObjectKey> KeysAfterTorn { get; } = [];
 
-    /// <summary>The keys whose removals stand behind that record.</summary>
-    public List<ObjectKey> RemovedAfterTorn { get; } = [];
-
-    /// <summary>Whether the removals in some segments take enough space to be worth a snapshot, or a rewrite of older segments.</summary>
+    /// <summary>Whether the removals in some segments take enough space to be worth a rewrite of older segments.</summary>
     public bool HasManyRemovals(IEnumerable<Segment> segments) =>
         segments.Sum(segment => Usage.Of(segment.Number).RemovalBytes) > Math.Max(LeastRemovalBytes, Usage.LiveBytes / 4);
 
-    public RangeIndex IndexOf(int range) => Indexes.GetOrAdd(range, number => new RangeIndex(number, _cache, Usage, _buckets));
+    /// <summary>Enters the log's next record, and returns the one that it replaces. Part of a <see cref="KeyIndex.Change"/>.</summary>
+    public PlacedKey? Enter(int range, ObjectKey key, RecordPlace place, VersionSet? set, bool isWrite)
+    {
+        Advance(place);
+        if (!Removal.Is(key, place)) return Index[range].Set(key, new PlacedKey(IndexedKey.Of(key, place.Digest, set), place), isWrite);
+        Usage.AddRemovals(place.Segment, place.Length);
+        return Index[range].Set(key, null);
+    }
+
+    public void Advance(RecordPlace place) => Index.Position = Index.Position.After(place);
 
     public void Observe(ulong epoch, ulong mark)
     {

@@ -103,11 +103,10 @@ internal sealed class SegmentLog(
     /// <summary>Appends a batch, behind what the store itself has to say, and makes it as durable as the policy says. One caller at a time.</summary>
     /// <exception cref="StoreFullException">No space is left; the batch is not in the log and never will be.</exception>
     /// <exception cref="IOException">It is not known what is in the log.</exception>
-    internal async ValueTask WriteAsync(IReadOnlyList<PendingRecord> appends)
+    internal async ValueTask WriteAsync(IReadOnlyList<PendingRecord> batch)
     {
-        var batch = CopiesFirst(appends);
         var length = LengthOf(batch);
-        var seals = appends.Any(static append => append.SealsSegment);
+        var seals = batch.Any(static append => append.SealsSegment);
         var pending = epochs.TakePending();
         if (length == 0 && pending is null && !seals)
         {
@@ -147,7 +146,7 @@ internal sealed class SegmentLog(
     /// A copy must not come after a later record of its key: copies stand ahead of what else their batch brings, and without those whose keys earlier
     /// batches, all of which are visible by now, have written again.
     /// </summary>
-    private static IReadOnlyList<PendingRecord> CopiesFirst(IReadOnlyList<PendingRecord> records) =>
+    internal static IReadOnlyList<PendingRecord> CopiesFirst(IReadOnlyList<PendingRecord> records) =>
         records.Any(static record => record.IsCopy)
             ? [.. records.Where(static record => record.IsCopy && record.IsOfNewest()), .. records.Where(static record => !record.IsCopy)]
             : records;

@@ -32,27 +32,29 @@ internal sealed class VersionSetCache(long maxBytes, bool isForHotKeys = false)
 
     internal long Bytes { get; private set; }
 
-    internal VersionSet? Find(int range, ObjectKey key)
+    /// <summary>The set that was kept under a tag, such as the position of its record.</summary>
+    internal VersionSet? Find(int range, ObjectKey key, ulong tag = 0)
     {
         lock (_lock)
         {
-            if (!_entries.TryGetValue((range, key), out var node)) return null;
+            if (!_entries.TryGetValue((range, key), out var node) || node.Value.Tag != tag) return null;
             node.ValueRef.IsUsed = true;
             return node.Value.Set;
         }
     }
 
     /// <summary>Keeps a set in place of the key's earlier one; if told so, only where that is here: nobody asked for others lately.</summary>
-    internal void Put(int range, ObjectKey key, VersionSet set, int storedBytes, bool onlyInPlace = false)
+    internal void Put(int range, ObjectKey key, VersionSet set, int storedBytes, bool onlyInPlace = false, ulong tag = 0)
     {
         var bytes = storedBytes + EntryBytes;
         lock (_lock)
         {
             if (_entries.TryGetValue((range, key), out var old))
             {
+                if (old.Value.Tag > tag) return;
                 // In place, since most writes are of keys that are here.
                 Bytes += bytes - old.Value.Bytes;
-                old.Value = old.Value with { Set = set, Bytes = bytes, IsUsed = true };
+                old.Value = old.Value with { Set = set, Bytes = bytes, IsUsed = true, Tag = tag };
                 if (bytes > maxBytes) Remove(old);
                 else ShrinkTo(maxBytes);
             }
@@ -60,7 +62,7 @@ internal sealed class VersionSetCache(long maxBytes, bool isForHotKeys = false)
             {
                 // Before it is added: if all others were used, the new one would be the first to go.
                 ShrinkTo(maxBytes - bytes);
-                _entries.Add((range, key), _byAge.AddFirst(new Entry(range, key, set, bytes, IsUsed: false)));
+                _entries.Add((range, key), _byAge.AddFirst(new Entry(range, key, set, bytes, IsUsed: false, tag)));
                 Bytes += bytes;
             }
         }
@@ -109,5 +111,5 @@ internal sealed class VersionSetCache(long maxBytes, bool isForHotKeys = false)
         Bytes -= node.Value.Bytes;
     }
 
-    private record struct Entry(int Range, ObjectKey Key, VersionSet Set, int Bytes, bool IsUsed);
+    private record struct Entry(int Range, ObjectKey Key, VersionSet Set, int Bytes, bool IsUsed, ulong Tag);
 }

@@ -1,0 +1,191 @@
+using System.Buffers.Binary;
+using System.Runtime.InteropServices;
+using Row = System.Collections.Generic.KeyValuePair<byte[], byte[]?>;
+using Rows = System.Collections.Generic.Dictionary<byte[], byte[]?>;
+
+namespace OrleansKv.Storage.Index;
+
+/// <summary>
+/// A write-back buffer and a cache in front of an index, so that keys in use cost no native call. Changes collect in the open buffer.
+/// A spill seals that, and writes it as one sorted batch. Reads and scans see both buffers. Safe for concurrent use.
+/// </summary>
+internal sealed class BufferedIndex(IOrderedIndex engine, long cacheBytes)
+{
+    /// <summary>What a row takes on the heap beside its bytes.</summary>
+    private const int RowBytes = 96;
+
+    private readonly Lock _lock = new();
+
+    /// <summary>By table, so that a scan sorts only its own rows.</summary>
+    private readonly Dictionary<long, Rows> _open = [];
+    private Dictionary<long, Rows> _sealed = [];
+
+    /// <summary>A hit in the old generation moves to the young one. When that is full, the old one is dropped.</summary>
+    private Rows _young = new(ByteKeys.Instance), _old = new(ByteKeys.Instance);
+    private long _youngBytes, _openBytes, _sealedBytes, _spills;
+
+    public long UnwrittenBytes { get { lock (_lock) return _openBytes + _sealedBytes; } }
+
+    /// <summary>Finds a row. False only if that would block and may not.</summary>
+    public bool TryGet(ReadOnlySpan<byte> key, bool mayBlock, out byte[]? value)
+    {
+        long spills;
+        lock (_lock)
+        {
+            if (TryGetKept(key, out value)) return true;
+            spills = _spills;
+        }
+
+        if (mayBlock) value = engine.Get(key);
+        else if (!engine.TryGet(key, out value)) return false;
+        lock (_lock)
+        {
+            // The row may have changed during the read. The change is then buffered, or a spill has ended.
+            if (TryGetKept(key, out var newer)) value = newer;
+            else if (spills == _spills) Cache(key.ToArray(), value);
+        }
+
+        return true;
+    }
+
+    /// <summary>Sets a row, or deletes it with a null value.</summary>
+    public void Put(byte[] key, byte[]? value)
+    {
+        lock (_lock)
+        {
+            ref var held = ref CollectionsMarshal.GetValueRefOrAddDefault(RowsOf(_open, TableOf(key)), key, out var isHeld);
+            _openBytes += BytesOf(key, value) - (isHeld ? BytesOf(key, held) : 0);
+            held = value;
+            if (_young.ContainsKey(key) || _old.ContainsKey(key)) Cache(key, value);
+        }
+    }
+
+    /// <summary>Rows of one table. Each is as new as at the call. They are a snapshot if no row changes during the call.</summary>
+    public IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end)
+    {
+        List<Row> buffered = [];
+        lock (_lock)
+        {
+            var open = _open.GetValueOrDefault(TableOf(from));
+            Collect(open, null, from, end);
+            Collect(_sealed.GetValueOrDefault(TableOf(from)), open, from, end);
+        }
+
+        buffered.Sort(ByteKeys.Order);
+        return buffered.Count == 0 ? engine.Seek(from, end) : new MergedCursor(engine.Seek(from, end), buffered);
+
+        void Collect(Rows? rows, Rows? newer, ReadOnlySpan<byte> first, ReadOnlySpan<byte> behind)
+        {
+            if (rows is null) return;
+            foreach (var row in rows)
+                if (first.SequenceCompareTo(row.Key) <= 0 && behind.SequenceCompareTo(row.Key) > 0 && newer?.ContainsKey(row.Key) != true)
+                    buffered.Add(row);
+        }
+    }
+
+    /// <summary>The first step of a spill. One spill at a time.</summary>
+    public void Seal()
+    {
+        lock (_lock)
+        {
+            foreach (var (table, rows) in _open)
+            {
+                // A failed spill leaves its rows sealed.
+                if (_sealed.TryAdd(table, rows)) continue;
+                foreach (var (key, value) in rows) _sealed[table][key] = value;
+            }
+
+            _open.Clear();
+            (_sealedBytes, _openBytes) = (_sealedBytes + _openBytes, 0);
+        }
+    }
+
+    public void WriteSealed()
+    {
+        var batch = new List<Row>(_sealed.Values.Sum(static rows => rows.Count));
+        foreach (var (_, rows) in _sealed.OrderBy(static table => table.Key))
+        {
+            batch.AddRange(rows);
+            CollectionsMarshal.AsSpan(batch)[^rows.Count..].Sort(ByteKeys.Order);
+        }
+
+        engine.Write(CollectionsMarshal.AsSpan(batch));
+        lock (_lock) (_sealed, _sealedBytes, _spills) = ([], 0, _spills + 1);
+    }
+
+    private static long TableOf(ReadOnlySpan<byte> key) => ((long)key[0] << 32) | BinaryPrimitives.ReadUInt32BigEndian(key[1..]);
+
+    private static int BytesOf(byte[] key, byte[]? value) => RowBytes + key.Length + (value?.Length ?? 0);
+
+    private static Rows RowsOf(Dictionary<long, Rows> buffer, long table) =>
+        CollectionsMarshal.GetValueRefOrAddDefault(buffer, table, out _) ??= new Rows(ByteKeys.Instance);
+
+    private bool TryGetKept(ReadOnlySpan<byte> key, out byte[]? value)
+    {
+        if (_young.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out value)) return true;
+        foreach (var rows in (ReadOnlySpan<Rows?>)[_old, _open.GetValueOrDefault(TableOf(key)), _sealed.GetValueOrDefault(TableOf(key))])
+        {
+            if (rows is null || !rows.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out var kept, out value)) continue;
+            Cache(kept, value);
+            return true;
+        }
+
+        return false;
+    }
+
+    private void Cache(byte[] key, byte[]? value)
+    {
+        ref var held = ref CollectionsMarshal.GetValueRefOrAddDefault(_young, key, out var isHeld);
+        _youngBytes += BytesOf(key, value) - (isHeld ? BytesOf(key, held) : 0);
+        held = value;
+        if (_youngBytes <= cacheBytes / 2) return;
+        _old.Clear();
+        (_old, _young, _youngBytes) = (_young, _old, 0);
+    }
+
+    /// <summary>Stored rows, with buffered ones in their place.</summary>
+    private sealed class MergedCursor(IRowCursor stored, List<Row> buffered) : IRowCursor
+    {
+        private int _next;
+        private bool _hasStored, _isBuffered, _isStoredUsed = true;
+
+        public ReadOnlySpan<byte> Key => _isBuffered ? buffered[_next - 1].Key : stored.Key;
+
+        public ReadOnlySpan<byte> Value => _isBuffered ? buffered[_next - 1].Value : stored.Value;
+
+        public bool MoveNext()
+        {
+            while (true)
+            {
+                if (_isStoredUsed) (_hasStored, _isStoredUsed) = (stored.MoveNext(), false);
+                if (!_hasStored && _next == buffered.Count) return false;
+                var order = !_hasStored ? 1 : _next == buffered.Count ? -1 : stored.Key.SequenceCompareTo(buffered[_next].Key);
+                (_isStoredUsed, _isBuffered) = (order <= 0, order >= 0);
+                if (!_isBuffered || buffered[_next++].Value is not null) return true;
+            }
+        }
+
+        public void Dispose() => stored.Dispose();
+    }
+
+    private sealed class ByteKeys : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
+    {
+        public static readonly ByteKeys Instance = new();
+        public static readonly Comparison<Row> Order = static (left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key);
+
+        public bool Equals(byte[]? x, byte[]? y) => x.AsSpan().SequenceEqual(y);
+
+        public bool Equals(ReadOnlySpan<byte> alternate, byte[] other) => alternate.SequenceEqual(other);
+
+        public int GetHashCode(byte[] obj) => GetHashCode((ReadOnlySpan<byte>)obj);
+
+        public int GetHashCode(ReadOnlySpan<byte> alternate)
+        {
+            var hash = new HashCode();
+            hash.AddBytes(alternate);
+            return hash.ToHashCode();
+        }
+
+        public byte[] Create(ReadOnlySpan<byte> alternate) => alternate.ToArray();
+    }
+}

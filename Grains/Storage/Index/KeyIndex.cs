@@ -1,0 +1,217 @@
+using System.Collections.Concurrent;
+using OrleansKv.Configuration;
+using OrleansKv.Storage.Files;
+using OrleansKv.Storage.Log;
+
+namespace OrleansKv.Storage.Index;
+
+/// <summary>
+/// All that a node keeps for each key, as rows of one ordered index. The values stay in the store, as in WiscKey (Lu et al., 2016,
+/// section 3.2). Invariant: each batch takes the rows, their totals and the <see cref="Position"/> from one moment to another.
+/// After damage, every read throws a <see cref="StoreUnavailableException"/>, and the owner calls <see cref="RestartAsync"/>.
+/// </summary>
+/// <param name="engine">Where the rows are. The caller disposes of it.</param>
+/// <param name="bufferBytes">So many bytes of changes start a spill. The cache is four times as large.</param>
+internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
+{
+    /// <summary>Raise it with any change of the rows. An index of another format is rebuilt.</summary>
+    private const int Format = 1;
+
+    /// <summary>With so many full buffers, writers wait for the spill.</summary>
+    private const int MaxBuffers = 4;
+
+    private readonly ConcurrentDictionary<int, RangeKeys> _ranges = new();
+    private readonly Lock _spillLock = new();
+    private IOException? _damage;
+    private Task _longScan = Task.CompletedTask;
+    private int _isSpilling;
+
+    public KeyIndex(IOrderedIndex engine) : this(engine, DefaultBufferBytes)
+    {
+    }
+
+    public static long DefaultBufferBytes => ProcessMemory.Limit(8 << 20) / MaxBuffers;
+
+    public BufferedIndex Rows { get; } = new(engine, MaxBuffers * bufferBytes);
+
+    /// <summary>Held for each change, and only by threads that may block.</summary>
+    public Lock Writer { get; } = new();
+
+    public SegmentUsage Usage { get; } = new();
+
+    /// <summary>Changes with the rows, under the <see cref="Writer"/>.</summary>
+    public LogPosition Position { get; set; }
+
+    /// <summary>Counts the starts. Rows that hold for one process alone carry it.</summary>
+    public long Run { get; private set; }
+
+    public IOException? Damage => Volatile.Read(ref _damage);
+
+    public IEnumerable<RangeKeys> Ranges => _ranges.Values.OrderBy(static range => range.Range);
+
+    public RangeKeys this[int range] => _ranges.GetOrAdd(range, static (number, index) => new RangeKeys(index, number), this);
+
+    /// <summary>Runs work that may block. Any I/O error but a full disk counts as damage of the index.</summary>
+    /// <exception cref="StoreUnavailableException">The index is damaged.</exception>
+    public ValueTask<T> RunAsync<T>(Func<T> work) => engine.RunAsync(() =>
+    {
+        T result = default!;
+        Guard(() => result = work());
+        ThrowIfDamaged();
+        return result;
+    });
+
+    public async ValueTask RunAsync(Action work) => await RunAsync(() =>
+    {
+        work();
+        return true;
+    });
+
+    /// <summary>Runs one such scan at a time, so that reads of keys still find a thread and a core.</summary>
+    public async ValueTask<T> RunLongAsync<T>(Func<T> work)
+    {
+        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await Interlocked.Exchange(ref _longScan, done.Task);
+        try
+        {
+            return await RunAsync(work);
+        }
+        finally
+        {
+            done.SetResult();
+        }
+    }
+
+    /// <summary>Changes rows, on a thread that may block. It does not throw for damage: the rebuild will bring the change.</summary>
+    public void Change(Action change)
+    {
+        lock (Writer)
+        {
+            try
+            {
+                if (Damage is null) change();
+            }
+            catch (Exception exception) when (exception is not ObjectDisposedException)
+            {
+                // Whatever stops a change halfway, its rows must not be read or written.
+                Interlocked.CompareExchange(ref _damage, new IOException(exception.Message, exception), null);
+            }
+        }
+
+        if (Rows.UnwrittenBytes > bufferBytes && Interlocked.Exchange(ref _isSpilling, 1) == 0) _ = SpillAsideAsync();
+    }
+
+    /// <summary><see cref="MakeRoom"/> and <see cref="Change"/>, from any thread.</summary>
+    public ValueTask ChangeAsync(Action change) => RunAsync(() =>
+    {
+        MakeRoom();
+        Change(change);
+    });
+
+    /// <summary>Blocks while the buffers are full.</summary>
+    /// <exception cref="StoreFullException">The disk has no space for them.</exception>
+    /// <exception cref="StoreUnavailableException">The index is damaged.</exception>
+    public void MakeRoom()
+    {
+        if (Rows.UnwrittenBytes > MaxBuffers * bufferBytes) Guard(() => Spill());
+        ThrowIfDamaged();
+    }
+
+    /// <summary>Makes all changes durable, and returns how far they go.</summary>
+    public ValueTask<LogPosition> FlushAsync() => RunAsync(() =>
+    {
+        var position = Spill();
+        engine.Flush();
+        return position;
+    });
+
+    /// <summary>Reads the position and the totals, before any other use. False if the engine is empty.</summary>
+    public bool Load()
+    {
+        var marker = new RowReader(engine.Get(RowWriter.Key(RowKind.Marker, 0).Span));
+        using (var any = engine.Seek([0], [byte.MaxValue]))
+            if (!any.MoveNext()) return false;
+        if (marker.Rest.IsEmpty || marker.Number() != Format) throw new IOException("It has another format.");
+        (Run, Position) = (marker.Number() + 1, new LogPosition((int)marker.Number(), (int)marker.Number(), marker.Fixed64()));
+        foreach (var kind in new[] { RowKind.Bucket, RowKind.Segment })
+        {
+            using var rows = engine.Seek([(byte)kind], [(byte)(kind + 1)]);
+            while (rows.MoveNext())
+            {
+                var key = new RowReader(rows.Key[1..]);
+                var number = (int)key.Fixed32();
+                if (kind == RowKind.Segment) Usage.Load(number, new RowReader(rows.Value));
+                else this[number].Load(RowReader.TextOf(key.Rest), BucketTotals.Read(new RowReader(rows.Value)));
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>Ends this index, and returns an empty one on the same engine.</summary>
+    /// <exception cref="IOException">The engine cannot be cleared.</exception>
+    public ValueTask<KeyIndex> RestartAsync() => engine.RunAsync(() =>
+    {
+        Interlocked.CompareExchange(ref _damage, new IOException("It is out of date."), null);
+        lock (_spillLock) engine.Clear();
+        return new KeyIndex(engine, bufferBytes);
+    });
+
+    /// <summary>Says that no rebuild will come. Reads and writes then report the failure, which ends the node.</summary>
+    public IOException Fail(StoreFailedException failure) => _damage = failure;
+
+    public void ThrowIfDamaged()
+    {
+        if (Damage is StoreFailedException failure) throw new StoreFailedException(failure.Message, failure);
+        if (Damage is { } damage) throw new StoreUnavailableException($"The index is being rebuilt: {damage.Message}", damage);
+    }
+
+    private void Guard(Action work)
+    {
+        try
+        {
+            if (Damage is null) work();
+        }
+        catch (IOException exception) when (exception is not StoreFullException)
+        {
+            Interlocked.CompareExchange(ref _damage, exception, null);
+        }
+    }
+
+    private LogPosition Spill()
+    {
+        lock (_spillLock)
+        {
+            LogPosition at;
+            lock (Writer)
+            {
+                ThrowIfDamaged();
+                at = Position;
+                foreach (var range in _ranges.Values) range.SaveTotals();
+                Usage.Save(Rows);
+                var marker = RowWriter.Value().Number(Format).Number(Run).Number(at.Segment).Number(at.Offset).Fixed64(at.Chain).ToArray();
+                Rows.Put(RowWriter.Key(RowKind.Marker, 0).ToArray(), marker);
+                Rows.Seal();
+            }
+
+            Rows.WriteSealed();
+            return at;
+        }
+    }
+
+    private async Task SpillAsideAsync()
+    {
+        try
+        {
+            await RunAsync(Spill);
+        }
+        catch (Exception exception) when (exception is IOException or ObjectDisposedException)
+        {
+            // The rows stay buffered. The next writer hears of damage, and of a full disk once the buffers are full.
+        }
+        finally
+        {
+            Volatile.Write(ref _isSpilling, 0);
+        }
+    }
+}

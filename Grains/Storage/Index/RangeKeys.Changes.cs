@@ -1,0 +1,108 @@
+using OrleansKv.AntiEntropy;
+using OrleansKv.DataTypes;
+using OrleansKv.Replicas;
+
+namespace OrleansKv.Storage.Index;
+
+/// <summary>Which rows a key has. All that is not asynchronous here runs within <see cref="KeyIndex.Change"/>.</summary>
+internal sealed partial class RangeKeys
+{
+    /// <summary>Enters a key's newest record, and returns the one before.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="next">Null removes the key.</param>
+    /// <param name="isWrite">Whether it directly follows the one before. A replay may lack the versions between.</param>
+    public PlacedKey? Set(ObjectKey key, PlacedKey? next, bool isWrite = false)
+    {
+        var hash = KeyHash.Of(key);
+        var row = Get(KeyRow(hash)).AsSpan();
+        var old = PlacedKey.Find(row, key, out var bytes);
+        if (old is null && next is null) return null;
+        if (isWrite && next is { State: { MayEnd: true } state } ending
+            && (old is not { State: var was } || (was.Is(KeyTraits.NeverShortened) && was.EndTicks <= state.EndTicks)))
+            next = ending with { State = state with { Traits = state.Traits | KeyTraits.NeverShortened } };
+
+        var entries = RowWriter.Value().Bytes(row[..bytes.Start]).Bytes(row[bytes.End..]);
+        next?.Write(entries);
+        var value = entries.Span.IsEmpty ? null : entries.ToArray();
+        index.Rows.Put(KeyRow(hash).ToArray(), value);
+        var (before, after) = (SoundOf(old), SoundOf(next));
+        // A copy by compaction changes the place alone.
+        var newValues = before == after ? 0 : SetOrders(key, before, after);
+        lock (_lock)
+        {
+            var bucket = BucketOf(key.Bucket);
+            AddToLeaf(bucket.Replicas, LeafOf(hash), unchecked(Tally(bucket, hash, next, 1) - Tally(bucket, hash, old, -1)));
+            if (newValues != 0) bucket.Totals = bucket.Totals with { Values = bucket.Totals.Values + newValues };
+            _unsaved.Add(bucket);
+        }
+
+        return old;
+    }
+
+    /// <summary>Stores the <see cref="IndexedKey.ConfirmedAt"/> of keys that end, unless they have changed.</summary>
+    /// <exception cref="IOException">The index cannot be read or written.</exception>
+    public async ValueTask ConfirmAsync(IEnumerable<IndexedKey> keys)
+    {
+        // A few at a time, since commits wait meanwhile.
+        foreach (var some in keys.Chunk(256))
+        {
+            await index.ChangeAsync(() =>
+            {
+                foreach (var key in some.Where(key => SoundOf(Find(key.Key)) == key with { ConfirmedAt = null }))
+                {
+                    var (row, state) = (key.EndRow(range).ToArray(), key.WriteState(RowWriter.Value()));
+                    index.Rows.Put(row, (key.ConfirmedAt is { } at ? state.Number(index.Run).Number(at.Ticks) : state).ToArray());
+                }
+            });
+        }
+    }
+
+    public void Load(string bucket, BucketTotals totals)
+    {
+        BucketOf(bucket).Totals = totals;
+        _count += totals.Keys + totals.Damaged;
+    }
+
+    public void SaveTotals()
+    {
+        foreach (var bucket in _unsaved)
+            index.Rows.Put(RowWriter.Key(RowKind.Bucket, range).Text(bucket.Name).ToArray(), bucket.Totals.ToRow());
+        _unsaved.Clear();
+    }
+
+    /// <summary>A damaged key is in no order and no leaf, so that repair brings it back.</summary>
+    private static IndexedKey? SoundOf(PlacedKey? key) => key is { Place.IsDamaged: false } sound ? sound.State : null;
+
+    /// <summary>Returns the key's term in its leaf.</summary>
+    private ulong Tally(Bucket bucket, ulong hash, PlacedKey? entry, int sign)
+    {
+        if (entry is not { } key) return 0;
+        var term = key.Place.IsDamaged ? 0 : BucketTotals.TermOf(hash, key.State.Digest);
+        bucket.Totals = bucket.Totals.With(key, term, sign);
+        _count += sign;
+        index.Usage.Count(key.Place, sign);
+        return term;
+    }
+
+    /// <summary>Returns how the bucket's number of <see cref="BucketTotals.Values"/> changes.</summary>
+    private int SetOrders(ObjectKey key, IndexedKey? before, IndexedKey? after)
+    {
+        var (rows, state) = (index.Rows, after?.WriteState(RowWriter.Value()).ToArray());
+        rows.Put(RowWriter.Key(RowKind.Name, range).Name(key).ToArray(), state);
+        if (before is { MayEnd: true } ended) rows.Put(ended.EndRow(range).ToArray(), null);
+        if (after is { MayEnd: true } ending) rows.Put(ending.EndRow(range).ToArray(), state);
+        var (oldEnd, end) = (before?.CellEnd ?? 0, after?.CellEnd ?? 0);
+        if (!CellNames.IsBucket(key.Bucket) || (oldEnd, end) is (0, 0)) return 0;
+
+        rows.Put(RowWriter.Key(RowKind.PresentCell, range).Name(key).ToArray(), end == 0 ? null : state);
+        if (oldEnd != end && oldEnd is not (0 or CellExpiry.Never)) rows.Put(ExpiringRow(oldEnd), null);
+        if (end is not (0 or CellExpiry.Never)) rows.Put(ExpiringRow(end), state);
+        if (oldEnd == end) return 0;
+        var old = CellCounts.Read(new RowReader(Get(ValueRow(RowKind.Value, key))));
+        var counts = old.With(key.Key, oldEnd, -1).With(key.Key, end, 1);
+        rows.Put(ValueRow(RowKind.Value, key).ToArray(), counts.ToRow());
+        return (counts == default ? 0 : 1) - (old == default ? 0 : 1);
+
+        byte[] ExpiringRow(long at) => ValueRow(RowKind.ExpiringCell, key).Fixed64((ulong)at).Name(key).ToArray();
+    }
+}

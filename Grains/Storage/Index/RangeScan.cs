@@ -1,0 +1,110 @@
+using OrleansKv.Replicas;
+using OrleansKv.Storage.Log;
+
+namespace OrleansKv.Storage.Index;
+
+/// <summary>
+/// The orders in which a range's keys can be read. Scans are lazy and may block: see <see cref="RangeKeys.ScanAsync"/>. They show all
+/// writes that completed before they began. Only <see cref="PageOfPlaces"/> shows damaged keys.
+/// </summary>
+internal sealed class RangeScan(RangeKeys keys)
+{
+    private const int KeysPerPage = 1_024;
+
+    public IndexedKey? Find(ObjectKey key) => keys.Find(key) is { Place.IsDamaged: false } found ? found.State : null;
+
+    /// <summary>The key with a hash; of several, the one that was entered last.</summary>
+    public IndexedKey? Find(ulong hash)
+    {
+        var found = new List<PlacedKey>(1);
+        PlacedKey.ReadAll(keys.Get(keys.KeyRow(hash)), static place => !place.IsDamaged, found);
+        return found is [.., var last] ? last.State : null;
+    }
+
+    /// <summary>The keys of all buckets between two hashes, both included.</summary>
+    public IEnumerable<IndexedKey> ByHash(ulong first = 0, ulong last = ulong.MaxValue) =>
+        Entries(() => SeekHashes(first, last), static place => !place.IsDamaged).Select(static entry => entry.State);
+
+    /// <summary>The first keys of some buckets from a hash on. Small buckets beside large ones are read by name, and sorted.</summary>
+    public List<IndexedKey> ByHash(IReadOnlyCollection<string> buckets, ulong first, int maxKeys)
+    {
+        double wanted = buckets.Sum(bucket => keys.TotalsOf(bucket).Keys);
+        var ordered = wanted * wanted < Math.Min(maxKeys, wanted / 2) * keys.Count || wanted == 0
+            ? buckets.SelectMany(bucket => ByName(bucket)).Where(key => key.Hash >= first).OrderBy(static key => key.Hash)
+            : ByHash(first).Where(key => buckets.Contains(key.Key.Bucket));
+        return [.. ordered.Take(maxKeys)];
+    }
+
+    /// <summary>Some keys whose newest record is at a wanted place, and the hash at which the next page begins.</summary>
+    public (List<PlacedKey> Keys, ulong? Next) PageOfPlaces(Func<RecordPlace, bool> isWanted, ulong first)
+    {
+        using var rows = SeekHashes(first, ulong.MaxValue);
+        List<PlacedKey> found = [];
+        while (rows.MoveNext())
+        {
+            if (found.Count >= KeysPerPage) return (found, new RowReader(rows.Key[RowWriter.TableBytes..]).Fixed64());
+            PlacedKey.ReadAll(rows.Value, isWanted, found);
+        }
+
+        return (found, null);
+    }
+
+    /// <summary>A bucket's keys with a prefix, after a name, in ordinal order.</summary>
+    public IEnumerable<IndexedKey> ByName(string bucket, string prefix = "", string? after = null) =>
+        States(() => SeekNames(RowKind.Name, bucket, prefix, after), RowWriter.TableBytes);
+
+    /// <summary>The same for cells that are not removed. They may have expired.</summary>
+    public IEnumerable<IndexedKey> PresentCells(string bucket, string prefix = "", string? after = null) =>
+        States(() => SeekNames(RowKind.PresentCell, bucket, prefix, after), RowWriter.TableBytes);
+
+    /// <summary>Of the value that a cell belongs to, the cells that expire after one time and by another, in Unix milliseconds.</summary>
+    public IEnumerable<IndexedKey> ExpiringCells(ObjectKey cell, long after, long upTo)
+    {
+        var (from, end) = (Behind(after), Behind(upTo));
+        return States(() => keys.Index.Rows.Seek(from, end), from.Length);
+
+        byte[] Behind(long time) => keys.ValueRow(RowKind.ExpiringCell, cell).Fixed64((ulong)Math.Max(0, time) + 1).ToArray();
+    }
+
+    /// <summary>The keys in one of the <see cref="IndexedKey.EndQueues"/> that end before a time, after a key, earliest first.</summary>
+    public IEnumerable<IndexedKey> ByEnd(KeyTraits queue, long beforeTicks, IndexedKey? after = null)
+    {
+        var (from, end) = (after?.EndRow(keys.Range).Byte(0).ToArray() ?? At(0), At(Math.Max(0, beforeTicks)));
+        return States(() => keys.Index.Rows.Seek(from, end), end.Length);
+
+        byte[] At(long ticks) => RowWriter.Key(RowKind.End, keys.Range).Byte((byte)queue).Fixed64((ulong)ticks).ToArray();
+    }
+
+    public IRowCursor SeekHashes(ulong first, ulong last) => keys.Index.Rows.Seek(keys.KeyRow(first).ToArray(), keys.KeyRow(last).ToEnd());
+
+    public IRowCursor SeekNames(RowKind kind, string bucket, string prefix, string? after)
+    {
+        var from = string.CompareOrdinal(after, prefix) >= 0 ? Row(after!).Byte(0) : Row(prefix);
+        return keys.Index.Rows.Seek(from.ToArray(), Row(prefix).ToEnd());
+
+        RowWriter Row(string name) => RowWriter.Key(kind, keys.Range).Name(new ObjectKey(bucket, name));
+    }
+
+    public static IEnumerable<PlacedKey> Entries(Func<IRowCursor> seek, Func<RecordPlace, bool> isWanted)
+    {
+        using var rows = seek();
+        for (List<PlacedKey> found = []; rows.MoveNext(); found.Clear())
+        {
+            PlacedKey.ReadAll(rows.Value, isWanted, found);
+            foreach (var entry in found) yield return entry;
+        }
+    }
+
+    /// <summary>Reads rows whose keys end with a name, and whose values are states.</summary>
+    public IEnumerable<IndexedKey> States(Func<IRowCursor> seek, int nameOffset)
+    {
+        using var rows = seek();
+        while (rows.MoveNext()) yield return StateOf(RowReader.NameOf(rows.Key[nameOffset..]), new RowReader(rows.Value));
+    }
+
+    private IndexedKey StateOf(ObjectKey key, RowReader row)
+    {
+        var state = IndexedKey.Read(key, ref row);
+        return !row.Rest.IsEmpty && row.Number() == keys.Index.Run ? state with { ConfirmedAt = new TimeSpan(row.Number()) } : state;
+    }
+}
