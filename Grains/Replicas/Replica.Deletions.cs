@@ -7,8 +7,12 @@ namespace OrleansKv.Replicas;
 /// <summary>A replica's side of deletions of many keys.</summary>
 internal sealed partial class Replica
 {
+    private const int NamesPerPage = 2_048;
+
     /// <summary>By bucket, until its next write. A search reads every tombstone, so it is not repeated for each listing.</summary>
     private readonly Dictionary<string, Task<bool>> _searches = [];
+
+    public IHeldKeys Keys { get; init; } = null!;
 
     /// <summary>Whether a linearizable bucket has a value here that is not deleted. It may be called on any thread.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
@@ -21,13 +25,19 @@ internal sealed partial class Replica
         return await search;
     }
 
-    /// <summary>A scan of the keys that are stored or being written. It may be called on any thread.</summary>
+    /// <summary>
+    /// Pages of a bucket's keys with a prefix that are stored or being written. A key may be on two pages. It may be called on any thread.
+    /// </summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
-    public async Task<IEnumerable<ObjectKey>> ListAsync()
+    public async IAsyncEnumerable<List<ObjectKey>> ListAsync(string bucket, string prefix = "")
     {
-        await _turns;
-        List<ObjectKey> keys = [.. InFlight];
-        return keys.Concat((await store.ScanAsync()).Select(static stored => stored.Key));
+        string? after = null;
+        do
+        {
+            (var page, after) = await PageAsync(bucket, prefix, after);
+            if (page.Count > 0) yield return page;
+        }
+        while (after is not null);
     }
 
     /// <summary>Removes the deleted versions of a key from the store. It may be called on any thread.</summary>
@@ -55,14 +65,31 @@ internal sealed partial class Replica
         }
     }
 
+    private async Task<(List<ObjectKey> Keys, string? Next)> PageAsync(string bucket, string prefix, string? after)
+    {
+        await _turns;
+        // These first: a write that is no longer in flight is in the index.
+        List<ObjectKey> writing =
+            after is null ? [.. InFlight.Where(key => key.Bucket == bucket && key.Key.StartsWith(prefix, StringComparison.Ordinal))] : [];
+        var keys = await Keys.GetKeysAsync();
+        keys.Index.ThrowIfDamaged();
+        if (!keys.Holds(bucket)) return (writing, null);
+        var stored = await keys.ScanAsync(
+            scan => scan.ByName(bucket, prefix, after).Take(NamesPerPage).Select(static each => each.Key).ToList());
+        return ([.. writing.Union(stored)], stored.Count == NamesPerPage ? stored[^1].Key : null);
+    }
+
     private async Task<bool> SearchAsync(string bucket)
     {
-        foreach (var key in (await ListAsync()).Where(key => key.Bucket == bucket))
+        await foreach (var page in ListAsync(bucket))
         {
-            if (RegisterRecords.ProposalOf(await Reads.ReadSoundAsync(key)) is { Content.IsTombstone: false } record
-                && record.Written.UnixMilliseconds > node.Deletions.CutoffOf(key))
-                return true;
-            await Task.Yield();
+            foreach (var key in page)
+            {
+                if (RegisterRecords.ProposalOf(await Reads.ReadSoundAsync(key)) is { Content.IsTombstone: false } record
+                    && record.Written.UnixMilliseconds > node.Deletions.CutoffOf(key))
+                    return true;
+                await Task.Yield();
+            }
         }
         return false;
     }

@@ -1,4 +1,3 @@
-using OrleansKv.Listing;
 using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
@@ -7,8 +6,8 @@ namespace OrleansKv.DataTypes;
 
 /// <summary>What a merging write looks at beside its own key, read before the turn in which the version is made.</summary>
 /// <param name="OtherCell">See <see cref="Cells.Apply"/>.</param>
-/// <param name="Order">The cells of the bucket; null for other writes.</param>
-internal readonly record struct Surroundings(VersionSet? OtherCell, OrderedNames? Order);
+/// <param name="Refusal">What <see cref="ValueLimits"/> says of an operation on a cell.</param>
+internal readonly record struct Surroundings(VersionSet? OtherCell, WriteStatus? Refusal);
 
 /// <summary>
 /// Has a replica join a write with all that it knows of the key, in buckets whose conflict policy is <see cref="ConflictPolicy.Merge"/>:
@@ -17,19 +16,23 @@ internal readonly record struct Surroundings(VersionSet? OtherCell, OrderedNames
 /// </summary>
 /// <remarks><paramref name="awaitsSweep"/>: whether the index may still count deleted cells. Then it cannot enforce the limit.</remarks>
 internal sealed class ReplicaMerging(
-    Func<ObjectKey, ValueTask<OrderedNames>> orderOf, Func<ObjectKey, bool> awaitsSweep, ValueMerges merges, DataTypeOptions options,
-    TimeProvider time, ILogger logger)
+    IHeldKeys keys, Func<ObjectKey, bool> awaitsSweep, ValueMerges merges, DataTypeOptions options, TimeProvider time, ILogger logger)
 {
+    private readonly ValueLimits _limits = new(keys, options, time);
+
     /// <summary>Reads what an operation on a cell takes beside the cell itself.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
     public async ValueTask<Surroundings> LookAroundAsync(WriteCommand command, Func<ObjectKey, ValueTask<VersionSet>> readNewest)
     {
         var key = command.Key;
         if (!CellNames.IsBucket(key.Bucket)) return default;
-        var order = await orderOf(key);
-        if (CellNames.TypeOf(key.Key) != DataType.Counter) return new Surroundings(null, order);
+        // Before the counts are read: a sweep may end meanwhile.
+        var countsDeleted = awaitsSweep(key);
+        var refusal = await _limits.CheckAsync(command);
+        if (refusal == WriteStatus.TooManyElements && countsDeleted) refusal = null;
+        if (CellNames.TypeOf(key.Key) != DataType.Counter) return new Surroundings(null, refusal);
         var other = CellNames.IsShare(key.Key) ? CellNames.FirstOf(key) : CellNames.ShareOf(key, CellOperation.IdOf(command.Content));
-        return new Surroundings(await readNewest(other), order);
+        return new Surroundings(await readNewest(other), refusal);
     }
 
     /// <summary>Joins a write with what the replica knows.</summary>
@@ -45,7 +48,7 @@ internal sealed class ReplicaMerging(
         WriteCommand command, VersionSet current, Surroundings around, Dot dot, HybridTimestamp now, ref CausalContext context,
         out ValueContent content)
     {
-        if (around.Order is not { } order)
+        if (!CellNames.IsBucket(command.Key.Bucket))
         {
             content = merges.Join(current, ref context, command.Content, now.Time);
             return null;
@@ -54,15 +57,11 @@ internal sealed class ReplicaMerging(
         content = command.Content;
         try
         {
-            var cell = command.Key.Key;
             var operation = CellOperation.Read(command.Content);
-            var value = CellNames.ValueOf(cell);
-            if (operation is { Adds: true, ExpiresAt: null } && order.Present.Expires(value)) return WriteStatus.NeedsExpiry;
             var clock = time.GetUtcNow().ToUnixTimeMilliseconds();
-            if (order.Present.CountOf(value) >= options.MaxElements) order.Present.Expire(clock);
-            var isOneMore = operation.Adds && !order.Holds(cell) && !CellNames.IsShare(cell);
-            if (isOneMore && order.Present.CountOf(value) >= options.MaxElements && !awaitsSweep(command.Key))
-                return WriteStatus.TooManyElements;
+            // A concurrent operation may have filled the value with this very element.
+            if (around.Refusal is { } refusal && (refusal != WriteStatus.TooManyElements || CellExpiry.EndOf(current) <= clock))
+                return refusal;
             var (status, applied) = Cells.Apply(command.Key, current, around.OtherCell, operation, dot, now, options.Remember, clock);
             if (applied is null) return status;
             content = applied;

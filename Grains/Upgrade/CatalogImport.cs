@@ -51,12 +51,15 @@ internal sealed class UpgradeGrain(LevelOne old, CatalogJournal journal, Peers p
         foreach (var range in await peers.ListOwnRangesAsync(store))
         {
             var replica = await peers.OpenOwnAsync(range);
-            foreach (var key in (await replica.ListAsync()).Where(static key => key.Bucket == BucketLookup.ReservedBucket))
+            await foreach (var page in replica.ListAsync(BucketLookup.ReservedBucket))
             {
-                var (_, set) = await replica.PurgeAsync(key);
-                if (!set.Verify() || set.Live(peers.Time.GetUtcNow()) is not [var version, ..]) continue;
-                if (key.Key == AccessObject.Name) keys.AddRange(AccessDocument.Read(version.Content.Value.AsSpan()));
-                else buckets.Add(new(key.Key, BucketDocument.Read(version.Content.Value.AsSpan()), version.Written.Value));
+                foreach (var key in page)
+                {
+                    var (_, set) = await replica.PurgeAsync(key);
+                    if (!set.Verify() || set.Live(peers.Time.GetUtcNow()) is not [var version, ..]) continue;
+                    if (key.Key == AccessObject.Name) keys.AddRange(AccessDocument.Read(version.Content.Value.AsSpan()));
+                    else buckets.Add(new(key.Key, BucketDocument.Read(version.Content.Value.AsSpan()), version.Written.Value));
+                }
             }
         }
 

@@ -1,5 +1,6 @@
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
+using OrleansKv.DataTypes;
 using OrleansKv.Replicas;
 using OrleansKv.Storage;
 using OrleansKv.Transfer;
@@ -18,7 +19,6 @@ internal sealed class StoreSweep(
     /// <summary>Values are read whole, so batches grow only while they cost less than this.</summary>
     private const int BatchBytes = 1 << 20;
     private const int LeastBatch = 8;
-    private const int NamesAtOnce = 2_048;
 
     private readonly HashSet<string> _failedBuckets = [];
     private List<Deletion> _running = [];
@@ -32,34 +32,58 @@ internal sealed class StoreSweep(
 
     public int PercentOf(Deletion deletion) => _running.Exists(each => each.Id == deletion.Id) ? _percent : 0;
 
-    /// <summary>Passes over the store once, and returns the deletions of which nothing is left.</summary>
+    /// <summary>Visits the keys that the deletions cover, and returns the deletions of which nothing is left.</summary>
     /// <exception cref="IOException">The store cannot be read or written.</exception>
     public async Task<List<Deletion>> RunAsync(List<Deletion> deletions, CancellationToken cancellationToken)
     {
         (_running, _percent) = (deletions, 0);
         _failedBuckets.Clear();
-        var byBucket = deletions.ToLookup(static each => each.Bucket);
+        var scans = ScansOf(deletions).ToList();
         var ranges = await peers.ListOwnRangesAsync(store);
         foreach (var (done, range) in ranges.Index())
         {
             _percent = 100 * done / ranges.Count;
             var replica = await peers.OpenOwnAsync(range);
-            foreach (var keys in (await replica.ListAsync()).Chunk(NamesAtOnce).Select(static names => names.ToList()))
+            foreach (var (deletion, bucket, prefix) in scans)
             {
-                var begun = pace.Now;
-                keys.RemoveAll(key => !byBucket[DeletionTable.OwnerOf(key)].Any(each => DeletionTable.Covers(each, key)));
-                await pace.RestAsync(begun, cancellationToken);
-                for (var (next, batch) = (0, LeastBatch); next < keys.Count;)
+                cancellationToken.ThrowIfCancellationRequested();
+                await foreach (var keys in replica.ListAsync(bucket, prefix))
                 {
-                    begun = pace.Now;
-                    var cost = (await Task.WhenAll(keys.Skip(next).Take(batch).Select(key => SweepAsync(replica, key)))).Sum();
-                    (next, batch) = (next + batch, cost < BatchBytes ? 2 * batch : Math.Max(LeastBatch, batch / 2));
-                    await pace.RestAsync(begun, cancellationToken);
+                    keys.RemoveAll(key => DeletionTable.OwnerOf(key) != deletion.Bucket || !DeletionTable.Covers(deletion, key));
+                    await SweepAsync(replica, keys, cancellationToken);
                 }
             }
         }
         store.Shrink();
         return deletions.FindAll(each => !_failedBuckets.Contains(each.Bucket));
+    }
+
+    /// <summary>Where the covered keys are. One visit of a key applies all deletions, so a prefix within another is left out.</summary>
+    private static IEnumerable<(Deletion Deletion, string Bucket, string Prefix)> ScansOf(List<Deletion> deletions)
+    {
+        foreach (var ofBucket in deletions.GroupBy(static each => each.Bucket))
+        {
+            string? outer = null;
+            foreach (var each in ofBucket.OrderBy(static each => each.Prefix, StringComparer.Ordinal))
+            {
+                if (each.Scope == DeletionScope.Bucket) yield return (each, DeletionTable.PropertiesBucket, each.Bucket);
+                if (outer is not null && each.Prefix.StartsWith(outer, StringComparison.Ordinal)) continue;
+                outer = each.Prefix;
+                yield return (each, each.Bucket, outer);
+                yield return (each, CellNames.BucketOf(each.Bucket), outer);
+            }
+        }
+    }
+
+    private async Task SweepAsync(Replica replica, List<ObjectKey> keys, CancellationToken cancellationToken)
+    {
+        for (var (next, batch) = (0, LeastBatch); next < keys.Count;)
+        {
+            var begun = pace.Now;
+            var cost = (await Task.WhenAll(keys.Skip(next).Take(batch).Select(key => SweepAsync(replica, key)))).Sum();
+            (next, batch) = (next + batch, cost < BatchBytes ? 2 * batch : Math.Max(LeastBatch, batch / 2));
+            await pace.RestAsync(begun, cancellationToken);
+        }
     }
 
     /// <summary>Returns the cost in bytes.</summary>

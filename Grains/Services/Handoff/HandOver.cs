@@ -176,7 +176,7 @@ internal sealed class HandOver(
         var own = peers.Grains.Replica<IReplicaHandOverGrain>(range, peers.Node);
         var (isFound, mayLack) = (held.IsFound, held.LeftOut?.SequenceEqual(homes[false]) != true);
         var (listed, dropped, waiting, busy, withoutHint) = (0, 0, 0, 0, 0);
-        for (var leaf = 0; leaf < MerkleTree.Leaves;)
+        for (var leaf = 0; leaf < ReplicaHandOver.Leaves;)
         {
             // While it is too early, it only matters whether there is anything to drop.
             var (begun, most) = (Now, IsEarly(range, held) ? KeysPerDrop : ListsPerPage * options.MaxListedKeys);

@@ -3,6 +3,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Storage.Index;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Handoff;
@@ -13,6 +14,8 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
     /// <summary>Of more keys at once it is taken for granted that the node minted versions of some.</summary>
     public const int MaxReadToDrop = 64;
 
+    public const int Leaves = 1 << RangeKeys.LeafBits;
+
     private const int KeysPerTurn = 512;
 
     /// <summary>The epoch at the last listing. No listed version is of a later one, so one new epoch serves all slices of a page.</summary>
@@ -21,19 +24,22 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
     public async ValueTask<ForeignKeysReply> ListForeignAsync(
         long ringVersion, int replicas, ImmutableArray<string> away, bool getHints, int firstLeaf, int maxKeys)
     {
-        var (status, tree) = await check.PrepareAsync(ringVersion);
-        var (next, all) = tree?.ListNarrow(replicas, firstLeaf, maxKeys) ?? (MerkleTree.Leaves, []);
-        var page = new ForeignKeysReply(status, [], 0, replica.InFlight.Count)
-        {
-            NextLeaf = next,
-            Total = tree?.CountNarrow(replicas) ?? 0,
-        };
-        if (all.IsEmpty) return page;
+        var (status, held) = await check.PrepareAsync(ringVersion);
+        // Before the index is read: a write that ends during the scan may be missing from it.
+        var page = new ForeignKeysReply(status, [], 0, replica.InFlight.Count) { NextLeaf = Leaves };
+        if (held is null) return page;
+        var buckets = held.Buckets.Select(each => (each.Name, N: held.ReplicasOf(each.Name), each.Totals.Keys)).ToList();
+        // A bucket whose first key has just come has no N yet. Its keys count as busy, so that the range is looked at again.
+        var unknown = (int)buckets.Where(static each => each.N == 0).Sum(static each => each.Keys);
+        buckets.RemoveAll(each => each.N == 0 || each.N > replicas);
+        page = page with { Total = (int)buckets.Sum(static each => each.Keys), Busy = page.Busy + unknown, WithoutHint = unknown };
+        if (buckets.Count == 0) return page;
+        var homes = buckets.ToDictionary(static each => each.Name, static each => each.N);
+        var (next, all) = await held.ScanAsync(scan => WholeLeaves(scan, homes.Keys, firstLeaf, maxKeys));
         _listedIn = replica.Counter.Actor;
-        var names = await indexes.GetNamesAsync();
         var layout = ring.Snapshot.LayoutOf(replica.Id.Range);
         var keys = ImmutableArray.CreateBuilder<KeyDigest>();
-        var (waiting, kept, withoutHint) = (0, 0, 0);
+        var (waiting, kept, withoutHint) = (0, 0, unknown);
         // Keys of buckets of so few home replicas have none that is left: nobody else has them.
         var orphaned = Enumerable.Range(1, BucketRules.MaxN).TakeWhile(n => layout.WriteHomes(n).All(ring.Snapshot.IsRemoved)).LastOrDefault();
         // Keys of buckets of more home replicas have one that is away.
@@ -41,14 +47,14 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
         foreach (var (index, key) in all.Index())
         {
             if ((index + 1) % KeysPerTurn == 0) await Task.Yield();
-            if (!indexes.TryName(names, key.Key, out var name)) continue;
+            var name = key.Key;
             if (IsInUse(name))
             {
                 if (!hints.Has(name)) withoutHint++;
                 continue;
             }
 
-            var n = tree!.ReplicasOf(name.Bucket);
+            var n = homes[name.Bucket];
             if (n <= orphaned)
             {
                 // They go when the range has other home replicas. That waits for this move, and so this move must not wait for them.
@@ -61,7 +67,7 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
 
             if (n <= complete)
             {
-                keys.Add(key);
+                keys.Add(key.Held);
                 continue;
             }
 
@@ -70,39 +76,51 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
             hints.Add(replica.Id.Range, name, set, new StandIn([.. layout.WriteHomes(n).Intersect(away)], n));
         }
 
-        var busy = all.Length - keys.Count - waiting - kept + Math.Max(page.Busy, replica.InFlight.Count);
-        return page with { Keys = keys.ToImmutable(), Waiting = waiting, Busy = busy, WithoutHint = withoutHint };
+        var busy = all.Count - keys.Count - waiting - kept + Math.Max(page.Busy, replica.InFlight.Count);
+        return page with { Keys = keys.ToImmutable(), Waiting = waiting, Busy = busy, WithoutHint = withoutHint, NextLeaf = next };
     }
 
     public async ValueTask<int> DropAsync(long ringVersion, ImmutableArray<KeyDigest> keys)
     {
-        var (status, tree) = await check.PrepareAsync(ringVersion);
-        if (status != ExchangeStatus.Ok) return 0;
-        var names = await indexes.GetNamesAsync();
+        if ((await check.PrepareAsync(ringVersion)).Status != ExchangeStatus.Ok) return 0;
+        using var watched = await indexes.WatchAsync(keys.Select(static key => key.Key));
         var counter = replica.Counter;
         var actor = counter.Actor;
         var looked = keys.Where(IsAsItWas).ToList();
         var isForgetting = (_listedIn ?? actor) == actor && await MayHaveMintedAsync();
-        // The tree may be another one by now. By a newer ring the node may be a home replica, from which nothing may go.
-        tree = await indexes.GetTreeAsync();
+        // By a newer ring the node may be a home replica, from which nothing may go.
         if (ring.Snapshot.VersionOf(replica.Id.Range) != ringVersion) return 0;
-        var dropped = looked.Where(IsAsItWas).Select(key => names.NameOf(key.Key)!.Value).ToList();
+        var dropped = looked.Where(IsAsItWas).Select(NameOf).ToList();
         // A new dot stands for all earlier ones of its actor: none of those may have been forgotten. Ranges in which nothing was minted
         // since go on with the new epoch: with one for each, contexts of what is written meanwhile would outgrow their bounds.
         if (isForgetting && dropped.Count > 0) counter.Renew(actor);
         return await replica.RemoveAsync(dropped);
 
-        bool IsAsItWas(KeyDigest key) =>
-            indexes.TryName(names, key.Key, out var name) && !IsInUse(name) && tree!.TryFind(key.Key, out var digest)
-            && digest == key.Digest;
+        bool IsAsItWas(KeyDigest key) => watched.Find(key.Key) is { } stored && stored.Digest == key.Digest && !IsInUse(stored.Key);
+
+        ObjectKey NameOf(KeyDigest key) => watched.Find(key.Key)!.Value.Key;
 
         async ValueTask<bool> MayHaveMintedAsync()
         {
             if (counter.HighWaterMark == 0 || looked.Count > MaxReadToDrop) return counter.HighWaterMark > 0;
-            foreach (var name in looked.ConvertAll(key => names.NameOf(key.Key)!.Value))
+            foreach (var name in looked.ConvertAll(NameOf))
                 if (await replica.Reads.ReadSoundAsync(name) is not { } set || set.Context.HighestCounter(actor) > 0) return true;
             return false;
         }
+    }
+
+    /// <summary>The keys of as many leaves as fit, but of one at least, and the leaf at which the next page begins.</summary>
+    private static (int NextLeaf, List<IndexedKey> Keys) WholeLeaves(
+        RangeScan scan, IReadOnlyCollection<string> buckets, int firstLeaf, int maxKeys)
+    {
+        var keys = scan.ByHash(buckets, StartOf(firstLeaf), int.CreateSaturating(maxKeys + 1L));
+        if (keys.Count <= maxKeys) return (Leaves, keys);
+        var cut = RangeKeys.LeafOf(keys[^1].Hash);
+        keys.RemoveAll(key => key.Hash >= StartOf(cut));
+        if (keys.Count > 0) return (cut, keys);
+        return (cut + 1, [.. scan.ByHash(StartOf(cut), StartOf(cut) + (StartOf(1) - 1)).Where(key => buckets.Contains(key.Key.Bucket))]);
+
+        static ulong StartOf(int leaf) => (ulong)leaf << (64 - RangeKeys.LeafBits);
     }
 
     private bool IsInUse(ObjectKey key) => replica.InFlight.Contains(key) || hints.Has(key);

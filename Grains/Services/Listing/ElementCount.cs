@@ -2,6 +2,7 @@ using System.Buffers;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Listing;
 using OrleansKv.Replicas;
+using OrleansKv.Storage.Index;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.DataTypes;
@@ -13,20 +14,18 @@ internal static class ElementCount
     /// One cell that stands for the page: the last path, a digest of all cells, and their number. The digest is 0 if one is damaged.
     /// </summary>
     public static async ValueTask<ShownCell> OfAsync(
-        List<HeldName> page, HeldNamesRequest request, OrderedNames order, Func<ObjectKey, ValueTask<VersionSet?>> read)
+        List<IndexedKey> page, HeldNamesRequest request, Func<ObjectKey, ValueTask<VersionSet?>> read)
     {
         var (count, hash) = (0UL, 0UL);
-        var damaged = new ShownCell(page[^1].Name[request.Prefix.Length..], 0, default);
-        foreach (var (name, digest) in page)
+        var damaged = new ShownCell(page[^1].Key.Key[request.Prefix.Length..], 0, default);
+        foreach (var cell in page)
         {
-            var cell = new ObjectKey(request.Bucket, name);
-            hash ^= KeyHash.Mix(KeyHash.Of(cell) ^ digest);
-            if (!order.Holds(name, request.At)) continue;
+            hash ^= KeyHash.Mix(cell.Hash ^ cell.Digest);
+            if (cell.CellEnd <= request.At) continue;
             // Siblings may cancel each other, which the index does not show.
-            if (!order.HasOneVersion(name))
+            if (!cell.Is(KeyTraits.OneVersion))
             {
-                if (await read(cell) is not { } set) return damaged;
-                if (order.DigestOf(name) == digest) order.Note(name, digest, set);
+                if (await read(cell.Key) is not { } set) return damaged;
                 try
                 {
                     if (!Cells.ReadHeld(set).At(request.At).IsThere) continue;

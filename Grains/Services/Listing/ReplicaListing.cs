@@ -8,6 +8,7 @@ using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
+using OrleansKv.Storage.Index;
 using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 
@@ -15,12 +16,9 @@ namespace OrleansKv.Listing;
 
 /// <summary>A replica's side of listings. Used in the replica's turns only.</summary>
 internal sealed class ReplicaListing(
-    KeyRangeId id, ReplicaReads reads, ReplicaIndexes indexes, RangeCompleteness completeness, BucketLookup buckets, NodeMemory memory,
-    DeletionTable deletions, ILogger logger)
+    KeyRangeId id, ReplicaReads reads, IHeldKeys held, RangeCompleteness completeness, BucketLookup buckets, DeletionTable deletions,
+    ILogger logger)
 {
-    /// <summary>The most bytes of names in an answer, but for the last one.</summary>
-    private const int MaxBytes = 1 << 20;
-
     /// <summary>Cells are gone through in pieces, so that requests to the replica do not wait for all of them.</summary>
     private const int CellsPerTurn = 4_096;
 
@@ -35,39 +33,8 @@ internal sealed class ReplicaListing(
         {
             // As for reads: before and after, since what is lacking may be filled, or damage be found, in between.
             var before = completeness.CompleteUpTo(id.Range, request.RingVersion, kinds);
-            var (keys, isLast) = (ImmutableArray<byte>.Empty, !withCells);
-            if (request.IsCount)
-            {
-                var order = await OrderAsync(request);
-                var page = order.Page(
-                    request.Prefix, request.After, request.MaxKeys, MaxBytes, out isLast, onlyThere: request.OnlyThere, at: request.At);
-                if (page.Count > 0) keys = ShownCell.Pack([await ElementCount.OfAsync(page, request, order, reads.ReadSoundAsync)]);
-            }
-            else if (withCells)
-            {
-                var (cells, after) = (new ShownCells(request, ReadCellAsync), request.After);
-                while (!isLast && cells.Bytes < MaxBytes && cells.All.Count < request.MaxKeys)
-                {
-                    var order = await OrderAsync(request);
-                    var some = Math.Min(CellsPerTurn, request.MaxKeys - cells.All.Count);
-                    var page = order.Page(request.Prefix, after, some, MaxBytes, out isLast, onlyThere: request.OnlyThere, at: request.At);
-                    var taken = 0;
-                    for (; taken < page.Count && cells.Bytes < MaxBytes; after = page[taken++].Name)
-                        await cells.AddAsync(page[taken], order);
-                    isLast &= taken == page.Count;
-                    if (!isLast) await Task.Yield();
-                }
-
-                keys = ShownCell.Pack(cells.All);
-            }
-            else if ((await indexes.GetTreeAsync()).Holds(request.Bucket))
-            {
-                keys = HeldName.Pack((await OrderAsync(request)).Page(
-                    request.Prefix, request.After, request.MaxKeys, MaxBytes, out isLast, request.IsGrouped, request.OnlyThere,
-                    request.At));
-                if (isLast && memory.IsShort) indexes.DropOrder(request.Bucket);
-            }
-
+            var index = await held.GetKeysAsync();
+            var (keys, isLast) = withCells && !request.IsCount ? await ShowCellsAsync(index, request) : await NameAsync(index, request);
             if (reads.IsStale(request.RingVersion)) return Without(ExchangeStatus.StaleRing);
             var unfinished = deletions.Unfinished.RemoveAll(each => each.Bucket != CellNames.OwnerOf(request.Bucket));
             return new HeldNames(
@@ -88,14 +55,27 @@ internal sealed class ReplicaListing(
             ? deletions.Apply(cell, set)
             : set;
 
-    private ValueTask<OrderedNames> OrderAsync(HeldNamesRequest request)
+    private async ValueTask<(ImmutableArray<byte> Keys, bool IsLast)> NameAsync(RangeKeys index, HeldNamesRequest request)
     {
-        var (bucket, areCells) = (request.Bucket, CellNames.IsBucket(request.Bucket));
-        if (areCells && !request.IsGrouped) return indexes.GetCellsAsync((bucket, request.Prefix), reads.ReadSoundAsync);
-        if (areCells || !memory.IsShort) return indexes.GetOrderAsync(bucket);
-        indexes.DropOrder(bucket);
-        // One key more shows whether the page is the last.
-        return indexes.SelectAsync(bucket, request.Prefix, request.After, int.CreateSaturating(request.MaxKeys + 1L));
+        var page = await NamePage.ReadAsync(index, request);
+        if (!request.IsCount || page.Keys.Count == 0) return (page.Pack(), page.IsLast);
+        return (ShownCell.Pack([await ElementCount.OfAsync(page.Keys, request, reads.ReadSoundAsync)]), page.IsLast);
+    }
+
+    private async ValueTask<(ImmutableArray<byte> Keys, bool IsLast)> ShowCellsAsync(RangeKeys index, HeldNamesRequest request)
+    {
+        var (cells, after, isLast) = (new ShownCells(request, index, ReadCellAsync), request.After, false);
+        while (!isLast && cells.Bytes < NamePage.MaxBytes && cells.All.Count < request.MaxKeys)
+        {
+            var some = Math.Min(CellsPerTurn, request.MaxKeys - cells.All.Count);
+            (var page, isLast) = await NamePage.ReadAsync(index, request with { After = after, MaxKeys = some });
+            var taken = 0;
+            for (; taken < page.Count && cells.Bytes < NamePage.MaxBytes; after = page[taken++].Key.Key) await cells.AddAsync(page[taken]);
+            isLast &= taken == page.Count;
+            if (!isLast) await Task.Yield();
+        }
+
+        return (ShownCell.Pack(cells.All), isLast);
     }
 
     private static HeldNames Without(ExchangeStatus status) => new(status, [], false, 0);

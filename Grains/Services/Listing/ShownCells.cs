@@ -1,14 +1,15 @@
 using OrleansKv.Listing;
 using OrleansKv.Replicas;
-using OrleansKv.Storage;
+using OrleansKv.Storage.Index;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.DataTypes;
 
 /// <summary>What a replica tells of its cells, which are added in the order of their names.</summary>
 /// <param name="request">What is wanted.</param>
+/// <param name="keys">The replica's index.</param>
 /// <param name="read">Reads a cell; null when there is none, or it is damaged.</param>
-internal sealed class ShownCells(HeldNamesRequest request, Func<ObjectKey, ValueTask<VersionSet?>> read)
+internal sealed class ShownCells(HeldNamesRequest request, RangeKeys keys, Func<ObjectKey, ValueTask<VersionSet?>> read)
 {
     private (ObjectKey Cell, VersionSet? Set) _last;
     private ObjectKey _first;
@@ -23,17 +24,17 @@ internal sealed class ShownCells(HeldNamesRequest request, Func<ObjectKey, Value
     public long Bytes { get; private set; }
 
     /// <summary>Adds a cell. What is in one that has ended, nobody sees: it is not read.</summary>
-    public async ValueTask AddAsync(HeldName held, OrderedNames order)
+    public async ValueTask AddAsync(IndexedKey held)
     {
-        var cell = new ObjectKey(request.Bucket, held.Name);
-        if (RecordDigest.MayEnd(held.Digest) && !order.Holds(held.Name, request.At))
+        var cell = held.Key;
+        if (HasEnded(held))
         {
             Add(cell, held.Digest, default);
             return;
         }
 
-        var isShare = CellNames.IsShare(held.Name);
-        if (isShare && CellNames.FirstOf(cell) is var first && first != _first) await FollowAsync(first, order);
+        var isShare = CellNames.IsShare(cell.Key);
+        if (isShare && CellNames.FirstOf(cell) is var first && first != _first) await FollowAsync(first);
         var set = await read(cell);
         _last = (cell, set);
         // A deletion has taken it, and the sweep has not come yet.
@@ -42,7 +43,7 @@ internal sealed class ShownCells(HeldNamesRequest request, Func<ObjectKey, Value
         {
             if (set is not null && (!isShare || _ids is not null))
             {
-                Add(cell, held.Digest, Cells.Shown(held.Name, set, isShare ? _ids : null, request.At));
+                Add(cell, held.Digest, Cells.Shown(cell.Key, set, isShare ? _ids : null, request.At));
                 return;
             }
         }
@@ -56,15 +57,22 @@ internal sealed class ShownCells(HeldNamesRequest request, Func<ObjectKey, Value
     }
 
     /// <summary>Learns what the first cell of a counter knows, by which the others count.</summary>
-    private async ValueTask FollowAsync(ObjectKey first, OrderedNames order)
+    private async ValueTask FollowAsync(ObjectKey first)
     {
-        var (digest, hasEnded) = (order.DigestOf(first.Key), !order.Holds(first.Key, request.At));
+        var held = (await keys.FindAsync(first))?.State;
+        // It was written after the scan. Shares leave out what it counts, so it must be shown too.
+        if (first != _last.Cell && held is { } late && !HasEnded(late) && string.CompareOrdinal(first.Key, request.After) > 0)
+        {
+            if (All is [.., var stale] && stale.Path == first.Key[request.Prefix.Length..]) All.RemoveAt(All.Count - 1);
+            await AddAsync(late);
+        }
+
         var set = first == _last.Cell ? _last.Set : await read(first);
         _first = first;
         try
         {
             if (set is not null) _ids = new CounterIds(Cells.ReadCounter(set));
-            else _ids = digest is null ? CounterIds.None : null;
+            else _ids = held is null ? CounterIds.None : null;
         }
         catch (InvalidDataException)
         {
@@ -72,8 +80,10 @@ internal sealed class ShownCells(HeldNamesRequest request, Func<ObjectKey, Value
         }
 
         // Readers compare what replicas know there, also when it has ended.
-        if (request.OnlyThere && digest is { } ended && hasEnded) Add(first, ended, default);
+        if (request.OnlyThere && first != _last.Cell && held is { } ended && HasEnded(ended)) Add(first, ended.Digest, default);
     }
+
+    private bool HasEnded(IndexedKey cell) => cell.MayEnd && cell.CellEnd <= request.At;
 
     private void Add(ObjectKey cell, uint digest, (ReadOnlyMemory<byte> Bytes, Lifetime Lifetime) shown)
     {

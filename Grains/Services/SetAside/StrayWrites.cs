@@ -19,7 +19,6 @@ internal sealed class StrayWrites(
 {
     private const string Suffix = ".set-aside";
     private const int MaxNameLength = RequestRules.MaxBucketLength;
-    private const int NamesAtOnce = 2_048;
     private const int KeysAtOnce = 16;
 
     private readonly StateKeeper<Progress> _keeper = states.KeeperOf<Progress>("set-aside", GrainId.Create("ring", peers.Node));
@@ -41,18 +40,21 @@ internal sealed class StrayWrites(
         var state = catalog.State;
         if (state.Version <= catalog.CheckedUpTo || !await journal.SaveAsync()) return;
         var changed = state.Buckets.Values.Where(each => each.KindSince > catalog.CheckedUpTo && each.IsFenced()).ToList();
-        var unsure = changed.Select(static each => each.Name).Where(catalog.MayHoldPlain).ToHashSet();
+        var unsure = changed.Select(static each => each.Name).Where(catalog.MayHoldPlain).Order(StringComparer.Ordinal).ToList();
         var isDone = true;
         _targets.Clear();
         foreach (var range in unsure.Count > 0 ? await peers.ListOwnRangesAsync(store) : [])
         {
             var replica = await peers.OpenOwnAsync(range);
-            foreach (var names in (await replica.ListAsync()).Chunk(NamesAtOnce))
+            foreach (var bucket in unsure)
             {
-                var begun = pace.Now;
-                foreach (var some in names.Where(key => unsure.Contains(key.Bucket)).Distinct().Chunk(KeysAtOnce))
-                    isDone &= !(await Task.WhenAll(some.Select(key => MoveAsync(replica, key)))).Contains(false);
-                await pace.RestAsync(begun, cancellationToken);
+                await foreach (var keys in replica.ListAsync(bucket))
+                {
+                    var begun = pace.Now;
+                    foreach (var some in keys.Chunk(KeysAtOnce))
+                        isDone &= !(await Task.WhenAll(some.Select(key => MoveAsync(replica, key)))).Contains(false);
+                    await pace.RestAsync(begun, cancellationToken);
+                }
             }
         }
 

@@ -1,0 +1,153 @@
+using OrleansKv.DataTypes;
+using OrleansKv.Replicas;
+using OrleansKv.Storage.Index;
+
+namespace OrleansKv.Listing;
+
+/// <summary>Some keys of a replica in the order of their names.</summary>
+/// <param name="Keys">The keys.</param>
+/// <param name="IsLast">True when there are no more.</param>
+internal readonly record struct NamePage(List<IndexedKey> Keys, bool IsLast)
+{
+    /// <summary>The most bytes of names in a page, but for the last one.</summary>
+    public const int MaxBytes = 1 << 20;
+
+    /// <summary>After so many expired cells, a page is looked for by expiry. A counter has fewer.</summary>
+    private const int MaxExpired = 512;
+    private const int MaxWindows = 8;
+
+    /// <exception cref="IOException">The index cannot be read.</exception>
+    public static async ValueTask<NamePage> ReadAsync(RangeKeys keys, HeldNamesRequest request)
+    {
+        // The totals of a damaged index may lack the last writes.
+        keys.Index.ThrowIfDamaged();
+        var before = keys.TotalsOf(request.Bucket);
+        var page = before.Keys == 0 ? new NamePage([], IsLast: true) : await keys.ScanAsync(scan => Read(keys, scan, request));
+        return before.Damaged + keys.TotalsOf(request.Bucket).Damaged == 0 ? page : throw new IOException("The bucket has damaged keys.");
+    }
+
+    public ImmutableArray<byte> Pack() => HeldName.Pack(Keys.ConvertAll(NameOf));
+
+    private static HeldName NameOf(IndexedKey key) => new(key.Key.Key, key.Digest);
+
+    private static NamePage Read(RangeKeys keys, RangeScan scan, HeldNamesRequest request)
+    {
+        var ordered = request.IsGrouped ? OneOfEachValue(scan, request)
+            : request.OnlyThere && CellNames.IsBucket(request.Bucket) ? LiveCells(keys, scan, request)
+            : Rows(scan, RowKind.Name, request, request.After);
+        var (page, bytes) = (new List<IndexedKey>(), 0L);
+        foreach (var key in ordered)
+        {
+            if (page.Count == request.MaxKeys || bytes >= MaxBytes) return new NamePage(page, IsLast: false);
+            page.Add(key);
+            bytes += NameOf(key).MaxBytes;
+        }
+
+        return new NamePage(page, IsLast: true);
+    }
+
+    private static IEnumerable<IndexedKey> Rows(RangeScan scan, RowKind kind, HeldNamesRequest request, string? after) =>
+        scan.States(() => scan.SeekNames(kind, request.Bucket, request.Prefix, after), RowWriter.TableBytes);
+
+    private static IEnumerable<IndexedKey> LiveCells(RangeKeys keys, RangeScan scan, HeldNamesRequest request)
+    {
+        var (expired, isOneValue) = (0, request.Prefix.Contains(CellNames.End));
+        foreach (var cell in Rows(scan, RowKind.PresentCell, request, request.After))
+        {
+            if (cell.CellEnd > request.At)
+            {
+                yield return cell;
+            }
+            else if (++expired == MaxExpired && isOneValue && ByWindow(keys, scan, request, cell.Key) is { } rest)
+            {
+                foreach (var each in rest) yield return each;
+                yield break;
+            }
+        }
+    }
+
+    /// <summary>
+    /// The next live cells of a value, without a walk over the expired ones that wait for the reaper. Cells mostly share their expiry,
+    /// and those that do are in the order of their names. Null if some never expire, or they have many expiries.
+    /// </summary>
+    private static List<IndexedKey>? ByWindow(RangeKeys keys, RangeScan scan, HeldNamesRequest request, ObjectKey after)
+    {
+        List<IRowCursor> windows = [];
+        try
+        {
+            // All cursors show one moment, or a cell that changes its expiry could be in none.
+            lock (keys.Index.Writer)
+            {
+                if (CellCounts.Read(new RowReader(keys.Get(keys.ValueRow(RowKind.Value, after)))).Lasting > 0) return null;
+                for (var end = NextEnd(request.At); end > 0; end = NextEnd(end))
+                {
+                    if (windows.Count == MaxWindows) return null;
+                    var from = Window(end).Name(after).Byte(0).ToArray();
+                    windows.Add(keys.Index.Rows.Seek(from, Window(end).Name(after with { Key = request.Prefix }).ToEnd()));
+                }
+            }
+
+            var (found, nameOffset) = (new List<IndexedKey>(), Window(0).Span.Length);
+            foreach (var rows in windows)
+            {
+                // One more than a page takes, which shows that it is not the last.
+                for (var (count, bytes) = (0L, 0L); count <= request.MaxKeys && bytes < 2 * MaxBytes && rows.MoveNext(); count++)
+                {
+                    var state = new RowReader(rows.Value);
+                    found.Add(IndexedKey.Read(RowReader.NameOf(rows.Key[nameOffset..]), ref state));
+                    bytes += NameOf(found[^1]).MaxBytes;
+                }
+            }
+
+            return [.. found.OrderBy(static cell => cell.Key.Key, StringComparer.Ordinal)];
+        }
+        finally
+        {
+            foreach (var rows in windows) rows.Dispose();
+        }
+
+        long NextEnd(long time) => scan.ExpiringCells(after, time, CellExpiry.EndOfTime).FirstOrDefault().CellEnd;
+
+        RowWriter Window(long end) => keys.ValueRow(RowKind.ExpiringCell, after).Fixed64((ulong)end);
+    }
+
+    /// <summary>Of each value, its first cell that is not removed, or else its first.</summary>
+    private static IEnumerable<IndexedKey> OneOfEachValue(RangeScan scan, HeldNamesRequest request)
+    {
+        using var all = new SkippingCursor(from => Rows(scan, RowKind.Name, request, from));
+        using var present = new SkippingCursor(from => Rows(scan, RowKind.PresentCell, request, from));
+        for (var after = request.After; all.FirstAfter(after) is { } first;)
+        {
+            after = CellNames.EndOf(CellNames.ValueOf(first.Key.Key).ToString());
+            var there = first.CellEnd == 0 ? present.FirstAfter(first.Key.Key) : null;
+            yield return there is { } cell && string.CompareOrdinal(cell.Key.Key, after) < 0 ? cell : first;
+        }
+    }
+
+    /// <summary>Moves forward only. It steps over a few keys, and seeks past many.</summary>
+    private sealed class SkippingCursor(Func<string?, IEnumerable<IndexedKey>> seek) : IDisposable
+    {
+        private const int StepsPerSeek = 32;
+
+        private IEnumerator<IndexedKey>? _rows;
+        private bool _hasRow;
+
+        public IndexedKey? FirstAfter(string? name)
+        {
+            for (var steps = 0; _rows is null || (_hasRow && string.CompareOrdinal(_rows.Current.Key.Key, name) <= 0); steps++)
+            {
+                if (_rows is null || steps == StepsPerSeek)
+                {
+                    _rows?.Dispose();
+                    _rows = seek(name).GetEnumerator();
+                }
+
+                _hasRow = _rows.MoveNext();
+            }
+
+            return _hasRow ? _rows.Current : null;
+        }
+
+        public void Dispose() => _rows?.Dispose();
+    }
+}
