@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Runtime.Hosting;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
+using OrleansKv.Storage.Index;
 using OrleansKv.Storage.Log;
 using OrleansKv.Storage.Postgres;
 using OrleansKv.Storage.States;
@@ -31,6 +32,7 @@ public static class StoreSiloBuilderExtensions
     {
         var settings = options ?? new LogStoreOptions();
         settings.Validate();
+        IndexMemory.Request(settings.IndexMemoryBytes);
         return silo.UseNodeStore(async provider => await LogNodeStore.OpenAsync(
             directory,
             provider.GetRequiredService<ILocalSiloDetails>().Name,
@@ -47,6 +49,7 @@ public static class StoreSiloBuilderExtensions
     public static ISiloBuilder UsePostgresStore(this ISiloBuilder silo, PostgresStoreOptions options)
     {
         options.Validate();
+        IndexMemory.Request(options.IndexMemoryBytes);
         return silo.UseNodeStore(async provider => await PostgresNodeStore.OpenAsync(
             options,
             provider.GetRequiredService<ILocalSiloDetails>().Name,

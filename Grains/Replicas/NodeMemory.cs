@@ -2,6 +2,7 @@ using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Storage;
+using OrleansKv.Storage.Index;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
@@ -20,9 +21,10 @@ internal enum MemoryLevel
 
 /// <summary>
 /// Decides whether the node has memory for another key. Only a full garbage collection changes the level, so garbage refuses nothing.
-/// Safe for concurrent use.
+/// Keys in an index on disk take no memory, and are never refused or delayed. Safe for concurrent use.
 /// </summary>
-internal sealed class NodeMemory(CoordinationOptions options, IHeap heap, TimeProvider time, ILogger<NodeMemory> logger)
+internal sealed class NodeMemory(
+    CoordinationOptions options, IHeap heap, TimeProvider time, ILogger<NodeMemory> logger, NodeIndex? index = null)
 {
     /// <summary>A fast import must not run far between two of the node's regular checks.</summary>
     internal const int KeysPerCheck = 1_024;
@@ -50,6 +52,9 @@ internal sealed class NodeMemory(CoordinationOptions options, IHeap heap, TimePr
     private long _roomBytes = long.MaxValue;
     private long _paidUntil;
 
+    /// <summary>Unknown until the first check, because the store opens after this is created.</summary>
+    private bool? _areKeysOnDisk;
+
     public MemoryLevel Level => _level;
 
     public long UsedBytes => heap.LiveBytes;
@@ -57,11 +62,8 @@ internal sealed class NodeMemory(CoordinationOptions options, IHeap heap, TimePr
     /// <summary>The live bytes at which the node is full.</summary>
     public long LimitBytes => (long)(heap.LimitBytes * options.MaxMemoryShare);
 
-    /// <summary>True when what can be rebuilt should not be kept.</summary>
-    public bool IsShort => heap.SurvivedBytes > LimitBytes / 4 * 3;
-
-    /// <summary>Like <see cref="IsShort"/>, without counting garbage.</summary>
-    public bool IsNearlyFull => heap.LiveBytes > LimitBytes / 4 * 3;
+    /// <summary>True when dead keys should be reaped in a hurry.</summary>
+    public bool IsNearlyFull => _areKeysOnDisk != true && heap.LiveBytes > LimitBytes / 4 * 3;
 
     /// <summary>An estimate of the memory that all new keys have asked for since the start.</summary>
     public long AddedBytes => Volatile.Read(ref _addedBytes);
@@ -113,9 +115,10 @@ internal sealed class NodeMemory(CoordinationOptions options, IHeap heap, TimePr
     {
         lock (_lock)
         {
+            _areKeysOnDisk ??= index?.Current.IsOnDisk ?? false;
             var (before, live, survived) = (_level, heap.LiveBytes, heap.SurvivedBytes);
             _level = LevelAt(live);
-            Volatile.Write(ref _roomBytes, Math.Max(LimitBytes - live, LimitBytes / 32));
+            if (_areKeysOnDisk == false) Volatile.Write(ref _roomBytes, Math.Max(LimitBytes - live, LimitBytes / 32));
             if (before == MemoryLevel.Normal && _level != before) logger.MemoryFull(live >> 20, heap.LimitBytes >> 20);
             if (before != MemoryLevel.Normal && _level == MemoryLevel.Normal) logger.MemoryFreed(live >> 20, heap.LimitBytes >> 20);
 
@@ -135,7 +138,8 @@ internal sealed class NodeMemory(CoordinationOptions options, IHeap heap, TimePr
     private static long BytesOf(ObjectKey key) => 128 + (sizeof(char) * key.Key.Length);
 
     private MemoryLevel LevelAt(long bytes) =>
-        bytes >= ReserveEnd * (_level == MemoryLevel.Exhausted ? Hysteresis : 1) ? MemoryLevel.Exhausted
+        _areKeysOnDisk == true ? MemoryLevel.Normal
+        : bytes >= ReserveEnd * (_level == MemoryLevel.Exhausted ? Hysteresis : 1) ? MemoryLevel.Exhausted
         : bytes >= LimitBytes * (_level == MemoryLevel.Normal ? 1 : Hysteresis) ? MemoryLevel.Full
         : MemoryLevel.Normal;
 }

@@ -1,4 +1,5 @@
 using OrleansKv.Configuration;
+using OrleansKv.Storage.Index;
 
 namespace OrleansKv.Storage;
 
@@ -7,6 +8,11 @@ public abstract record NodeStoreOptions
 {
     /// <summary>The size of the read cache. 0 to 1 TiB; default 64 MiB, at most 1/64 of memory.</summary>
     public long CacheBytes { get; init; } = ProcessMemory.Limit(64 * 1024 * 1024);
+
+    /// <summary>
+    /// Native memory for the index. The nodes of a process share it. 4 MiB to 1/4 of memory; default 160 MiB, at most 1/8 of memory.
+    /// </summary>
+    public long IndexMemoryBytes { get; init; } = IndexMemory.DefaultBytes;
 
     /// <summary>The largest record. It must hold all siblings of a key, also after repair. 4 KiB to 256 MiB; default 128 MiB.</summary>
     public int MaxRecordBytes { get; init; } = 128 * 1024 * 1024;
@@ -24,6 +30,7 @@ public abstract record NodeStoreOptions
     public virtual void Validate()
     {
         OptionRange.Check(CacheBytes, 0, 1L << 40);
+        OptionRange.Check(IndexMemoryBytes, IndexMemory.LeastBytes, IndexMemory.MostBytes);
         OptionRange.Check(MaxRecordBytes, 4096, 1 << 28);
         OptionRange.Check(MaxQueuedBytes, 4096, 1 << 30);
         OptionRange.Check(MaxBatchBytes, 4096, 1 << 26);

@@ -47,7 +47,8 @@ x-node: &node
     interval: 5s
     timeout: 5s
     retries: 3
-    start_period: 60s
+    # A large store may have to rebuild its index first.
+    start_period: 2h
 
 x-front-door: &front-door
   <<: *hardened

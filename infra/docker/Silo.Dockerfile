@@ -6,25 +6,30 @@ WORKDIR /source
 COPY . .
 # The build has no Git history to take the version from.
 ARG KV_VERSION=
+# Leaves out RocksDB for other platforms.
+ARG KvThisPlatformOnly=true
 RUN --mount=type=cache,target=/root/.nuget/packages,sharing=locked \
     dotnet publish Silo/Silo.csproj -c Release -p:UseAppHost=false -o /app
 RUN mkdir /data
 
-# Chiseled: no shell, no package manager, and a user that is not root.
+# Chiseled: no shell, no package manager, and a user that is not root. It has glibc and libgcc, which are all that RocksDB needs.
 FROM ${REGISTRY}dotnet/aspnet:10.0-noble-chiseled
 WORKDIR /app
 COPY --from=build /app .
 COPY --from=build --chown=$APP_UID:$APP_UID /data /data
 
 # Nothing but /data is written: diagnostics would make sockets in /tmp. The base image's HTTP_PORTS would be in the way of URLS.
+# A PostgreSQL store keeps its index in TMPDIR.
 ENV DOTNET_EnableDiagnostics=0 \
     ASPNETCORE_HTTP_PORTS= \
     ASPNETCORE_URLS=http://0.0.0.0:8080 \
+    TMPDIR=/data \
     Kv__Store__Directory=/data
 VOLUME /data
 EXPOSE 8080 11111 30000
 USER $APP_UID
 
-HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 CMD ["dotnet", "OrleansKv.Silo.dll", "health"]
+# A large store may have to rebuild its index first.
+HEALTHCHECK --interval=10s --timeout=5s --start-period=2h --retries=3 CMD ["dotnet", "OrleansKv.Silo.dll", "health"]
 ENTRYPOINT ["dotnet", "OrleansKv.Silo.dll"]
 CMD ["serve"]

@@ -104,8 +104,8 @@ spec:
               scheme: HTTPS
             periodSeconds: 2
             timeoutSeconds: 3
-            # Ten minutes: a large store reads its index first.
-            failureThreshold: 300
+            # Two hours: a large store may have to rebuild its index first.
+            failureThreshold: 3600
           # No quorum check: an update waits for this probe, and must be able to repair a cluster that has no quorum.
           readinessProbe:
             httpGet:
@@ -128,7 +128,7 @@ spec:
               cpu: 500m
               memory: 1Gi
             limits:
-              # .NET caps its heap at 75 % of this.
+              # .NET caps its heap at 75 % of this. The index's native memory fits into the rest.
               memory: 2Gi
           securityContext:
             allowPrivilegeEscalation: false

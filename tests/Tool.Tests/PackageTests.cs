@@ -28,7 +28,7 @@ public sealed class PackageTests(BuiltPackages packages)
     [InlineData("OrleansKv.Aspire", "OrleansKv.AspNetCore", "OpenTelemetry.Api.ProviderBuilderExtensions")]
     [InlineData("OrleansKv.Aspire.Hosting", "Aspire.Hosting")]
     [InlineData("OrleansKv.Grains", "OrleansKv.Grains.Interfaces", "Microsoft.Orleans.Reminders", "Microsoft.Orleans.Sdk",
-        "Microsoft.Orleans.Server", "Npgsql", "OrleansKv.Redis.Commands")]
+        "Microsoft.Orleans.Server", "Npgsql", "OrleansKv.Redis.Commands", "RocksDB")]
     [InlineData("OrleansKv.Redis.Commands")]
     [InlineData("OrleansKv.OpenTelemetry", "OpenTelemetry.Api")]
     [InlineData("OrleansKv.Grains.Interfaces", "OrleansKv.Abstractions", "Microsoft.Orleans.Connections.Security", "Microsoft.Orleans.Sdk")]
@@ -46,6 +46,11 @@ public sealed class PackageTests(BuiltPackages packages)
         Assert.All(
             metadata["dependency"].Where(static each => each.Attribute("id")!.Value.StartsWith("OrleansKv", StringComparison.Ordinal)),
             dependency => Assert.Equal(packages.Version, dependency.Attribute("version")!.Value));
+        // Only the packages that contain the tool carry a native library.
+        Assert.Equal(
+            id is "OrleansKv" or "OrleansKv.Aspire.Hosting" ? ["linux-arm64", "linux-x64", "osx-arm64", "osx-x64", "win-x64"] : [],
+            package.Entries.Select(static entry => entry.FullName.Split('/')).Where(static path => path is [.., "runtimes", _, "native", _])
+                .Select(static path => path[^3]).Distinct().Order().ToList());
         Assert.NotEmpty(Assert.Single(metadata["description"]).Value);
         Assert.Equal("MIT", Assert.Single(metadata["license"]).Value);
         // Only the node's package has an upper bound.
@@ -98,6 +103,9 @@ public sealed class PackageTests(BuiltPackages packages)
         Assert.EndsWith("\nkv up\n", blocks[0], StringComparison.Ordinal);
         await using var up = await packages.ServeAsync(packages.EmptyFolder(), "Ctrl-C stops it.", tool, "up", "--port", $"{port}");
         Assert.Equal("hello", await ShellAsync(packages.EmptyFolder(), blocks[1], port));
+        // Without its native library the tool would serve too, from an index in memory.
+        var metrics = await ShellAsync(packages.Directory, "curl -s http://127.0.0.1:8080/metrics", port);
+        Assert.Matches(@"kv_memory_index_used_bytes\S* [1-9]", metrics);
     }
 
     [Fact]
@@ -111,6 +119,7 @@ public sealed class PackageTests(BuiltPackages packages)
 
         await using var up = await packages.ServeAsync(packages.EmptyFolder(), "Ctrl-C stops it.", tool, "up", "--nodes", "3", "--store", "memory", "--port", $"{port}");
         Assert.Equal("hello\n", await packages.RunAsync(folder, "dotnet", "run"));
+        Assert.Empty(Directory.GetFiles(folder, "*rocksdb*", SearchOption.AllDirectories));
     }
 
     [Fact]
@@ -127,6 +136,7 @@ public sealed class PackageTests(BuiltPackages packages)
 
         await using var silo = await packages.ServeAsync(folder, "Application started.", WithPort(shell[1], port).Trim().Split(' '));
         Assert.Equal("hello", await ShellAsync(folder, shell[2], port));
+        Assert.NotEmpty(Directory.GetFiles(folder, "librocksdb.so", SearchOption.AllDirectories));
     }
 
     /// <summary>Every file must be the same, but an assembly may have its log classes in another order.</summary>

@@ -42,7 +42,8 @@ internal static class BlockingCalls
     [SuppressMessage("ApiDesign", "RS0030:Do not use banned APIs", Justification = Reason)]
     internal static Task RunInPoolAsync(Func<ValueTask> work) => Task.Run(() => work().AsTask());
 
-    private static T Translated<T>(Func<T> call)
+    /// <summary>Makes a call on this thread. Its failure is an I/O exception, of its own type for a full disk.</summary>
+    internal static T Translated<T>(Func<T> call)
     {
         try
         {

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
+using OrleansKv.Storage.Index;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Files;
@@ -84,6 +85,14 @@ public sealed class SystemStoreDirectory : IStoreDirectory
 
     /// <inheritdoc/>
     public ValueTask RunAsync(Func<ValueTask> work) => new(DiskThread.RunAsync(work));
+
+    async ValueTask<IOrderedIndex> IStoreDirectory.OpenIndexAsync(ILogger logger) => await BlockingCalls.RunAsync(() =>
+        _access == FileAccess.Read ? ScratchIndex.Open(logger: logger)
+        : RocksIndex.IsAvailable(logger) ? RocksIndex.Open(_path, logger)
+        : (IOrderedIndex)new MemoryIndex());
+
+    async ValueTask<(long Total, long Free)?> IStoreDirectory.GetSpaceAsync() =>
+        await BlockingCalls.RunAsync(() => IndexDirectory.SpaceOf(_path));
 
     private static SafeFileHandle Preallocate(string path, long length)
     {

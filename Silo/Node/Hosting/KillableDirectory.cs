@@ -1,4 +1,5 @@
 using OrleansKv.Storage.Files;
+using OrleansKv.Storage.Index;
 
 namespace OrleansKv.Silo.Nodes;
 
@@ -30,9 +31,36 @@ internal sealed class KillableDirectory(IStoreDirectory directory) : IStoreDirec
 
     public ValueTask RunAsync(Func<ValueTask> work) => directory.RunAsync(work);
 
+    async ValueTask<IOrderedIndex> IStoreDirectory.OpenIndexAsync(ILogger logger)
+    {
+        var index = await Alive().OpenIndexAsync(logger);
+        return index is MemoryIndex ? index : new KillableIndex(this, index);
+    }
+
+    ValueTask<(long Total, long Free)?> IStoreDirectory.GetSpaceAsync() => directory.GetSpaceAsync();
+
     private IStoreDirectory Alive() => Alive(directory);
 
     private T Alive<T>(T target) => _isKilled ? throw new IOException("The node was killed.") : target;
+
+    private sealed class KillableIndex(KillableDirectory owner, IOrderedIndex index) : IOrderedIndex
+    {
+        public byte[]? Get(ReadOnlySpan<byte> key) => index.Get(key);
+
+        public bool TryGet(ReadOnlySpan<byte> key, out byte[]? value) => index.TryGet(key, out value);
+
+        public IRowCursor Seek(ReadOnlySpan<byte> from, ReadOnlySpan<byte> end) => index.Seek(from, end);
+
+        public void Write(ReadOnlySpan<KeyValuePair<byte[], byte[]?>> rows) => owner.Alive(index).Write(rows);
+
+        public void Flush() => owner.Alive(index).Flush();
+
+        public void Clear() => owner.Alive(index).Clear();
+
+        public ValueTask<T> RunAsync<T>(Func<T> work) => index.RunAsync(work);
+
+        public void Dispose() => index.Dispose();
+    }
 
     private sealed class KillableFile(KillableDirectory owner, IStoreFile file) : IStoreFile
     {

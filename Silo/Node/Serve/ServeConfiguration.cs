@@ -1,10 +1,12 @@
 using System.Net.Sockets;
 using OrleansKv.Client.Api.Clustering;
 using OrleansKv.Client.Api.Hosting;
+using OrleansKv.Configuration;
 using OrleansKv.Hosting;
 using OrleansKv.Ring;
 using OrleansKv.Silo.Nodes;
 using OrleansKv.Silo.Up;
+using OrleansKv.Storage.Index;
 
 namespace OrleansKv.Silo.Serve;
 
@@ -76,6 +78,7 @@ internal static class ServeConfiguration
     public static StoreSettings Store(ServeStoreSettings store) => new(store.Kind)
     {
         Fsync = FsyncText.Parse(store.Fsync)!,
+        IndexMemoryBytes = store.IndexMemoryBytes,
         ConnectionString = store.ConnectionString,
     };
 
@@ -124,6 +127,7 @@ internal static class ServeConfiguration
         if (!Enum.IsDefined(store.Kind)) throw new ArgumentException($"Kv:Store:Kind is {store.Kind}; it must be {string.Join(", ", Enum.GetNames<StoreKind>())}.");
         if (store.Kind == StoreKind.Postgres) ClusteringDatabase.CheckConnectionString(store.ConnectionString, "Kv:Store:ConnectionString");
         if (store.Kind == StoreKind.Log && string.IsNullOrWhiteSpace(store.Directory)) throw new ArgumentException("Kv:Store:Directory must name a directory.");
+        OptionRange.Check(store.IndexMemoryBytes, IndexMemory.LeastBytes, IndexMemory.MostBytes, "Kv:Store:IndexMemoryBytes");
         if (FsyncText.Parse(store.Fsync) is null) throw new ArgumentException($"Kv:Store:Fsync is '{store.Fsync}'; it must be {FsyncText.Forms}.");
     }
 

@@ -14,6 +14,7 @@ using OrleansKv.Ring;
 using OrleansKv.Security;
 using OrleansKv.Seeds;
 using OrleansKv.Silo.Up;
+using OrleansKv.Storage.Index;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Silo.Serve;
@@ -179,6 +180,11 @@ internal sealed record ServeStoreSettings
 
     /// <summary>When the log store syncs: <c>always</c>, <c>never</c>, or <c>interval:250ms</c> (up to 1 hour). Default always.</summary>
     public string Fsync { get; init; } = "always";
+
+    /// <summary>
+    /// Native memory for the index. The nodes of a process share it. 4 MiB to 1/4 of memory; default 160 MiB, at most 1/8 of memory.
+    /// </summary>
+    public long IndexMemoryBytes { get; init; } = IndexMemory.DefaultBytes;
 
     /// <summary>The Npgsql connection string that <c>Postgres</c> requires. A secret.</summary>
     public string? ConnectionString { get; init; }

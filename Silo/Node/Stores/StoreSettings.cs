@@ -1,6 +1,7 @@
 using OrleansKv.Hosting;
 using OrleansKv.Ring;
 using OrleansKv.Storage.Files;
+using OrleansKv.Storage.Index;
 using OrleansKv.Storage.Log;
 using OrleansKv.Storage.Postgres;
 
@@ -19,6 +20,9 @@ internal sealed record StoreSettings(StoreKind Kind)
     /// <summary>When the log store syncs.</summary>
     public FsyncPolicy Fsync { get; init; } = FsyncPolicy.Always;
 
+    /// <summary>Native memory for the indexes of all nodes.</summary>
+    public long IndexMemoryBytes { get; init; } = IndexMemory.DefaultBytes;
+
     /// <summary>How to reach the PostgreSQL database; a secret.</summary>
     public string? ConnectionString { get; init; }
 
@@ -31,8 +35,9 @@ internal sealed record StoreSettings(StoreKind Kind)
     /// <summary>Gives a silo its store.</summary>
     public void Use(ISiloBuilder silo, IStoreDirectory directory)
     {
-        if (Kind == StoreKind.Log) silo.UseLogStore(directory, new LogStoreOptions { Fsync = Fsync });
-        if (Kind == StoreKind.Postgres) silo.UsePostgresStore(new PostgresStoreOptions { ConnectionString = ConnectionString! });
+        if (Kind == StoreKind.Log) silo.UseLogStore(directory, new LogStoreOptions { Fsync = Fsync, IndexMemoryBytes = IndexMemoryBytes });
+        if (Kind == StoreKind.Postgres)
+            silo.UsePostgresStore(new PostgresStoreOptions { ConnectionString = ConnectionString!, IndexMemoryBytes = IndexMemoryBytes });
     }
 
     /// <summary>

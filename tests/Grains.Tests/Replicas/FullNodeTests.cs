@@ -3,6 +3,7 @@ using OrleansKv.Cluster;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Hosting;
 using OrleansKv.Redis;
 using OrleansKv.Versioning;
 
@@ -99,6 +100,30 @@ public sealed class FullNodeTests(FullNodeTests.Nodes nodes) : IClassFixture<Ful
         Use(Exhausted, Exhausted, Exhausted);
 
         await CreateAsync("late", BucketLookup.Linearizable);
+    }
+
+    [Fact]
+    public async Task A_full_heap_neither_refuses_nor_delays_keys_that_go_to_the_disk()
+    {
+        var data = Directory.CreateTempSubdirectory("kv-full-");
+        try
+        {
+            await using var kv = await KvTestCluster.StartAsync(
+                3, static options => options with { Ring = KvTestCluster.SmallRing },
+                configureSilo: (node, silo) => silo.UseLogStore(Path.Combine(data.FullName, node))
+                    .Services.AddSingleton<IHeap>(new FakeHeap { LiveBytes = Exhausted }));
+            var memory = kv.ServiceOf<NodeMemory>("Silo_0");
+            memory.Check();
+            memory.Created(new("b", "short-lived"), ValueChecksum.Create([], null, 1));
+
+            Assert.Equal(TimeSpan.Zero, memory.PauseBefore(long.MaxValue));
+            Assert.False(memory.IsNearlyFull);
+            Assert.Null((await kv.PutAsync(new("b", "new"), "1", w: All)).Error);
+        }
+        finally
+        {
+            data.Delete(recursive: true);
+        }
     }
 
     private static void AssertRefused(RequestError? error)

@@ -36,7 +36,7 @@ public sealed class DockerfileTests
         var file = Dockerfile.Load(Images[name].Path);
 
         Assert.Equal(["${REGISTRY}dotnet/sdk:10.0 AS build", "${REGISTRY}dotnet/aspnet:10.0-noble-chiseled"], file.All("FROM"));
-        Assert.Equal(["REGISTRY=", "KV_VERSION="], file.All("ARG"));
+        Assert.Equal(["REGISTRY=", "KV_VERSION="], file.All("ARG").Except(["KvThisPlatformOnly=true"]));
         Assert.Equal("$APP_UID", Assert.Single(file.All("USER")));
     }
 
@@ -82,6 +82,8 @@ public sealed class DockerfileTests
             string[] command = [.. Dockerfile.Load(Images[name].Path).Publish.Select(word => word == "/app" ? directory.FullName : word), "--no-build", "-m:1", "-nodeReuse:false"];
             var (code, output) = await RunAsync(command, RepositoryFiles.Root);
             Assert.True(code == 0, output);
+
+            Assert.Equal(name == "Silo", directory.EnumerateFiles("librocksdb.so", SearchOption.AllDirectories).Any());
 
             // Port 9 answers nobody: the program has started, asked, and told so.
             (code, output) = await RunAsync([Images[name].Program, "health", "--url", "http://127.0.0.1:9/health/live"], directory.FullName);

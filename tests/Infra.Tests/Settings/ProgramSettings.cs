@@ -14,6 +14,7 @@ internal static class ProgramSettings
     private static readonly string[] Others =
     [
         "ASPNETCORE_URLS", "ASPNETCORE_HTTP_PORTS", "DOTNET_EnableDiagnostics", "Kestrel__Certificates__Default__Path", "Kestrel__Certificates__Default__KeyPath",
+        "TMPDIR",
     ];
 
     /// <summary>What is wrong with the environment of a node (<c>orleanskv/silo</c>) or a front door (<c>orleanskv/client-api</c>); none when the program would start with it.</summary>

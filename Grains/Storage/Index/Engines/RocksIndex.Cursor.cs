@@ -1,0 +1,80 @@
+using System.Runtime.InteropServices;
+using static OrleansKv.Storage.Index.RocksApi;
+
+namespace OrleansKv.Storage.Index;
+
+internal sealed partial class RocksIndex
+{
+    /// <summary>Copies each row to the heap, so the database can be closed between any two moves.</summary>
+    private sealed class Cursor : IRowCursor
+    {
+        private readonly RocksIndex _index;
+        private readonly nint _end, _options, _iterator;
+        private byte[]? _from;
+        private byte[] _row = [];
+        private int _keyLength, _valueLength;
+        private bool _isFreed;
+
+        public Cursor(RocksIndex index, nint db, byte[] from, byte[] end)
+        {
+            (_index, Db, _from) = (index, db, from);
+            if (db == 0 || from.AsSpan().SequenceCompareTo(end) >= 0) return;
+            (_end, _options) = (Marshal.AllocHGlobal(end.Length), rocksdb_readoptions_create());
+            Marshal.Copy(end, 0, _end, end.Length);
+            // With the bound, a scan does not walk over deleted rows beyond its end.
+            rocksdb_readoptions_set_iterate_upper_bound(_options, _end, end.Length);
+            _iterator = rocksdb_create_iterator(db, _options);
+        }
+
+        public nint Db { get; }
+
+        public ReadOnlySpan<byte> Key => _row.AsSpan(0, _keyLength);
+
+        public ReadOnlySpan<byte> Value => _row.AsSpan(_keyLength, _valueLength);
+
+        public bool MoveNext()
+        {
+            using var call = _index.Enter();
+            if (_isFreed) throw new IOException("The index was cleared during a scan.");
+            if (_iterator == 0) return false;
+            if (_from is not null) rocksdb_iter_seek(_iterator, _from, _from.Length);
+            else if (rocksdb_iter_valid(_iterator) != 0) rocksdb_iter_next(_iterator);
+            _from = null;
+            if (rocksdb_iter_valid(_iterator) == 0)
+            {
+                nint error = 0;
+                rocksdb_iter_get_error(_iterator, ref error);
+                ThrowIfFailed(error);
+                return false;
+            }
+
+            var (key, value) = (rocksdb_iter_key(_iterator, out var keyLength), rocksdb_iter_value(_iterator, out var valueLength));
+            (_keyLength, _valueLength) = ((int)keyLength, (int)valueLength);
+            if (_row.Length < keyLength + valueLength) _row = new byte[2 * (keyLength + valueLength)];
+            Marshal.Copy(key, _row, 0, _keyLength);
+            Marshal.Copy(value, _row, _keyLength, _valueLength);
+            return true;
+        }
+
+        public void Dispose()
+        {
+            _index._calls.EnterReadLock();
+            using var call = new Call(_index._calls);
+            lock (_index._cursors)
+            {
+                if (!_index._cursors.Remove(this)) return;
+            }
+
+            Free();
+        }
+
+        public void Free()
+        {
+            _isFreed = true;
+            if (_iterator == 0) return;
+            rocksdb_iter_destroy(_iterator);
+            rocksdb_readoptions_destroy(_options);
+            Marshal.FreeHGlobal(_end);
+        }
+    }
+}
