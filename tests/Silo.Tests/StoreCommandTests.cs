@@ -55,6 +55,7 @@ public sealed class StoreCommandTests : IAsyncLifetime, IDisposable
         var before = Contents();
         Assert.Equal(0, await RunAsync("stats", _data.Info.FullName));
         Assert.Equal(3, Lines("live bytes").Length);
+        Assert.Equal(3, Lines("index bytes").Count(static line => !line.EndsWith(" 0", StringComparison.Ordinal)));
         Assert.All(Lines("keys"), static line => Assert.True(CountsAllKeys(line), line));
         Assert.Equal(before, Contents());
     }

@@ -7,7 +7,8 @@ namespace OrleansKv.Backup;
 
 /// <summary>
 /// Copies a node's log store while the node writes. What the copy has is what the store had at one moment, as if the machine had crashed
-/// then: closed files, which nobody changes any more, and the segment that is being written, up to that moment. The calls block.
+/// then: closed files, which nobody changes any more, and the segment that is being written, up to that moment. The index is
+/// left out, since it is derived from them. The calls block.
 /// </summary>
 /// <param name="source">The node's directory.</param>
 /// <param name="target">A directory of its own for the copy; it is made, for its owner alone, when it is not there.</param>
@@ -32,17 +33,19 @@ public sealed class StoreCopy(string source, string target)
         _writtenBytes + List(target).Where(name => name != _newest).Sum(name => new FileInfo(Path.Combine(target, name)).Length);
 
     /// <summary>True for a directory with a log store.</summary>
-    public static bool IsStore(string directory) => Directory.Exists(directory) && List(directory).Exists(IsSegment);
+    public static bool IsStore(string directory) => Directory.Exists(directory) && List(directory).Count > 0;
 
     /// <summary>How many files of a log store are in a directory; 0 when there is no such directory.</summary>
-    public static int FilesIn(string directory) => Directory.Exists(directory) ? List(directory).Count : 0;
+    /// <remarks>Backups of earlier releases have index snapshots, and their manifests count them.</remarks>
+    public static int FilesIn(string directory) =>
+        Directory.Exists(directory) ? NamesIn(directory).Count(static name => IsSegment(name) || IndexUpkeep.IsSnapshot(name)) : 0;
 
     /// <summary>The name of the node whose store is in a directory; null when no segment says it.</summary>
     /// <exception cref="IOException">The directory cannot be read.</exception>
     public static string? NodeOf(string directory)
     {
         var bytes = new byte[SegmentHeader.Bytes];
-        foreach (var name in List(directory).Where(IsSegment).Reverse())
+        foreach (var name in Enumerable.Reverse(List(directory)))
         {
             using var file = OpenToRead(Path.Combine(directory, name));
             var read = RandomAccess.Read(file, bytes, 0);
@@ -64,7 +67,7 @@ public sealed class StoreCopy(string source, string target)
         while (true)
         {
             var names = List(source);
-            var newest = names.FindLast(IsSegment) ?? throw new FileNotFoundException($"There is no log store in {source} any more.");
+            var newest = names.LastOrDefault() ?? throw new FileNotFoundException($"There is no log store in {source} any more.");
             foreach (var gone in List(target).Except(names)) File.Delete(Path.Combine(target, gone));
             // What compaction has removed meanwhile is in later segments by now: the set as it was is not to be had any more, and the next
             // one is looked at.
@@ -97,19 +100,17 @@ public sealed class StoreCopy(string source, string target)
     /// </summary>
     internal static string TailOf(string directory)
     {
-        using var file = OpenToRead(Path.Combine(directory, List(directory).Last(IsSegment)));
+        using var file = OpenToRead(Path.Combine(directory, List(directory)[^1]));
         var end = EndOfData(file, RandomAccess.GetLength(file), new byte[PieceBytes]);
         var tail = new byte[Math.Min(end, TailBytes)];
         var read = RandomAccess.Read(file, tail, end - tail.Length);
         return $"{end}:{Convert.ToHexStringLower(SHA256.HashData(tail.AsSpan(0, read)))}";
     }
 
-    private static List<string> List(string directory) =>
-    [
-        .. Directory.EnumerateFiles(directory).Select(Path.GetFileName).OfType<string>()
-            .Where(static name => IsSegment(name) || SnapshotHeader.NumberOf(name) is not null)
-            .Order(StringComparer.Ordinal),
-    ];
+    private static List<string> List(string directory) => [.. NamesIn(directory).Where(IsSegment).Order(StringComparer.Ordinal)];
+
+    private static IEnumerable<string> NamesIn(string directory) =>
+        Directory.EnumerateFiles(directory).Select(Path.GetFileName).OfType<string>();
 
     private static bool IsSegment(string name) => Segment.NumberOf(name) is not null;
 
@@ -168,7 +169,7 @@ public sealed class StoreCopy(string source, string target)
         }
 
         AddCopied(name);
-        return List(source).FindLast(IsSegment) == name;
+        return List(source).LastOrDefault() == name;
     }
 
     /// <summary>Where the zeros begin that a segment ends with: nothing was written there yet.</summary>

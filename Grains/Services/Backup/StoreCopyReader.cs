@@ -8,6 +8,7 @@ using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
+using OrleansKv.Storage.Index;
 using OrleansKv.Storage.Log;
 using OrleansKv.Storage.States;
 using OrleansKv.Versioning;
@@ -15,8 +16,8 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Backup;
 
 /// <summary>
-/// Reads what a copy of a log store has of keys, and changes nothing. To open it takes as much memory as the node needs for its index; then
-/// 32 bytes remain for each key.
+/// Reads what a copy of a log store has of keys, and changes nothing. It indexes the copy in temporary files, so its memory
+/// does not grow with the keys. The calls may block.
 /// </summary>
 public sealed class StoreCopyReader : IAsyncDisposable
 {
@@ -26,24 +27,23 @@ public sealed class StoreCopyReader : IAsyncDisposable
     /// <summary>Records with no more than this between them are read together.</summary>
     private const int GapBytes = 64 * 1024;
 
-    private const int BucketsPerPiece = 256;
+    private const int BucketsPerPiece = 256, RecordsPerPage = 4_096;
 
     /// <summary>Where stores from before the catalog have them.</summary>
     private static readonly ObjectKey AccessKeys = new(BucketLookup.ReservedBucket, "$access");
 
     private readonly List<Segment> _segments;
-    private readonly List<Found> _found;
     private readonly ulong _storeId;
     private readonly BackupMetadata _metadata;
 
-    private StoreCopyReader(List<Segment> segments, ulong storeId, List<Found> found, long damaged, BackupMetadata metadata)
-    {
-        (_segments, _storeId, _found, Damaged, _metadata) = (segments, storeId, found, damaged, metadata);
-        Bytes = found.Sum(static record => (long)record.Place.Length);
-    }
+    /// <summary>For each <see cref="BackupPart"/>, the records that may belong to it, in the order of the log.</summary>
+    private readonly ScratchRows _found = new();
+
+    private StoreCopyReader(List<Segment> segments, ulong storeId, BackupMetadata metadata) =>
+        (_segments, _storeId, _metadata) = (segments, storeId, metadata);
 
     /// <summary>Bytes of the newest records of all keys.</summary>
-    public long Bytes { get; }
+    public long Bytes { get; private set; }
 
     /// <summary>How many damaged records were found so far, and stretches of damage that nobody can tell records in.</summary>
     public long Damaged { get; private set; }
@@ -57,41 +57,18 @@ public sealed class StoreCopyReader : IAsyncDisposable
     internal static async ValueTask<StoreCopyReader> OpenAsync(IStoreDirectory directory, BackupMetadata metadata)
     {
         var segments = await SegmentCatalog.OpenAsync(directory, node: null);
+        StoreCopyReader? reader = null;
         try
         {
             var header = segments.Find(static segment => segment.Header is not null)?.Header
                 ?? throw new StoreUnusableException($"There is no store in {directory.Name}: it has no segments.");
-            var log = await IndexSnapshots.ReadNewestAsync(directory, segments, cacheBytes: 0, NullLogger.Instance);
-            var recovery = new LogRecovery([.. segments], log, NullLogger.Instance);
-            await recovery.RunAsync();
-            var found = new List<Found>();
-            // Where the key of a damaged record is known, it is in the index. What the node knew of, others have made good.
-            var damaged = recovery.Damage.LongCount(
-                static damage => damage is { Reason: not LogStoreDamageReason.DamagedRecord, IsKnown: false });
-            if (log.Recovery.IsCutShort) damaged++;
-            foreach (var index in log.Indexes.Values.Where(static index => index.Range < NodeStates.FirstRange))
-            {
-                foreach (var (key, place) in index.Where(static _ => true))
-                {
-                    if (place.IsDamaged) damaged++;
-                    // The new cluster has its own access keys, promises and decisions.
-                    else if (!Removal.Is(key, place) && key != AccessKeys && !RegisterRecords.IsInternal(key.Bucket))
-                        found.Add(new Found(KeyHash.Of(key), place, key.Bucket == BucketLookup.ReservedBucket));
-                }
-            }
-
-            found.Sort(static (left, right) => left.Place.Position.CompareTo(right.Place.Position));
-            var reader = new StoreCopyReader(segments, header.StoreId, found, damaged, metadata);
-            var states = log.Indexes.Values.Where(static index => index.Range >= NodeStates.FirstRange);
-            var read = new List<(string Name, ImmutableArray<byte> Json)>();
-            foreach (var (key, place) in states.SelectMany(static index => index.Where(static _ => true)))
-                if (key.Key.Split('/')[0] is var name && BackupMetadata.Needs(name) && await reader.ReadStateAsync(place) is { } json)
-                    read.Add((name, json));
-            metadata.Learn(read.ToLookup(static each => each.Name, static each => each.Json));
+            reader = new StoreCopyReader(segments, header.StoreId, metadata);
+            await reader.FindRecordsAsync();
             return reader;
         }
         catch
         {
+            reader?._found.Dispose();
             await DisposeAsync(segments);
             throw;
         }
@@ -103,31 +80,80 @@ public sealed class StoreCopyReader : IAsyncDisposable
     /// By the hash of each key the digest of the last set that was read of it, here or in another copy: that is not read again.
     /// </param>
     /// <param name="now">When the restore began: it decides which keys have ended.</param>
-    public async IAsyncEnumerable<byte[]> ReadAsync(BackupPart part, IDictionary<ulong, uint> known, DateTimeOffset now)
+    public IAsyncEnumerable<byte[]> ReadAsync(BackupPart part, IDictionary<ulong, uint> known, DateTimeOffset now) =>
+        ReadAsync(part, key => known.TryGetValue(key, out var digest) ? digest : null, (key, digest) => known[key] = digest, now);
+
+    /// <summary>The same for more keys than fit in memory.</summary>
+    internal IAsyncEnumerable<byte[]> ReadNewAsync(BackupPart part, RestoredKeys known, DateTimeOffset now) =>
+        ReadAsync(part, known.Find, known.Set, now);
+
+    /// <inheritdoc/>
+    public ValueTask DisposeAsync()
+    {
+        _found.Dispose();
+        return DisposeAsync(_segments);
+    }
+
+    private async ValueTask FindRecordsAsync()
+    {
+        using var engine = ScratchIndex.Open();
+        var recovery = await LogRecovery.RunAsync(_segments, new KeyIndex(engine), 0, NullLogger.Instance);
+        // Where the key of a damaged record is known, it is in the index. What the node knew of, others have made good.
+        Damaged = recovery.Damage.LongCount(static damage => damage is { Reason: not LogStoreDamageReason.DamagedRecord, IsKnown: false });
+        if (recovery.Log.Recovery.IsCutShort) Damaged++;
+        var states = new List<(string Name, ImmutableArray<byte> Json)>();
+        foreach (var range in recovery.Log.Index.Ranges)
+        {
+            await foreach (var page in range.PagePlacesAsync(static _ => true))
+            {
+                foreach (var (key, place) in page.Select(static each => (each.State.Key, each.Place)))
+                {
+                    if (range.Range < NodeStates.FirstRange) Add(key, place);
+                    else if (key.Key.Split('/')[0] is var name && BackupMetadata.Needs(name) && await ReadStateAsync(place) is { } json)
+                        states.Add((name, json));
+                }
+            }
+        }
+
+        _metadata.Learn(states.ToLookup(static each => each.Name, static each => each.Json));
+        _found.Flush();
+    }
+
+    private void Add(ObjectKey key, RecordPlace place)
+    {
+        if (place.IsDamaged) Damaged++;
+        // The new cluster has its own access keys, promises and decisions.
+        if (place.IsDamaged || key == AccessKeys || RegisterRecords.IsInternal(key.Bucket)) return;
+        var (row, isBucket) = (new Found(KeyHash.Of(key), place).ToRow(), key.Bucket == BucketLookup.ReservedBucket);
+        _found.Put((int)(isBucket ? BackupPart.Buckets : BackupPart.Values), place.Position, row);
+        if (!isBucket && RecordDigest.MayEnd(place.Digest)) _found.Put((int)BackupPart.Ended, place.Position, row);
+        Bytes += place.Length;
+    }
+
+    private async IAsyncEnumerable<byte[]> ReadAsync(
+        BackupPart part, Func<ulong, uint?> findKnown, Action<ulong, uint> setKnown, DateTimeOffset now)
     {
         if (part == BackupPart.Buckets && _metadata.HasCatalog)
         {
-            foreach (var some in _metadata.Properties.Where(each => known.TryAdd(KeyHash.Of(each.Key), 0u)).Chunk(BucketsPerPiece))
+            foreach (var some in _metadata.Properties.Where(each => findKnown(KeyHash.Of(each.Key)) is null).Chunk(BucketsPerPiece))
             {
                 var records = new MemoryStream();
                 LooseRecords.Write(some, records);
+                foreach (var each in some) setKnown(KeyHash.Of(each.Key), 0);
                 yield return records.ToArray();
             }
             yield break;
         }
 
-        var wanted = _found.FindAll(
-            record => IsIn(part, record) && !(known.TryGetValue(record.Key, out var digest) && digest == record.Place.Digest));
+        var wanted = _found.Scan((int)part).Select(Found.Read).Where(record => findKnown(record.Key) != record.Place.Digest);
         var piece = new MemoryStream();
-        for (var first = 0; first < wanted.Count;)
+        foreach (var near in wanted.Chunk(RecordsPerPage).SelectMany(static page => RunsOf([.. page])))
         {
-            var behind = RecordPlace.EndOfRun(wanted, static record => record.Place, first, GapBytes, PieceBytes);
-            var (start, last) = (wanted[first].Place, wanted[behind - 1].Place);
+            var (start, last) = (near[0].Place, near[^1].Place);
             var run = new byte[last.Offset + last.Length - start.Offset];
             await FillAsync(start, run);
-            for (; first < behind; first++)
+            foreach (var (key, place) in near)
             {
-                var (key, place, _) = wanted[first];
                 var record = run.AsMemory(place.Offset - start.Offset, place.Length);
                 // Again by itself, so that one place that cannot be read costs one record.
                 if ((Open(record.Span, place) ?? await ReadAloneAsync(place, record)) is not { } head) continue;
@@ -142,23 +168,26 @@ public sealed class StoreCopyReader : IAsyncDisposable
 
                 RecordFormat.Place(record.Span, storeId: 0, (ulong)piece.Length, allBeforeIsDurable: false);
                 piece.Write(record.Span);
-                known[key] = place.Digest;
+                setKnown(key, place.Digest);
             }
         }
 
         if (piece.Length > 0) yield return piece.ToArray();
     }
 
-    /// <inheritdoc/>
-    public ValueTask DisposeAsync() => DisposeAsync(_segments);
-
     private static async ValueTask DisposeAsync(List<Segment> segments)
     {
         foreach (var segment in segments) await segment.File.DisposeAsync();
     }
 
-    private static bool IsIn(BackupPart part, Found record) =>
-        record.IsBucket == (part == BackupPart.Buckets) && (part != BackupPart.Ended || RecordDigest.MayEnd(record.Place.Digest));
+    private static IEnumerable<List<Found>> RunsOf(List<Found> records)
+    {
+        for (int first = 0, behind; first < records.Count; first = behind)
+        {
+            behind = RecordPlace.EndOfRun(records, static record => record.Place, first, GapBytes, PieceBytes);
+            yield return records[first..behind];
+        }
+    }
 
     private static bool HasEnded(ReadOnlySpan<byte> record, RecordHead head, RecordPlace place, DateTimeOffset now) =>
         RecordDigest.MayEnd(place.Digest)
@@ -223,7 +252,17 @@ public sealed class StoreCopyReader : IAsyncDisposable
         }
     }
 
-    private readonly record struct Found(ulong Key, RecordPlace Place, bool IsBucket);
+    private readonly record struct Found(ulong Key, RecordPlace Place)
+    {
+        public static Found Read(byte[] bytes)
+        {
+            var row = new RowReader(bytes);
+            return new Found(row.Fixed64(), new RecordPlace((int)row.Number(), (int)row.Number(), (int)row.Number(), row.Fixed32()));
+        }
+
+        public byte[] ToRow() =>
+            RowWriter.Value().Fixed64(Key).Number(Place.Segment).Number(Place.Offset).Number(Place.Length).Fixed32(Place.Digest).ToArray();
+    }
 }
 
 /// <summary>The parts of a backup, in the order in which they are restored.</summary>

@@ -1,14 +1,15 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Consensus;
 using OrleansKv.Storage.Files;
+using OrleansKv.Storage.Index;
 using OrleansKv.Storage.States;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 
 /// <summary>
-/// Looks through a store that no process runs on: verifies every record of every segment and every index snapshot, and changes nothing. It takes the
-/// directory's lock meanwhile, and needs as much memory as the node for its index, twice where there is a snapshot.
+/// Verifies every record of a store that no process runs on, and changes nothing. It takes the directory's lock meanwhile. It builds an
+/// index of its own in temporary files, and does not read the node's.
 /// </summary>
 public static class LogStoreCheck
 {
@@ -32,7 +33,7 @@ public static class LogStoreCheck
         var segments = await SegmentCatalog.OpenAsync(directory, node: null);
         try
         {
-            return await CheckAsync(directory, [.. segments]);
+            return await CheckAsync(segments);
         }
         finally
         {
@@ -40,19 +41,19 @@ public static class LogStoreCheck
         }
     }
 
-    private static async ValueTask<LogStoreReport> CheckAsync(IStoreDirectory directory, List<Segment> segments)
+    private static async ValueTask<LogStoreReport> CheckAsync(List<Segment> segments)
     {
         var header = segments.Find(static segment => segment.Header is not null)!.Header!;
-        var log = new RecoveredLog(header.StoreId, cacheBytes: 0);
-        var recovery = new LogRecovery(segments, log, NullLogger.Instance);
-        await recovery.RunAsync();
-        var snapshots = ImmutableArray.CreateBuilder<LogStoreSnapshotReport>();
-        foreach (var number in await IndexSnapshots.ListAsync(directory))
-            snapshots.Add(await CheckSnapshotAsync(directory, number, header, segments, log));
+        using var engine = ScratchIndex.Open();
+        var recovery = await LogRecovery.RunAsync(segments, new KeyIndex(engine), 0, NullLogger.Instance);
+        var (log, states, consensus) = (recovery.Log, 0L, 0L);
+        foreach (var range in log.Index.Ranges)
+        {
+            if (range.Range >= NodeStates.FirstRange) states += range.Count;
+            else consensus += await CountConsensusAsync(range);
+        }
+
         var live = log.Usage.LiveBytes;
-        var states = log.Indexes.Values.Where(static index => index.Range >= NodeStates.FirstRange).Sum(static index => (long)index.Count);
-        var consensus = log.Indexes.Values.Sum(
-            static index => index.Where(static _ => true).LongCount(static held => RegisterRecords.IsInternal(held.Key.Bucket)));
         return new LogStoreReport(
             Node: header.Node,
             Epoch: log.Epoch,
@@ -64,32 +65,16 @@ public static class LogStoreCheck
             LiveBytes: live,
             DeadBytes: recovery.RecordBytes - live,
             Damage: [.. recovery.Damage.OrderBy(static damage => damage.Segment, StringComparer.Ordinal).ThenBy(static damage => damage.Start)],
-            Snapshots: snapshots.ToImmutable());
+            Snapshots: []);
     }
 
-    /// <summary>A snapshot is right when a start from it finds every key where a start from all segments does. Where segments are damaged, it may know more than they.</summary>
-    private static async ValueTask<LogStoreSnapshotReport> CheckSnapshotAsync(
-        IStoreDirectory directory, int number, SegmentHeader header, List<Segment> segments, RecoveredLog whole)
+    private static async ValueTask<long> CountConsensusAsync(RangeKeys range)
     {
-        var log = new RecoveredLog(header.StoreId, cacheBytes: 0);
-        var problem = await IndexSnapshots.TryReadAsync(directory, number, segments[^1].Number, header, log);
-        if (problem is null && whole.Recovery is { DamagedExtents: 0, DamagedKeys: 0, MissingSegments: 0, IsCutShort: false } && whole.Damage.TrueForAll(static extent => extent.IsTorn))
-        {
-            await new LogRecovery(segments, log, NullLogger.Instance).RunAsync();
-            var ranges = whole.Indexes.Keys.Union(log.Indexes.Keys);
-            var different = ranges.Sum(range => CountDifferences(whole.IndexOf(range), log.IndexOf(range)));
-            if (different > 0) problem = $"it has {different} keys otherwise than the segments";
-        }
-
-        await using var file = await directory.OpenAsync(SnapshotHeader.NameOf(number));
-        return new LogStoreSnapshotReport(SnapshotHeader.NameOf(number), file.Length, problem);
-    }
-
-    /// <summary>How many keys have their newest record elsewhere in one than in the other, or are only in one of both.</summary>
-    private static long CountDifferences(RangeIndex one, RangeIndex other)
-    {
-        var (keys, others) = (one.Where(static _ => true), other.Where(static _ => true));
-        return Math.Max(keys.Count, others.Count) - keys.Intersect(others).Count();
+        var count = range.Buckets.Where(static bucket => RegisterRecords.IsInternal(bucket.Name)).Sum(static bucket => bucket.Totals.Keys);
+        if (range.Sum(static bucket => bucket.Damaged) == 0) return count;
+        await foreach (var page in range.PagePlacesAsync(static place => place.IsDamaged))
+            count += page.Count(static each => RegisterRecords.IsInternal(each.State.Key.Bucket));
+        return count;
     }
 }
 
@@ -103,7 +88,7 @@ public static class LogStoreCheck
 /// <param name="LiveBytes">Bytes of the newest record of each key and state.</param>
 /// <param name="DeadBytes">Bytes of all other records.</param>
 /// <param name="Damage">Damaged stretches, in the order of the log.</param>
-/// <param name="Snapshots">The index snapshots, the newest first.</param>
+/// <param name="Snapshots">Empty: the index snapshots of earlier releases are not used.</param>
 public sealed record LogStoreReport(
     string Node, ulong Epoch, LogStoreRecovery Recovery, ImmutableSortedDictionary<string, long> Records, long Keys, long States,
     long LiveBytes, long DeadBytes, ImmutableArray<LogStoreDamage> Damage, ImmutableArray<LogStoreSnapshotReport> Snapshots)
@@ -158,7 +143,7 @@ public enum LogStoreDamageReason
     DamagedHeader,
 }
 
-/// <summary>What a check found of an index snapshot.</summary>
+/// <summary>What a check by an earlier release found of an index snapshot.</summary>
 /// <param name="Name">The file's name.</param>
 /// <param name="Bytes">Its length.</param>
 /// <param name="Problem">Why a start would not use it, or what it says otherwise than the segments; null when it is right.</param>

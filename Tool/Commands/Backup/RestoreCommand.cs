@@ -73,14 +73,15 @@ internal static class RestoreCommand
         }
     }
 
-    private static async Task<(int Keys, int Buckets, long Bytes)> SendAsync(
+    private static async Task<(long Keys, long Buckets, long Bytes)> SendAsync(
         List<StoreCopyReader> copies, RestoreClient client, ProgressLine progress, CancellationToken cancellationToken)
     {
         // For all copies the same moment decides what has expired.
-        var (now, known) = (DateTimeOffset.UtcNow, new Dictionary<ulong, uint>());
+        var now = DateTimeOffset.UtcNow;
+        using var known = new RestoredKeys();
         var properties = new List<byte[]>();
         foreach (var copy in copies)
-            properties.AddRange(await copy.ReadAsync(BackupPart.Buckets, known, now).ToListAsync(cancellationToken));
+            properties.AddRange(await copy.ReadNewAsync(BackupPart.Buckets, known, now).ToListAsync(cancellationToken));
         // A cluster with too few nodes for some bucket then refuses the first piece, and nothing is stored.
         foreach (var records in properties.OrderByDescending(LooseRecords.MostReplicas)) await client.SendAsync(records, cancellationToken);
         var (buckets, bytes) = (known.Count, properties.Sum(static records => (long)records.Length));
@@ -89,7 +90,7 @@ internal static class RestoreCommand
         {
             foreach (var copy in copies)
             {
-                await Parallel.ForEachAsync(copy.ReadAsync(part, known, now), options, async (records, cancellation) =>
+                await Parallel.ForEachAsync(copy.ReadNewAsync(part, known, now), options, async (records, cancellation) =>
                 {
                     await client.SendAsync(records, cancellation);
                     var sent = Interlocked.Add(ref bytes, records.Length);

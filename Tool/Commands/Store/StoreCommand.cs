@@ -1,5 +1,6 @@
 using OrleansKv.Backup;
 using OrleansKv.Storage.Files;
+using OrleansKv.Storage.Index;
 using OrleansKv.Storage.Log;
 using static System.FormattableString;
 
@@ -68,12 +69,9 @@ internal static class StoreReportText
         await LineAsync(output, "damaged stretches", report.Damage.Length);
         await LineAsync(output, "damaged keys", report.Recovery.DamagedKeys);
         await LineAsync(output, "damaged headers", report.Recovery.DamagedHeaders);
-        await LineAsync(output, "damaged snapshots", report.Snapshots.Count(static snapshot => snapshot.Problem is not null));
         await LineAsync(output, "torn bytes", report.Recovery.TornBytes);
         foreach (var damage in report.Damage)
             await output.WriteLineAsync(Invariant($"  {damage.Segment}: bytes {damage.Start} to {damage.End}: {damage.Reason}{(damage.IsKnown ? ", known to the store" : "")}"));
-        foreach (var snapshot in report.Snapshots.Where(static snapshot => snapshot.Problem is not null))
-            await output.WriteLineAsync($"  {snapshot.Name}: {snapshot.Problem}");
         if (report.Recovery.IsCutShort) await output.WriteLineAsync("  the last segment is shorter than it was made");
         await output.WriteLineAsync(report.IsDamaged ? "DAMAGED" : "ok");
     }
@@ -89,8 +87,8 @@ internal static class StoreReportText
         await LineAsync(output, "live bytes", report.LiveBytes);
         await LineAsync(output, "dead bytes", report.DeadBytes);
         await LineAsync(output, "live share", Invariant($"{report.LiveBytes / Math.Max(1.0, report.LiveBytes + report.DeadBytes):0.00}"));
-        await LineAsync(output, "snapshots", report.Snapshots.Length);
-        await LineAsync(output, "snapshot bytes", report.Snapshots.Sum(static snapshot => snapshot.Bytes));
+        var index = new DirectoryInfo(Path.Combine(directory, IndexDirectory.Name));
+        await LineAsync(output, "index bytes", index.Exists ? index.EnumerateFiles().Sum(static file => file.Length) : 0);
     }
 
     private static async Task WriteHeadAsync(string directory, LogStoreReport report, TextWriter output)

@@ -50,6 +50,24 @@ public sealed class StoreCopyTests : IDisposable
     }
 
     [Fact]
+    public async Task A_copy_has_no_index_and_one_of_an_earlier_release_is_counted_with_its_snapshot_and_read_without_it()
+    {
+        const string Snapshot = "index-0000000001.snapshot";
+        var (source, target) = (Path.Combine(_path, "store"), Path.Combine(_path, "copy"));
+        await using (var store = await LogStores.OpenAsync(new SystemStoreDirectory(source)))
+            await (await store.RangeAsync()).PutAsync(LogStores.Key(1), "v");
+        await File.WriteAllTextAsync(Path.Combine(source, Snapshot), "OKVSSNAP");
+        new StoreCopy(source, target).TakeAll();
+        Assert.False((await LogStoreCheck.RunAsync(new SystemStoreDirectory(target))).IsDamaged);
+        Assert.Equal("0000000001.log lock", string.Join(' ', Directory.GetFileSystemEntries(target).Select(Path.GetFileName).Order()));
+
+        File.Copy(Path.Combine(source, Snapshot), Path.Combine(target, Snapshot));
+        Assert.Equal("v", Assert.Single(await ReadAsync(target)).Value);
+        Assert.False((await LogStoreCheck.RunAsync(new SystemStoreDirectory(target))).IsDamaged);
+        Assert.Equal(2, StoreCopy.FilesIn(target));
+    }
+
+    [Fact]
     public async Task A_copy_whose_sync_fails_names_the_file()
     {
         if (!OperatingSystem.IsLinux()) return;

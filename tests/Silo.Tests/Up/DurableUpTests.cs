@@ -120,7 +120,7 @@ public sealed class DurableUpTests : IDisposable
         {
         }
 
-        var segment = _data.Info.GetFiles("*.log", SearchOption.AllDirectories).MinBy(static file => file.Name)!;
+        var segment = _data.Info.GetDirectories().SelectMany(static node => node.GetFiles("*.log")).MinBy(static file => file.Name)!;
         LaterFormat.Write(segment.FullName);
         var error = new StringWriter();
         Assert.Equal(1, await KvCommandLine.RunAsync(["up", "--nodes", "1", "--port", "0", "--data", _data.Info.FullName], TextWriter.Null, error));
