@@ -85,11 +85,11 @@ internal sealed class LinkGrain(
     private ValueTask<ReadReply> ReadAsync(ReadCall read)
     {
         var (range, ringVersion, key, digest) = read;
-        var reads = peers.OwnReplicas.Find(range)?.Reads;
-        return ((digest is { } known ? reads?.TryAnswerSame(key, ringVersion, known) : null) ?? reads?.TryRead(
-            key, ringVersion)) is { } reply
-            ? new(reply)
-            : peers.Replicas.Fallback(range, peers.Node).Grain.ReadAsync(key, ringVersion);
+        if (peers.OwnReplicas.Find(range) is not { } own)
+            return peers.Replicas.Fallback(range, peers.Node).Grain.ReadAsync(key, ringVersion);
+        return digest is { } known && own.Reads.TryAnswerSame(key, ringVersion, known) is { } same
+            ? new(same)
+            : own.ReadAsync(key, ringVersion);
     }
 
     private async Task<MintDone> MintAsync(NodeLink link, long id, MintCall mint)

@@ -40,7 +40,7 @@ internal sealed class ReplicaReads(
 
     public async ValueTask<ReadReply> ReadAsync(ObjectKey key, long ringVersion)
     {
-        if (TryRead(key, ringVersion) is { } known) return known;
+        if (IsStale(ringVersion)) return Replies.StaleRing;
         try
         {
             // As of before the read, which may take so long that what it finds is filled over meanwhile, and as of after it, which may have

@@ -35,7 +35,11 @@ internal sealed class BulkReplicas(Peers peers)
         await Task.WhenAll(reads);
         return new BulkProbeDone([.. answers]);
 
-        async Task ReadAsync(int i) => Note(i, await GrainOf(keys[i]).ReadAsync(new(bucket, keys[i].Key), keys[i].RingVersion));
+        async Task ReadAsync(int i)
+        {
+            var (key, version) = (new ObjectKey(bucket, keys[i].Key), keys[i].RingVersion);
+            Note(i, await (Own(keys[i])?.ReadAsync(key, version) ?? GrainOf(keys[i]).ReadAsync(key, version)));
+        }
 
         void Note(int i, ReadReply reply) => answers[i] = peers.Deletions.Apply(new(bucket, keys[i].Key), reply) switch
         {

@@ -11,9 +11,9 @@ internal sealed record ReplicaReference(string Node, IKeyRangeGrain Grain, NodeC
     /// <summary>The replica itself, where it is active on this node.</summary>
     public Replica? Own => OfThisNode?.Find(Range);
 
-    /// <summary>Reads a key. This node's own replica answers at once, without a message, what it need not read from the disk.</summary>
+    /// <summary>Reads a key. This node's own replica answers without a message.</summary>
     public ValueTask<ReadReply> ReadAsync(ObjectKey key, long ringVersion) =>
-        Own?.Reads.TryRead(key, ringVersion) is { } reply ? new(reply) : Grain.ReadAsync(key, ringVersion);
+        Own?.ReadAsync(key, ringVersion) ?? Grain.ReadAsync(key, ringVersion);
 
     /// <summary>
     /// What the replica has of a key, beside what others answer: nothing where it fails, is late or is damaged. If it refuses because it
