@@ -127,7 +127,7 @@ internal sealed partial class RingGrain(
         if (!ring.Snapshot.Contains(Node)) await CatchUpAsSpareAsync();
         var identity = agreement.Identity ?? throw new IOException("Its data directory cannot be written.");
         var own = options.MemberOf(Node);
-        var holdsKeys = (await store.ListRangesAsync()).Any(range => range < options.Ring.KeyRanges);
+        var holdsKeys = store.Index?.Damage is not null || (await store.ListRangesAsync()).Any(range => range < options.Ring.KeyRanges);
         return WithLevelOneFlags(new NodeIntroduction(
             cluster.Value.ClusterId, options.Ring.KeyRanges, options.Ring.TokensPerWeight, options.Ring.LoadBound,
             agreement.State.Catalog is null ? NodeFormat.Version : NodeIntroduction.CatalogFormat,

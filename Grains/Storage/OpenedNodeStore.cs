@@ -24,9 +24,11 @@ internal sealed class OpenedNodeStore(Func<ValueTask<INodeStore>> open) : INodeS
 
     public long? DataBytes => Store.DataBytes;
 
+    ListedIndex? INodeStore.Listed => Store.Listed;
+
     KeyIndex? INodeStore.Index => Store.Index;
 
-    ValueTask<(long Total, long Free)?> INodeStore.GetSpaceAsync() => Store.GetSpaceAsync();
+    DiskReserve? INodeStore.Disk => Store.Disk;
 
     void INodeStore.Shrink() => Store.Shrink();
 

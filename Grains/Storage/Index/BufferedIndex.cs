@@ -26,6 +26,12 @@ internal sealed class BufferedIndex(IOrderedIndex engine, long cacheBytes)
 
     public long UnwrittenBytes { get { lock (_lock) return _openBytes + _sealedBytes; } }
 
+    /// <summary>Spills that fail come ever further apart, since each sorts all rows again.</summary>
+    public bool IsSpillDue(long bufferBytes)
+    {
+        lock (_lock) return _openBytes > Math.Max(bufferBytes, _sealedBytes);
+    }
+
     /// <summary>Finds a row. False only if that would block and may not.</summary>
     public bool TryGet(ReadOnlySpan<byte> key, bool mayBlock, out byte[]? value)
     {
@@ -53,9 +59,7 @@ internal sealed class BufferedIndex(IOrderedIndex engine, long cacheBytes)
     {
         lock (_lock)
         {
-            ref var held = ref CollectionsMarshal.GetValueRefOrAddDefault(RowsOf(_open, TableOf(key)), key, out var isHeld);
-            _openBytes += BytesOf(key, value) - (isHeld ? BytesOf(key, held) : 0);
-            held = value;
+            _openBytes += BytesOf(key, value) - Replace(RowsOf(_open, TableOf(key)), key, value);
             if (_young.ContainsKey(key) || _old.ContainsKey(key)) Cache(key, value);
         }
     }
@@ -92,7 +96,7 @@ internal sealed class BufferedIndex(IOrderedIndex engine, long cacheBytes)
             {
                 // A failed spill leaves its rows sealed.
                 if (_sealed.TryAdd(table, rows)) continue;
-                foreach (var (key, value) in rows) _sealed[table][key] = value;
+                foreach (var (key, value) in rows) _sealedBytes -= Replace(_sealed[table], key, value);
             }
 
             _open.Clear();
@@ -117,6 +121,14 @@ internal sealed class BufferedIndex(IOrderedIndex engine, long cacheBytes)
 
     private static int BytesOf(byte[] key, byte[]? value) => RowBytes + key.Length + (value?.Length ?? 0);
 
+    /// <summary>Returns the bytes of the row that was there.</summary>
+    private static int Replace(Rows rows, byte[] key, byte[]? value)
+    {
+        ref var held = ref CollectionsMarshal.GetValueRefOrAddDefault(rows, key, out var isHeld);
+        (var before, held) = (held, value);
+        return isHeld ? BytesOf(key, before) : 0;
+    }
+
     private static Rows RowsOf(Dictionary<long, Rows> buffer, long table) =>
         CollectionsMarshal.GetValueRefOrAddDefault(buffer, table, out _) ??= new Rows(ByteKeys.Instance);
 
@@ -135,9 +147,7 @@ internal sealed class BufferedIndex(IOrderedIndex engine, long cacheBytes)
 
     private void Cache(byte[] key, byte[]? value)
     {
-        ref var held = ref CollectionsMarshal.GetValueRefOrAddDefault(_young, key, out var isHeld);
-        _youngBytes += BytesOf(key, value) - (isHeld ? BytesOf(key, held) : 0);
-        held = value;
+        _youngBytes += BytesOf(key, value) - Replace(_young, key, value);
         if (_youngBytes <= cacheBytes / 2) return;
         _old.Clear();
         (_old, _young, _youngBytes) = (_young, _old, 0);

@@ -79,7 +79,7 @@ internal readonly record struct IndexedKey(ObjectKey Key, uint Digest, KeyTraits
     }
 }
 
-/// <summary>All but <see cref="OneVersion"/> are known only of keys that end.</summary>
+/// <summary>All but the last two are known only of keys that end.</summary>
 [Flags]
 internal enum KeyTraits : byte
 {
@@ -100,6 +100,9 @@ internal enum KeyTraits : byte
 
     /// <summary>It is a cell without siblings.</summary>
     OneVersion = 32,
+
+    /// <summary>Its record cannot be read. It keeps its name, so that a listing can ask other replicas for it.</summary>
+    Damaged = 64,
 }
 
 /// <summary>A key with the place of its newest record. A store without a log gives only a length above 0, and the digest.</summary>

@@ -42,8 +42,13 @@ internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
     /// <summary>Changes with the rows, under the <see cref="Writer"/>.</summary>
     public LogPosition Position { get; set; }
 
+    /// <summary>How many segments the log lacked when it was opened.</summary>
+    public long MissingSegments { get; set; }
+
     /// <summary>Counts the starts. Rows that hold for one process alone carry it.</summary>
     public long Run { get; private set; }
+
+    public bool IsOnDisk => engine is not MemoryIndex;
 
     public IOException? Damage => Volatile.Read(ref _damage);
 
@@ -98,7 +103,7 @@ internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
             }
         }
 
-        if (Rows.UnwrittenBytes > bufferBytes && Interlocked.Exchange(ref _isSpilling, 1) == 0) _ = SpillAsideAsync();
+        if (Rows.IsSpillDue(bufferBytes) && Interlocked.Exchange(ref _isSpilling, 1) == 0) _ = SpillAsideAsync();
     }
 
     /// <summary><see cref="MakeRoom"/> and <see cref="Change"/>, from any thread.</summary>
@@ -133,6 +138,7 @@ internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
             if (!any.MoveNext()) return false;
         if (marker.Rest.IsEmpty || marker.Number() != Format) throw new IOException("It has another format.");
         (Run, Position) = (marker.Number() + 1, new LogPosition((int)marker.Number(), (int)marker.Number(), marker.Fixed64()));
+        MissingSegments = marker.Number();
         foreach (var kind in new[] { RowKind.Bucket, RowKind.Segment })
         {
             using var rows = engine.Seek([(byte)kind], [(byte)(kind + 1)]);
@@ -148,12 +154,13 @@ internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
         return true;
     }
 
-    /// <summary>Ends this index, and returns an empty one on the same engine.</summary>
+    /// <summary>Ends this index, and returns another on the same engine: an empty one, or one to <see cref="Load"/>.</summary>
     /// <exception cref="IOException">The engine cannot be cleared.</exception>
-    public ValueTask<KeyIndex> RestartAsync() => engine.RunAsync(() =>
+    public ValueTask<KeyIndex> RestartAsync(bool keepsRows = false) => engine.RunAsync(() =>
     {
         Interlocked.CompareExchange(ref _damage, new IOException("It is out of date."), null);
-        lock (_spillLock) engine.Clear();
+        lock (_spillLock)
+            if (!keepsRows) engine.Clear();
         return new KeyIndex(engine, bufferBytes);
     });
 
@@ -189,7 +196,8 @@ internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
                 at = Position;
                 foreach (var range in _ranges.Values) range.SaveTotals();
                 Usage.Save(Rows);
-                var marker = RowWriter.Value().Number(Format).Number(Run).Number(at.Segment).Number(at.Offset).Fixed64(at.Chain).ToArray();
+                var marker = RowWriter.Value().Number(Format).Number(Run).Number(at.Segment).Number(at.Offset).Fixed64(at.Chain)
+                    .Number(MissingSegments).ToArray();
                 Rows.Put(RowWriter.Key(RowKind.Marker, 0).ToArray(), marker);
                 Rows.Seal();
             }

@@ -25,7 +25,7 @@ internal sealed partial class RangeKeys
         next?.Write(entries);
         var value = entries.Span.IsEmpty ? null : entries.ToArray();
         index.Rows.Put(KeyRow(hash).ToArray(), value);
-        var (before, after) = (SoundOf(old), SoundOf(next));
+        var (before, after) = (StateOf(old), StateOf(next));
         // A copy by compaction changes the place alone.
         var newValues = before == after ? 0 : SetOrders(key, before, after);
         lock (_lock)
@@ -48,7 +48,7 @@ internal sealed partial class RangeKeys
         {
             await index.ChangeAsync(() =>
             {
-                foreach (var key in some.Where(key => SoundOf(Find(key.Key)) == key with { ConfirmedAt = null }))
+                foreach (var key in some.Where(key => StateOf(Find(key.Key)) == key with { ConfirmedAt = null }))
                 {
                     var (row, state) = (key.EndRow(range).ToArray(), key.WriteState(RowWriter.Value()));
                     index.Rows.Put(row, (key.ConfirmedAt is { } at ? state.Number(index.Run).Number(at.Ticks) : state).ToArray());
@@ -70,10 +70,10 @@ internal sealed partial class RangeKeys
         _unsaved.Clear();
     }
 
-    /// <summary>A damaged key is in no order and no leaf, so that repair brings it back.</summary>
-    private static IndexedKey? SoundOf(PlacedKey? key) => key is { Place.IsDamaged: false } sound ? sound.State : null;
+    private static IndexedKey? StateOf(PlacedKey? key) =>
+        key is { Place.IsDamaged: true, State: var state } ? state with { Traits = state.Traits | KeyTraits.Damaged } : key?.State;
 
-    /// <summary>Returns the key's term in its leaf.</summary>
+    /// <summary>Returns the key's term in its leaf. A damaged key has none, so that repair brings it back.</summary>
     private ulong Tally(Bucket bucket, ulong hash, PlacedKey? entry, int sign)
     {
         if (entry is not { } key) return 0;
@@ -90,14 +90,14 @@ internal sealed partial class RangeKeys
         var (rows, state) = (index.Rows, after?.WriteState(RowWriter.Value()).ToArray());
         rows.Put(RowWriter.Key(RowKind.Name, range).Name(key).ToArray(), state);
         if (before is { MayEnd: true } ended) rows.Put(ended.EndRow(range).ToArray(), null);
-        if (after is { MayEnd: true } ending) rows.Put(ending.EndRow(range).ToArray(), state);
+        if (after is { MayEnd: true } ending && !ending.Is(KeyTraits.Damaged)) rows.Put(ending.EndRow(range).ToArray(), state);
         var (oldEnd, end) = (before?.CellEnd ?? 0, after?.CellEnd ?? 0);
         if (!CellNames.IsBucket(key.Bucket) || (oldEnd, end) is (0, 0)) return 0;
 
         rows.Put(RowWriter.Key(RowKind.PresentCell, range).Name(key).ToArray(), end == 0 ? null : state);
-        if (oldEnd != end && oldEnd is not (0 or CellExpiry.Never)) rows.Put(ExpiringRow(oldEnd), null);
         if (end is not (0 or CellExpiry.Never)) rows.Put(ExpiringRow(end), state);
         if (oldEnd == end) return 0;
+        if (oldEnd is not (0 or CellExpiry.Never)) rows.Put(ExpiringRow(oldEnd), null);
         var old = CellCounts.Read(new RowReader(Get(ValueRow(RowKind.Value, key))));
         var counts = old.With(key.Key, oldEnd, -1).With(key.Key, end, 1);
         rows.Put(ValueRow(RowKind.Value, key).ToArray(), counts.ToRow());

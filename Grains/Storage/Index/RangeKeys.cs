@@ -30,13 +30,13 @@ internal sealed partial class RangeKeys(KeyIndex index, int range)
     /// <summary>The keys, damaged ones included.</summary>
     public long Count => Volatile.Read(ref _count);
 
-    /// <summary>The buckets that have keys here which are not damaged.</summary>
+    /// <summary>The buckets that have keys here, if only damaged ones.</summary>
     public List<(string Name, BucketTotals Totals)> Buckets
     {
         get
         {
             lock (_lock)
-                return [.. _buckets.Values.Where(static each => each.Totals.Keys > 0).Select(static each => (each.Name, each.Totals))];
+                return [.. _buckets.Values.Where(static each => each.Totals != default).Select(static each => (each.Name, each.Totals))];
         }
     }
 
@@ -47,7 +47,7 @@ internal sealed partial class RangeKeys(KeyIndex index, int range)
         lock (_lock) return _buckets.GetValueOrDefault(bucket)?.Totals ?? default;
     }
 
-    public bool Holds(string bucket) => TotalsOf(bucket).Keys > 0;
+    public bool Holds(string bucket) => TotalsOf(bucket) != default;
 
     public long Sum(Func<BucketTotals, long> figure)
     {
@@ -159,6 +159,7 @@ internal sealed partial class RangeKeys(KeyIndex index, int range)
 
         foreach (var key in new RangeScan(this).States(() => cursor, RowWriter.TableBytes))
         {
+            if (key.Is(KeyTraits.Damaged)) continue;
             var (hash, digest) = key.Held;
             var term = BucketTotals.TermOf(hash, digest);
             (sums[LeafOf(hash)], checksum, count) = (unchecked(sums[LeafOf(hash)] + term), checksum ^ term, count + 1);

@@ -31,16 +31,16 @@ internal sealed class IndexReplay(RecoveredLog log, ILogger logger)
             log.Index = await log.Index.RestartAsync();
         }
 
-        log.Flushed = log.Index.Position;
+        (log.Flushed, log.Index.MissingSegments) = (log.Index.Position, CountMissing(segments));
         _allBytes = segments.Where(segment => segment.Number >= log.Flushed.Segment).Sum(static segment => (long)segment.Length);
         if (log.Flushed == default && segments.Count > 0) logger.IndexProgress(0, _allBytes >> 20, 0);
     }
 
     public void Add(int range, ObjectKey key, RecordPlace place, ReadOnlySpan<byte> body)
     {
-        log.End = log.End.After(place);
+        log.End = log.End.After(key, place);
         // A record that once could not be read may be whole again.
-        if (log.Flushed.Covers(place) && log.Usage.Of(place.Segment).DamagedKeys == 0) return;
+        if (log.Flushed.Covers(place) && (log.Usage.Of(place.Segment).DamagedKeys == 0 || Removal.Is(key, place))) return;
         var set = IndexedKey.NeedsSet(key, place.Digest) && VersionSetCodec.TryRead(body, out var read) ? read : null;
         _waiting.Add((range, key, place, set));
         _waitingBytes += place.Length;
@@ -118,6 +118,10 @@ internal sealed class IndexReplay(RecoveredLog log, ILogger logger)
         log.Index.Change(change);
     });
 
+    private int CountMissing(List<Segment> segments) => segments is [.., var last]
+        ? Math.Max(0, last.Number - segments.Count - log.Removed.Intervals.Sum(static removed => removed.Last - removed.First + 1))
+        : 0;
+
     /// <summary>Why the log does not continue an index; null if it does.</summary>
     private async ValueTask<string?> RefuseAsync(LogPosition position, List<Segment> segments, Func<int, int> endOf)
     {
@@ -126,10 +130,15 @@ internal sealed class IndexReplay(RecoveredLog log, ILogger logger)
         if (log.Removed.Intervals.Any(removed => removed.Last >= position.Segment)) return "Compaction has removed records that it lacks.";
         var at = segments.FindIndex(segment => segment.Number == position.Segment);
         if (at < 0) return "It is ahead of the log.";
+        if (CountMissing(segments) < log.Index.MissingSegments) return "It lacks a segment that is back.";
         var found = LogPosition.StartOf(segments[at]);
         var scanner = new SegmentScanner(segments[at].File, position.Segment, log.StoreId!.Value, Math.Min(position.Offset, endOf(at)));
         while (await scanner.MoveNextAsync())
-            if (scanner is { Kind: StretchKind.Record, Head.Kind: RecordKind.Set }) found = found.After(scanner.Place);
+        {
+            if (scanner is not { Kind: StretchKind.Record, Head.Kind: RecordKind.Set }) continue;
+            if (RecordCodec.TryReadKey(scanner.Key, out _, out var key)) found = found.After(key, scanner.Place);
+        }
+
         return found == position ? null : "It is ahead of the log, or of another copy of the store.";
     }
 }

@@ -12,10 +12,11 @@ internal sealed class IndexUpkeep(
     private const long QuickLogBytes = 128L << 20;
 
     private long _flushedBytes;
+    private bool _isPutOff;
     private KeyIndex? _rebuilt;
 
     /// <summary>Flushes come further apart in a large store, since each makes a file that has to be merged.</summary>
-    public bool IsFlushDue => state.Flushed.Segment < state.End.Segment
+    public bool IsFlushDue => _isPutOff || state.Flushed.Segment < state.End.Segment
         || log.WrittenBytes - _flushedBytes >= Math.Max(options.SnapshotAfterBytes, Math.Min(log.DataBytes / 4, QuickLogBytes));
 
     /// <summary>
@@ -24,31 +25,42 @@ internal sealed class IndexUpkeep(
     public static bool IsSnapshot(string name) => Segment.NumberOf(name, "index-", ".snapshot") is not null;
 
     /// <summary>Nothing depends on a flush but the time of the next start, so a full disk only puts it off.</summary>
-    public async ValueTask FlushAsync()
+    public async ValueTask FlushAsync(bool isLogClosed = false)
     {
         try
         {
-            // An index that a loss of power leaves ahead of the log has to be rebuilt.
-            if (log.HasUnsynced || log.HasUnsure) await commits.AppendAsync(PendingRecord.ForSync());
-            (_flushedBytes, state.Flushed) = (log.WrittenBytes, await state.Index.FlushAsync());
+            // The index must not know more than the log, of records or of damage. This costs nothing if the log is up to date.
+            if (!isLogClosed) await commits.AppendAsync(PendingRecord.ForSync());
+            (_flushedBytes, state.Flushed, _isPutOff) = (log.WrittenBytes, await state.Index.FlushAsync(), false);
         }
         catch (StoreFullException exception)
         {
-            logger.IndexNotFlushed(directory.Name, exception.Message);
+            if (!_isPutOff) logger.IndexNotFlushed(directory.Name, exception.Message);
+            _isPutOff = true;
         }
     }
 
     /// <summary>Fills a new index from the log. Meanwhile the damaged one refuses reads and writes, and other replicas serve them.</summary>
     public async ValueTask RebuildAsync(CancellationToken cancellationToken)
     {
-        // Waits for the last batch that began before the damage was found.
-        await commits.AppendAsync(PendingRecord.ForSync());
+        try
+        {
+            await commits.AppendAsync(PendingRecord.ForSync());
+        }
+        catch (IOException exception) when (exception is StoreFullException or StoreUnavailableException)
+        {
+            // A refusal shows as well that the last batch has ended which began before the damage was found.
+        }
+
         if (_rebuilt is null) logger.IndexRefused(state.Index.Damage!.Message);
         _rebuilt ??= state.Index;
         try
         {
-            var fresh = new RecoveredLog(log.StoreId, _rebuilt = await _rebuilt.RestartAsync());
-            var segments = log.Sealed().Append(log.Newest!).Select(static each => new Segment(each.Number, each.File, each.Header));
+            // A change that ran out of memory has spoiled only the buffer.
+            _rebuilt = await _rebuilt.RestartAsync(keepsRows: _rebuilt.Damage?.InnerException is OutOfMemoryException);
+            var fresh = new RecoveredLog(log.StoreId, _rebuilt);
+            var segments = log.Sealed().Append(log.Newest).OfType<Segment>()
+                .Select(static each => new Segment(each.Number, each.File, each.Header));
             await new LogRecovery([.. segments], fresh, logger, cancellationToken).RunAsync();
             // Only a start takes the votes from a node that has lost records.
             if (fresh.HasNewDamage || fresh.Recovery.TornBytes > 0) throw new IOException("Its index and its log are both damaged.");
@@ -56,7 +68,7 @@ internal sealed class IndexUpkeep(
             (state.Index, state.Flushed, _rebuilt) = (fresh.Index, default, null);
             logger.IndexRebuilt(directory.Name, fresh.Recovery.Keys);
         }
-        catch (IOException exception) when (exception is not StoreFullException)
+        catch (Exception exception) when (exception is not (StoreFullException or OperationCanceledException))
         {
             logger.StoreFailed(directory.Name, exception);
             throw state.Index.Fail(commits.Fail(exception));

@@ -151,12 +151,11 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public ValueTask<IReadOnlyList<int>> ListRangesAsync() =>
-        new([.. _recovered.Index.Ranges.Where(static range => range.Count > 0).Select(static range => range.Range)]);
+    public ValueTask<IReadOnlyList<int>> ListRangesAsync() => new([.. HeldRanges().Select(static range => range.Range)]);
 
     /// <inheritdoc/>
-    public ValueTask<IReadOnlyList<RangeSize>> GetSizesAsync() => new([.. _recovered.Index.Ranges.Where(static range => range.Count > 0)
-        .Select(static range => new RangeSize(range.Range, range.Count, range.Sum(static bucket => bucket.Bytes)))]);
+    public ValueTask<IReadOnlyList<RangeSize>> GetSizesAsync() =>
+        new([.. HeldRanges().Select(static range => new RangeSize(range.Range, range.Count, range.Sum(static bucket => bucket.Bytes)))]);
 
     /// <summary>Makes everything durable that was acknowledged, for policies that sync later.</summary>
     /// <exception cref="StoreFullException">No space is left.</exception>
@@ -183,7 +182,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
             // By itself, behind all that is durable: what is torn ahead of it is damage.
             await _directory.RunAsync(() => _log.WriteAsync([new PendingRecord(RecordCodec.Closed()) { MustSync = true }]));
             await _log.TrimAsync();
-            if (_recovered.Index.Damage is null) await _upkeep.FlushAsync();
+            if (_recovered.Index.Damage is null) await _upkeep.FlushAsync(isLogClosed: true);
         }
         catch (IOException exception)
         {
@@ -237,7 +236,14 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
 
     KeyIndex INodeStore.Index => _recovered.Index;
 
-    ValueTask<(long Total, long Free)?> INodeStore.GetSpaceAsync() => _directory.GetSpaceAsync();
+    DiskReserve INodeStore.Disk => _log.Disk;
+
+    private IEnumerable<RangeKeys> HeldRanges()
+    {
+        var index = _recovered.Index;
+        index.ThrowIfDamaged();
+        return index.Ranges.Where(static range => range.Count > 0);
+    }
 
     /// <summary>True once, when keys were removed and then none for some rounds of maintenance.</summary>
     private bool HaveRemovalsEnded()

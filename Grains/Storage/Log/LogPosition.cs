@@ -1,4 +1,5 @@
 using OrleansKv.AntiEntropy;
+using OrleansKv.Replicas;
 
 namespace OrleansKv.Storage.Log;
 
@@ -9,12 +10,17 @@ namespace OrleansKv.Storage.Log;
 internal readonly record struct LogPosition(int Segment, int Offset, ulong Chain)
 {
     public static LogPosition StartOf(Segment segment) => new(
-        segment.Number, SegmentHeader.Bytes, segment.Header is { } head ? Mix(Mix(head.StoreId, head.Epoch), head.Stamp) : 0);
+        segment.Number, SegmentHeader.Bytes,
+        segment.Header is { } head ? Mix(head.StoreId, head.Epoch, head.Stamp, (ulong)head.PreviousEnd, (ulong)head.Capacity) : 0);
 
-    public LogPosition After(RecordPlace place) =>
-        new(Segment, place.Offset + place.Length, Mix(Chain, RecordFormat.Position(place.Offset, (int)place.Digest)));
+    public LogPosition After(ObjectKey key, RecordPlace place) =>
+        new(Segment, place.Offset + place.Length, Mix(Chain, KeyHash.Of(key), place.Position, place.Digest));
 
     public bool Covers(RecordPlace place) => place.Position < RecordFormat.Position(Segment, Offset);
 
-    private static ulong Mix(ulong hash, ulong value) => KeyHash.Mix(unchecked(KeyHash.Mix(hash) + value));
+    private static ulong Mix(ulong hash, params ReadOnlySpan<ulong> values)
+    {
+        foreach (var value in values) hash = KeyHash.Mix(hash) ^ value;
+        return hash;
+    }
 }

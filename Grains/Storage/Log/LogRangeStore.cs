@@ -18,8 +18,6 @@ internal sealed class LogRangeStore(
 
     public IDotCounter Counter { get; } = new LogDotCounter(epochs);
 
-    public ValueTask<VersionSet?> ReadAsync(ObjectKey key) => TryRead(key, out var set) ? new(set) : LoadAsync(key);
-
     /// <summary>Reads what the store or the system has in memory.</summary>
     public bool TryRead(ObjectKey key, out VersionSet? set)
     {
@@ -31,11 +29,8 @@ internal sealed class LogRangeStore(
 
     public bool HoldsLower(ObjectKey key, long ballot) => FindHeld(key) is { } place && Ballots.IsBelow(key.Bucket, place, ballot);
 
-    public ValueTask<uint> WriteAsync(ObjectKey key, VersionSet set)
-    {
-        state.Index.ThrowIfDamaged();
-        return commits.AppendAsync(new PendingRecord(this, key, set, maxRecordBytes));
-    }
+    public ValueTask<uint> WriteAsync(ObjectKey key, VersionSet set) =>
+        commits.AppendAsync(new PendingRecord(this, key, set, maxRecordBytes));
 
     public ValueTask<IReadOnlyList<StoredKey>> ListAsync() =>
         Keys.ScanAsync<IReadOnlyList<StoredKey>>(
@@ -57,7 +52,7 @@ internal sealed class LogRangeStore(
     /// <summary>The same for a copy. Damage that was found meanwhile at the old place matters no more.</summary>
     internal void Move(ObjectKey key, RecordPlace from, RecordPlace to)
     {
-        state.Advance(to);
+        state.Advance(key, to);
         if (Keys.Find(key) is not { } known) state.Usage.AddRemovals(to.Segment, to.Length);
         else Keys.Set(key, known with { Place = to });
         if (cache.Find(range, key, from.Position) is { } set) cache.Put(range, key, set, to.Length, onlyInPlace: true, to.Position);
@@ -136,7 +131,7 @@ internal sealed class LogRangeStore(
         return set;
     }
 
-    private async ValueTask<VersionSet?> LoadAsync(ObjectKey key)
+    public async ValueTask<VersionSet?> ReadAsync(ObjectKey key)
     {
         while (await Keys.FindAsync(key) is { Place: var place })
         {

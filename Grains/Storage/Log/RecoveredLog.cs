@@ -50,13 +50,13 @@ internal sealed class RecoveredLog(ulong? storeId, KeyIndex index)
     /// <summary>Enters the log's next record, and returns the one that it replaces. Part of a <see cref="KeyIndex.Change"/>.</summary>
     public PlacedKey? Enter(int range, ObjectKey key, RecordPlace place, VersionSet? set, bool isWrite)
     {
-        Advance(place);
+        Advance(key, place);
         if (!Removal.Is(key, place)) return Index[range].Set(key, new PlacedKey(IndexedKey.Of(key, place.Digest, set), place), isWrite);
         Usage.AddRemovals(place.Segment, place.Length);
         return Index[range].Set(key, null);
     }
 
-    public void Advance(RecordPlace place) => Index.Position = Index.Position.After(place);
+    public void Advance(ObjectKey key, RecordPlace place) => Index.Position = Index.Position.After(key, place);
 
     public void Observe(ulong epoch, ulong mark)
     {
