@@ -56,7 +56,7 @@ internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
 
     public RangeKeys this[int range] => _ranges.GetOrAdd(range, static (number, index) => new RangeKeys(index, number), this);
 
-    /// <summary>Runs work that may block. Any I/O error but a full disk counts as damage of the index.</summary>
+    /// <summary>Runs work that may block. Any I/O error that does not pass counts as damage of the index.</summary>
     /// <exception cref="StoreUnavailableException">The index is damaged.</exception>
     public ValueTask<T> RunAsync<T>(Func<T> work) => engine.RunAsync(() =>
     {
@@ -179,7 +179,7 @@ internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
         {
             if (Damage is null) work();
         }
-        catch (IOException exception) when (exception is not StoreFullException)
+        catch (IOException exception) when (exception is not (StoreFullException or StoreUnavailableException))
         {
             Interlocked.CompareExchange(ref _damage, exception, null);
         }

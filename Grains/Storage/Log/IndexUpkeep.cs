@@ -56,8 +56,9 @@ internal sealed class IndexUpkeep(
         _rebuilt ??= state.Index;
         try
         {
-            // A change that ran out of memory has spoiled only the buffer.
-            _rebuilt = await _rebuilt.RestartAsync(keepsRows: _rebuilt.Damage?.InnerException is OutOfMemoryException);
+            // A change that ran out of memory or file handles has spoiled only the buffer.
+            _rebuilt = await _rebuilt.RestartAsync(
+                keepsRows: _rebuilt.Damage?.InnerException is OutOfMemoryException or StoreUnavailableException);
             var fresh = new RecoveredLog(log.StoreId, _rebuilt);
             var segments = log.Sealed().Append(log.Newest).OfType<Segment>()
                 .Select(static each => new Segment(each.Number, each.File, each.Header));
