@@ -24,6 +24,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     private readonly QuorumReader _reader = services.GetRequiredService<QuorumReader>();
     private readonly QuorumWriter _writer = services.GetRequiredService<QuorumWriter>();
     private readonly ContextTokens _tokens = services.GetRequiredService<ContextTokens>();
+    private readonly ReadTokens _readTokens = services.GetRequiredService<ReadTokens>();
     private readonly ValueMerges _merges = services.GetRequiredService<ValueMerges>();
     private readonly SiblingPace _siblingPace = services.GetRequiredService<SiblingPace>();
     private readonly WorkUnderWay _requests = services.GetRequiredService<WorkUnderWay>();
@@ -115,16 +116,9 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         var live = set.Live(now);
         if (bucket.Conflict == ConflictPolicy.Merge && request.Sibling is null) live = _merges.Show(live);
         CoordinationMetrics.ReadFound(live.Length);
-        var (context, tag) = (set.Context, VersionSetTag.Of(set, now));
-        if (request.Sibling is { } shown && live.Any(sibling => sibling.Dot != shown))
-        {
-            // A client that is shown one of several versions has not seen the others: its tokens cover that one.
-            var version = live.FirstOrDefault(sibling => sibling.Dot == shown);
-            context = version is null ? CausalContext.Empty : CausalContext.Empty.With(shown, version.Written);
-            tag = version is null ? null : VersionSetTag.Of(set, shown, now);
-        }
-
-        var token = context.IsEmpty ? null : _tokens.Encode(request.Key, context, set.Siblings);
+        var (token, tag) = request.Sibling is { } shown
+            ? _readTokens.OfSibling(request.Key, set, shown, now)
+            : _readTokens.Of(request.Key, set, now);
         // What is left of a value's life is told from when it was read, whatever the client's clock says.
         DateTimeOffset? readAt = live.Any(static version => version.Content.ExpiresAt is not null) ? now : null;
         return new GetResult(null, live, token, tag) { RingVersion = RingVersion, ReadAt = readAt };

@@ -153,6 +153,7 @@ public static class KvSiloBuilderExtensions
         services.TryAddSingleton(new ReadyWork(IdleQueue.Shared.ForMessages()));
         services.AddSingleton<Peers>().AddSingleton<NodeLinks>().AddSingleton<ReplicaCalls>().AddSingleton<SiblingPace>();
         services.AddSingleton<QuorumReader>().AddSingleton<QuorumWriter>();
+        services.AddSingleton<ReadTokens>();
         services.AddSingleton<OwnCoordinators>();
         services.AddSingleton<ICoordinatorGrain>(static provider => provider.GetRequiredService<OwnCoordinators>());
         services.AddSingleton<Redis.ICommandRunner>(static provider => provider.GetRequiredService<OwnCoordinators>());
