@@ -108,6 +108,10 @@ public sealed record WriteCommand(
     /// <inheritdoc cref="MergeCommand.KindVersion"/>
     [Id(11)]
     internal long? KindVersion { get; init; }
+
+    /// <summary>Another minter may have made this write already, so a failed condition must say what the replica has seen.</summary>
+    [Id(12)]
+    internal bool AsksForSeen { get; init; }
 }
 
 /// <summary>What must hold of the key's present version set for a write to be made (RFC 9110, section 13).</summary>
@@ -136,7 +140,7 @@ public sealed record WriteReply(
     [property: Id(1)] VersionSet? Set,
     [property: Id(2)] Dot Dot)
 {
-    /// <summary>Where a condition has failed: the writes that the replica knew of.</summary>
+    /// <summary>Where a condition has failed, and the command asks for it: the writes that the replica knew of.</summary>
     [Id(3)]
     internal CausalContext? Seen { get; init; }
 }

@@ -53,8 +53,11 @@ internal sealed partial class Replica(
     /// <summary>The keys whose writes have begun and are not committed yet.</summary>
     public ICollection<ObjectKey> InFlight => _inFlight.Keys;
 
-    /// <summary>Without the catalog, a plain value in a linearizable bucket can only come from an old disk, and is dropped.</summary>
-    private bool HasCatalog => node.Catalog?.State.Level != FeatureLevel.Oldest;
+    /// <summary>
+    /// At the oldest level, a plain value in a linearizable bucket can only come from an old disk, and is dropped. A node that does not
+    /// know the level yet keeps it.
+    /// </summary>
+    private bool KeepsStrayValues => node.Catalog?.State.Level != FeatureLevel.Oldest;
 
     private async Task<WriteReply> MintNowAsync(WriteCommand command, bool isOperation, TaskCompletionSource<WriteReply>? early)
     {
@@ -88,7 +91,7 @@ internal sealed partial class Replica(
             var cutoff = Math.Max(node.Deletions.CutoffOf(command.Key), DeletedCounts.MarkOf(command.Key, current));
             current = node.Deletions.Apply(command.Key, current);
             if (command.Precondition is { } precondition && !PreconditionCheck.Holds(precondition, current, node.Time.GetUtcNow()))
-                return Refused(WriteStatus.PreconditionFailed) with { Seen = HasCatalog ? current.Context : null };
+                return Refused(WriteStatus.PreconditionFailed) with { Seen = command.AsksForSeen ? current.Context : null };
             if (Mint(command, current, around, cutoff, out var dot, out var next) is { } reason) return Refused(reason);
             if (flight.IsNewKey && !node.Memory.Admits(command.Key, !current.IsNothing || !NodeMemory.AddsValue(command.Key, next)))
                 return Refused(WriteStatus.MemoryFull);
@@ -125,7 +128,7 @@ internal sealed partial class Replica(
         var cause = isRepair ? CommitCause.Exchange : CommitCause.Write;
         if (command.Set.IsRegister()) return isRepair ? await AcceptAsync(command.Key, command.Set, cause) : WriteStatus.NeedsConsensus;
         if (node.StateOf(command.Key.Bucket) is not BucketState.Plain and var state)
-            return isRepair && state == BucketState.Linearizable && !HasCatalog ? WriteStatus.Stored : WriteStatus.NeedsConsensus;
+            return isRepair && state == BucketState.Linearizable && !KeepsStrayValues ? WriteStatus.Stored : WriteStatus.NeedsConsensus;
         // Values from before the type are spread as they are, unless their nodes set them aside.
         if (hasType(command.Key.Bucket)
             && (command.Conflict != ConflictPolicy.Merge || node.Catalog?.Find(command.Key.Bucket)?.KindSince > 0))
@@ -183,7 +186,7 @@ internal sealed partial class Replica(
         {
             var held = flight.Newest ?? (ReplacesUnread(key, record) ? VersionSet.Empty : await LoadAsync(key, flight));
             // This may be the only copy of an acknowledged write. The replica has no vote on the key until that is set aside.
-            if (HasCatalog && !held.Siblings.IsEmpty && !held.IsRegister()) return WriteStatus.NeedsConsensus;
+            if (KeepsStrayValues && !held.Siblings.IsEmpty && !held.IsRegister()) return WriteStatus.NeedsConsensus;
             if (flight.IsNewKey && !node.Memory.Admits(key, mayUseReserve: true)) return WriteStatus.MemoryFull;
             var highest = RegisterRecords.BallotOf(held) >= RegisterRecords.BallotOf(record) ? held : record;
             await CommitAsync(key, flight, highest, standIn: null, cause);

@@ -9,13 +9,14 @@ using OrleansKv.Versioning;
 
 namespace OrleansKv.Upgrade;
 
-/// <summary>Replaces four services by ones that also work at feature level 1. A release without that level needs none of this.</summary>
+/// <summary>Replaces five services by ones that also work at feature level 1. A release without that level needs none of this.</summary>
 internal static class UpgradeServices
 {
     public static void AddUpgrade(this IServiceCollection services) => services
         .AddSingleton<BucketCache>().AddSingleton<BucketObjects>().AddSingleton<BucketDecisions>().AddSingleton<AccessObject>()
         .AddSingleton<LevelOne>()
         .AddSingleton<ClusterCatalog, UpgradingCatalog>()
+        .AddSingleton<ReplicaCalls, LevelOneReplicaCalls>()
         .AddSingleton<BucketLookup, UpgradingLookup>()
         .AddSingleton<BucketChanges, UpgradingChanges>()
         .AddSingleton<ReplicationTable, UpgradingLinks>()

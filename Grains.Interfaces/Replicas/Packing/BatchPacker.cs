@@ -61,7 +61,7 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
 
     private BatchPacker Add(WriteCommand write) => Add(write.Key).Add(write.Content).Add(write.Context).Add((long)write.Conflict)
         .Add(write.Precondition).Add(write.Known).Add(write.RingVersion).Add(write.Deadline.UtcTicks).Add(write.StandIn)
-        .Add(write.IsTouch).Add((long?)write.KnownDigest).Add(write.KindVersion);
+        .Add(write.IsTouch).Add((long?)write.KnownDigest).Add(write.KindVersion).Add(write.AsksForSeen);
 
     private BatchPacker Add(RegisterOperation? operation) => operation is null ? Add(false) : Add(true).Add((long)operation.Action)
         .Add(operation.Content).Add(operation.Condition).Add(operation.Ttl).Add(operation.Amount).Add((long)operation.Id)

@@ -61,6 +61,7 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
         (uint?)NumberOrNull())
     {
         KindVersion = NumberOrNull(),
+        AsksForSeen = Flag(),
     };
 
     private MergeCommand Store() => new(Key(), Set()!, (ConflictPolicy)Number(), Number(), StandIn())

@@ -20,12 +20,6 @@ internal static class EncodedSets
     public static VersionSet Decode(CallBatch bytes) =>
         VersionSetCodec.TryRead(bytes.Value.AsSpan(), out var set) ? set : throw new FormatException("A version set arrived damaged.");
 
-    public static MergeCall CallOf(MergeCommand merge, int range) =>
-        new(merge.Key.Bucket, merge.Conflict, new(new(merge.Key.Key, range, merge.RingVersion), Encode(merge.Set)))
-        {
-            KindVersion = merge.KindVersion,
-        };
-
     public static MergeCommand CommandOf(string bucket, ConflictPolicy conflict, BulkMerge merge, long? kindVersion = null) =>
         new(new(bucket, merge.Key.Key), Decode(merge.Set), conflict, merge.Key.RingVersion)
         {

@@ -108,10 +108,10 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
     }
 
     /// <summary>Returns the reply, or a <see cref="CallFailed"/>.</summary>
-    public Task<LinkMessage> CallAsync(LinkMessage request, TimeSpan wait, Action<MintDone>? onEarly = null)
+    public Task<LinkMessage> CallAsync(LinkMessage request, TimeSpan wait)
     {
         var reply = new TaskCompletionSource<LinkMessage>();
-        Post(Expect(wait, reply.SetResult, onEarly), request);
+        Post(Expect(wait, reply.SetResult), request);
         return reply.Task;
     }
 

@@ -179,7 +179,7 @@ internal sealed class Quorum
     public ImmutableArray<ReplicaOutcome> Outcomes() =>
         [.. _outcomes.Select(static outcome => new ReplicaOutcome(outcome.Node, outcome.Status, outcome.Detail))];
 
-    private static bool IsAmong(ImmutableArray<ReplicaReference> replicas, string node)
+    public static bool IsAmong(ImmutableArray<ReplicaReference> replicas, string node)
     {
         foreach (var replica in replicas)
             if (replica.Node == node) return true;

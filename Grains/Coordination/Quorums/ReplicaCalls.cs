@@ -10,7 +10,7 @@ namespace OrleansKv.Coordination;
 /// Calls a replica by the cheapest way: directly on this node, over the link while other requests run, and otherwise as a grain. A node
 /// that is in doubt, or runs an earlier release, is always called as a grain.
 /// </summary>
-internal sealed class ReplicaCalls(WorkUnderWay requests, NodeLinks links, ProcessLoad? process = null)
+internal class ReplicaCalls(WorkUnderWay requests, NodeLinks links, ProcessLoad? process = null)
 {
     /// <summary>To copy a larger value costs more than a message of its own.</summary>
     private const int MaxEncodedBytes = 32 * 1024;
@@ -35,10 +35,9 @@ internal sealed class ReplicaCalls(WorkUnderWay requests, NodeLinks links, Proce
     {
         if (replica.Own is { } own) return own.MergeAsync(command);
         var isSmallWrite = command.IsNewWrite && command.Set.ValueBytes() <= MaxEncodedBytes;
-        if (!isSmallWrite || LinkTo(replica) is not { } link || (command.StandIn is not null && !link.Packs))
-            return replica.Grain.MergeAsync(command).AsTask();
-        LinkMessage call = link.Packs ? new StoreCall(replica.Range, command) : EncodedSets.CallOf(command, replica.Range);
-        return CallAsync(link, call, static done => ((MergeDone)done).Status);
+        return isSmallWrite && LinkTo(replica) is { } link && CallOf(link, replica.Range, command) is { } call
+            ? CallAsync(link, call, static done => ((MergeDone)done).Status)
+            : replica.Grain.MergeAsync(command).AsTask();
     }
 
     /// <inheritdoc cref="Replica.MintAsync"/>
@@ -65,6 +64,9 @@ internal sealed class ReplicaCalls(WorkUnderWay requests, NodeLinks links, Proce
         ReferenceEquals(reply.Set?.Siblings.FirstOrDefault(version => version.Dot == reply.Dot)?.Content, sent)
             ? new MintDone(WithContent(reply, RegisterRecords.Nothing), LacksValue: true, isEarly)
             : new MintDone(reply, LacksValue: false, isEarly);
+
+    /// <summary>Null if the link cannot carry the merge.</summary>
+    protected virtual LinkMessage? CallOf(NodeLink link, int range, MergeCommand merge) => link.Packs ? new StoreCall(range, merge) : null;
 
     private static Task<WriteReply> MintAsync(NodeLink link, MintCall call, TaskCompletionSource<WriteReply>? early)
     {

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Versioning;
@@ -145,7 +146,7 @@ internal sealed partial class QuorumRead
             {
                 var call = read.AskAsync(i, read._homes[i], isLate: false, forDigest: read._fetch is { } other && other.Source != i);
                 if (read._fetch is { } fetch && fetch.Source == i) fetch.SourceCall = call;
-                if (!awaited.IsDefault && awaited.Any(each => each.Node == read._homes[i].Node)) (read._awaited ??= []).Add(call);
+                if (!awaited.IsDefault && Quorum.IsAmong(awaited, read._homes[i].Node)) (read._awaited ??= []).Add(call);
                 continue;
             }
 
@@ -201,7 +202,15 @@ internal sealed partial class QuorumRead
         if (target.Bucket.Consistency == Consistency.Strong) return [];
         var table = peers.Replicas;
         var homes = table.HomeReplicas(KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, table.Ring.KeyRanges), target.Bucket.N);
-        return [.. homes.Where(home => peers.IsReachable(home.Node)).DistinctBy(table.ZoneOf).Skip(1)];
+        var minters = new List<ReplicaReference>(homes.Length);
+        foreach (var home in homes)
+        {
+            var isMinter = peers.IsReachable(home.Node);
+            foreach (var earlier in minters) isMinter &= table.ZoneOf(earlier) != table.ZoneOf(home);
+            if (isMinter) minters.Add(home);
+        }
+
+        return minters.Count > 1 ? [.. CollectionsMarshal.AsSpan(minters)[1..]] : [];
     }
 
     private uint Lagging()

@@ -78,6 +78,7 @@ internal sealed class QuorumWrite
                 _peers.Time.GetUtcNow() + wait, _places[i].StandIn, _intent.IsTouch, _intent.KnownDigest)
             {
                 KindVersion = _target.KindVersion,
+                AsksForSeen = _late is not null,
             };
             var entrusted = _places[i].Replica.Calls.Entrusted;
             entrusted.Begin(0);

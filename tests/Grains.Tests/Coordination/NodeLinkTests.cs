@@ -109,7 +109,12 @@ public sealed class NodeLinkTests
     private Task<LinkMessage> Call(int bytes = 0, Action<MintDone>? onEarly = null)
     {
         var merge = new MergeCall("b", ConflictPolicy.Siblings, new BulkMerge(default, new CallBatch([.. new byte[bytes]])));
-        return _nodes.Work.BeginAsync(() => _link.CallAsync(merge, TimeSpan.FromSeconds(5), onEarly));
+        return _nodes.Work.BeginAsync(() =>
+        {
+            var reply = new TaskCompletionSource<LinkMessage>();
+            _link.Post(_link.Expect(TimeSpan.FromSeconds(5), reply.SetResult, onEarly), merge);
+            return reply.Task;
+        });
     }
 
     private void Pass(int milliseconds)

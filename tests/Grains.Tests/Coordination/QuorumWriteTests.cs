@@ -157,6 +157,7 @@ public sealed class QuorumWriteTests
         var write = Start(needed: 2, timeout: TimeSpan.FromSeconds(60));
         var seen = FakeReplicas.Minted(_replicas.Homes[maker].Node, 1, "v").Context;
         _replicas.Time.Advance(ReplicaTimeout);
+        Assert.Equal([false, true], _replicas.Homes[..2].Select(static home => home.Writes[0].Request.AsksForSeen));
         _replicas.Homes[1].Writes[0].Answer(new WriteReply(WriteStatus.PreconditionFailed, null, default) { Seen = seen });
         _replicas.Time.Advance(ReplicaTimeout);
         Assert.Equal(code, write.Finished().Error!.Code);

@@ -72,6 +72,15 @@ public sealed class KeyRangeGrainTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_failed_condition_says_what_the_replica_has_seen_only_on_request()
+    {
+        var first = await WriteAsync("first");
+        var create = Command("second", CausalContext.Empty) with { Precondition = new(MustBeAbsent: true, []) };
+        Assert.Null((await Replica.WriteAsync(create)).Seen);
+        Assert.True((await Replica.WriteAsync(create with { AsksForSeen = true })).Seen!.Contains(first.Dot));
+    }
+
+    [Fact]
     public async Task A_merge_of_what_is_stored_already_writes_nothing()
     {
         var set = (await WriteAsync("v")).Set!;
