@@ -186,43 +186,70 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
             await Task.Delay(IsOwn || IsSlow ? Tick : FirstLook, peers.Time);
             var (now, before) = (Now, silo);
             var isReplaced = !IsOwn && !Equals(silo = peers.Nodes.AddressOf(node), before);
-            List<Call> ended;
-            CallFailed? failure;
+            EndCalls(isReplaced ? new CallFailed("The node's process has ended.") : null);
             TimeSpan oldest;
             lock (_lock)
             {
                 oldest = IsOwn || _calls.Count == 0 ? TimeSpan.Zero : now - _calls.Values.Min(static call => call.Sent);
-                failure = isReplaced ? new CallFailed("The node's process has ended.") : _failure;
-                ended = [.. _calls.Values.Where(call => call.EndsWith(failure) || now - call.Sent >= call.Wait)];
-                foreach (var call in ended) _calls.Remove(call.Id);
                 isWatching = _isWatching = _calls.Count > 0;
-                IsSlow = oldest >= PingInterval && isWatching;
+                IsSlow = oldest >= PingInterval;
             }
             if (oldest >= FirstLook) _ = PingAsync(IsSlow ? PingInterval : FirstLook);
-            foreach (var call in ended) call.OnReply(failure ?? CallFailed.TimedOut);
         }
+    }
+
+    /// <summary>Ends the calls whose time is up, and those to a node that is down.</summary>
+    private void EndCalls(CallFailed? failure = null)
+    {
+        var now = Now;
+        List<Call> ended;
+        lock (_lock)
+        {
+            failure ??= _failure;
+            ended = [.. _calls.Values.Where(call => call.EndsWith(failure) || now - call.Sent >= call.Wait)];
+            foreach (var call in ended) _calls.Remove(call.Id);
+        }
+        foreach (var call in ended) call.OnReply(failure ?? CallFailed.TimedOut);
     }
 
     private async Task PingAsync(TimeSpan silence)
     {
         var began = Now;
+        bool wasUp;
         lock (_lock)
         {
             if (_isPinging || began - _knownAt < silence) return;
-            _isPinging = true;
+            (_isPinging, wasUp) = (true, _failure is null);
         }
-        CallFailed? failure = null;
+        // An early ping gives a slow node no less time.
+        var (first, limit) = (new TaskCompletionSource<CallFailed?>(), peers.Options.ReplicaTimeout + PingInterval - silence);
+        // A killed process keeps its sockets until its memory is freed. A ping in that time is lost, and only a later one is refused.
+        for (var waited = TimeSpan.Zero; waited < limit && !first.Task.IsCompleted; waited = Now - began)
+        {
+            _ = PingOnceAsync(first);
+            var pause = FirstLook + (waited / 8);
+            await Waits.EndsWithinAsync(first.Task, Waits.Whole(wasUp && waited + pause < limit ? pause : limit - waited), peers.Time);
+        }
+        first.TrySetResult(CallFailed.TimedOut);
+        var failure = await first.Task;
+        lock (_lock) (_failure, _knownAt, _isPinging) = (_knownAt > began ? null : failure, Now, false);
+        if (failure is null) return;
+        // Calls go elsewhere now, not at the next look.
+        if (wasUp) EndCalls();
+        logger.NodeNotReached(node, failure.Reason);
+    }
+
+    private async Task PingOnceAsync(TaskCompletionSource<CallFailed?> first)
+    {
         try
         {
-            // An early ping gives a slow node no less time.
-            await Grain.PingAsync(Self).AsTask().WaitAsync(peers.Options.ReplicaTimeout + PingInterval - silence, peers.Time);
+            await Grain.PingAsync(Self);
+            first.TrySetResult(null);
         }
         catch (Exception exception)
         {
-            failure = exception is TimeoutException ? CallFailed.TimedOut : new CallFailed(exception.Reason());
-            logger.NodeNotReached(node, exception.Reason());
+            first.TrySetResult(exception is TimeoutException ? CallFailed.TimedOut : new CallFailed(exception.Reason()));
         }
-        lock (_lock) (_failure, _knownAt, _isPinging) = (_knownAt > began ? null : failure, Now, false);
     }
 
     private async Task AskReleaseAsync(SiloAddress silo, TaskCompletionSource asking)

@@ -62,6 +62,31 @@ public sealed class NodeLinkTests
     }
 
     [Fact]
+    public void A_node_that_dies_with_a_ping_unanswered_is_down_soon_after_its_sockets_close()
+    {
+        var mint = Call(onEarly: static _ => { });
+        Pass(100);
+        Assert.False(mint.IsCompleted);
+
+        (_other.Ping = new()).SetException(new IOException("refused"));
+        Pass(40);
+
+        Assert.IsType<CallFailed>(mint.Finished());
+    }
+
+    [Fact]
+    public void A_frozen_node_gets_few_pings_and_one_at_a_time_once_it_is_down()
+    {
+        _ = Call();
+        Pass(1_500);
+        var untilDown = _other.Pings;
+        Assert.False(_link.IsUp());
+        Pass(900);
+        Assert.InRange(untilDown, 2, 20);
+        Assert.Equal(untilDown + 1, _other.Pings);
+    }
+
+    [Fact]
     public void A_silent_node_is_down_until_it_replies_and_its_late_mint_is_still_heard()
     {
         var (merge, mint) = (Call(), Call(onEarly: static _ => { }));
@@ -130,7 +155,9 @@ public sealed class NodeLinkTests
     {
         public List<LinkBatch> Batches { get; } = [];
 
-        public TaskCompletionSource Ping { get; } = new();
+        public TaskCompletionSource Ping { get; set; } = new();
+
+        public int Pings { get; private set; }
 
         public ValueTask DeliverAsync(LinkBatch batch)
         {
@@ -144,6 +171,10 @@ public sealed class NodeLinkTests
 
         public ValueTask ReturnAsync() => throw new NotSupportedException();
 
-        public ValueTask PingAsync(LinkSender from) => new(Ping.Task);
+        public ValueTask PingAsync(LinkSender from)
+        {
+            Pings++;
+            return new(Ping.Task);
+        }
     }
 }
