@@ -27,10 +27,15 @@ internal sealed record BucketDocument(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Changes { get; init; }
 
+    /// <summary>Its quota in bytes. Left out if it has none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? Quota { get; init; }
+
     /// <summary>Makes the document of a bucket.</summary>
     public static BucketDocument Of(BucketProperties properties) =>
         new(properties.N, properties.R, properties.W, properties.Conflict, properties.Type, properties.Consistency, properties.Ttl)
         {
             Changes = properties.Changes,
+            Quota = properties.QuotaBytes,
         };
 }

@@ -4,6 +4,7 @@ using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Coordination;
 using OrleansKv.Membership;
+using OrleansKv.Usage;
 
 namespace OrleansKv.Client.Api.Buckets;
 
@@ -25,7 +26,20 @@ internal sealed class BucketEndpoints(ICoordinators coordinators, JsonBody json,
         var cluster = await coordinators.AskAsync((IClusterGrain cluster, CancellationToken _) => cluster.GetClusterAsync(), context.RequestAborted);
         var properties = BucketReader.Read(body, cluster.Defaults) with { DeadNodes = dead };
         properties = properties with { KeepsConflictUnderKeys = context.Request.Headers.ContainsKey("X-Kv-Keep-Conflict") };
-        await AnswerAsync(context, await coordinators.PutBucketAsync(bucket, properties, context.RequestAborted));
+        var result = await coordinators.PutBucketAsync(bucket, properties, context.RequestAborted);
+        if (properties.QuotaBytes is not null && result.Properties is { QuotaBytes: null })
+            throw new BadInputException("The coordinator runs an earlier release, and has set all properties but the quota.");
+        await AnswerAsync(context, result);
+    }
+
+    /// <summary>GET of its keys and bytes.</summary>
+    public async Task GetUsageAsync(HttpContext context)
+    {
+        var bucket = BucketOf(context);
+        var (error, usage) = await coordinators.AskAsync(
+            (IClusterGrain cluster, CancellationToken _) => cluster.GetUsageAsync(bucket), context.RequestAborted);
+        if (error is not null) await problems.WriteAsync(context, error);
+        else await JsonText.WriteAsync(context, usage[0], ApiJson.Default.BucketUsage);
     }
 
     private Task AnswerAsync(HttpContext context, BucketResult result) => result switch

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
 using System.Text.Json;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
@@ -12,6 +13,13 @@ namespace OrleansKv.Client.Api.Buckets;
 /// </summary>
 internal static class BucketReader
 {
+    /// <summary>A unit that ends another one stands behind it.</summary>
+    private static readonly (string Name, long Bytes)[] Units =
+    [
+        ("kib", 1L << 10), ("mib", 1L << 20), ("gib", 1L << 30), ("tib", 1L << 40),
+        ("kb", 1_000), ("mb", 1_000_000), ("gb", 1_000_000_000), ("tb", 1_000_000_000_000), ("b", 1),
+    ];
+
     /// <summary>Reads a document over the defaults; on failure <paramref name="problem"/> is a sentence for the client.</summary>
     public static bool TryRead(
         ReadOnlyMemory<byte> json, BucketProperties defaults, [NotNullWhen(true)] out BucketProperties? properties,
@@ -52,10 +60,20 @@ internal static class BucketReader
             "changes" when field.Value.ValueKind == JsonValueKind.True || text == "true" => read with { Changes = true },
             "changes" when field.Value.ValueKind == JsonValueKind.False || text == "false" => read with { Changes = false },
             "changes" => throw new BadInputException("changes must be true or false."),
+            "quota" when field.Value.ValueKind == JsonValueKind.Null => read with { QuotaBytes = null },
+            "quota" when JsonInput.TryReadWhole(field.Value, out long bytes) => read with { QuotaBytes = bytes },
+            "quota" => read with { QuotaBytes = SizeOf(text ?? "") },
             _ => throw new BadInputException(
-                $"The field '{field.Name}' is not known; known are: n, r, w, conflict, type, consistency, ttl, changes."),
+                $"The field '{field.Name}' is not known; known are: n, r, w, conflict, type, consistency, ttl, changes, quota."),
         };
     }
+
+    private static long SizeOf(string text) =>
+        Array.Find(Units, unit => text.EndsWith(unit.Name, StringComparison.Ordinal)) is ({ } name, var bytes)
+        && decimal.TryParse(text[..^name.Length].Trim(), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number)
+        && number <= long.MaxValue / bytes
+            ? (long)(number * bytes)
+            : throw new BadInputException("quota must be null, a whole number of bytes, or a size such as \"500MB\" or \"1.5GiB\".");
 
     private static QuorumSize QuorumOf(string name, JsonElement value) =>
         JsonInput.TryReadWhole(value, out int count) && count >= 0 ? new QuorumSize(QuorumKind.Count, count)

@@ -1,11 +1,14 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Text.Json.Serialization;
 using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Client.Api.Objects;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Coordination;
 using OrleansKv.Listing;
+using OrleansKv.Membership;
+using OrleansKv.Usage;
 
 namespace OrleansKv.Client.Api.Listing;
 
@@ -17,10 +20,12 @@ internal sealed class ListEndpoints(ICoordinators coordinators, KeyStream stream
         var query = ListQuery.Parse(context.Request.QueryString.Value, ListQuery.OfBuckets);
         var page = await coordinators.AskAsync((IListingGrain lists, CancellationToken token) =>
             lists.ListBucketsAsync(query.After, query.Limit, token), context.RequestAborted);
-        if (page.Error is not null)
-            await problems.WriteAsync(context, page.Error);
+        var usage = page.Error is not null || !query.WithUsage ? null : await coordinators.AskAsync(
+            (IClusterGrain cluster, CancellationToken _) => cluster.GetUsageAsync(page.Names), context.RequestAborted);
+        if ((page.Error ?? usage?.Error) is { } error)
+            await problems.WriteAsync(context, error);
         else
-            await JsonText.WriteAsync(context, new BucketsDocument(page.Names, page.Next), ApiJson.Default.BucketsDocument);
+            await JsonText.WriteAsync(context, new BucketsDocument(page.Names, page.Next, usage?.Buckets), ApiJson.Default.BucketsDocument);
     }
 
     public async Task GetKeysAsync(HttpContext context)
@@ -62,7 +67,7 @@ internal sealed class ListEndpoints(ICoordinators coordinators, KeyStream stream
 internal readonly record struct ListQuery(string? Prefix, string? After, int? Limit, bool? WithValues, bool AsOperations)
 {
     /// <summary>What a page of the list of buckets may be asked with.</summary>
-    public static readonly string[] OfBuckets = ["after", "limit"];
+    public static readonly string[] OfBuckets = ["after", "limit", "usage"];
 
     /// <summary>What a page of a bucket's keys may be asked with.</summary>
     public static readonly string[] OfKeys = ["prefix", "after", "limit", "values"];
@@ -72,6 +77,9 @@ internal readonly record struct ListQuery(string? Prefix, string? After, int? Li
 
     /// <summary>Whether one page with values is wanted.</summary>
     public bool IsValuePage { get; private init; }
+
+    /// <summary>Whether the keys and bytes of each bucket are wanted.</summary>
+    public bool WithUsage { get; private init; }
 
     public static ListQuery Parse(string? text, string[] known)
     {
@@ -88,6 +96,8 @@ internal readonly record struct ListQuery(string? Prefix, string? After, int? Li
         // How many are too many, the coordinator decides.
         "limit" when int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var limit) => this with { Limit = limit },
         "limit" => throw new BadInputException($"limit is '{value}'; it must be a whole number."),
+        "usage" when value is "true" or "false" => this with { WithUsage = value == "true" },
+        "usage" => throw new BadInputException($"usage is '{value}'; it must be true or false."),
         _ when value is "true" or "false" => this with { WithValues = value == "true" },
         _ when value is "page" => this with { WithValues = true, IsValuePage = true },
         _ when value is "operations" => this with { WithValues = true, AsOperations = true },
@@ -98,7 +108,10 @@ internal readonly record struct ListQuery(string? Prefix, string? After, int? Li
 /// <summary>A page of the list of buckets.</summary>
 /// <param name="Buckets">Their names.</param>
 /// <param name="Next">What <c>after</c> takes for the next page; null after the last one.</param>
-internal sealed record BucketsDocument(ImmutableArray<string> Buckets, string? Next);
+/// <param name="Usage">What they hold, if that was asked for.</param>
+internal sealed record BucketsDocument(
+    ImmutableArray<string> Buckets, string? Next,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] ImmutableArray<BucketUsage>? Usage);
 
 /// <summary>A page of a bucket's keys.</summary>
 /// <param name="Keys">The keys.</param>

@@ -20,7 +20,7 @@ internal static class DocumentSchemas
         ("Operation", Operation(document)),
         ("Bucket", Bucket(required: true)),
         ("BucketChange", Bucket(required: false)),
-        ("Buckets", Object(("buckets", Array(Text("A bucket."))), ("next", Nullable(Text("What after takes for the next page; null after the last one."))))),
+        .. ListPaths.Schemas(document),
         ("Keys", Keys()),
         ("Changes", ChangePaths.Page()),
         ("Cluster", ClusterSchema(document)),
@@ -135,8 +135,13 @@ internal static class DocumentSchemas
                 "What readers are promised. strong demands R+W>N. linearizable is chosen before the first write, and never changes.",
                 "eventual", "strong", "linearizable")),
             ("changes", Truth("Whether the bucket has a change feed. Left out of answers if false.")),
+            ("quota", new OpenApiSchema
+            {
+                Type = required ? JsonSchemaType.Integer : JsonSchemaType.Integer | JsonSchemaType.String | JsonSchemaType.Null,
+                Description = "The bytes from which writes are refused with 507. A request may give a size such as 10GB. Left out if none.",
+            }),
             ("ttl", Nullable(Ttl("How long a value lives whose put does not say; null: for ever.", pattern: "^[0-9]{1,9}(ms|s|m|h|d)$"))));
-        schema.Required!.ExceptWith(["type", "changes"]);
+        schema.Required!.ExceptWith(["type", "changes", "quota"]);
         if (!required)
             schema.Required = null;
         schema.AdditionalPropertiesAllowed = false;

@@ -82,10 +82,31 @@ internal static class ListPaths
     public static IEnumerable<(string Path, OpenApiPathItem Item)> All(OperationBuilder operations) =>
     [
         ("/v1/buckets", OperationBuilder.Path((HttpMethod.Get, operations.Operation(
-            "listBuckets", "A page of the buckets that hold keys or were given properties.", [After(), Limit()], [(200, operations.Json("The page.", "Buckets"))], Problems)))),
+            "listBuckets", "A page of the buckets that hold keys or were given properties.",
+            [After(), Limit(), OperationBuilder.InQuery("usage", DocumentSchemas.Truth("Whether to add each bucket's keys and bytes."))],
+            [(200, operations.Json("The page.", "Buckets"))], Problems)))),
+        ("/v1/buckets/{bucket}/usage", OperationBuilder.Path((HttpMethod.Get, operations.Operation(
+            "getBucketUsage", "A bucket's keys and bytes, without a scan.", [ObjectPaths.Bucket()],
+            [(200, operations.Json("What it holds.", "BucketUsage"))], [.. OperationBuilder.Always, ProblemKind.QuorumNotMet])))),
         ("/v1/buckets/{bucket}/keys", OperationBuilder.Path(
             (HttpMethod.Get, ListKeys(operations)), (HttpMethod.Post, BulkPaths.Post(operations)))),
     ];
+
+    public static IEnumerable<(string Name, OpenApiSchema Schema)> Schemas(OpenApiDocument document)
+    {
+        var page = DocumentSchemas.Object(
+            ("buckets", DocumentSchemas.Array(DocumentSchemas.Text("A bucket."))),
+            ("next", DocumentSchemas.Nullable(DocumentSchemas.Text("What after takes for the next page; null after the last one."))),
+            ("usage", DocumentSchemas.Array(DocumentSchemas.Reference("BucketUsage", document))));
+        page.Required!.Remove("usage");
+        var usage = DocumentSchemas.Object(
+            ("bucket", DocumentSchemas.Text("The bucket.")),
+            ("keys", DocumentSchemas.Whole("Keys that have a value, each counted once. Expired ones count until they are reaped.")),
+            ("bytes", DocumentSchemas.Whole("The size of one copy of their records: names, values and metadata.")),
+            ("quota", DocumentSchemas.Nullable(DocumentSchemas.Whole("The bytes from which writes are refused; null for no limit."))),
+            ("partial", DocumentSchemas.Truth("True if no replica could count some key ranges. The bucket may then hold more.")));
+        return [("Buckets", page), ("BucketUsage", usage)];
+    }
 
     private static OpenApiOperation ListKeys(OperationBuilder operations)
     {

@@ -37,6 +37,7 @@ internal sealed record ProblemKind(string Code, int Status, string Title)
     public static readonly ProblemKind ClusterUnavailable = new("cluster-unavailable", 503, "The cluster cannot be reached");
     public static readonly ProblemKind DeadlineExceeded = new("deadline-exceeded", 504, "The request's deadline passed");
     public static readonly ProblemKind StoreFull = new("store-full", 507, "Too many replicas have no disk space or memory left");
+    public static readonly ProblemKind OverQuota = StoreFull with { Title = "The bucket has reached its quota" };
 
     /// <summary>Every kind, in the order of the statuses.</summary>
     public static readonly IReadOnlyList<ProblemKind> All =

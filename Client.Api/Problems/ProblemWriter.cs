@@ -24,7 +24,8 @@ internal sealed class ProblemWriter(ApiOptions options)
     public Task WriteAsync(HttpContext context, ProblemKind kind, string detail) => WriteAsync(context, kind, detail, null);
 
     /// <summary>Answers with a coordinator's error, naming each replica's part where replicas were asked.</summary>
-    public Task WriteAsync(HttpContext context, RequestError error) => WriteAsync(context, ProblemKind.Of(error.Code), error.Detail, error);
+    public Task WriteAsync(HttpContext context, RequestError error) =>
+        WriteAsync(context, error.IsOverQuota ? ProblemKind.OverQuota : ProblemKind.Of(error.Code), error.Detail, error);
 
     /// <summary>Answers 405, and names the allowed methods.</summary>
     public Task RefuseMethodAsync(HttpContext context, string allowed)

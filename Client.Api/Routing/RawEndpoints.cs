@@ -55,6 +55,9 @@ internal enum RawRoute
     /// <summary><c>/v1/buckets/{bucket}/deletions</c>.</summary>
     Deletions,
 
+    /// <summary><c>/v1/buckets/{bucket}/usage</c>.</summary>
+    Usage,
+
     /// <summary><c>/v1/buckets/{bucket}/changes</c>.</summary>
     Changes,
 }

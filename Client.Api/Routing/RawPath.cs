@@ -62,6 +62,7 @@ internal readonly struct RawPath(RawRoute route, string rawTarget, Range bucketA
                 : new RawPath(RawRoute.Object, target, start..slash, key..end);
         }
         if (rest is "/changes") return new RawPath(RawRoute.Changes, target, start..slash, end..end);
+        if (rest is "/usage") return new RawPath(RawRoute.Usage, target, start..slash, end..end);
         if (rest is "/deletions") return new RawPath(RawRoute.Deletions, target, start..slash, end..end);
         return rest.SequenceEqual(Keys.AsSpan()[..^1]) ? new RawPath(RawRoute.Keys, target, start..slash, end..end) : default;
     }

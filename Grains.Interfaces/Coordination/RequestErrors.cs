@@ -23,6 +23,10 @@ public sealed record RequestError(
     [Id(5)]
     public FailureOutcome? Outcome { get; init; }
 
+    /// <summary>With <see cref="KvErrorCode.StoreFull"/>: only the bucket is full, and the cluster is healthy.</summary>
+    [Id(6)]
+    internal bool IsOverQuota { get; init; }
+
     internal RequestError NotDone() => this with { Outcome = FailureOutcome.NotDone };
 
     /// <summary>True for a read that fails until somebody changes the value: replicas are not the reason.</summary>
@@ -51,7 +55,7 @@ public enum KvErrorCode
     /// <summary>The request's deadline passed; <c>deadline-exceeded</c>.</summary>
     DeadlineExceeded,
 
-    /// <summary>A write failed because replicas have no disk space left, or no memory for a new key; <c>store-full</c>.</summary>
+    /// <summary>The bucket has reached its quota, or replicas lack disk space or memory for the write; <c>store-full</c>.</summary>
     StoreFull,
 
     /// <summary>The node has too much to do, or too many of the key's replicas have: try again later; <c>overloaded</c>.</summary>

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
+using OrleansKv.Usage;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
@@ -31,6 +32,8 @@ public sealed partial class CoordinatorGrain : IBulkGrain
         var anyKey = new ObjectKey(request.Bucket, "*");
         var (refusal, target) = await _runner.PrepareAsync(anyKey, r: null, request.W, request.Timeout, request.Sloppy, request.NotAfter);
         if (target is null) return new(refusal, []);
+        if (target.Bucket.QuotaBytes is not null && await _quotas.CheckAsync(target, request.Puts.Sum(SizeOf)) is { } full)
+            return new(null, [.. Enumerable.Repeat(Refused(full), request.Puts.Length)]);
 
         // A put that began later could run into the deadline, and its outcome would be unknown.
         var lastStart = target.Deadline - ((target.Deadline - _peers.Time.GetUtcNow()) / 2);
@@ -55,10 +58,16 @@ public sealed partial class CoordinatorGrain : IBulkGrain
         }));
         return new(null, [.. results]);
 
+        static long SizeOf(BulkPut put) => Quotas.RecordBytes + (put.Key?.Length ?? 0) + put.Value.Length;
+
         async ValueTask<PutResult> FinishAsync(int i)
         {
             if (items[i] is not { Outcome: { } outcome } item)
-                return _peers.Time.GetUtcNow() > lastStart ? Refused(NotBegun) : await PutCoreAsync(request.Single(i, target.Deadline));
+            {
+                if (_peers.Time.GetUtcNow() > lastStart) return Refused(NotBegun);
+                return await PutCoreAsync(request.Single(i, target.Deadline), checksQuota: false);
+            }
+
             if (outcome.Error is { } error) return Refused(error);
             if (request.IsMinimal) return Minimal;
             var key = new ObjectKey(request.Bucket, item.Key.Key);

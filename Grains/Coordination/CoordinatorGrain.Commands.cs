@@ -18,6 +18,9 @@ public sealed partial class CoordinatorGrain : IRedisGrain
         var (refusal, target) = await _runner.PrepareAsync(key, r: null, w: null, timeout: null, sloppy: null);
         if (target is not { IsLinearizable: true })
             return new CommandResult(refusal ?? RequestRules.Invalid($"The bucket {key.Bucket} is not linearizable.").NotDone());
+        if (target.Bucket.QuotaBytes is not null && KeyCommands.MayGrow(batch.ToArrays())
+            && await _quotas.CheckAsync(target, batch.Bytes()) is { } full)
+            return new CommandResult(full);
         var (error, answer, _) = await _linearizable.RunCommandsAsync(target, batch);
         return answer switch
         {

@@ -8,6 +8,7 @@ using OrleansKv.DataTypes;
 using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
+using OrleansKv.Usage;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
@@ -33,6 +34,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     private readonly LinearizableRequests _linearizable = services.GetRequiredService<LinearizableRequests>();
     private readonly BucketChanges _changes = services.GetRequiredService<BucketChanges>();
     private readonly DataValues _data = services.GetRequiredService<DataValues>();
+    private readonly Quotas _quotas = services.GetRequiredService<Quotas>();
     private readonly OwnCoordinators _own = services.GetRequiredService<OwnCoordinators>();
 
     /// <summary>For callers on the node.</summary>
@@ -124,9 +126,10 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         return new GetResult(null, live, token, tag) { RingVersion = RingVersion, ReadAt = readAt };
     }
 
-    private Task<PutResult> PutCoreAsync(PutRequest request) => RequestRules.CheckContent(request, _peers.Options) is { } badContent
-        ? Task.FromResult(Refused(badContent.NotDone()))
-        : WriteAsync(request, isDelete: false);
+    private Task<PutResult> PutCoreAsync(PutRequest request, bool checksQuota = true) =>
+        RequestRules.CheckContent(request, _peers.Options) is { } badContent
+            ? Task.FromResult(Refused(badContent.NotDone()))
+            : WriteAsync(request, isDelete: false, checksQuota);
 
     private Task<PutResult> DeleteCoreAsync(DeleteRequest request)
     {
@@ -135,10 +138,11 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         return WriteAsync(put with { IdempotencyKey = request.IdempotencyKey, IsRepeat = request.IsRepeat }, isDelete: true);
     }
 
-    private async Task<PutResult> WriteAsync(PutRequest request, bool isDelete)
+    private async Task<PutResult> WriteAsync(PutRequest request, bool isDelete, bool checksQuota = false)
     {
         var (key, token, precondition) = (request.Key, request.Context, request.Precondition);
         var (refusal, target) = await _runner.PrepareAsync(key, r: null, request.W, request.Timeout, request.Sloppy, request.NotAfter);
+        if (checksQuota) refusal ??= await _quotas.CheckAsync(target!, request.Value.Length);
         if (refusal is not null) return Refused(refusal);
         var bucket = target!.Bucket;
         if (target.IsLinearizable) return await _linearizable.WriteAsync(target, request, isDelete);

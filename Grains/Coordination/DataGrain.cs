@@ -5,6 +5,7 @@ using OrleansKv.Coordination;
 using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
+using OrleansKv.Usage;
 
 namespace OrleansKv.DataTypes;
 
@@ -16,6 +17,7 @@ public sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataGra
     private readonly LinearizableRequests _linearizable = services.GetRequiredService<LinearizableRequests>();
     private readonly DataValues _values = services.GetRequiredService<DataValues>();
     private readonly PartReads _parts = services.GetRequiredService<PartReads>();
+    private readonly Quotas _quotas = services.GetRequiredService<Quotas>();
     private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
 
     /// <inheritdoc/>
@@ -59,7 +61,8 @@ public sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataGra
         if (RequestRules.CheckId(request.Id) is { } badId) return Answer(badId.NotDone());
         var (refusal, target) = await FindAsync(request.Key, null, request.W, request.Timeout, request.Sloppy);
         if (refusal is not null) return Answer(refusal);
-        if (target!.IsLinearizable) return await _linearizable.IncrementAsync(target, request);
+        if (target!.IsLinearizable)
+            return await _quotas.CheckAsync(target, 0) is { } full ? Answer(full) : await _linearizable.IncrementAsync(target, request);
         if (target.Bucket.Type != operation.Type)
         {
             var type = EnumText.Of(target.Bucket.Type!.Value);

@@ -68,7 +68,7 @@ internal sealed class RequestRunner(
             var result = await work.WaitAsync(cancellationToken);
             outcome = KvOutcome.Of(errorOf(result));
             span.Note(errorOf(result));
-            if (errorOf(result)?.Code == KvErrorCode.StoreFull) Volatile.Write(ref _fullAt, time.GetTimestamp());
+            if (errorOf(result) is { Code: KvErrorCode.StoreFull, IsOverQuota: false }) Volatile.Write(ref _fullAt, time.GetTimestamp());
             return result;
         }
         catch (OperationCanceledException)

@@ -13,6 +13,7 @@ using OrleansKv.Listing;
 using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Usage;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Membership;
@@ -20,8 +21,8 @@ namespace OrleansKv.Membership;
 /// <summary>Answers questions about the cluster, and starts deletions, on the silo that took the call.</summary>
 internal sealed class ClusterGrain(
     CurrentRing currentRing, IOptions<ClusterOptions> cluster, IMemberStates states, Peers peers, BucketLookup buckets,
-    DeletionRequests deletions, AccessLookup access, RequestRunner runner, RangeCompleteness completeness)
-    : WorkerGrain, IClusterGrain, IDeletionGrain, IHealthGrain, IOpenToClients
+    DeletionRequests deletions, AccessLookup access, RequestRunner runner, RangeCompleteness completeness, BucketCounter counter)
+    : WorkerGrain, IClusterGrain, IDeletionGrain, IHealthGrain, IUsageGrain, IOpenToClients
 {
     private static readonly string Release =
         typeof(ClusterGrain).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "unknown";
@@ -30,6 +31,12 @@ internal sealed class ClusterGrain(
         deletions.StartAsync(bucket, scope, prefix);
 
     ValueTask<DeletionsResult> IDeletionGrain.ListAsync(string bucket) => deletions.ListAsync(bucket);
+
+    ValueTask<UsageResult> IUsageGrain.GetAsync(string bucket) => counter.CountAsync([bucket]);
+
+    ValueTask<UsageResult> IUsageGrain.GetManyAsync(ImmutableArray<string> names) => names.IsDefault || names.Length > ListLimits.MaxPage
+        ? new(new UsageResult(RequestRules.Invalid($"A request may count up to {ListLimits.MaxPage} buckets."), []))
+        : counter.CountAsync(names.Where(Caller.MayList));
 
     public ValueTask<ClusterView> GetClusterAsync()
     {

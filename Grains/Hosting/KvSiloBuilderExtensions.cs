@@ -26,6 +26,7 @@ using OrleansKv.Replicas;
 using OrleansKv.Replication;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
+using OrleansKv.Storage.Index;
 using OrleansKv.Storage.Log;
 using OrleansKv.Storage.Postgres;
 using OrleansKv.Storage.States;
@@ -33,6 +34,7 @@ using OrleansKv.Telemetry;
 using OrleansKv.Time;
 using OrleansKv.Transfer;
 using OrleansKv.Upgrade;
+using OrleansKv.Usage;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Hosting;
@@ -52,7 +54,7 @@ public static class KvSiloBuilderExtensions
         KvMetrics.Start(
             typeof(MembershipMetrics), typeof(ReplicaMetrics), typeof(CoordinationMetrics), typeof(ListMetrics), typeof(HandoffMetrics),
             typeof(AntiEntropyMetrics), typeof(ReapMetrics), typeof(ConsensusMetrics), typeof(DeletionMetrics), typeof(TransferMetrics),
-            typeof(ChangeMetrics), typeof(ReplicationMetrics), typeof(CatalogMetrics));
+            typeof(ChangeMetrics), typeof(ReplicationMetrics), typeof(CatalogMetrics), typeof(UsageMetrics));
         silo.Services.AddNode(options);
         silo.Services.AddCoordination(options);
         silo.Services.AddChanges(options.Changes);
@@ -118,9 +120,11 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton(provider => new HybridLogicalClock(provider.GetRequiredService<TimeProvider>(), options.Versioning.MaxClockDrift));
         services.TryAddSingleton<INodeStore>(static provider => new MemoryNodeStore(new Actor(
             NodeOf(provider), StoreEpoch.Create(provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<Random>()))));
+        services.AddSingleton(static provider => new NodeIndex(
+            provider.GetRequiredService<INodeStore>(), async range => await provider.GetRequiredService<Peers>().OpenOwnAsync(range)));
         services.AddSingleton<NodeStates>();
         services.AddSingleton<StoreFailure>();
-        services.AddMeasured(HandoffMetrics.HintTables);
+        services.AddSingleton(static provider => HandoffMetrics.HintTables.Add(NodeOf(provider), HintTable.OfNode(provider)));
         services.TryAddSingleton<IHeap, ProcessHeap>();
         services.AddMeasured(ReplicaMetrics.Memories);
         services.AddSingleton<OwnReplicas>();
@@ -160,6 +164,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<ConsensusCalls>().AddSingleton<AnswerPages>().AddSingleton<Registers>().AddSingleton<LinearizableRequests>();
         services.AddLifecycle<Resignation>();
         services.AddSingleton<RequestRunner>();
+        services.AddSingleton<BucketCounter>().AddSingleton<Quotas>().AddLifecycle<BucketShares>();
         services.AddSingleton(options.DataTypes.For(options.Coordination, options.Versioning));
         services.AddSingleton(provider => new ValueMerges(
             options.Merges, options.Coordination.MaxValueBytes, provider.GetRequiredService<ILogger<ValueMerges>>()));

@@ -1,30 +1,15 @@
 using System.Runtime.InteropServices;
-using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Deletions;
-using OrleansKv.Membership;
-using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
-
-/// <summary>What all replicas of a node share.</summary>
-internal sealed record ReplicaNode(
-    INodeStore Store, StoreFailure Failure, RangeCompleteness Completeness, CurrentRing Ring, HybridLogicalClock Clock, TimeProvider Time,
-    VersioningOptions Options, Func<string, BucketState> StateOf, NodeMemory Memory)
-{
-    public DeletionTable Deletions { get; init; } = new();
-
-    public ICommitJournal? Journal { get; init; }
-
-    public NodeCatalog? Catalog { get; init; }
-}
 
 /// <summary>
 /// One key range on one node: a vnode. It runs in the turns of the grain that creates it. A write computes its version set within one turn
@@ -93,6 +78,7 @@ internal sealed partial class Replica(
             if (command.Precondition is { } precondition && !PreconditionCheck.Holds(precondition, current, node.Time.GetUtcNow()))
                 return Refused(WriteStatus.PreconditionFailed) with { Seen = command.AsksForSeen ? current.Context : null };
             if (Mint(command, current, around, cutoff, out var dot, out var next) is { } reason) return Refused(reason);
+            if (node.LacksSpaceFor(command.Key, current, next, mayUseReserve: false)) return Refused(WriteStatus.StoreFull);
             if (flight.IsNewKey && !node.Memory.Admits(command.Key, !current.IsNothing || !NodeMemory.AddsValue(command.Key, next)))
                 return Refused(WriteStatus.MemoryFull);
             if (flight.IsNewKey) node.Memory.Created(command.Key, command.Content);
@@ -151,6 +137,7 @@ internal sealed partial class Replica(
             if (flight.IsNewKey && !node.Memory.Admits(command.Key, !command.IsNewWrite || !NodeMemory.AddsValue(command.Key, command.Set)))
                 return WriteStatus.MemoryFull;
             var next = VersionSets.Sync(current, command.Set, command.Conflict);
+            if (node.LacksSpaceFor(command.Key, current, next, mayUseReserve: !command.IsNewWrite)) return WriteStatus.StoreFull;
             // What is damaged counts as missing: the merge brings it back.
             if (CarriesDamage(next, command.Set))
             {
@@ -189,6 +176,7 @@ internal sealed partial class Replica(
             if (KeepsStrayValues && !held.Siblings.IsEmpty && !held.IsRegister()) return WriteStatus.NeedsConsensus;
             if (flight.IsNewKey && !node.Memory.Admits(key, mayUseReserve: true)) return WriteStatus.MemoryFull;
             var highest = RegisterRecords.BallotOf(held) >= RegisterRecords.BallotOf(record) ? held : record;
+            if (node.LacksSpaceFor(key, held, highest, mayUseReserve: true)) return WriteStatus.StoreFull;
             await CommitAsync(key, flight, highest, standIn: null, cause);
             return WriteStatus.Stored;
         }

@@ -78,6 +78,8 @@ internal sealed class UpgradingChanges : BucketChanges
     private async Task<BucketResult> SetOldAsync(
         string bucket, BucketProperties wanted, Func<BucketEntry, bool> stays, DateTimeOffset deadline)
     {
+        if (wanted.QuotaBytes is not null)
+            return new(RequestRules.Invalid("A quota needs feature level 2. Finish the upgrade of all nodes first.").NotDone(), null);
         if (await _objects.ReadAsync(bucket, deadline) is { Error: not null } failed) return failed;
         if (Staying() is null && wanted.Kind().IsLinearizable && await _decisions.CreateAsync(bucket, wanted, deadline) is { } error)
             return new(error, null);

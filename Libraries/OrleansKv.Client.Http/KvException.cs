@@ -145,6 +145,6 @@ public static class KvCodes
     /// <summary>504: the request's deadline, or the client's time for it, passed.</summary>
     public const string DeadlineExceeded = "deadline-exceeded";
 
-    /// <summary>507: too many replicas have no disk space left, or no memory for a new key.</summary>
+    /// <summary>507: the bucket has reached its quota, or too many replicas lack disk space or memory.</summary>
     public const string StoreFull = "store-full";
 }

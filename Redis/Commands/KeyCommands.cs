@@ -35,6 +35,10 @@ internal static class KeyCommands
         return (key.IsChanged ? key.ToValue() : value, key.IsChanged, replies);
     }
 
+    /// <summary>Whether Redis would refuse one of the commands when it is out of memory.</summary>
+    public static bool MayGrow(byte[][][] commands) => Array.Exists(commands, static command =>
+        CommandTable.Find(command, out _) is { } row && row.Flags.Contains("denyoom") && row.Needs(command) != CommandNeeds.Read);
+
     /// <summary>Whether the commands leave every value as it is.</summary>
     public static bool OnlyRead(byte[][][] commands)
     {

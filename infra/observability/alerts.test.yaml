@@ -12,6 +12,9 @@ tests:
       - { series: 'kv_request_failures_total{cluster="c", kv_outcome="too_many_siblings"}', values: "0+0x19 1+0x40" }
       - { series: 'kv_requests_refused_total{cluster="c", kv_limit="bytes"}', values: "0+0x19 1+0x40" }
       - { series: 'kv_hints_total{cluster="c", kv_outcome="dropped"}', values: "0+0x19 1+0x40" }
+      - { series: 'kv_request_failures_total{cluster="c", kv_outcome="over_quota"}', values: "0+0x19 1+0x40" }
+      - { series: 'kv_disk_full{cluster="c", kv_node="node-1"}', values: "0+0x19 1+0x40" }
+      - { series: 'kv_store_index_rebuilding{cluster="c", kv_node="node-1"}', values: "0+0x19 1+0x40" }
       - { series: 'kv_memory_full{cluster="c", kv_node="node-1"}', values: "0+0x19 1+0x40" }
       - { series: 'kv_antientropy_rebuilt_total{cluster="c"}', values: "0+0x19 1+0x40" }
       - { series: 'kv_store_damaged_total{cluster="c", kv_node="node-1"}', values: "0+0x19 1+0x40" }
@@ -21,6 +24,24 @@ tests:
         exp_alerts:
           - exp_labels: { cluster: c, severity: page }
             exp_annotations: { summary: "Writes to c fail because nodes have no disk space or memory left." }
+      - { alertname: KvDiskFull, eval_time: 4m, exp_alerts: [] }
+      - alertname: KvDiskFull
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { cluster: c, kv_node: node-1, severity: page }
+            exp_annotations: { summary: "node-1 of c has reached its disk reserve and refuses new values." }
+      - { alertname: KvOverQuota, eval_time: 4m, exp_alerts: [] }
+      - alertname: KvOverQuota
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { cluster: c, severity: ticket }
+            exp_annotations: { summary: "Writes to c fail because a bucket has reached its quota." }
+      - { alertname: KvIndexRebuilding, eval_time: 4m, exp_alerts: [] }
+      - alertname: KvIndexRebuilding
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { cluster: c, kv_node: node-1, severity: ticket }
+            exp_annotations: { summary: "node-1 of c rebuilds its index. Stop no other node meanwhile." }
       - { alertname: KvMemoryFull, eval_time: 4m, exp_alerts: [] }
       - alertname: KvMemoryFull
         eval_time: 6m

@@ -164,6 +164,21 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.kv_node }} of {{ $labels.cluster }} is near its memory limit and refuses new keys."
+      - alert: KvDiskFull
+        expr: max by (cluster, kv_node) (kv_disk_full) > 0
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.kv_node }} of {{ $labels.cluster }} has reached its disk reserve and refuses new values."
+      - alert: KvOverQuota
+        expr: sum by (cluster) (increase(kv_request_failures_total{kv_outcome="over_quota"}[5m])) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "Writes to {{ $labels.cluster }} fail because a bucket has reached its quota."
+      - alert: KvIndexRebuilding
+        expr: max by (cluster, kv_node) (kv_store_index_rebuilding) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.kv_node }} of {{ $labels.cluster }} rebuilds its index. Stop no other node meanwhile."
       - alert: KvCompactionBehind
         # A store of a few segments is always compacted late.
         expr: kv_store_live_bytes / kv_store_data_bytes < 0.4 and kv_store_data_bytes > 1073741824

@@ -5,9 +5,9 @@ import { LiveKeys } from './changes.js';
 import { deletionsOf } from './deletions.js';
 import { el, show, their } from './dom.js';
 import { Pages } from './pages.js';
-import { facts, link, problemText, way } from './parts.js';
+import { facts, link, problemText, table, way } from './parts.js';
 import { openValue } from './value.js';
-import { many } from './words.js';
+import { bytes, count, many } from './words.js';
 
 export const title = (bucket, key) => key ?? bucket ?? 'Data';
 
@@ -17,23 +17,45 @@ export function open(main, [bucket, key], signal) {
   else openBuckets(main, signal);
 }
 
+const atLeast = (usage, text) => (usage.partial ? `at least ${text}` : text);
+
+/** What is shown of a bucket's usage. */
+const FIGURES = {
+  Keys: usage => atLeast(usage, count(usage.keys)),
+  Size: usage => atLeast(usage, bytes(usage.bytes)),
+  Quota: usage => usage.quota && `${bytes(usage.quota)}, ${Math.floor((100 * usage.bytes) / usage.quota)}% used`,
+};
+
 function openBuckets(main, signal) {
-  const pages = new Pages('v1/buckets', 'buckets', {}, signal, () =>
-    show(
+  const columns = [
+    { title: 'Bucket', cell: name => link(['data', name], their(name)) },
+    ...Object.entries(FIGURES).map(([title, of]) => ({
+      title,
+      isNumber: true,
+      cell: name => (pages.usage.has(name) ? of(pages.usage.get(name)) : null),
+    })),
+  ];
+  const pages = new Pages('v1/buckets', 'buckets', { usage: true }, signal, () => {
+    // During an upgrade, a node of the earlier release may answer. It still has the names.
+    if (pages.query.usage && [400, 503].includes(pages.problem?.status)) {
+      pages.query = {};
+      return pages.more();
+    }
+    return show(
       main,
       el('h1', null, 'Data'),
       goTo('Open a bucket by its name', '[A-Za-z0-9._\\-]{1,64}', name => ['data', name]),
-      names(pages, 'bucket', 'There are no buckets yet. The first write of a key makes one: kv put BUCKET KEY VALUE.', name => [
-        'data',
-        name,
-      ]),
-    ),
-  );
+      names(pages, 'bucket', 'There are no buckets yet. The first write of a key makes one: kv put BUCKET KEY VALUE.', all =>
+        table('Buckets', columns, all),
+      ),
+    );
+  });
   pages.more();
 }
 
 async function openBucket(main, bucket, signal) {
   let properties = null;
+  let usage = null;
   let pages = null;
   let prefix = '';
   let live = null;
@@ -61,6 +83,7 @@ async function openBucket(main, bucket, signal) {
               Consistency: properties.consistency,
               'Values live': properties.ttl ?? 'for ever',
               'Change feed': properties.changes ? 'on' : 'off',
+              ...(usage && Object.fromEntries(Object.entries(FIGURES).map(([name, of]) => [name, of(usage)]))),
             }),
       el(
         'div',
@@ -81,7 +104,13 @@ async function openBucket(main, bucket, signal) {
         ),
       ),
       deletions(prefix),
-      names(pages, 'key', prefix ? 'No key begins like that.' : 'This bucket has no keys.', key => ['data', bucket, key]),
+      names(pages, 'key', prefix ? 'No key begins like that.' : 'This bucket has no keys.', all =>
+        el(
+          'ul',
+          { class: 'names' },
+          all.map(key => el('li', null, link(['data', bucket, key], their(key)))),
+        ),
+      ),
       live?.view(),
     );
 
@@ -110,21 +139,22 @@ async function openBucket(main, bucket, signal) {
     });
     follow();
     draw();
+    // The list of keys needs the same right and the same nodes, and shows the problem.
+    usage = await json(`${bucketPath(bucket)}/usage`, { signal }).catch(problem => {
+      if (problem instanceof Problem) return null;
+      throw problem;
+    });
+    draw();
   }
 
   await load();
 }
 
-const names = (pages, thing, nothing, partsOf) =>
+const names = (pages, thing, nothing, view) =>
   el(
     'section',
     { 'aria-label': `List of ${thing}s` },
-    pages.names.length > 0 &&
-      el(
-        'ul',
-        { class: 'names' },
-        pages.names.map(name => el('li', null, link(partsOf(name), their(name)))),
-      ),
+    pages.names.length > 0 && view(pages.names),
     problemText(pages.problem),
     pages.isLoading
       ? el('p', { class: 'quiet', role: 'status' }, 'Reading …')

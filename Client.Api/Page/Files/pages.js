@@ -10,6 +10,8 @@ const MOST_ADDED = 400;
 
 export class Pages {
   names = [];
+  /** By bucket, where the query asks for it. */
+  usage = new Map();
   isLoading = false;
   problem = null;
   #next = null;
@@ -45,6 +47,7 @@ export class Pages {
       do {
         const page = await json(`${this.path}?${this.#parameters()}`, { signal: this.signal });
         this.names = [...new Set([...this.names, ...page[this.field]])];
+        for (const each of page.usage ?? []) this.usage.set(each.bucket, each);
         this.#next = page.next;
       } while (this.#next !== null && this.names.length < this.#wanted);
     } catch (problem) {

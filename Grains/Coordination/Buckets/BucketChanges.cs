@@ -17,7 +17,11 @@ internal class BucketChanges(
     /// The properties of a new Redis database. N can never change, so a small cluster gets the full default too. It keeps a replica on each
     /// node until it has grown.
     /// </summary>
-    public BucketProperties OfDatabase => BucketLookup.Linearizable with { N = peers.Options.DefaultBucket.N };
+    public BucketProperties OfDatabase => BucketLookup.Linearizable with
+    {
+        N = peers.Options.DefaultBucket.N,
+        QuotaBytes = peers.Catalog.State.Level == FeatureLevel.Oldest ? null : peers.Options.DefaultBucket.QuotaBytes,
+    };
 
     private DateTimeOffset Now => peers.Time.GetUtcNow();
 

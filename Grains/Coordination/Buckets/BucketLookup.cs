@@ -62,7 +62,8 @@ internal class BucketLookup(Peers peers, ClusterCatalog catalog)
         return new BucketResult(error, properties);
     }
 
-    private BucketProperties PropertiesOf(string bucket) => RegisterRecords.OwnerOf(CellNames.OwnerOf(bucket)) switch
+    /// <summary>The properties as far as this node knows them now.</summary>
+    public BucketProperties PropertiesOf(string bucket) => RegisterRecords.OwnerOf(CellNames.OwnerOf(bucket)) switch
     {
         ReservedBucket => Reserved,
         RegisterRecords.Decisions => Linearizable,

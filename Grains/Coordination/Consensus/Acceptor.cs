@@ -29,6 +29,8 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
 
     public NodeMemory Memory => node.Memory;
 
+    public bool IsDiskFull => node.Disk != Storage.DiskLevel.Normal;
+
     public long FloorOf(string bucket) => MarksOf(bucket).Floor.Ballot;
 
     /// <summary>Completes when the votes that have begun are stored, or have failed.</summary>

@@ -36,6 +36,8 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
         if (request.Operation!.Content is { } content && !ValueChecksum.Verify(content))
             throw new InvalidDataException("A value did not match its checksum on arrival.");
         if (CheckCopy(ref request) is { } kind) return Task.FromResult(ConsensusReply.Ok with { Answer = new(kind) });
+        if (range.Acceptor.IsDiskFull && !RegisterRecords.IsInternal(request.Key.Bucket) && Register.AddsValue(request.Operation!))
+            return Task.FromResult(new ConsensusReply(ConsensusStatus.StoreFull));
         var waiting = new Waiting(request);
         if (_queues.TryGetValue(request.Key.Key, out var queue)) queue.Add(waiting);
         else _ = DrainAsync(request.Key, _queues[request.Key.Key] = [waiting]);
@@ -86,6 +88,9 @@ internal sealed class Proposer(RangeConsensus range, AnswerPages pages, Random r
         var (taken, most) = (Elapsed - began, range.Peers.Options.ReplicaTimeout);
         if (status == ConsensusStatus.NoQuorum) (_restsUntil, _restsFor) = (Elapsed + (taken < most ? taken : most), status);
         if (status == ConsensusStatus.StoreFull) (_restsUntil, _restsFor) = (Elapsed + (most / 2), status);
+        // Another proposer has the writes that this one refuses. It gets the reads too, so that the two do not compete.
+        if (status == ConsensusStatus.Conflict && range.Acceptor.IsDiskFull)
+            (_restsUntil, _restsFor) = (Elapsed + (most / 2), ConsensusStatus.StoreFull);
         return status;
     }
 

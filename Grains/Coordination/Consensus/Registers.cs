@@ -58,6 +58,8 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
                     // Another proposer would compete with this one for the keys that exist.
                     if (reply.Status == ConsensusStatus.MemoryFull)
                         return new(Failure($"Node {node} has no memory left for new keys.") with { Code = KvErrorCode.StoreFull });
+                    if (reply.Status == ConsensusStatus.StoreFull && AreMostFull(Math.Min(n, layout.ReadList.Length)))
+                        return new(Failure("Too many replicas have no disk space or memory left.") with { Code = KvErrorCode.StoreFull });
                     hasHope |= reply.Status is not (ConsensusStatus.Down or ConsensusStatus.StoreFull);
                     if (await StaysWithAsync(node, reply.Status)) break;
                 }
@@ -67,6 +69,10 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
                 await Task.Delay(pause, peers.Time);
             }
         }
+
+        /// <summary>A read or a delete goes on, since it may pass once the proposers have rested.</summary>
+        private bool AreMostFull(int homes) => Register.AddsValue(operation)
+            && _refusals!.Values.Count(static status => status == ConsensusStatus.StoreFull) >= QuorumArithmetic.Majority(homes);
 
         private bool MayTakeOver(string node) => links.IsUp(node) && !peers.HasResigned(node)
             && _refusals?.GetValueOrDefault(node) is null or ConsensusStatus.Ok or ConsensusStatus.Conflict;

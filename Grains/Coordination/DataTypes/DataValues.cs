@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
+using OrleansKv.Usage;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.DataTypes;
@@ -10,7 +11,8 @@ namespace OrleansKv.DataTypes;
 /// <summary>
 /// Carries out operations on values of data types, and reads them: each operation on a cell is a write of a key of its own.
 /// </summary>
-internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter writer, DataTypeOptions options, OperationIds ids)
+internal sealed class DataValues(
+    Peers peers, QuorumReader reader, QuorumWriter writer, DataTypeOptions options, OperationIds ids, Quotas quotas)
 {
     /// <summary>So many cells are written at once for one request.</summary>
     private const int WritesAtOnce = 32;
@@ -70,6 +72,9 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
         var own = IdOf(id);
         var plan = new OperationPlan(options, peers.Options.MaxValueBytes, own);
         if (!plan.TryAdd(operation)) return (plan.Refusal, null);
+        if (target.Bucket.QuotaBytes is not null && plan.Writes.Exists(static write => write.Operation.Adds)
+            && await quotas.CheckAsync(target, OperationPlan.BytesOf(operation) + (plan.Writes.Count * Quotas.RecordBytes)) is { } full)
+            return (full, null);
         if (await FieldTypes.CheckAsync(reader, target, plan) is { } otherType) return (otherType, null);
         var written = withValue ? new Dictionary<string, VersionSet>(StringComparer.Ordinal) : null;
         var (error, done, window) = await WriteInWindowAsync(target, plan.Writes, ttl, written);

@@ -345,7 +345,7 @@ internal sealed class QuorumWrite
     /// <summary>Disks without space are the reason where the quorum could be met with space on them, and so is too much load.</summary>
     private WriteOutcome Missed(string detail)
     {
-        if (_lacksMemory && _minted is null && !_mayBeMinted) detail = "Too few replicas can take the write; nothing was written.";
+        if (_full > 0 && _minted is null && !_mayBeMinted) detail = "Too few replicas can take the write; nothing was written.";
         var lacking = _lacksMemory ? "memory left for new keys" : "disk space left";
         if (_full > 0 && _quorum.IsWithinReach(_full))
             return new(_quorum.Failure($"{detail} Others have no {lacking}.", KvErrorCode.StoreFull));

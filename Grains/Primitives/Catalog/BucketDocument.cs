@@ -14,14 +14,15 @@ internal sealed partial record BucketDocument(
     int N, string R, string W, ConflictPolicy Conflict, Consistency Consistency, long? TtlMilliseconds = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] DataType? Type = null,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool IsDropped = false,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool Changes = false)
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool Changes = false,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? Quota = null)
 {
     public static ImmutableArray<byte> Write(BucketProperties properties)
     {
         var ttl = (long?)properties.Ttl?.TotalMilliseconds;
         var document = new BucketDocument(
             properties.N, properties.R.ToString(), properties.W.ToString(), properties.Conflict, properties.Consistency, ttl,
-            properties.Type, properties.IsDropped, properties.Changes);
+            properties.Type, properties.IsDropped, properties.Changes, properties.QuotaBytes);
         return ImmutableCollectionsMarshal.AsImmutableArray(JsonSerializer.SerializeToUtf8Bytes(document, Json.Default.BucketDocument));
     }
 
@@ -37,6 +38,7 @@ internal sealed partial record BucketDocument(
                 Type = document.Type,
                 IsDropped = document.IsDropped,
                 Changes = document.Changes,
+                QuotaBytes = document.Quota,
             }
             : throw new JsonException("The stored bucket properties are not readable.");
     }

@@ -35,6 +35,11 @@ internal sealed class Register(Proposal? accepted, long floor, long cutoff = 0)
     public static long? NumberOf(ValueContent content) =>
         long.TryParse(content.Value.AsSpan(), NumberStyles.Integer, CultureInfo.InvariantCulture, out var number) ? number : null;
 
+    /// <summary>Whether it is a client's write that a full disk refuses.</summary>
+    public static bool AddsValue(RegisterOperation operation) => operation.Commands is { } batch
+        ? KeyCommands.MayGrow(batch.ToArrays())
+        : operation.Action is RegisterAction.Put or RegisterAction.Increment or RegisterAction.Touch;
+
     /// <summary>Expiry and the cutoff are changes too. Otherwise another proposer could show the value again.</summary>
     public void Expire(DateTimeOffset now)
     {

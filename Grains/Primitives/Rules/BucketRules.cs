@@ -24,6 +24,7 @@ public static class BucketRules
         if (!Enum.IsDefined(properties.Consistency)) return "consistency must be 'eventual', 'strong' or 'linearizable'.";
         if (properties is { Consistency: Consistency.Linearizable, Conflict: ConflictPolicy.Merge })
             return "a linearizable bucket has no concurrent versions, so it cannot have conflict 'merge' or a type.";
+        if (properties.QuotaBytes < 1) return $"quota must be at least 1 byte; it is {properties.QuotaBytes}.";
         return properties.Ttl is { } ttl ? CheckTtl(ttl, maxTtl) : null;
     }
 

@@ -4,7 +4,7 @@ using System.Runtime.CompilerServices;
 
 namespace OrleansKv.Telemetry;
 
-/// <summary>The metrics of OrleansKv, on one meter. No tag ever holds a key, a bucket or a value.</summary>
+/// <summary>The metrics of OrleansKv, on one meter. No tag ever holds a key or a value.</summary>
 public static class KvMetrics
 {
     /// <summary>The name of the meter, and of the activity source.</summary>

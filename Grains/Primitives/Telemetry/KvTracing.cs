@@ -52,6 +52,8 @@ internal static class KvOutcome
 {
     public const string Done = "ok";
 
+    public const string OverQuota = "over_quota";
+
     public const string Cancelled = "cancelled";
 
     /// <summary>The coordinator itself failed.</summary>
@@ -61,7 +63,8 @@ internal static class KvOutcome
         .ToDictionary(static code => code, static code => JsonNamingPolicy.SnakeCaseLower.ConvertName(code.ToString()));
 
     /// <summary>All of them but the good one.</summary>
-    public static IEnumerable<string> Failures => [.. Names.Values, Cancelled, Failed];
+    public static IEnumerable<string> Failures => [.. Names.Values, OverQuota, Cancelled, Failed];
 
-    public static string Of(RequestError? error) => error is null ? Done : Names.GetValueOrDefault(error.Code, Failed);
+    public static string Of(RequestError? error) =>
+        error is null ? Done : error.IsOverQuota ? OverQuota : Names.GetValueOrDefault(error.Code, Failed);
 }

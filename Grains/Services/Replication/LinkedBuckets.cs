@@ -64,7 +64,11 @@ internal sealed class LinkedBuckets(
         var nodes = peers.Ring.Snapshot.Ring.Members.Length;
         var n = hasKeys == false && !hasDefaultN ? Math.Min(source.N, nodes) : present.N;
         var (r, w) = n == source.N ? (source.R, source.W) : (QuorumSize.Quorum, QuorumSize.Quorum);
-        var planned = new BucketProperties(n, r, w, source.Conflict, source.Consistency, source.Ttl) { Type = source.Type };
+        var planned = new BucketProperties(n, r, w, source.Conflict, source.Consistency, source.Ttl)
+        {
+            Type = source.Type,
+            QuotaBytes = present.QuotaBytes,
+        };
         return BucketRules.Check(planned, nodes, peers.Options.MaxTtl) is { } unfit
             ? new(LinkRules.Refused($"The bucket '{bucket}' does not fit the target: {unfit}"), null)
             : new(null, planned);

@@ -60,6 +60,7 @@ internal sealed class Compaction(
             while (Uses().FindAll(static use => use.IsDead) is { Count: > 0 } dead)
                 await RemoveAsync(dead.ConvertAll(static use => use.Segment));
             if (upkeep.IsFlushDue) await upkeep.FlushAsync();
+            await log.Disk.CheckAsync();
             var chosen = Choose();
             if (chosen.Count == 0) return;
             await CopyAsync(chosen, cancellationToken);
@@ -86,7 +87,10 @@ internal sealed class Compaction(
         foreach (var (segment, kept, _) in candidates.OrderBy(static use => (double)use.KeptBytes / Math.Max(1, use.Segment.DataBytes)))
         {
             copied += kept;
-            if (live >= options.CompactionLiveShare * data || (chosen.Count > 0 && copied > BytesAtOnce)) break;
+            var isWanted = live < options.CompactionLiveShare * data
+                || (options.CompactionLiveShare > 0 && log.Disk.WantsCompacted(kept, segment.DataBytes));
+            if (!isWanted) continue;
+            if (chosen.Count > 0 && copied > Math.Min(BytesAtOnce, log.Disk.StepBytes)) break;
             chosen.Add(segment);
             data -= segment.DataBytes - kept;
         }

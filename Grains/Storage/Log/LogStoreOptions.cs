@@ -16,6 +16,12 @@ public sealed record LogStoreOptions : NodeStoreOptions
     /// </summary>
     public double CompactionLiveShare { get; init; } = 0.5;
 
+    /// <summary>
+    /// With less free disk space, the node refuses clients' new values, so that it can still delete and compact. 0 is no reserve.
+    /// 0 to 1 TiB; default 1 GiB plus 0.2% of the disk, and at most a quarter of it.
+    /// </summary>
+    public long? DiskReserveBytes { get; init; }
+
     /// <summary>Rate limit for compaction. 64 KiB to 64 GiB; default 64 MiB.</summary>
     public long CompactionBytesPerSecond { get; init; } = 64 * 1024 * 1024;
 
@@ -37,6 +43,7 @@ public sealed record LogStoreOptions : NodeStoreOptions
         base.Validate();
         ArgumentNullException.ThrowIfNull(Fsync);
         OptionRange.Check(SegmentBytes, 4096, 1 << 30);
+        OptionRange.Check(DiskReserveBytes ?? 0, 0, 1L << 40, nameof(DiskReserveBytes));
         OptionRange.Check(CompactionLiveShare, 0, 0.9);
         OptionRange.Check(CompactionBytesPerSecond, 1 << 16, 1L << 36);
         OptionRange.Check(SnapshotAfterBytes, 4096, 1L << 40);

@@ -19,6 +19,8 @@ internal sealed class SegmentLog(
 
     public ulong StoreId { get; } = storeId;
 
+    internal DiskReserve Disk { get; } = new(directory, options.DiskReserveBytes, logger);
+
     /// <inheritdoc cref="SegmentHeader.LastCopied"/>
     internal int LastCopied { get; private set; }
 
@@ -217,7 +219,9 @@ internal sealed class SegmentLog(
         var unfinished = name + Segment.UnfinishedSuffix;
         var least = checked(SegmentHeader.Bytes + LengthOf(controls) + length);
         // Segments grow with the log, so that a small store stays small on disk.
-        var capacity = Math.Max((int)Math.Min(options.SegmentBytes, FirstSegmentBytes + (4 * (DataBytes + length))), least);
+        var wanted = Math.Min(options.SegmentBytes, FirstSegmentBytes + (4 * (DataBytes + length)));
+        await Disk.CheckAsync();
+        var capacity = Math.Max((int)Math.Min(wanted, Disk.StepBytes), least);
         IStoreFile file;
         try
         {

@@ -25,7 +25,16 @@ internal static class StoreMetrics
         Show("kv.store.live", "By", "Bytes of the newest record of each key.", static store => store.LiveBytes);
         Show("kv.store.data", "By", "Bytes of records in all segments, dead ones included.", static store => store.DataBytes);
         Show("kv.store.segments", "{segment}", "Segments of the log.", static store => store.Segments);
+        KvMetrics.Meter.CreateObservableGauge(
+            "kv.store.index.rebuilding", static () => Stores.Measure(static store => ((INodeStore)store).Index?.Damage is null ? 0 : 1),
+            "{index}", "1 while a running node rebuilds its damaged index.");
+        ShowDisk("kv.disk.free", "By", "Free space on the store's disk.", static disk => disk.FreeBytes);
+        ShowDisk("kv.disk.reserve", "By", "The free space below which the node refuses new values.", static disk => disk.ReserveBytes);
+        ShowDisk("kv.disk.full", "{level}", "1: new values from clients are refused. 2: from repair too.", static disk => (int)disk.Level);
     }
+
+    private static void ShowDisk(string name, string unit, string description, Func<DiskReserve, long> figure) =>
+        KvMetrics.Meter.CreateObservableGauge(name, () => Stores.Measure(store => figure(((INodeStore)store).Disk!)), unit, description);
 
     private static void Count(string name, string unit, string description, Func<LogStoreStatistics, long> figure) =>
         KvMetrics.Meter.CreateObservableCounter(name, () => Stores.Measure(store => figure(store.Statistics)), unit, description);

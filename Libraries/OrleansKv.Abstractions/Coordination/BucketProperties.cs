@@ -41,6 +41,10 @@ public sealed record BucketProperties(
     [Id(10)]
     internal string? DeadNodes { get; init; }
 
+    /// <summary>The size from which the bucket refuses clients' writes, with each key counted once; null for no limit.</summary>
+    [Id(11)]
+    public long? QuotaBytes { get; init; }
+
     internal BucketProperties AfterDrop() =>
         new(N, QuorumSize.Quorum, QuorumSize.Quorum, Conflict, Consistency) { IsDropped = true };
 }

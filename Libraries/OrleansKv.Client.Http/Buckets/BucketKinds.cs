@@ -11,11 +11,12 @@ internal sealed class BucketKinds
 
     private readonly ConcurrentDictionary<string, bool> _known = new(StringComparer.Ordinal);
 
-    /// <summary>Keeps n, the time to live and the change feed.</summary>
+    /// <summary>Keeps n, the time to live, the change feed and the quota.</summary>
     public static BucketProperties AsLinearizable(BucketProperties found) =>
         new(found.N, QuorumSize.Quorum, QuorumSize.Quorum, KvConflict.LastWriteWins, Consistency.Linearizable, found.Ttl)
         {
             Changes = found.Changes,
+            QuotaBytes = found.QuotaBytes,
         };
 
     /// <summary>Throws unless the bucket is linearizable.</summary>

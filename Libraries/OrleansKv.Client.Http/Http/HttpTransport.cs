@@ -156,6 +156,15 @@ internal sealed partial class HttpTransport : IKvTransport
         return new ListPage([.. document.Buckets], document.Next);
     }
 
+    public Task<KvBucketUsage> GetUsageAsync(string address, string bucket, CancellationToken cancellationToken) =>
+        FetchAsync(TargetWriter.Usage(address, bucket), ClientJson.Default.KvBucketUsage, cancellationToken);
+
+    public async Task<KvPage<KvBucketUsage>> ListUsageAsync(string address, string? after, CancellationToken cancellationToken)
+    {
+        var page = await FetchAsync(TargetWriter.Buckets(address, after, "true"), ClientJson.Default.UsageDocument, cancellationToken);
+        return new(page.Usage, page.Next);
+    }
+
     public async Task<ListPage> ListKeysAsync(string address, string bucket, KvListOptions options, string? after, CancellationToken cancellationToken)
     {
         var document = await FetchAsync(TargetWriter.Keys(address, bucket, options, after), ClientJson.Default.KeysDocument, cancellationToken);

@@ -21,7 +21,7 @@ internal static class BucketText
             EnumText.Of(properties.Conflict), EnumText.Of(properties.Consistency),
             properties.Ttl is { } ttl ? TargetWriter.TtlOf(ttl) : null,
             properties.Type is { } type ? EnumText.Of(type) : null,
-            properties.Changes),
+            properties.Changes, properties.QuotaBytes),
         ClientJson.Default.BucketDocument);
 
     /// <exception cref="JsonException">The document is not one of a bucket.</exception>
@@ -35,6 +35,7 @@ internal static class BucketText
     {
         Type = document.Type is { } type ? EnumText.Find<DataType>(type) ?? throw Unknown("type", type) : null,
         Changes = document.Changes,
+        QuotaBytes = document.Quota,
     };
 
     private static JsonElement Quorum(QuorumSize size) => size.Kind == QuorumKind.Count

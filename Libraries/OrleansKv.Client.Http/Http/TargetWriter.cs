@@ -49,7 +49,10 @@ internal static class TargetWriter
     public static Uri Bucket(string address, string bucket, string? deadNodes = null) =>
         List($"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}", ("dead", deadNodes));
 
-    public static Uri Buckets(string address, string? after) => List($"{address}/v1/buckets", ("after", after));
+    public static Uri Buckets(string address, string? after, string? usage = null) =>
+        List($"{address}/v1/buckets", ("after", after), ("usage", usage));
+
+    public static Uri Usage(string address, string bucket) => List($"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}/usage");
 
     public static Uri Keys(string address, string bucket, KvListOptions options, string? after, string? values = null) => List(
         $"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}/keys",

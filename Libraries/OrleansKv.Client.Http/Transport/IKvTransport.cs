@@ -44,6 +44,10 @@ internal interface IKvTransport : IAsyncDisposable
 
     Task<ListPage> ListBucketsAsync(string address, string? after, CancellationToken cancellationToken);
 
+    Task<KvBucketUsage> GetUsageAsync(string address, string bucket, CancellationToken cancellationToken);
+
+    Task<KvPage<KvBucketUsage>> ListUsageAsync(string address, string? after, CancellationToken cancellationToken);
+
     Task<KvPage<KvEntry>> ListValuesAsync(
         string address, string bucket, KvListOptions options, string? after, CancellationToken cancellationToken);
 

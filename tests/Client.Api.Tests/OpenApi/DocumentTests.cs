@@ -255,6 +255,12 @@ public sealed partial class DocumentTests : ApiTest
         await Answers(400, "GET", changesPath, changes + "?x=1");
         await FaultsAsync(
             status => Answers(status, "GET", changesPath, changes), [.. codes, KvErrorCode.ChangesOff, KvErrorCode.CursorExpired]);
+        const string usage = "/v1/buckets/b/usage", usagePath = BucketPath + "/usage";
+        await Answers(200, "GET", usagePath, usage);
+        await Answers(400, "GET", usagePath, usage + "?x=1");
+        await FaultsAsync(status => Answers(status, "GET", usagePath, usage), KvErrorCode.QuorumNotMet);
+        await Answers(200, "GET", "/v1/buckets", "/v1/buckets?usage=true");
+        await Answers(400, "GET", "/v1/buckets", "/v1/buckets?usage=yes");
         const string deletions = "/v1/buckets/b/deletions", all = """{"scope":"keys"}""";
         await Answers(200, "GET", DeletionsPath, deletions);
         await Answers(400, "GET", DeletionsPath, deletions + "?x=1");

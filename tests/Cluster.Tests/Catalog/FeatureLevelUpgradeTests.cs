@@ -27,7 +27,10 @@ public sealed class FeatureLevelUpgradeTests(ITestOutputHelper output) : ServedC
     public async Task A_rolling_upgrade_keeps_access_keys_and_links_and_then_the_seeds_refuse_the_last_release()
     {
         var (released, metadata) = await StartReleasedAsync();
+        for (var i = 0; i < 20; i++) await Apis[1].PutAsync($"buckets/counted/keys/k{i}?w=all", i);
         await ReplaceAsync(0, null, metadata, changesAt: 0);
+        await Apis[0].AwaitAsync("buckets/counted/usage", "\"keys\":20,");
+        Assert.Contains("feature level 2", (await Apis[0].SendAsync(HttpMethod.Put, "buckets/counted", new { quota = 1 })).Body);
         await ReplaceAsync(1, null, metadata, changesAt: 2);
         await ReplaceAsync(2, null, metadata, changesAt: 1);
         await AwaitRaisedAsync();

@@ -17,6 +17,7 @@ using OrleansKv.Reaping;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Semantics;
+using OrleansKv.Usage;
 
 namespace OrleansKv.Access;
 
@@ -29,7 +30,7 @@ public sealed class ClientAccessTests : IAsyncLifetime
     private static readonly Type[] OfNodes =
     [
         typeof(IGossipGrain), typeof(INodeListGrain), typeof(IReapGrain), typeof(IAntiEntropyGrain), typeof(IRingGrain),
-        typeof(IRingAgreementGrain), typeof(ISweepGrain), typeof(Changes.IJournalGrain),
+        typeof(IRingAgreementGrain), typeof(ISweepGrain), typeof(Changes.IJournalGrain), typeof(INodeUsageGrain),
     ];
 
     private static readonly GrainId Replica = GrainId.Create("keyrange", "0@Silo_0");
@@ -128,6 +129,14 @@ public sealed class ClientAccessTests : IAsyncLifetime
         Assert.Empty(await BucketsAsync());
         Use(_keys["list"]);
         Assert.Equal(["b"], await BucketsAsync());
+    }
+
+    [Fact]
+    public async Task A_key_gets_the_sizes_of_only_those_buckets_that_it_may_list()
+    {
+        Use(_keys["list"]);
+        Assert.Equal("b", Assert.Single((await _kv.Cluster.GetUsageAsync(["b", "hidden"])).Buckets).Bucket);
+        await Assert.ThrowsAsync<AccessRefusedException>(async () => await _kv.Cluster.GetUsageAsync("hidden"));
     }
 
     [Fact]

@@ -13,7 +13,8 @@ internal static class MetricsPage
         ("Redis listener", "^kv_redis"),
         ("Membership and discovery", "^kv_(member|gossip|address|connections|clustering)"),
         ("Handoff, anti-entropy and tombstones", "^kv_(hints|handoff|antientropy|transfer|reminder|tombstones|reaped|deletions)"),
-        ("Log store", "^kv_store"),
+        ("Buckets", "^kv_bucket"),
+        ("Log store", "^kv_disk|^kv_store"),
         ("Process", "^(kestrel|dotnet)"),
         ("Client library", "^kv_client"),
         ("Other", ""),
@@ -24,7 +25,7 @@ internal static class MetricsPage
         var page = new Page("Metrics");
         page.Add("""
             Nodes and front doors serve these at `/metrics`, in the Prometheus format. A histogram has the series `_bucket`, `_sum` and
-            `_count`. No label holds a key, a bucket or a value. Where a label's values are listed, each series exists from the start, at 0.
+            `_count`. No label holds a key or a value. Where a label's values are listed, each series exists from the start, at 0.
 
             Every series also has `otel_scope_name`, its meter.
             A node's `kv_operation` is `get`, `put`, `delete`, `touch`, `update` or `redis`.

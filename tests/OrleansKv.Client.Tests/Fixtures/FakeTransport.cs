@@ -78,6 +78,12 @@ internal sealed class FakeTransport(params string[] endpoints) : IKvTransport
     /// <summary>The pages of every list, by the tokens that lead to them; the first one has none.</summary>
     public Dictionary<string, ListPage> Pages { get; } = [];
 
+    public Task<KvBucketUsage> GetUsageAsync(string address, string bucket, CancellationToken cancellationToken) =>
+        throw new NotSupportedException();
+
+    public Task<KvPage<KvBucketUsage>> ListUsageAsync(string address, string? after, CancellationToken cancellationToken) =>
+        throw new NotSupportedException();
+
     public async Task<ListPage> ListBucketsAsync(string address, string? after, CancellationToken cancellationToken)
     {
         await TryAsync(address, cancellationToken);

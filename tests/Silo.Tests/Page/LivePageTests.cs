@@ -46,6 +46,19 @@ public sealed class LivePageTests(PageBrowser browser) : IClassFixture<PageBrows
     }
 
     [Fact]
+    public async Task Buckets_show_their_size_and_quota()
+    {
+        await browser.PutAsync("/v1/buckets/sized", """{"quota":"100kB","w":"all"}"""u8.ToArray(), "application/json");
+        await browser.PutAsync("/v1/buckets/sized/keys/k", new byte[42_000], "text/plain");
+        foreach (var view in new[] { "data", "data/sized" })
+        {
+            await using var tab = await browser.OpenAsync(view);
+            await tab.SeeAsync("42 kB");
+            await tab.SeeAsync("100 kB, 42% used");
+        }
+    }
+
+    [Fact]
     public async Task Keys_come_and_go_by_themselves_in_a_bucket_with_a_change_feed()
     {
         await browser.PutAsync("/v1/buckets/live", """{"changes":true}"""u8.ToArray(), "application/json");

@@ -9,6 +9,7 @@ namespace OrleansKv.Client.Http.Documents;
 [JsonSerializable(typeof(BucketDocument))]
 [JsonSerializable(typeof(RingDocument))]
 [JsonSerializable(typeof(BucketsDocument))]
+[JsonSerializable(typeof(UsageDocument))]
 [JsonSerializable(typeof(KeysDocument))]
 [JsonSerializable(typeof(EntriesDocument))]
 [JsonSerializable(typeof(ChangesDocument))]
@@ -37,10 +38,14 @@ internal sealed record BucketDocument(
     [property: JsonRequired] int N, [property: JsonRequired] JsonElement R, [property: JsonRequired] JsonElement W,
     [property: JsonRequired] string Conflict, [property: JsonRequired] string Consistency, string? Ttl,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Type,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool Changes);
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool Changes,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] long? Quota);
 
 /// <summary>A page of the list of buckets.</summary>
 internal sealed record BucketsDocument([property: JsonRequired] string[] Buckets, string? Next);
+
+/// <summary>The same, with what each holds.</summary>
+internal sealed record UsageDocument([property: JsonRequired] KvBucketUsage[] Usage, string? Next);
 
 /// <summary>A page of a bucket's keys.</summary>
 internal sealed record KeysDocument([property: JsonRequired] string[] Keys, string? Next);

@@ -4,6 +4,7 @@ using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Buckets;
 using OrleansKv.Coordination;
 using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Silo.Plans;
 using Spectre.Console;
 using BucketDocument = OrleansKv.Client.Api.Buckets.BucketDocument;
 
@@ -19,7 +20,7 @@ internal static class BucketCommand
         var (bucket, json) = (DataCommand.Bucket(), DataCommand.Json());
         var changes = new Argument<string[]>("PROPERTY=VALUE")
         {
-            Description = "What to change: n, r, w, conflict, type, consistency, ttl or changes. All others stay. "
+            Description = "What to change: n, r, w, conflict, type, consistency, ttl, changes or quota. All others stay. "
                 + "Set consistency=linearizable before the first write.",
             Arity = ArgumentArity.ZeroOrMore,
             HelpName = "PROPERTY=VALUE",
@@ -84,6 +85,7 @@ internal static class BucketCommand
             : "strong: reads see the last write, or fail");
         table.AddRow("ttl", properties.Ttl is { } ttl ? TtlText.Of(ttl) : None, "how long values live whose put does not say");
         if (properties.Changes) table.AddRow("changes", "true", "it has a change feed");
+        if (properties.QuotaBytes is { } quota) table.AddRow("quota", PlanText.Bytes(quota), "writes are refused from this size on");
         return table;
     }
 }
@@ -98,10 +100,25 @@ internal static class ListCommand
         var bucket = Symbols.Optional("BUCKET", "The bucket whose keys are listed; all buckets when left out.");
         var prefix = Symbols.Value<string?>("--prefix", "TEXT", "Lists only keys that begin with this.");
         var json = new Option<bool>("--json") { Description = "Writes JSON lines." };
+        var usage = new Option<bool>("--usage")
+        {
+            Description = "Shows keys, size and quota of the bucket, or of each. On a terminal, the list of buckets has them anyway.",
+        };
         var command = DataCommand.Create(
-            "ls", "Lists buckets, or the keys of one.", [bucket, prefix, json], console, async (parsed, cluster, cancellationToken) =>
+            "ls", "Lists buckets with their sizes, or the keys of one.", [bucket, prefix, usage, json], console,
+            async (parsed, cluster, cancellationToken) =>
         {
             await using var client = cluster.CreateWaitingClient();
+            if (parsed.GetValue(usage))
+            {
+                await UsageList.ShowAsync(console, client, parsed.GetValue(bucket), parsed.GetValue(json), cancellationToken);
+                return ExitCode.Done;
+            }
+
+            // Scripts read one name from each line.
+            if (console.IsOutputTerminal && parsed.GetValue(bucket) is null && !parsed.GetValue(json)
+                && await UsageList.TryShowAsync(console, cluster.Client, cancellationToken))
+                return ExitCode.Done;
             var names = parsed.GetValue(bucket) is { } from
                 ? client.ListKeysAsync(from, new KvListOptions { Prefix = parsed.GetValue(prefix) }, cancellationToken)
                 : client.ListBucketsAsync(cancellationToken);
@@ -124,6 +141,8 @@ internal static class ListCommand
         {
             if (result.GetResult(prefix) is not null && result.GetResult(bucket) is not { Tokens.Count: > 0 })
                 result.AddError("--prefix is for the keys of a bucket: name it too.");
+            if (result.GetResult(prefix) is not null && result.GetResult(usage) is { Implicit: false })
+                result.AddError("--usage counts whole buckets, so it takes no --prefix.");
         });
         return command;
     }
