@@ -295,6 +295,12 @@ internal static class PlantedBug
     /// <summary>A reader takes the journals' positions at the end of its first listing.</summary>
     public const string PositionsAfterListing = "positions-after-listing";
 
+    /// <summary>A start keeps an index although compaction has removed records that it lacks.</summary>
+    public const string StaleIndexAccepted = "stale-index-accepted";
+
+    /// <summary>A start keeps an index that has records which the log has lost.</summary>
+    public const string IndexAheadAccepted = "index-ahead-accepted";
+
     /// <summary>Every bug, by name.</summary>
     public static ImmutableArray<string> Names { get; } =
         [.. typeof(PlantedBug).GetFields().Select(static constant => (string)constant.GetRawConstantValue()!)];

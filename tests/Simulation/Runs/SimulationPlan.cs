@@ -64,6 +64,9 @@ internal sealed record SimulationPlan
     /// <summary>Settings of the nodes' stores. With plain clients they always sync, or a power loss would excuse anything.</summary>
     public required LogStoreOptions Store { get; init; }
 
+    /// <summary>The mean wait before and after work on an index. With none, no read of it blocks.</summary>
+    public TimeSpan IndexTime { get; init; }
+
     public required int Clients { get; init; }
 
     /// <summary>Operations that each client starts.</summary>
@@ -143,6 +146,7 @@ internal sealed record SimulationPlan
             Ring = new HashRing(nodeOptions.Members, nodeOptions.Ring),
             Buckets = CreateBuckets(random, nodes, CreateTtl(Randomness.Stream(options.Seed, "ttl"))),
             Store = CreateStore(Randomness.Stream(options.Seed, "store")),
+            IndexTime = TimeSpan.FromMilliseconds(Randomness.Stream(options.Seed, "index").Pick([0, 0.1, 2])),
             Clients = Chosen(options.Clients, random.Next(3, 16)),
             DataClients = Randomness.Stream(options.Seed, "data clients").Pick([0, 0, 2, 4]),
             Operations = operations,
@@ -239,8 +243,10 @@ internal sealed record SimulationPlan
     private static ImmutableSortedSet<string> ChooseFaults(Random random, SimulationOptions options)
     {
         var (share, losesNothing) = (random.Pick([0.15, 0.4, 0.67, 1]), random.Chance(0.2));
+        var ofIndex = Randomness.Stream(options.Seed, "index faults");
         var chosen = FaultCatalog.All.Where(static fault => fault.Name != WrongClock.FaultName)
-            .Where(fault => random.Chance(share) && (fault.LosesNothing || !losesNothing) && !(options.FixedRing && fault.Name == ChangedRing.FaultName))
+            .Where(fault => (fault is WrongIndex or DamagedIndex ? ofIndex : random).Chance(share))
+            .Where(fault => (fault.LosesNothing || !losesNothing) && !(options.FixedRing && fault.Name == ChangedRing.FaultName))
             .Select(static fault => fault.Name).ToImmutableSortedSet(StringComparer.Ordinal);
         if (options.WrongClock || Randomness.Stream(options.Seed, "wrong clock").Chance(0.5)) chosen = chosen.Add(WrongClock.FaultName);
         return (options.WrongClock ? options.Faults?.Add(WrongClock.FaultName) : options.Faults) ?? chosen;
@@ -266,6 +272,7 @@ internal sealed record SimulationPlan
         CompactionBytesPerSecond = random.Pick([1, 1_024]) * 1_024L * 1_024,
         SnapshotAfterBytes = random.Pick([4, 64 * 1_024]) * 1_024L,
         MaintenanceInterval = random.Pick([TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(1)]),
+        IndexBufferBytes = random.Pick([1, 16, 1_024]) * 1_024,
     };
 
     /// <summary>Often enough to repair a range several times before anybody reads it, in messages large and small.</summary>

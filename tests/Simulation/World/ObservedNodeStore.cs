@@ -4,6 +4,7 @@ using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Simulation.Histories;
 using OrleansKv.Storage;
+using OrleansKv.Storage.Index;
 using OrleansKv.Storage.States;
 using OrleansKv.Versioning;
 
@@ -45,6 +46,12 @@ internal sealed class ObservedNodeStore : INodeStore
 
     public long? DataBytes => _store.DataBytes;
 
+    KeyIndex? INodeStore.Index => _store.Index;
+
+    ListedIndex? INodeStore.Listed => _store.Listed;
+
+    DiskReserve? INodeStore.Disk => _store.Disk;
+
     void INodeStore.Shrink() => _store.Shrink();
 
     ValueTask INodeStore.RaiseFormatAsync() => _store.RaiseFormatAsync();
@@ -75,7 +82,7 @@ internal sealed class ObservedNodeStore : INodeStore
 
     internal sealed class ObservedRange(
         IRangeStore range, SimulatedWorld world, TimeProvider clock, string node, int life, ILookup<ObjectKey, StoredSet> unfinished)
-        : IRangeStore, IDotCounter, IKeyNames
+        : IRangeStore, IDotCounter
     {
         private readonly HashSet<Dot> _new = [];
 
@@ -105,8 +112,6 @@ internal sealed class ObservedNodeStore : INodeStore
         }
 
         public bool HoldsLower(ObjectKey key, long ballot) => range.HoldsLower(key, ballot);
-
-        public ObjectKey? NameOf(ulong hash) => ((IKeyNames)range).NameOf(hash);
 
         public uint? FindDigest(ObjectKey key) => range.FindDigest(key);
 
@@ -138,8 +143,6 @@ internal sealed class ObservedNodeStore : INodeStore
         }
 
         public ValueTask<IReadOnlyList<StoredKey>> ListAsync() => range.ListAsync();
-
-        ValueTask<IEnumerable<StoredKey>> IRangeStore.ScanAsync() => range.ScanAsync();
 
         private Operation? BulkPutOf(ValueContent content) => world.History.WriterOf(content) is { IsBulk: true } put ? put : null;
 

@@ -37,7 +37,8 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
 
     public MachineClock Clock { get; } = new(world.Loop);
 
-    public SimulatedDisk Disk { get; } = new(world.Loop, Randomness.Stream(world.Plan.Seed, $"disk {name}"), name);
+    public SimulatedDisk Disk { get; } =
+        new(world.Loop, Randomness.Stream(world.Plan.Seed, $"disk {name}"), name) { IndexTime = world.Plan.IndexTime };
 
     public SimulatedHeap Heap { get; } = new();
 

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using OrleansKv.Storage.Files;
+using OrleansKv.Storage.Index;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.World.Disk;
@@ -28,6 +29,17 @@ internal sealed class SimulatedDisk(EventLoop loop, Random random, string machin
 
     /// <summary>The process that has the directory.</summary>
     public SimulatedProcess? Holder { get; set; }
+
+    /// <summary>The index of the present or last process. To set it is to put other files there; no process may be running.</summary>
+    public MemoryIndex Index { get; set; } = new();
+
+    /// <inheritdoc cref="Runs.SimulationPlan.IndexTime"/>
+    public TimeSpan IndexTime { get; init; }
+
+    /// <summary>All calls of the index fail until it is cleared.</summary>
+    public bool IsIndexDamaged { get; set; }
+
+    public int FailedIndexCalls { get; set; }
 
     /// <summary>So many of the next reads fail.</summary>
     public int FailingReads { get; set; }
@@ -116,7 +128,12 @@ internal sealed class SimulatedDisk(EventLoop loop, Random random, string machin
             return NewError("write");
         }
 
-        if (!IsFull && (growth <= 0 || Used + growth <= Capacity)) return null;
+        return RefuseGrowth(growth);
+    }
+
+    public StoreFullException? RefuseGrowth(long growth)
+    {
+        if (!IsFull && (growth <= 0 || Capacity == long.MaxValue || Used + growth <= Capacity)) return null;
         Refused++;
         loop.Trace.Add(loop.Now, "disk full", machine);
         return new StoreFullException($"The disk of {machine} is full.");
@@ -221,12 +238,13 @@ internal sealed class SimulatedDisk(EventLoop loop, Random random, string machin
     {
         _names.Clear();
         _durableNames.Clear();
+        Index = new MemoryIndex();
         _unsynced.Clear();
         Holder = null;
         loop.Trace.Add(loop.Now, "wipe", machine);
     }
 
-    /// <summary>Copies what is durable now.</summary>
+    /// <summary>Copies what is durable of the log.</summary>
     public Dictionary<string, DiskFile> Copy() => _durableNames.ToDictionary(static named => named.Key, named =>
     {
         var (copy, bytes) = (NewFile(), new byte[named.Value.Durable.Written]);
@@ -237,10 +255,12 @@ internal sealed class SimulatedDisk(EventLoop loop, Random random, string machin
         return copy;
     });
 
-    /// <summary>Replaces everything by a copy. No process may be running.</summary>
+    /// <summary>Replaces the log by a copy, and leaves the index, which is then ahead. No process may be running.</summary>
     public void Restore(Dictionary<string, DiskFile> copy)
     {
+        var index = Index;
         Wipe();
+        Index = index;
         foreach (var (name, file) in copy) Change(name, file);
         SyncNames(LastChange);
     }

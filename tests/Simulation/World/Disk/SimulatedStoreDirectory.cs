@@ -1,5 +1,6 @@
 using OrleansKv.Storage;
 using OrleansKv.Storage.Files;
+using OrleansKv.Storage.Index;
 
 namespace OrleansKv.Simulation.World.Disk;
 
@@ -71,6 +72,8 @@ internal sealed class SimulatedStoreDirectory(SimulatedDisk disk, SimulatedProce
         disk.SettleWrites();
         return new DirectoryLock(disk, process);
     }
+
+    ValueTask<IOrderedIndex> IStoreDirectory.OpenIndexAsync(ILogger logger) => new(new SimulatedIndex(disk, clock));
 
     private DiskFile Find(string name) =>
         disk.TryGet(name, out var file) ? file : throw new FileNotFoundException($"There is no {name} on {Name}.");
