@@ -28,6 +28,9 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
     /// <summary>Exchanges with a node fail for so long before that is trouble: one that has ended, or stands still, is known to be down by then.</summary>
     private static readonly TimeSpan LongFailure = TimeSpan.FromSeconds(15);
 
+    /// <summary>The same for a node that counts its Merkle leaves after a start, which reads the names of all its keys.</summary>
+    private static readonly TimeSpan LongCounting = TimeSpan.FromMinutes(5);
+
     /// <summary>So long a node is left alone after a failure: with one that has just died, exchanges of all ranges would fail.</summary>
     private static readonly TimeSpan FailurePause = TimeSpan.FromSeconds(1);
 
@@ -295,7 +298,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
             var reason = exception is TimeoutException ? "a call was not answered in time" : exception.Reason();
             _schedule.Ended(pair, result, reason, Now);
             var failing = _failing.GetValueOrDefault(pair.Peer, (Now, default, false));
-            var isNews = !failing.IsTold && Now >= failing.Since + LongFailure;
+            var isNews = !failing.IsTold && Now >= failing.Since + (result.WasUnprepared ? LongCounting : LongFailure);
             _failing[pair.Peer] = (failing.Since, Now + FailurePause, failing.IsTold || isNews);
             if (isNews) _logger.ExchangeFailed(pair.Range, pair.Peer, reason, result.Pulled + result.Pushed);
             else _logger.ExchangePutOff(pair.Range, pair.Peer, reason);

@@ -13,6 +13,7 @@ using OrleansKv.Reaping;
 using OrleansKv.Redis;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
+using OrleansKv.Storage.Index;
 using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
@@ -43,7 +44,7 @@ public sealed partial class KeyRangeGrain(
         if (id.Range >= ring.Snapshot.KeyRanges)
             throw new InvalidOperationException($"The ring has {ring.Snapshot.KeyRanges} key ranges; there is no range {id.Range}.");
         var (range, buckets) = (await store.OpenRangeAsync(id.Range, cancellationToken), Get<BucketLookup>());
-        Indexes = new ReplicaIndexes(range, time);
+        Indexes = new ReplicaIndexes(Get<NodeIndex>(), id.Range, range);
         var node = new ReplicaNode(store, failure, completeness, ring, clock, time, options, buckets.StateOf, Get<NodeMemory>())
         {
             Deletions = Get<Peers>().Deletions,
@@ -51,11 +52,11 @@ public sealed partial class KeyRangeGrain(
             Journal = services.GetService<NodeJournals>(),
         };
         var merging = new ReplicaMerging(
-            cell => Indexes.GetCellsAsync(cell, _replica.Reads.ReadSoundAsync), Get<DeletionJournal>().AwaitsSweep, Get<ValueMerges>(),
-            Get<DataTypeOptions>(), time, logger);
+            Indexes, Get<DeletionJournal>().AwaitsSweep, Get<ValueMerges>(), Get<DataTypeOptions>(), time, logger);
         var (acceptor, links) = (new Acceptor(node, Indexes), Get<ConsensusCalls>());
         acceptor.Replica = _replica = new Replica(id, range, node, merging, buckets.HasType, observers: [Indexes, hints, acceptor], logger)
         {
+            Keys = Indexes,
             MintLock = new MintLock(id.Range, Get<Peers>(), Get<NodeLinks>()),
         };
         _check = new(_replica, Indexes, ring, buckets, Get<QuorumReader>(), Get<AntiEntropyOptions>().CallTimeout, time, logger);
@@ -64,9 +65,9 @@ public sealed partial class KeyRangeGrain(
             _replica, Indexes, _check, acceptor, reaped, Get<ForegroundLatency>(), Get<TransferPace>(), Get<TransferProgress>());
         _handOver = new ReplicaHandOver(_replica, Indexes, _check, hints, ring);
         _reaping = new ReplicaReaping(_replica, Indexes, _check, acceptor, Get<DataTypeOptions>());
-        _reapingByName = new ReapingByName(_replica, Indexes, _check, _reaping, buckets.StateOf, time, logger);
+        _reapingByName = new ReapingByName(_replica, _check, _reaping, buckets.StateOf, time, logger);
         services.GetService<RangeReapers>()?[id.Range] = new RangeReaper(_replica, Indexes, _check, _reaping, Get<Peers>());
-        _listing = new ReplicaListing(id, _replica.Reads, Indexes, completeness, buckets, node.Memory, node.Deletions, logger);
+        _listing = new ReplicaListing(id, _replica.Reads, Indexes, completeness, buckets, node.Deletions, logger);
         links.Add(id.Range, new RangeConsensus(acceptor, Indexes, Get<Peers>(), links, Get<AnswerPages>()));
         services.GetService<NodeScan>()?.Add(id.Range, new ReplicaScan(id.Range, _replica.Reads, Indexes, Get<Peers>()));
         replicas.Add(id.Range, _replica);
@@ -110,7 +111,7 @@ public sealed partial class KeyRangeGrain(
     ValueTask<FetchReply> IReplicaTransferGrain.FetchPackedAsync(ImmutableArray<ulong> keys, int maxBytes) =>
         _exchange.FetchAsync(keys, maxBytes, packs: true);
 
-    async ValueTask<int> IReplicaTransferGrain.CountKeysAsync() => (await Indexes.GetTreeAsync()).Count;
+    ValueTask<int> IReplicaTransferGrain.CountKeysAsync() => Indexes.CountAsync();
 
     ValueTask<RepairReply> IReplicaTransferGrain.RepairPackedAsync(PackedMerges merges) => RepairAsync(PackedRecords.Unpack(merges));
 
@@ -143,10 +144,11 @@ public sealed partial class KeyRangeGrain(
         _replica.Reads.ReadAllAsync(keys.Length, i => new ObjectKey(bucket, keys[i]), withValues, maxBytes, atOnce: 8);
 
     /// <inheritdoc/>
-    public async ValueTask<ImmutableArray<string>> ListBucketsAsync() => [.. (await Indexes.GetTreeAsync()).Buckets];
+    public async ValueTask<ImmutableArray<string>> ListBucketsAsync() =>
+        [.. (await Indexes.GetKeysAsync()).Buckets.Select(static bucket => bucket.Name)];
 
     /// <inheritdoc/>
     public async ValueTask<bool> HasKeysAsync(string bucket) =>
         _replica.InFlight.Any(key => CellNames.OwnerOf(key.Bucket) == bucket)
-        || ((await Indexes.GetTreeAsync()) is var tree && (tree.Holds(bucket) || tree.Holds(CellNames.BucketOf(bucket))));
+        || ((await Indexes.GetKeysAsync()) is var keys && (keys.Holds(bucket) || keys.Holds(CellNames.BucketOf(bucket))));
 }

@@ -41,8 +41,11 @@ public interface INodeStore
     /// <summary>The index of its keys; null if it keeps none. A rebuild replaces it, so nobody holds on to it.</summary>
     internal KeyIndex? Index => null;
 
-    /// <inheritdoc cref="Files.IStoreDirectory.GetSpaceAsync"/>
-    internal ValueTask<(long Total, long Free)?> GetSpaceAsync() => default;
+    /// <summary>In its place, a temporary index into which it enters its writes. A store with neither gets one in memory.</summary>
+    internal ListedIndex? Listed => null;
+
+    /// <summary>How full its disk is; null if the store does not watch that.</summary>
+    internal DiskReserve? Disk => null;
 
     /// <summary>Asks the store to free space soon, because many keys may have been removed.</summary>
     internal void Shrink()

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using OrleansKv.Replicas;
+using OrleansKv.Storage.Index;
 using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;
 
@@ -29,7 +30,7 @@ public sealed class MemoryNodeStore(Actor actor) : INodeStore
 }
 
 /// <summary>A key range in memory. It has a lock because the node's states and its change journals share one range.</summary>
-internal sealed class MemoryRangeStore(int range, Actor actor) : IRangeStore
+internal sealed class MemoryRangeStore(int range, Actor actor) : IRangeStore, IListsEntries
 {
     private readonly Dictionary<ObjectKey, (VersionSet Set, uint Digest)> _sets = [];
 
@@ -46,7 +47,7 @@ internal sealed class MemoryRangeStore(int range, Actor actor) : IRangeStore
         lock (_sets)
         {
             if (!set.IsNothing) _sets[key] = (set, digest);
-            else if (_sets.Remove(key) && _sets.Count < _sets.Capacity / 4) _sets.ShrinkIfSparse();
+            else if (_sets.Remove(key) && _sets.Count < _sets.Capacity / 4) _sets.TrimExcess();
         }
         return ValueTask.FromResult(digest);
     }
@@ -54,5 +55,14 @@ internal sealed class MemoryRangeStore(int range, Actor actor) : IRangeStore
     public ValueTask<IReadOnlyList<StoredKey>> ListAsync()
     {
         lock (_sets) return new([.. _sets.Select(static entry => new StoredKey(entry.Key, entry.Value.Digest))]);
+    }
+
+    public IAsyncEnumerable<List<PlacedKey>> ListEntriesAsync()
+    {
+        lock (_sets)
+        {
+            return _sets.ToArray().Select(entry => ListedIndex.EntryOf(range, entry.Key, entry.Value.Set))
+                .Chunk(ListedRange.KeysPerPage).Select(static page => page.ToList()).ToAsyncEnumerable();
+        }
     }
 }

@@ -2,6 +2,7 @@ using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
 using OrleansKv.Consensus;
 using OrleansKv.Replicas;
+using OrleansKv.Storage.Index;
 using OrleansKv.Telemetry;
 using OrleansKv.Upgrade;
 
@@ -9,20 +10,20 @@ namespace OrleansKv.Reaping;
 
 /// <summary>Serves <see cref="IReplicaReapGrain"/>, by which nodes of earlier releases reap during a rolling upgrade.</summary>
 internal sealed class ReapingByName(
-    Replica replica, ReplicaIndexes indexes, ReplicaCheck check, ReplicaReaping reaping, Func<string, BucketState> stateOf,
-    TimeProvider time, ILogger logger)
+    Replica replica, ReplicaCheck check, ReplicaReaping reaping, Func<string, BucketState> stateOf, TimeProvider time, ILogger logger)
 {
     public async ValueTask<EndedKeysReply> ListEndedAsync(long ringVersion, DateTimeOffset endedBefore, int maxKeys)
     {
         try
         {
-            var (status, tree) = await check.PrepareAsync(ringVersion);
+            var (status, keys) = await check.PrepareAsync(ringVersion, withLeaves: false);
             if (status != ExchangeStatus.Ok) return new EndedKeysReply(status, [], 0);
-            var ending = await indexes.GetEndingKeysAsync();
-            await ending.ReadUnknownAsync(replica.Reads.ReadSoundAsync, maxKeys);
-            var keys = ending.List(each => each.Ticks < endedBefore.UtcTicks, maxKeys)
-                .Select(each => new EndedKey(each.Name, each.Ending.Digest, tree!.ReplicasOf(each.Name.Bucket)));
-            return new EndedKeysReply(ExchangeStatus.Ok, [.. keys.Where(static key => key.N > 0)], ending.Count);
+            var ended = await keys!.ScanAsync(scan => IndexedKey.EndQueues
+                .SelectMany(queue => scan.ByEnd(queue, endedBefore.UtcTicks).Take(maxKeys))
+                .OrderBy(static key => key.EndTicks).Take(maxKeys).ToList());
+            var known = ended.Select(key => new EndedKey(key.Key, key.Digest, check.ReplicasOf(key.Key.Bucket)));
+            var pending = int.CreateSaturating(keys.Sum(static totals => totals.Ending));
+            return new EndedKeysReply(ExchangeStatus.Ok, [.. known.Where(static key => key.N > 0)], pending);
         }
         catch (IOException exception)
         {
@@ -31,11 +32,10 @@ internal sealed class ReapingByName(
         }
     }
 
-    public async ValueTask<HeldKeysReply> GetHeldAsync(long ringVersion, ImmutableArray<EndedKey> keys)
-    {
-        var (status, tree) = await check.PrepareAsync(ringVersion);
-        return new HeldKeysReply(status, status == ExchangeStatus.Ok ? [.. keys.Select(key => Held(tree!, key.Key))] : []);
-    }
+    public ValueTask<HeldKeysReply> GetHeldAsync(long ringVersion, ImmutableArray<EndedKey> keys) => check.AnswerAsync(
+        ringVersion, keys.Select(static key => KeyHash.Of(key.Key)),
+        held => new HeldKeysReply(ExchangeStatus.Ok, [.. keys.Select(key => Held(held, key.Key))]),
+        static status => new HeldKeysReply(status, []));
 
     public async ValueTask<int> ReapAsync(long ringVersion, ImmutableArray<EndedKey> keys)
     {
@@ -62,9 +62,9 @@ internal sealed class ReapingByName(
         return removed;
     }
 
-    private HeldKey Held(MerkleTree tree, ObjectKey key)
+    private HeldKey Held(WatchedKeys held, ObjectKey key)
     {
         if (replica.InFlight.Contains(key)) return new HeldKey(true, 0);
-        return tree.TryFind(KeyHash.Of(key), out var digest) ? new HeldKey(true, digest) : default;
+        return held.Find(KeyHash.Of(key)) is { Digest: var digest } ? new HeldKey(true, digest) : default;
     }
 }

@@ -52,7 +52,7 @@ internal sealed class RangeExchange(
 
         // Only now, so that the keys which a full node holds are still repaired.
         if (_own.IsFull || _peer.IsFull)
-            throw new ExchangeFailedException($"{(_own.IsFull ? _own : _peer).Name} has no memory left for new keys");
+            throw new ExchangeFailedException($"{(_own.IsFull ? _own : _peer).Name} has no memory or disk space left for new keys");
     }
 
     private async Task<ImmutableArray<int>> FindDifferingLeavesAsync()
@@ -185,13 +185,14 @@ internal sealed class RangeExchange(
         return reply.Hashes;
     }
 
-    private static void Check(ExchangeStatus status)
+    private void Check(ExchangeStatus status)
     {
         if (status == ExchangeStatus.Ok) return;
+        result.WasUnprepared = status == ExchangeStatus.BucketUnknown;
         throw new ExchangeFailedException(status switch
         {
             ExchangeStatus.StaleRing => "the replicas do not go by the same ring",
-            ExchangeStatus.BucketUnknown => "a replica does not know the properties of a bucket",
+            ExchangeStatus.BucketUnknown => "a replica does not know the properties of a bucket, or is still counting its keys",
             _ => "a replica's store cannot be read",
         });
     }
@@ -199,7 +200,7 @@ internal sealed class RangeExchange(
     private static bool IsFull(RepairReply reply, string who) => reply.Refusal switch
     {
         WriteStatus.Stored => false,
-        WriteStatus.MemoryFull => true,
+        WriteStatus.MemoryFull or WriteStatus.StoreFull => true,
         _ => throw new ExchangeFailedException($"{who} refused a version set: {reply.Refusal}"),
     };
 
@@ -239,6 +240,9 @@ internal sealed class ExchangeResult
 
     /// <summary>True if nothing was repaired, because the peer fetches the range by itself.</summary>
     public bool IsPostponed { get; set; }
+
+    /// <summary>True if it failed because a replica's tree was not ready, as is usual after the start of a large node.</summary>
+    public bool WasUnprepared { get; set; }
 }
 
 /// <summary>An exchange that could not be brought to its end. What it has repaired until then stays.</summary>

@@ -1,6 +1,7 @@
 using OrleansKv.Consensus;
 using OrleansKv.Pacing;
 using OrleansKv.Replicas;
+using OrleansKv.Storage;
 using OrleansKv.Transfer;
 
 namespace OrleansKv.AntiEntropy;
@@ -11,30 +12,41 @@ internal sealed class ReplicaExchange(
     TransferPace pace, TransferProgress progress)
 {
     public ValueTask<TreeReply> GetRootAsync(ExchangeScope scope) =>
-        AnswerAsync(scope, tree => [new TreeHash(0, tree.Hash(scope.SharedBy, 0, 0))]);
+        AnswerAsync(scope, static tree => [new TreeHash(0, tree.Hash(0, 0))]);
 
     public ValueTask<TreeReply> CompareAsync(ExchangeScope scope, int level, ImmutableArray<TreeHash> hashes) =>
-        AnswerAsync(scope, tree => tree.Compare(scope.SharedBy, level, hashes));
+        AnswerAsync(scope, tree => tree.Compare(level, hashes));
 
     public async ValueTask<LeafReply> ListLeavesAsync(ExchangeScope scope, ImmutableArray<int> leaves, int maxKeys)
     {
-        var (status, tree) = await check.PrepareAsync(scope.RingVersion);
+        var (status, keys) = await check.PrepareAsync(scope.RingVersion);
         if (status != ExchangeStatus.Ok) return new LeafReply(status, 0, []);
-        var (listed, keys) = tree!.List(scope.SharedBy, leaves, maxKeys);
-        return new LeafReply(ExchangeStatus.Ok, listed, keys);
+        try
+        {
+            var shared = keys!.Buckets.Select(static each => each.Name).Where(name => check.ReplicasOf(name) >= scope.SharedBy).ToHashSet();
+            var (listed, page) = await keys.ScanAsync(scan => scan.ListLeaves(shared, leaves, maxKeys));
+            // By a newer ring, a hand-over may have dropped keys before the scan came to them.
+            return check.IsCurrent(scope.RingVersion) ? new LeafReply(status, listed, page) : new(ExchangeStatus.StaleRing, 0, []);
+        }
+        catch (IOException exception)
+        {
+            return new LeafReply(check.NotRead(exception), 0, []);
+        }
     }
 
     public async ValueTask<FetchReply> FetchAsync(ImmutableArray<ulong> keys, int maxBytes, bool packs)
     {
         try
         {
-            replica.Lookups++;
-            var names = await indexes.GetNamesAsync();
             var begun = pace.Now;
-            var reading = replica.Reads.ReadAllAsync(
-                keys.Length, i => indexes.TryName(names, keys[i], out var key) ? key : null, withValues: true, maxBytes, atOnce: 1);
-            var turn = pace.Now - begun;
-            var reply = await reaped.RemoveFromAsync(await reading);
+            using var held = await indexes.WatchAsync(keys);
+            var (found, turnBegun) = (keys.Select(held.Find).ToList(), pace.Now);
+            replica.Lookups++;
+            var reading = replica.Reads.ReadAllAsync(keys.Length, i => found[i]?.Key, withValues: true, maxBytes, atOnce: 1);
+            var turn = pace.Now - turnBegun;
+            var reply = await reading;
+            if (reply.Versions.Length < reply.Handled && HasLostSome(found, reply, held)) indexes.Doubt();
+            reply = await reaped.RemoveFromAsync(reply);
             if (packs) reply = reply with { Versions = [], Packed = PackedRecords.Pack(reply.Versions) };
             return reply with { IsIdle = !foreground.HasClients, Cost = pace.Spend(begun, turn) };
         }
@@ -61,21 +73,27 @@ internal sealed class ReplicaExchange(
         };
     }
 
-    private async ValueTask<TreeReply> AnswerAsync(ExchangeScope scope, Func<MerkleTree, ImmutableArray<TreeHash>> answer)
+    /// <summary>Whether the store lacks a key that the index has, and no write explains that.</summary>
+    private bool HasLostSome(List<StoredKey?> found, FetchReply read, WatchedKeys held) => found.Take(read.Handled).OfType<StoredKey>()
+        .ExceptBy(read.Versions.Select(static each => each.Key), static each => each.Key)
+        .Any(each => held.Find(KeyHash.Of(each.Key)) == each && !replica.InFlight.Contains(each.Key));
+
+    private async ValueTask<TreeReply> AnswerAsync(ExchangeScope scope, Func<MerkleLevels, ImmutableArray<TreeHash>> answer)
     {
-        var (status, tree) = await check.PrepareAsync(scope.RingVersion);
+        var (status, keys) = await check.PrepareAsync(scope.RingVersion);
         // A replica that is filled from this one must get the votes that are still on their way to the disk.
         if (status == ExchangeStatus.Ok && acceptor.FlushAsync() is { IsCompleted: false } flushing)
         {
             await flushing;
-            (status, tree) = await check.PrepareAsync(scope.RingVersion);
+            (status, keys) = await check.PrepareAsync(scope.RingVersion);
         }
-        return status == ExchangeStatus.Ok
-            ? new TreeReply(status, answer(tree!), tree!.WidestBucket)
-            {
-                RepairTicket = replica.RepairTicket,
-                AwaitsCopy = progress.Awaits(replica.Id.Range),
-            }
-            : new TreeReply(status, [], 0);
+
+        if (status != ExchangeStatus.Ok) return new TreeReply(status, [], 0);
+        var widest = keys!.Buckets.Select(bucket => check.ReplicasOf(bucket.Name)).DefaultIfEmpty().Max();
+        return new TreeReply(status, answer(MerkleLevels.Of(keys, scope.SharedBy)), widest)
+        {
+            RepairTicket = replica.RepairTicket,
+            AwaitsCopy = progress.Awaits(replica.Id.Range),
+        };
     }
 }

@@ -1,25 +1,25 @@
-using OrleansKv.AntiEntropy;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
-using OrleansKv.Storage;
+using OrleansKv.Storage.Index;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Redis;
 
 /// <summary>
-/// A replica's side of scans. The Merkle tree has the keys by their hashes, and the index of reaping knows which have ended. So a scan
-/// builds no index of its own, and seldom reads a record. To be made in the replica's turns.
+/// A replica's side of scans. The index has the keys by their hashes, and knows when they end. So a scan seldom reads a record, and a
+/// count seldom walks the keys. To be made in the replica's turns.
 /// </summary>
-internal sealed class ReplicaScan(int range, ReplicaReads reads, ReplicaIndexes indexes, Peers peers)
+internal sealed class ReplicaScan(int range, ReplicaReads reads, IHeldKeys held, Peers peers)
 {
     private const int ReadsAtOnce = 32;
-    private const int KeysPerTurn = 4_096;
+    private const int MinPage = 16;
+    private const int MaxPage = 1_024;
+
+    /// <summary>A count from the totals cannot stop halfway, so it passes no more expired keys than these.</summary>
+    private const int MaxExpired = 65_536;
 
     private readonly Turns _turns = new();
-
-    /// <summary>By bucket, the checksum of records that were all tombstones. Repeated flushes need not walk them again.</summary>
-    private readonly Dictionary<string, ulong> _flushed = new(StringComparer.Ordinal);
 
     public static Liveness StateOfLive(ValueContent content) => content.ExpiresAt is null ? Liveness.Live : Liveness.Expiring;
 
@@ -29,75 +29,98 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, ReplicaIndexes 
     {
         await _turns;
         var (from, end) = (Math.Max(call.From, ScanPosition.Of(range)), ScanPosition.Of(range + 1));
-        var tree = await indexes.GetTreeAsync();
-        if (!tree.Holds(call.Bucket)) return (new(range, [], 0, 0), end);
-        var maySkip = from == ScanPosition.Of(range) && call.Detail == ScanDetail.WithoutTombstones;
-        if (maySkip && _flushed.TryGetValue(call.Bucket, out var flushed) && flushed == tree.ChecksumOf(call.Bucket))
-            return (new(range, [], 0, flushed), end);
+        var index = await held.GetKeysAsync();
+        if (!index.Holds(call.Bucket)) return (new(range, [], 0, 0), end);
+        if (from == ScanPosition.Of(range) && await AnswerFromTotalsAsync(index, call) is { } whole) return (whole, end);
 
-        var (keys, live, expiring, checksum, last, inTurn) = (new List<ScannedKey>(), (int?)0, 0, 0UL, -1L, 0);
-        foreach (var part in tree.ListParts(call.Bucket, ScanPosition.FirstHashOf(from)))
+        var (keys, live, expiring, checksum, last, mustEnd) = (new List<ScannedKey>(), (int?)0, 0, 0UL, -1L, false);
+        var (first, size) = (ScanPosition.FirstHashOf(from), Math.Clamp(maxKeys, MinPage, MaxPage) + 1);
+        while (true)
         {
-            var states = await StatesOfAsync(call.Bucket, part);
-            for (var i = 0; i < part.Count; i++)
+            // Before the page is read: a deletion may finish meanwhile.
+            var isBeingDeleted = IsBeingDeleted(call.Bucket);
+            var page = await index.ScanAsync(scan => scan.ByHash([call.Bucket], first, size));
+            foreach (var (key, state) in page.Zip(await StatesOfAsync(index, page, isBeingDeleted)))
             {
-                var ((hash, digest), state) = (part[i], states[i]);
+                var (hash, digest) = key.Held;
                 var position = ScanPosition.Of(range, hash);
-                if (position > last && (keys.Count >= maxKeys || maxChars <= 0)) return Before(position);
-                (last, checksum) = (position, checksum ^ MerkleTree.TermOf(hash, digest));
+                if (position > last && (keys.Count >= maxKeys || maxChars <= 0 || mustEnd)) return Before(position);
+                (last, checksum, first) = (position, checksum ^ BucketTotals.TermOf(hash, digest), unchecked(hash + 1));
                 live = state == Liveness.Unsure ? null : state is Liveness.Live or Liveness.Expiring ? live + 1 : live;
                 if (state == Liveness.Expiring) expiring++;
                 if (call.Detail == ScanDetail.NoKeys || (call.Detail != ScanDetail.AllKeys && state == Liveness.Tombstone)) continue;
-                if (await NameOfAsync(hash) is not { } key) continue;
-                keys.Add(new(key.Key, digest, state));
-                maxChars -= key.Key.Length;
+                keys.Add(new(key.Key.Key, digest, state));
+                maxChars -= key.Key.Key.Length;
             }
 
-            if (isLate()) return Before(last + 1);
-            if ((inTurn += part.Count) < KeysPerTurn) continue;
-            inTurn = 0;
+            if (page.Count < size || first == 0) return Before(end);
+            // Even a late scan reads on, because the next key may share the last one's position.
+            mustEnd = isLate();
+            size = mustEnd ? MinPage : Math.Min(4 * size, MaxPage);
             await Task.Yield();
         }
-        if (maySkip && keys.Count == 0 && live == 0) _flushed[call.Bucket] = checksum;
-        return Before(end);
 
         (ScannedRange, long) Before(long next) => (new(range, [.. keys], live, checksum, expiring), next);
     }
 
-    private async ValueTask<Liveness[]> StatesOfAsync(string bucket, List<KeyDigest> part)
+    /// <summary>No index tells which values an unfinished deletion covers.</summary>
+    private bool IsBeingDeleted(string bucket) => peers.Deletions.Unfinished.Any(deletion => deletion.Bucket == bucket);
+
+    /// <summary>The answer for the whole range; null if that takes a walk over its keys.</summary>
+    private async ValueTask<ScannedRange?> AnswerFromTotalsAsync(RangeKeys index, ScanCall call)
     {
-        var ending = await indexes.GetEndingKeysAsync();
-        var (states, now) = (new Liveness[part.Count], peers.Time.GetUtcNow());
-        // No index tells which values an unfinished deletion covers.
-        var isBeingDeleted = peers.Deletions.Unfinished.Any(deletion => deletion.Bucket == bucket);
-        for (var i = 0; i < states.Length; i++)
+        var (isBeingDeleted, totals, now) = (IsBeingDeleted(call.Bucket), index.TotalsOf(call.Bucket), peers.Time.GetUtcNow());
+        if (call.Detail != ScanDetail.AllKeys && totals.Tombstones == totals.Keys) return CountOf(totals, expired: 0);
+        if (call.Detail != ScanDetail.NoKeys || isBeingDeleted) return null;
+        if (totals.Ending == totals.Tombstones) return CountOf(totals, expired: 0);
+        return await index.ScanAsync(scan => CountUnexpired(index, scan, call.Bucket, now));
+    }
+
+    /// <summary>The totals count expired values until they are reaped. Those are at the head of their queue.</summary>
+    private ScannedRange? CountUnexpired(RangeKeys index, RangeScan scan, string bucket, DateTimeOffset now)
+    {
+        var (from, end, expired) = (RowAt(0), RowAt(now.UtcTicks + 1), 0);
+        BucketTotals totals;
+        IRowCursor ended;
+        // Both of one moment, or a key that is reaped in between would count as a value.
+        lock (index.Index.Writer) (totals, ended) = (index.TotalsOf(bucket), index.Index.Rows.Seek(from, end));
+        foreach (var (passed, key) in scan.States(() => ended, end.Length).Index())
         {
-            states[i] = ending.EndOf(part[i]) switch
-            {
-                { IsTombstone: true } => Liveness.Tombstone,
-                { } end when !isBeingDeleted => end.At <= now ? Liveness.Ended : Liveness.Expiring,
-                _ => isBeingDeleted || RecordDigest.MayEnd(part[i].Digest) ? Liveness.Unsure : Liveness.Live,
-            };
+            if (passed >= Math.Min(totals.Keys, MaxExpired)) return null;
+            if (key.Key.Bucket == bucket && !key.Is(KeyTraits.Tombstone)) expired++;
         }
 
-        if (Array.IndexOf(states, Liveness.Unsure) < 0) return states;
+        return CountOf(totals, expired);
+
+        byte[] RowAt(long ticks) => RowWriter.Key(RowKind.End, range).Byte((byte)KeyTraits.Register).Fixed64((ulong)ticks).ToArray();
+    }
+
+    private ScannedRange CountOf(BucketTotals totals, int expired) => new(
+        range, [], (int)(totals.Keys - totals.Tombstones - expired), totals.Checksum, (int)(totals.Ending - totals.Tombstones - expired));
+
+    private async ValueTask<Liveness[]> StatesOfAsync(RangeKeys index, List<IndexedKey> page, bool isBeingDeleted)
+    {
+        var now = peers.Time.GetUtcNow().UtcTicks;
+        var states = page.Select(key => key switch
+        {
+            _ when key.Is(KeyTraits.Tombstone) => Liveness.Tombstone,
+            _ when isBeingDeleted => Liveness.Unsure,
+            { MayEnd: false } => Liveness.Live,
+            { EndTicks: long.MaxValue } => Liveness.Unsure,
+            _ => key.EndTicks <= now ? Liveness.Ended : Liveness.Expiring,
+        }).ToArray();
         foreach (var some in Enumerable.Range(0, states.Length).Where(i => states[i] == Liveness.Unsure).Chunk(ReadsAtOnce))
-            await Task.WhenAll(some.Select(async i => states[i] = await ReadAsync(part[i])));
+            await Task.WhenAll(some.Select(async i => states[i] = await ReadAsync(index, page[i].Key, page[i].Digest)));
         return states;
     }
 
-    private async Task<Liveness> ReadAsync(KeyDigest held)
+    private async Task<Liveness> ReadAsync(RangeKeys index, ObjectKey key, uint digest)
     {
-        if (await NameOfAsync(held.Key) is not { } key) return Liveness.Unsure;
-        var (set, ending) = (await reads.ReadSoundAsync(key), await indexes.GetEndingKeysAsync());
-        var isUnchanged = (await indexes.GetTreeAsync()).TryFind(held.Key, out var digest) && digest == held.Digest;
+        var set = await reads.ReadSoundAsync(key);
+        var isUnchanged = (await index.FindAsync(key))?.State.Digest == digest;
         if (!isUnchanged || RegisterRecords.ProposalOf(set) is not { } record) return Liveness.Unsure;
-        ending.Note(key, digest, set);
         if (record.Content.IsTombstone) return Liveness.Tombstone;
         var isCovered = peers.Deletions.CutoffOf(key) is > 0 and var cutoff && record.Written.UnixMilliseconds <= cutoff;
         return isCovered || record.Content.HasExpired(peers.Time.GetUtcNow()) ? Liveness.Ended : StateOfLive(record.Content);
     }
-
-    /// <summary>Null for a key that was just reaped, or dropped as damaged. Damage takes the replica's vote.</summary>
-    private async ValueTask<ObjectKey?> NameOfAsync(ulong hash) => (await indexes.GetNamesAsync()).NameOf(hash);
 }

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
 using OrleansKv.Replicas;
+using OrleansKv.Storage.Index;
 
 namespace OrleansKv.Reaping;
 
@@ -13,8 +13,7 @@ internal sealed class RangeReapers : ConcurrentDictionary<int, RangeReaper>;
 /// <param name="Pending">Keys that end.</param>
 /// <param name="Confirmed">Those that wait for their second confirmation.</param>
 /// <param name="Reaped">Keys that all home replicas have removed.</param>
-/// <param name="HasUnread">Whether the end of some keys is not known yet.</param>
-internal readonly record struct ReapTally(int Pending, int Confirmed, int Reaped, bool HasUnread);
+internal readonly record struct ReapTally(long Pending, int Confirmed, int Reaped);
 
 /// <summary>
 /// Reaps a range at its first home replica. It takes all keys that ended before the round's time, in pages of hashes. A key goes when,
@@ -23,6 +22,10 @@ internal readonly record struct ReapTally(int Pending, int Confirmed, int Reaped
 internal sealed class RangeReaper(Replica replica, ReplicaIndexes indexes, ReplicaCheck check, ReplicaReaping own, Peers peers)
 {
     private readonly Turns _turns = new();
+    private readonly EndQueue[] _queues = [.. IndexedKey.EndQueues.Select(static traits => new EndQueue(traits))];
+
+    /// <summary>Earlier confirmations do not count: the index may have missed that they were withdrawn.</summary>
+    private TimeSpan _validFrom = peers.Time.GetElapsedTime(0);
 
     private int Range => replica.Id.Range;
 
@@ -32,23 +35,26 @@ internal sealed class RangeReaper(Replica replica, ReplicaIndexes indexes, Repli
     public async Task<ReapTally> RunAsync(ReapRound round)
     {
         await _turns;
-        var (status, tree) = await check.PrepareAsync(round.Ring.VersionOf(Range));
+        var (status, keys) = await check.PrepareAsync(round.Ring.VersionOf(Range), withLeaves: false);
         if (status != ExchangeStatus.Ok) return default;
-        var (ending, reaped) = (await indexes.GetEndingKeysAsync(), 0);
-        if (ending.Count == 0) return default;
-        var hasUnread = await ending.ReadUnknownAsync(replica.Reads.ReadSoundAsync, round.Options.MaxKeysPerRange);
-        var buckets = tree!.Buckets.Where(bucket => tree.ReplicasOf(bucket) is > 0 and var n && MayReap(round, n)).ToHashSet();
-        if (buckets.Count > 0)
+        var buckets = keys!.Buckets.Where(static bucket => bucket.Totals.Ending > 0).Select(static bucket => bucket.Name)
+            .Where(bucket => check.ReplicasOf(bucket) is > 0 and var n && MayReap(round, n)).ToHashSet();
+        var (confirmed, reaped) = (0, 0);
+        foreach (var queue in buckets.Count > 0 ? _queues : [])
         {
-            foreach (var page in ending.Pages(key => round.IsDue(key), round.Options.MaxKeysPerRange))
+            await foreach (var page in queue.PagesAsync(keys, round, buckets))
             {
-                page.RemoveAll(key => !buckets.Contains(key.Name.Bucket) || !round.IsDue(key.Ending, CellNames.OwnerOf(key.Name.Bucket)));
-                if (page.Count > 0) reaped += await ReapAsync(round, tree, ending, page);
+                var byDue = page.Select(key => key.ConfirmedAt < _validFrom ? key with { ConfirmedAt = null } : key)
+                    .ToLookup(key => buckets.Contains(key.Key.Bucket) && round.IsDue(key));
+                var (agreed, removed) = byDue.Contains(true) ? await ReapAsync(round, keys, [.. byDue[true]]) : default;
+                (confirmed, reaped) = (confirmed + byDue[false].Count(round.IsConfirmed) + agreed - removed, reaped + removed);
                 await Task.Yield();
             }
+
+            confirmed += queue.SkippedConfirmed;
         }
 
-        return new ReapTally(ending.Count, ending.CountWhere(round.IsConfirmed), reaped, hasUnread);
+        return new ReapTally(keys.Sum(static totals => totals.Ending), confirmed, reaped);
     }
 
     /// <summary>While the range moves, a new replica may get an older value from one source, and never the dead key from another.</summary>
@@ -56,46 +62,78 @@ internal sealed class RangeReaper(Replica replica, ReplicaIndexes indexes, Repli
 
     private string[] HomesOf(ReapRound round, int n) => [.. round.Ring.LayoutOf(Range).ReadList.Take(n)];
 
-    private async Task<int> ReapAsync(ReapRound round, MerkleTree tree, EndingKeys ending, List<EndingKey> page)
+    private async Task<(int Agreed, int Reaped)> ReapAsync(ReapRound round, RangeKeys keys, List<IndexedKey> page)
     {
         ImmutableArray<KeyDigest> digests = [.. page.Select(static key => key.Held)];
         var nodes = round.Ranges.Where(node => node.Value.Contains(Range)).Select(static node => node.Key);
         var holders = await Task.WhenAll(nodes.Select(node => ConfirmAsync(round, node, digests)));
-        var reaped = 0;
-        foreach (var bucket in page.GroupBy(static key => key.Name.Bucket))
+        var (agreed, reaped) = (0, 0);
+        foreach (var bucket in page.GroupBy(static key => key.Key.Bucket))
         {
-            var homes = HomesOf(round, tree.ReplicasOf(bucket.Key));
+            var homes = HomesOf(round, check.ReplicasOf(bucket.Key));
             var atHome = Array.FindAll(holders, holder => homes.Contains(holder.Node));
-            var (agreed, floor) = (ImmutableArray.CreateBuilder<KeyDigest>(), 0L);
+            List<IndexedKey> changed = [], twice = [];
             foreach (var key in bucket)
             {
-                var isAgreed = atHome.Length == homes.Length && holders.All(each => each.Agrees(key.Hash, homes.Contains(each.Node)));
-                if (!isAgreed || !round.IsConfirmed(key.Ending)) ending.SetConfirmed(key.Held, isAgreed ? Now : Ending.Unconfirmed);
-                else if (await BallotOfAsync(key, round.Time) is { } ballot)
-                {
-                    agreed.Add(key.Held);
-                    floor = Math.Max(floor, ballot);
-                }
-                // So that it is not read again in each round.
-                else ending.SetConfirmed(key.Held, Now + round.Options.ConfirmedFor);
+                var hash = key.Hash;
+                var isAgreed = atHome.Length == homes.Length && holders.All(each => each.Agrees(hash, homes.Contains(each.Node)));
+                if (isAgreed) agreed++;
+                if (isAgreed && round.IsConfirmed(key)) twice.Add(key);
+                else if (isAgreed || key.ConfirmedAt is not null) changed.Add(key with { ConfirmedAt = isAgreed ? Now : null });
             }
 
-            if (agreed.Count == 0) continue;
-            var removal = new PageRemoval(round.Ring.VersionOf(Range), bucket.Key, agreed.ToImmutable(), floor, Lookups: 0);
+            await SaveAsync(round, keys, changed);
+            var (removable, floor) = await FindRemovableAsync(round, keys, twice);
+            if (removable.IsEmpty) continue;
+            var removal = new PageRemoval(round.Ring.VersionOf(Range), bucket.Key, removable, floor, Lookups: 0);
             reaped += await RemoveAsync(round, atHome, removal);
         }
 
-        return reaped;
+        return (agreed, reaped);
+    }
+
+    private async ValueTask SaveAsync(ReapRound round, RangeKeys keys, List<IndexedKey> changed)
+    {
+        try
+        {
+            await keys.ConfirmAsync(changed);
+        }
+        catch (IOException) when (changed.Exists(static key => key.ConfirmedAt is null))
+        {
+            // A register that had to stay is dated so far ahead.
+            _validFrom = Now + round.Options.ConfirmedFor;
+            throw;
+        }
+    }
+
+    /// <summary>Those confirmed keys that may go now, and their highest ballot; 0 for plain keys.</summary>
+    private async ValueTask<(ImmutableArray<KeyDigest> Keys, long Floor)> FindRemovableAsync(
+        ReapRound round, RangeKeys keys, List<IndexedKey> confirmed)
+    {
+        using var held = await indexes.WatchAsync(confirmed.Where(static key => key.Is(KeyTraits.Register)).Select(static key => key.Hash));
+        var (removable, staying, floor) = (ImmutableArray.CreateBuilder<KeyDigest>(), new List<IndexedKey>(), 0L);
+        foreach (var key in confirmed)
+        {
+            if (await BallotOfAsync(key, held, round.Time) is { } ballot)
+            {
+                removable.Add(key.Held);
+                floor = Math.Max(floor, ballot);
+            }
+            // So that it is not read again in each round.
+            else staying.Add(key with { ConfirmedAt = Now + round.Options.ConfirmedFor });
+        }
+
+        await keys.ConfirmAsync(staying);
+        return (removable.ToImmutable(), floor);
     }
 
     /// <summary>0 for a plain key. Null if the key must stay.</summary>
-    private async ValueTask<long?> BallotOfAsync(EndingKey key, DateTimeOffset now)
+    private async ValueTask<long?> BallotOfAsync(IndexedKey key, WatchedKeys held, DateTimeOffset now)
     {
-        if (!key.Ending.Is(EndingTraits.Register)) return 0;
-        var record = await own.ReadRemovableAsync(key.Name, now);
+        if (!key.Is(KeyTraits.Register)) return 0;
+        var record = await own.ReadRemovableAsync(key.Key, now);
         // The ballot of a write since the confirmation would raise the floor above accepts that are on their way.
-        var isUnchanged = !replica.InFlight.Contains(key.Name) && (await indexes.GetEndingKeysAsync()).EndOf(key.Held) is not null;
-        return isUnchanged ? record?.Ballot : null;
+        return !replica.InFlight.Contains(key.Key) && held.Holds(key.Held) ? record?.Ballot : null;
     }
 
     private async Task<Holder> ConfirmAsync(ReapRound round, string node, ImmutableArray<KeyDigest> keys)

@@ -33,7 +33,6 @@ public sealed class ReapGrain(
     private long _ringVersion;
     private TimeSpan? _allUpSince;
     private TimeSpan? _failingSince;
-    private bool _hasUnread;
     private int _confirmed;
     private long _pending;
     private long _reaped;
@@ -82,7 +81,7 @@ public sealed class ReapGrain(
         _waitsFor = failure ?? _waitsFor;
         if (failure is not null && Now - (_failingSince ??= Now) >= LongFailure) logger.RoundFailed(failure);
         // The wait counts from the end, so that with the defaults the next round brings the second confirmations.
-        _dueAt = _hasUnread ? Now : Now + options.Interval;
+        _dueAt = Now + options.Interval;
     }
 
     private async Task RunRoundAsync(CancellationToken cancellationToken)
@@ -100,9 +99,8 @@ public sealed class ReapGrain(
                 if (!reaping.IsCompletedSuccessfully) failures.Add(reaping);
             }
         }));
-        _hasUnread = tallies.Exists(static tally => tally.HasUnread);
         await Task.WhenAll(failures);
-        (_pending, _confirmed) = (tallies.Sum(static tally => (long)tally.Pending), tallies.Sum(static tally => tally.Confirmed));
+        (_pending, _confirmed) = (tallies.Sum(static tally => tally.Pending), tallies.Sum(static tally => tally.Confirmed));
         _waitsFor = _pending > 0 ? obstacle : null;
         (_endedAt, _failingSince) = (_peers.Time.GetTimestamp(), null);
         ReapMetrics.Tombstones.Record(_pending, KvMetrics.Of(Node));

@@ -1,4 +1,6 @@
+using OrleansKv.DataTypes;
 using OrleansKv.Ring;
+using OrleansKv.Storage.Index;
 
 namespace OrleansKv.Reaping;
 
@@ -26,33 +28,42 @@ internal sealed record ReapRound(
     /// <summary>The plain buckets that have taken records from another cluster, and send none.</summary>
     public IReadOnlySet<string> Standbys { get; init; } = ImmutableHashSet<string>.Empty;
 
-    /// <summary>Whether a key has ended, and has had the grace that it needs. Without a bucket, links do not count.</summary>
-    public bool IsDead(Ending key, string? bucket = null)
+    /// <summary>Keys with these traits are dead if they end before this time, in ticks.</summary>
+    public long DeadBefore(KeyTraits traits, bool isStandby = false)
     {
         // An old copy of a register has no vote, and is checked against the floor. So a full node can do without its grace.
-        var hasGrace = key.Is(EndingTraits.Deleted) && !(IsMemoryShort && key.Is(EndingTraits.Register));
+        var hasGrace = traits.HasFlag(KeyTraits.Deleted) && !(IsMemoryShort && traits.HasFlag(KeyTraits.Register));
         // After a failover, the other cluster may still hold a value that would have lived longer. The way back must replace it.
-        hasGrace |= bucket is not null && Standbys.Contains(bucket) && !key.Is(EndingTraits.NeverShortened | EndingTraits.ReplacedNothing);
-        return key.Ticks < Time.UtcTicks - (hasGrace ? Options.Grace.Ticks : 0);
+        hasGrace |= isStandby && (traits & (KeyTraits.NeverShortened | KeyTraits.ReplacedNothing)) == 0;
+        return Time.UtcTicks - (hasGrace ? Options.Grace.Ticks : 0);
     }
 
-    /// <summary>Whether to confirm a key now. Any node may be a fallback for a plain key. Only home replicas hold a register.</summary>
-    public bool IsDue(Ending key, string? bucket = null) =>
-        IsDead(key, bucket) && (AllUpSince is not null || key.Is(EndingTraits.Register)) && (!IsConfirmed(key) || HasWaited(key, bucket));
+    /// <summary>Whether a key has ended, and has had the grace that it needs.</summary>
+    public bool IsDead(IndexedKey key) => key.EndTicks < DeadBefore(key.Traits, Standbys.Count > 0 && Standbys.Contains(BucketOf(key)));
+
+    /// <summary>Any node may be a fallback for a plain key. Only home replicas hold a register.</summary>
+    public bool MayConfirm(KeyTraits traits) => AllUpSince is not null || traits.HasFlag(KeyTraits.Register);
+
+    /// <summary>Whether to confirm a key now.</summary>
+    public bool IsDue(IndexedKey key) => IsDead(key) && MayConfirm(key.Traits) && (!IsConfirmed(key) || HasWaited(key));
 
     /// <summary>Whether a key has its first confirmation. A node that was away since then may have held messages back.</summary>
-    public bool IsConfirmed(Ending key) =>
-        key.ConfirmedAt != Ending.Unconfirmed && (key.Is(EndingTraits.Register) || key.ConfirmedAt >= AllUpSince);
+    public bool IsConfirmed(IndexedKey key) => key.ConfirmedAt is { } at && (key.Is(KeyTraits.Register) || at >= AllUpSince);
 
     /// <summary>
     /// Whether the second confirmation is due. What was on its way between two nodes at the first one has arrived by then, and the bucket's
-    /// links have caught up. Without a bucket, links do not count.
+    /// links have caught up.
     /// </summary>
-    public bool HasWaited(Ending key, string? bucket = null)
+    public bool HasWaited(IndexedKey key)
     {
         if (!IsConfirmed(key)) return false;
         var waited = Began - key.ConfirmedAt;
-        if (bucket is not null && Backlogs.TryGetValue(bucket, out var backlog)) return waited - backlog >= Options.ConfirmedFor;
-        return waited >= Options.ConfirmedFor || (waited >= ShortWait && key.Is(EndingTraits.Register | EndingTraits.ReplacedNothing));
+        if (Backlogs.Count > 0 && Backlogs.TryGetValue(BucketOf(key), out var backlog)) return waited - backlog >= Options.ConfirmedFor;
+        return waited >= Options.ConfirmedFor || (waited >= ShortWait && key.Is(KeyTraits.Register | KeyTraits.ReplacedNothing));
     }
+
+    /// <summary>Whether a key that is dead by its traits has a long wait: for a standby's grace, or for a link far behind.</summary>
+    public bool IsHeldByLink(IndexedKey key) => !IsDead(key) || (!IsDue(key) && Began - key.ConfirmedAt > 2 * Options.ConfirmedFor);
+
+    private static string BucketOf(IndexedKey key) => CellNames.OwnerOf(key.Key.Bucket);
 }

@@ -12,22 +12,8 @@ internal sealed class ReplicaReaping(
     /// <summary>Removals share the store's queue with the writes of clients, so few wait there at once.</summary>
     private const int KeysAtOnce = 128;
 
-    public async ValueTask<PageReply> ConfirmAsync(long ringVersion, ImmutableArray<KeyDigest> keys)
-    {
-        var (status, tree) = await check.PrepareAsync(ringVersion);
-        if (status != ExchangeStatus.Ok) return new PageReply(status, [], [], 0);
-        acceptor.Confirmations++;
-        var written = replica.InFlight.Select(KeyHash.Of).ToHashSet();
-        List<ulong> missing = [], differing = [];
-        foreach (var (hash, digest) in keys)
-        {
-            var isHeld = tree!.TryFind(hash, out var held);
-            if (written.Contains(hash) || (isHeld && held != digest)) differing.Add(hash);
-            else if (!isHeld) missing.Add(hash);
-        }
-
-        return new PageReply(status, [.. missing], [.. differing], replica.Lookups);
-    }
+    public ValueTask<PageReply> ConfirmAsync(long ringVersion, ImmutableArray<KeyDigest> keys) => check.AnswerAsync(
+        ringVersion, keys.Select(static key => key.Key), held => Confirm(keys, held), static status => new PageReply(status, [], [], 0));
 
     /// <summary>
     /// See <see cref="IReapPageGrain.RemoveAsync"/>. An exchange may copy a register to a replica that has just removed it. The last copy
@@ -37,19 +23,20 @@ internal sealed class ReplicaReaping(
     public async ValueTask<ImmutableArray<ulong>> RemoveAsync(PageRemoval removal, bool isLastCopy = false)
     {
         var areRegisters = removal.Floor > 0;
-        if (WasCopied() || (await check.PrepareAsync(removal.RingVersion)).Status != ExchangeStatus.Ok) return [];
+        if (WasCopied() || !await IsPreparedAsync()) return [];
         if (areRegisters && !await acceptor.RaiseFloorAsync(removal.Bucket, removal.Floor)) return [];
-        var (names, removed) = (await indexes.GetEndingNamesAsync(), ImmutableArray.CreateBuilder<ulong>());
+        var removed = ImmutableArray.CreateBuilder<ulong>();
         foreach (var some in removal.Keys.Chunk(KeysAtOnce))
         {
+            using var held = await indexes.WatchAsync(some.Select(static key => key.Key));
             List<(KeyDigest Held, ObjectKey Name)> keys = [];
             foreach (var key in some)
-                if (names.NameOf(key.Key) is { } name) keys.Add((key, name));
+                if (held.Find(key.Key) is { Key: var name }) keys.Add((key, name));
             await replica.NumberExpiredAsync(keys.Select(static key => key.Name));
-            var (status, tree) = await check.PrepareAsync(removal.RingVersion);
-            if (status != ExchangeStatus.Ok || WasCopied()) break;
-            keys.RemoveAll(key =>
-                replica.InFlight.Contains(key.Name) || !tree!.TryFind(key.Held.Key, out var digest) || digest != key.Held.Digest);
+            if (!await IsPreparedAsync()) break;
+            // One turn from here until the removals are in flight.
+            if (!check.IsCurrent(removal.RingVersion) || WasCopied()) break;
+            keys.RemoveAll(key => replica.InFlight.Contains(key.Name) || !held.Holds(key.Held));
             if (areRegisters) replica.RepairTicket++;
             var areGone = await Task.WhenAll(keys.Select(key => RemoveAsync(key.Name, isLastCopy && areRegisters)));
             if (isLastCopy || !WasCopied()) removed.AddRange(keys.Where((_, i) => areGone[i]).Select(static key => key.Held.Key));
@@ -58,6 +45,9 @@ internal sealed class ReplicaReaping(
         return removed.ToImmutable();
 
         bool WasCopied() => areRegisters && replica.Lookups != removal.Lookups;
+
+        async ValueTask<bool> IsPreparedAsync() =>
+            (await check.PrepareAsync(removal.RingVersion, withLeaves: false)).Status == ExchangeStatus.Ok;
     }
 
     /// <summary>A register's record; null if it is damaged, or must still answer repeats of an idempotency key.</summary>
@@ -69,6 +59,21 @@ internal sealed class ReplicaReaping(
         if (RegisterRecords.IsSide(key.Bucket) && !record.Content.IsTombstone) return record;
         var oldest = (now - options.Remember).ToUnixTimeSeconds();
         return RegisterNotes.Read(record.Notes).Answers.Exists(answer => answer.At >= oldest) ? null : record;
+    }
+
+    private PageReply Confirm(ImmutableArray<KeyDigest> keys, WatchedKeys held)
+    {
+        acceptor.Confirmations++;
+        var written = replica.InFlight.Select(KeyHash.Of).ToHashSet();
+        List<ulong> missing = [], differing = [];
+        foreach (var key in keys)
+        {
+            var isHeld = held.Find(key.Key) is not null;
+            if (written.Contains(key.Key) || (isHeld && !held.Holds(key))) differing.Add(key.Key);
+            else if (!isHeld) missing.Add(key.Key);
+        }
+
+        return new PageReply(ExchangeStatus.Ok, [.. missing], [.. differing], replica.Lookups);
     }
 
     private async Task<bool> RemoveAsync(ObjectKey key, bool isLastCopy)

@@ -5,6 +5,8 @@ using OrleansKv.DataTypes;
 using OrleansKv.Reaping;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Storage;
+using OrleansKv.Storage.Index;
 using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
@@ -75,7 +77,9 @@ internal sealed class RecordMerger(
         return records.FindAll(each => !forgotten.Contains(each.Key));
 
         TimeSpan KeptFor(KeyVersions record) =>
-            Ending.TraitsOf(record.Key, record.Set).HasFlag(EndingTraits.Deleted) ? reaping.Grace : reaping.ConfirmedFor;
+            IndexedKey.Of(record.Key, RecordDigest.Of(0, mayEnd: true), record.Set).Is(KeyTraits.Deleted)
+                ? reaping.Grace
+                : reaping.ConfirmedFor;
     }
 
     /// <summary>A key without a revision was never written, or fell to a range deletion, which is sent by itself.</summary>

@@ -2,6 +2,7 @@ using System.Numerics;
 using System.Runtime.InteropServices;
 using System.Text;
 using OrleansKv.Replicas;
+using OrleansKv.Storage.Index;
 using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;
 
@@ -49,6 +50,9 @@ internal sealed class PendingWrite : QueuedWrite
     public override uint Digest { get; }
 
     public override int Length { get; }
+
+    /// <summary>What the index gets; null for a removal.</summary>
+    public PlacedKey? Entry => Set is { IsNothing: false } ? ListedIndex.EntryOf(Key, Set, Digest, Length) : null;
 
     /// <summary>Brings nothing, and is done when all before it is.</summary>
     internal static PendingWrite Nothing() => new();

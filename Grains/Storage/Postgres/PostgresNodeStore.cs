@@ -3,6 +3,7 @@ using Npgsql;
 using OrleansKv.Consensus;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
+using OrleansKv.Storage.Index;
 using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;
 
@@ -25,6 +26,8 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
     private readonly NpgsqlDataSource _readers;
     private readonly long _owner;
     private readonly ConcurrentDictionary<int, PostgresRangeStore> _ranges = new();
+    private readonly IOrderedIndex _scratch;
+    private readonly ListedIndex _listed;
     private WriterSession? _session;
 
     /// <summary>The server of the session that had the lock last.</summary>
@@ -46,6 +49,8 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
         Known = new KnownSets(options.CacheBytes);
         // Not in the turn of a writer: its silo may end in the middle, and with it the turns that a batch of all writers would wait for.
         Writes = new GroupCommit<PendingWrite>(static work => new(BlockingCalls.RunInPoolAsync(work)), WriteAsync, options);
+        _scratch = ScratchIndex.Open(logger: logger);
+        _listed = new ListedIndex(new KeyIndex(_scratch));
     }
 
     /// <inheritdoc/>
@@ -62,6 +67,8 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
 
     /// <summary>The name of the node's schema.</summary>
     public string Schema { get; }
+
+    ListedIndex? INodeStore.Listed => _listed;
 
     internal RecordReader Reader { get; }
 
@@ -170,6 +177,8 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
         if (await RetryAsync(SendAsync, FailedAsync) is { } written) Epochs.Confirm(written);
         Known.Apply(batch);
         _hasVoted = _hasVoted || batch.Any(static write => write.Set?.IsRegister() == true);
+        await _listed.FollowAsync(
+            batch.Where(static each => each.Set is not null).Select(static each => (each.Range, each.Key, each.Entry)));
 
         async ValueTask<PendingControl?> SendAsync()
         {
@@ -186,6 +195,7 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
         if (_session is { } session) await session.DisposeAsync();
         await _writers.DisposeAsync();
         await _readers.DisposeAsync();
+        _scratch.Dispose();
     }
 
     private static bool IsPassing(PostgresFault fault) => fault is PostgresFault.Refused or PostgresFault.ConnectionLost;

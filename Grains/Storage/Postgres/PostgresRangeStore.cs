@@ -1,11 +1,13 @@
 using OrleansKv.Replicas;
+using OrleansKv.Storage.Index;
 using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Postgres;
 
 /// <summary>One key range of a store in PostgreSQL.</summary>
-internal sealed class PostgresRangeStore(int range, PostgresNodeStore store, int maxRecordBytes, ILogger logger) : IRangeStore
+internal sealed class PostgresRangeStore(int range, PostgresNodeStore store, int maxRecordBytes, ILogger logger)
+    : IRangeStore, IListsEntries
 {
     internal const string Damaged = "The record is damaged; it is not served.";
 
@@ -28,12 +30,22 @@ internal sealed class PostgresRangeStore(int range, PostgresNodeStore store, int
 
     public async ValueTask<IReadOnlyList<StoredKey>> ListAsync()
     {
-        store.Writes.ThrowIfFailed();
-        while (true)
+        List<StoredKey> keys = [];
+        await foreach (var page in ListEntriesAsync())
+            keys.AddRange(page.Select(static entry => new StoredKey(entry.State.Key, entry.State.Digest)));
+        return keys;
+    }
+
+    public async IAsyncEnumerable<List<PlacedKey>> ListEntriesAsync()
+    {
+        for (RecordReader.RowName? after = null; ;)
         {
+            store.Writes.ThrowIfFailed();
             if (store.IsInDoubt) await store.Writes.AppendAsync(PendingWrite.Nothing());
-            var keys = await store.AskAsync(() => store.Reader.ListAsync(range));
-            if (!store.IsInDoubt) return keys;
+            var (keys, next) = await store.AskAsync(() => store.Reader.ListAsync(range, after));
+            if (store.IsInDoubt) continue;
+            yield return keys;
+            if ((after = next) is null) yield break;
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Npgsql;
 using OrleansKv.Replicas;
+using OrleansKv.Storage.Index;
 using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;
 
@@ -35,12 +36,17 @@ internal sealed class RecordReader(NpgsqlDataSource source, string schema, Actio
         return (set ?? throw new RecordDamagedException(PostgresRangeStore.Damaged), record.Length);
     }
 
-    /// <summary>The keys of a range with the digests of their records, without the records that do not match their checksums.</summary>
-    internal async ValueTask<IReadOnlyList<StoredKey>> ListAsync(int range)
+    /// <summary>A page of a range's keys without the damaged ones, and the row after which the next page begins.</summary>
+    internal async ValueTask<(List<PlacedKey> Keys, RowName? Next)> ListAsync(int range, RowName? after)
     {
-        await using var command = source.CreateCommand($"SELECT bucket, key, record, checksum FROM {_schema}.records WHERE range = $1");
+        await using var command = source.CreateCommand($"""
+            SELECT bucket, key, record, checksum FROM {_schema}.records
+            WHERE range = $1 AND (bucket, key) {(after is null ? ">=" : ">")} ($2, $3) ORDER BY bucket, key LIMIT {ListedRange.KeysPerPage}
+            """);
         command.Parameters.Add(new NpgsqlParameter<int> { TypedValue = range });
-        var keys = new List<StoredKey>();
+        command.Parameters.Add(new NpgsqlParameter<string> { TypedValue = after?.Bucket ?? "" });
+        command.Parameters.Add(new NpgsqlParameter<byte[]> { TypedValue = after?.Key ?? [] });
+        var (keys, rows, next) = (new List<PlacedKey>(), 0, default(RowName));
         await using (var reader = await command.ExecuteReaderAsync())
         {
             while (await reader.ReadAsync())
@@ -48,22 +54,31 @@ internal sealed class RecordReader(NpgsqlDataSource source, string schema, Actio
                 var keyBytes = reader.GetFieldValue<byte[]>(1);
                 var key = new ObjectKey(reader.GetString(0), Encoding.UTF8.GetString(keyBytes));
                 if (Open(range, key, keyBytes, reader.GetFieldValue<byte[]>(2), reader.GetInt32(3)) is { } set)
-                    keys.Add(new StoredKey(key, RecordCodec.DigestOf(range, key, set)));
+                    keys.Add(ListedIndex.EntryOf(range, key, set));
+                if (++rows == ListedRange.KeysPerPage) next = new RowName(key.Bucket, keyBytes);
             }
         }
 
         // Asked last: an owner that has been in between would have shown itself in no row of an empty range.
         await using var owner = source.CreateCommand($"SELECT owner FROM {_schema}.opened");
         seesOwner(await owner.ExecuteScalarAsync() as long?);
-        return keys;
+        return (keys, next);
     }
 
     internal async ValueTask<IReadOnlyList<int>> ListRangesAsync()
     {
-        await using var command = source.CreateCommand($"SELECT ARRAY(SELECT DISTINCT range FROM {_schema}.records)");
+        // One probe of the primary key for each range. DISTINCT would read all rows.
+        await using var command = source.CreateCommand($"""
+            WITH RECURSIVE found(n) AS (
+                SELECT min(range) FROM {_schema}.records
+                UNION ALL SELECT (SELECT min(range) FROM {_schema}.records WHERE range > n) FROM found WHERE n IS NOT NULL)
+            SELECT ARRAY(SELECT n FROM found WHERE n IS NOT NULL)
+            """);
         return (int[])(await command.ExecuteScalarAsync())!;
     }
 
     private static VersionSet? Open(int range, ObjectKey key, byte[] keyBytes, byte[] record, int checksum) =>
         RecordKey.ChecksumOf(range, key, keyBytes, record) == checksum && VersionSetCodec.TryRead(record, out var set) ? set : null;
+
+    internal sealed record RowName(string Bucket, byte[] Key);
 }

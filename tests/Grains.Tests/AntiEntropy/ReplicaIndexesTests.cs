@@ -3,34 +3,35 @@ using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 using OrleansKv.Storage;
+using OrleansKv.Storage.Index;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.AntiEntropy;
 
-/// <summary>The tree beside a store that does what the test says. Everything runs on the test's thread.</summary>
+/// <summary>The index beside a store that keeps none, and does what the test says. Everything runs on the test's thread.</summary>
 public sealed class ReplicaIndexesTests
 {
     private readonly SteppedStore _store = new();
     private readonly ManualTime _time = new();
-    private readonly ReplicaIndexes _tree;
+    private readonly ReplicaIndexes _indexes;
 
     public ReplicaIndexesTests()
     {
         SynchronizationContext.SetSynchronizationContext(null);
-        _tree = new ReplicaIndexes(_store, _time);
+        _indexes = new ReplicaIndexes(new NodeIndex(new MemoryNodeStore(_store.Counter.Actor)), 0, _store);
     }
 
     [Fact]
     public async Task Writes_that_complete_while_the_tree_is_made_are_not_lost()
     {
-        await _store.WriteAsync(_tree, Key(1), Set("before"));
-        await _store.WriteAsync(_tree, Key(2), Set("removed meanwhile"));
+        await _store.WriteAsync(_indexes, Key(1), Set("before"));
+        await _store.WriteAsync(_indexes, Key(2), Set("removed meanwhile"));
         _store.Listing = new TaskCompletionSource();
-        var making = _tree.GetTreeAsync().AsTask();
+        var making = _indexes.GetKeysAsync().AsTask();
         // The list is of before the writes: the store may give either.
-        var changed = await _store.WriteAsync(_tree, Key(1), Set("after"));
-        await _store.WriteAsync(_tree, Key(2), VersionSet.Empty);
-        var added = await _store.WriteAsync(_tree, Key(3), Set("new"));
+        var changed = await _store.WriteAsync(_indexes, Key(1), Set("after"));
+        await _store.WriteAsync(_indexes, Key(2), VersionSet.Empty);
+        var added = await _store.WriteAsync(_indexes, Key(3), Set("new"));
         Assert.False(making.IsCompleted);
         _store.Listing.SetResult();
 
@@ -38,7 +39,7 @@ public sealed class ReplicaIndexesTests
         Assert.Equal(2, tree.Count);
         Assert.Equal(changed, DigestOf(tree, 1));
         Assert.Equal(added, DigestOf(tree, 3));
-        Assert.Equal(0, await _tree.VerifyAsync([]));
+        Assert.Equal(0, await _indexes.VerifyAsync([]));
     }
 
     [Fact]
@@ -48,8 +49,8 @@ public sealed class ReplicaIndexesTests
             new MemoryNodeStore(_store.Counter.Actor), new StoreFailure(new LocalNode("node-0"), NullLogger<StoreFailure>.Instance), new(),
             new FakeReplicas(3).Services.Ring, new HybridLogicalClock(_time, TimeSpan.FromMinutes(1)), _time, new(),
             static _ => BucketState.Plain, new FakeHeap().NewMemory());
-        var replica = new Replica(new KeyRangeId(0, "node-0"), _store, node, null!, static _ => false, [_tree], NullLogger.Instance);
-        var tree = await _tree.GetTreeAsync();
+        var replica = new Replica(new KeyRangeId(0, "node-0"), _store, node, null!, static _ => false, [_indexes], NullLogger.Instance);
+        var tree = await _indexes.GetKeysAsync();
         Assert.Equal(WriteStatus.Stored, await MergeAsync("a"));
         var digest = Assert.Single(await _store.ListAsync()).Digest;
         Assert.Equal(digest, DigestOf(tree, 1));
@@ -70,83 +71,58 @@ public sealed class ReplicaIndexesTests
     [Fact]
     public async Task A_tree_that_does_not_say_what_the_store_has_is_made_anew()
     {
-        for (var i = 0; i < 10; i++) await _store.WriteAsync(_tree, Key(i), Set($"{i}"));
-        Assert.Equal(0, await _tree.VerifyAsync([]));
+        for (var i = 0; i < 10; i++) await _store.WriteAsync(_indexes, Key(i), Set($"{i}"));
+        Assert.Equal(0, await _indexes.VerifyAsync([]));
         // Past the tree: one changed, one gone, one that nobody knew of.
         await _store.Inner.WriteAsync(Key(1), Set("changed"));
         await _store.Inner.WriteAsync(Key(2), VersionSet.Empty);
         await _store.Inner.WriteAsync(Key(77), Set("new"));
-        Assert.Equal(3, await _tree.VerifyAsync([]));
-        Assert.Equal(0, await _tree.VerifyAsync([]));
-        Assert.Equal(10, (await _tree.GetTreeAsync()).Count);
+        Assert.Equal(3, await _indexes.VerifyAsync([]));
+        Assert.Equal(0, await _indexes.VerifyAsync([]));
+        Assert.Equal(10, (await _indexes.GetKeysAsync()).Count);
     }
 
     [Fact]
-    public async Task The_order_of_names_is_made_anew_with_a_tree_that_did_not_say_what_the_store_has()
+    public async Task A_correction_reaches_the_keys_that_are_watched()
     {
-        await _store.WriteAsync(_tree, Key(1), Set("v"));
-        await _tree.GetTreeAsync();
-        Assert.Equal(1, (await _tree.GetOrderAsync("b")).Count);
-        await _store.Inner.WriteAsync(Key(2), Set("past the tree"));
-        Assert.Equal(1, await _tree.VerifyAsync([]));
-        Assert.Equal(2, (await _tree.GetOrderAsync("b")).Count);
+        await _store.WriteAsync(_indexes, Key(1), Set("v"));
+        using var watched = await _indexes.WatchAsync([KeyHash.Of(Key(1))]);
+        var digest = await _store.Inner.WriteAsync(Key(1), Set("past the index"));
+        Assert.Equal(1, await _indexes.VerifyAsync([]));
+        Assert.Equal(new StoredKey(Key(1), digest), watched.Find(KeyHash.Of(Key(1))));
     }
 
     [Fact]
     public async Task A_write_that_is_durable_and_not_noted_yet_is_no_difference()
     {
-        await _store.WriteAsync(_tree, Key(1), Set("v"));
-        await _tree.GetTreeAsync();
+        await _store.WriteAsync(_indexes, Key(1), Set("v"));
+        await _indexes.GetKeysAsync();
         // In the store, but still on its way to the caller.
         _store.Written = new TaskCompletionSource();
-        var write = _store.WriteAsync(_tree, Key(1), Set("w")).AsTask();
-        Assert.Equal(0, await _tree.VerifyAsync([Key(1)]));
+        var write = _store.WriteAsync(_indexes, Key(1), Set("w")).AsTask();
+        Assert.Equal(0, await _indexes.VerifyAsync([Key(1)]));
         _store.Written.SetResult();
         await write;
-        Assert.Equal(0, await _tree.VerifyAsync([]));
+        Assert.Equal(0, await _indexes.VerifyAsync([]));
     }
 
     [Fact]
-    public async Task Names_are_kept_while_they_are_used_and_know_what_was_written_since()
+    public async Task The_store_is_listed_once_and_listed_keys_count_their_bytes_like_written_ones()
     {
-        await _store.WriteAsync(_tree, Key(1), Set("v"));
-        Assert.Equal(Key(1), (await _tree.GetNamesAsync()).NameOf(KeyHash.Of(Key(1))));
-        await _store.WriteAsync(_tree, Key(2), Set("v"));
-        var lists = _store.Lists;
-        Assert.Equal(Key(2), (await _tree.GetNamesAsync()).NameOf(KeyHash.Of(Key(2))));
-        Assert.Equal(lists, _store.Lists);
-        _time.Advance(TimeSpan.FromSeconds(31));
-        await _tree.GetTreeAsync();
-        lists = _store.Lists;
-        Assert.Equal(Key(2), (await _tree.GetNamesAsync()).NameOf(KeyHash.Of(Key(2))));
-        Assert.Equal(lists + 1, _store.Lists);
-    }
-
-    [Fact]
-    public async Task A_key_that_the_tree_has_and_the_store_has_dropped_makes_the_tree_doubtful()
-    {
-        await _store.WriteAsync(_tree, Key(1), Set("v"));
-        await _tree.GetTreeAsync();
-        await _store.WriteAsync(_tree, Key(2), Set("v"));
-        await _store.WriteAsync(_tree, Key(2), VersionSet.Empty);
-        Assert.False(_tree.TryName(await _tree.GetNamesAsync(), KeyHash.Of(Key(3)), out _));
-        Assert.False(_tree.IsDoubtful);
-
-        _time.Advance(TimeSpan.FromSeconds(31));
-        await _store.Inner.WriteAsync(Key(1), VersionSet.Empty);
-        await _tree.GetTreeAsync();
-        Assert.False(_tree.TryName(await _tree.GetNamesAsync(), KeyHash.Of(Key(1)), out _));
-        Assert.True(_tree.IsDoubtful);
-        Assert.Equal(1, await _tree.VerifyAsync([]));
-        Assert.Equal(0, (await _tree.GetTreeAsync()).Count);
+        await _store.WriteAsync(_indexes, Key(1), Set(new string('v', 1_000)));
+        Assert.Equal(0, _store.Lists);
+        var bytes = (await _indexes.GetKeysAsync()).TotalsOf("b").Bytes;
+        Assert.InRange(bytes, 1_000, 1_200);
+        await _store.WriteAsync(_indexes, Key(2), Set(new string('v', 1_000)));
+        Assert.Equal((2 * bytes, 1), ((await _indexes.GetKeysAsync()).TotalsOf("b").Bytes, _store.Lists));
     }
 
     [Fact]
     public async Task A_store_that_cannot_be_listed_now_can_be_later()
     {
-        await _store.WriteAsync(_tree, Key(1), Set("v"));
+        await _store.WriteAsync(_indexes, Key(1), Set("v"));
         _store.Listing = new TaskCompletionSource();
-        var (first, second) = (_tree.GetTreeAsync().AsTask(), _tree.GetTreeAsync().AsTask());
+        var (first, second) = (_indexes.GetKeysAsync().AsTask(), _indexes.GetKeysAsync().AsTask());
         var listing = _store.Listing;
         _store.Listing = null;
         listing.SetException(new IOException("not now"));
@@ -158,11 +134,7 @@ public sealed class ReplicaIndexesTests
 
     private static VersionSet Set(string value) => FakeReplicas.Minted("n", 1, value);
 
-    private static uint DigestOf(MerkleTree tree, int key)
-    {
-        Assert.True(tree.TryFind(KeyHash.Of(Key(key)), out var digest));
-        return digest;
-    }
+    private static uint? DigestOf(RangeKeys keys, int key) => keys.Find(Key(key))?.State.Digest;
 
     private sealed class SteppedStore : IRangeStore
     {

@@ -12,6 +12,7 @@ using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
+using OrleansKv.Storage.Index;
 using OrleansKv.Storage.States;
 using OrleansKv.Transfer;
 using OrleansKv.Versioning;
@@ -21,7 +22,6 @@ namespace OrleansKv.AntiEntropy;
 /// <summary>A replica with its tree, called directly, whose messages may be lost.</summary>
 internal sealed class TestReplica : IReplicaExchangeGrain, IReplicaTransferGrain
 {
-    private readonly KeyRangeGrain _replica;
     private readonly Actor _actor;
     private readonly FakeHeap _heap = new();
     private readonly NodeMemory _memory;
@@ -36,7 +36,7 @@ internal sealed class TestReplica : IReplicaExchangeGrain, IReplicaTransferGrain
     public TestReplica(string node, INodeStore store, AntiEntropyOptions? options, params (string Name, int N)[] buckets)
     {
         _actor = store.Actor;
-        var (fakes, own) = (new FakeReplicas(7), new OwnReplicas());
+        var (fakes, own) = (Fakes, new OwnReplicas());
         var coordination = fakes.Services;
         var entries = buckets.DefaultIfEmpty(("b", 3)).Select(static each => new BucketEntry(each.Item1, FakeReplicas.Bucket(each.Item2)));
         coordination.Catalog.Update(state => state.Apply(new CatalogChange { Buckets = [.. entries] }), []);
@@ -46,6 +46,7 @@ internal sealed class TestReplica : IReplicaExchangeGrain, IReplicaTransferGrain
         var services = new ServiceCollection()
             .AddSingleton(new BucketLookup(coordination, null!))
             .AddSingleton(coordination)
+            .AddSingleton(new NodeIndex(store))
             .AddSingleton(fakes.Reader)
             .AddSingleton(fakes.Links)
             .AddSingleton(new ValueMerges([], fakes.Options.MaxValueBytes, NullLogger<ValueMerges>.Instance))
@@ -60,11 +61,12 @@ internal sealed class TestReplica : IReplicaExchangeGrain, IReplicaTransferGrain
             .AddSingleton<Registers>()
             .AddSingleton(new DeletionJournal(states, coordination.Deletions, silo))
             .BuildServiceProvider();
-        _replica = new KeyRangeGrain(
-            store, new CurrentRing(coordination.Replicas.Ring), new HybridLogicalClock(time, TimeSpan.FromMinutes(1)), time, new VersioningOptions(),
+        Ring = new CurrentRing(coordination.Replicas.Ring);
+        Grain = new KeyRangeGrain(
+            store, Ring, new HybridLogicalClock(time, TimeSpan.FromMinutes(1)), time, new VersioningOptions(),
             new StoreFailure(silo, NullLogger<StoreFailure>.Instance), new HintTable(new HandoffOptions(), silo, time, NullLogger<HintTable>.Instance),
             new RangeCompleteness { IsRemembered = true, Suspect = RecordKinds.Plain }, own, NullLogger<KeyRangeGrain>.Instance);
-        _replica.OpenAsync(new KeyRangeId(0, node), services, default).GetAwaiter().GetResult();
+        Grain.OpenAsync(new KeyRangeId(0, node), services, default).GetAwaiter().GetResult();
         (Store, Reads) = (store.OpenRangeAsync(0, default).AsTask().GetAwaiter().GetResult(), own.Find(0)!.Reads);
         _inner = own.Find(0)!;
     }
@@ -77,6 +79,12 @@ internal sealed class TestReplica : IReplicaExchangeGrain, IReplicaTransferGrain
 
     /// <summary>Calls that arrived, by name.</summary>
     public List<string> Calls { get; } = [];
+
+    public FakeReplicas Fakes { get; } = new(7);
+
+    public CurrentRing Ring { get; }
+
+    public KeyRangeGrain Grain { get; }
 
     public IRangeStore Store { get; }
 
@@ -106,42 +114,43 @@ internal sealed class TestReplica : IReplicaExchangeGrain, IReplicaTransferGrain
         var set = VersionSets.Write(
             current, new Dot(_actor, ++_minted), ValueChecksum.Create([.. Encoding.UTF8.GetBytes(value)], null), current.Context,
             new HybridTimestamp((long)_minted << 16), ConflictPolicy.Siblings, new VersioningOptions());
-        await Store.WriteAsync(_replica.Indexes, key, set);
+        await Store.WriteAsync(Grain.Indexes, key, set);
         return set;
     }
 
-    public Task StoreAsync(ObjectKey key, VersionSet set) => Store.WriteAsync(_replica.Indexes, key, set).AsTask();
+    public Task StoreAsync(ObjectKey key, VersionSet set) => Store.WriteAsync(Grain.Indexes, key, set).AsTask();
 
     public async Task<SortedDictionary<string, uint>> ContentsAsync() =>
         new((await Store.ListAsync()).ToDictionary(static stored => $"{stored.Key.Bucket}/{stored.Key.Key}", static stored => stored.Digest), StringComparer.Ordinal);
 
-    public ValueTask<TreeReply> GetRootAsync(ExchangeScope scope) => CallAsync("root", () => _replica.GetRootAsync(scope));
+    public ValueTask<TreeReply> GetRootAsync(ExchangeScope scope) => CallAsync("root", () => Grain.GetRootAsync(scope));
 
     public ValueTask<TreeReply> CompareAsync(ExchangeScope scope, int level, ImmutableArray<TreeHash> hashes) =>
-        CallAsync("compare", async () => await _replica.CompareAsync(scope, level, hashes) with { AwaitsCopy = AwaitsCopy });
+        CallAsync("compare", async () => await Grain.CompareAsync(scope, level, hashes) with { AwaitsCopy = AwaitsCopy });
 
     public ValueTask<LeafReply> ListLeavesAsync(ExchangeScope scope, ImmutableArray<int> leaves, int maxKeys) =>
-        CallAsync("list", () => _replica.ListLeavesAsync(scope, leaves, maxKeys));
+        CallAsync("list", () => Grain.ListLeavesAsync(scope, leaves, maxKeys));
 
-    public ValueTask<FetchReply> FetchAsync(ImmutableArray<ulong> keys, int maxBytes) => CallAsync("fetch", () => _replica.FetchAsync(keys, maxBytes));
+    public ValueTask<FetchReply> FetchAsync(ImmutableArray<ulong> keys, int maxBytes) =>
+        CallAsync("fetch", () => Grain.FetchAsync(keys, maxBytes));
 
-    public ValueTask<RepairReply> RepairAsync(ImmutableArray<MergeCommand> sets) => CallAsync("repair", () => _replica.RepairAsync(sets));
+    public ValueTask<RepairReply> RepairAsync(ImmutableArray<MergeCommand> sets) => CallAsync("repair", () => Grain.RepairAsync(sets));
 
     public ValueTask<FetchReply> FetchPackedAsync(ImmutableArray<ulong> keys, int maxBytes) =>
-        CallAsync("fetch packed", () => ((IReplicaTransferGrain)_replica).FetchPackedAsync(keys, maxBytes));
+        CallAsync("fetch packed", () => ((IReplicaTransferGrain)Grain).FetchPackedAsync(keys, maxBytes));
 
     public ValueTask<RepairReply> RepairPackedAsync(PackedMerges merges) =>
-        CallAsync("repair packed", () => ((IReplicaTransferGrain)_replica).RepairPackedAsync(merges));
+        CallAsync("repair packed", () => ((IReplicaTransferGrain)Grain).RepairPackedAsync(merges));
 
     public ValueTask<ForeignKeysReply> ListForeignPageAsync(
         long ringVersion, int replicas, ImmutableArray<string> away, bool getHints, int firstLeaf, int maxKeys) =>
-        ((IReplicaTransferGrain)_replica).ListForeignPageAsync(ringVersion, replicas, away, getHints, firstLeaf, maxKeys);
+        ((IReplicaTransferGrain)Grain).ListForeignPageAsync(ringVersion, replicas, away, getHints, firstLeaf, maxKeys);
 
-    public ValueTask<int> CountKeysAsync() => ((IReplicaTransferGrain)_replica).CountKeysAsync();
+    public ValueTask<int> CountKeysAsync() => ((IReplicaTransferGrain)Grain).CountKeysAsync();
 
     public ValueTask<bool> HasKeysAsync(string bucket) => throw new NotSupportedException();
 
-    public ValueTask<VerifyReply> VerifyAsync() => CallAsync("verify", _replica.VerifyAsync);
+    public ValueTask<VerifyReply> VerifyAsync() => CallAsync("verify", Grain.VerifyAsync);
 
     /// <summary>Runs an exchange that this replica begins.</summary>
     public async Task<ExchangeResult> ExchangeAsync(TestReplica peer, AntiEntropyOptions? options = null, int sharedBy = 2, bool pushesOnly = false)

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using OrleansKv.Replicas;
+using OrleansKv.Storage.Index;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage;
@@ -35,7 +36,7 @@ internal sealed class FaultyNodeStore(Actor actor) : INodeStore
 
     public ValueTask<IReadOnlyList<int>> ListRangesAsync() => _inner.ListRangesAsync();
 
-    private sealed class FaultyRangeStore(FaultyNodeStore node, IRangeStore inner) : IRangeStore
+    private sealed class FaultyRangeStore(FaultyNodeStore node, IRangeStore inner) : IRangeStore, IListsEntries
     {
         private readonly ConcurrentDictionary<ObjectKey, Task<uint>> _writes = new();
 
@@ -56,6 +57,8 @@ internal sealed class FaultyNodeStore(Actor actor) : INodeStore
         }
 
         public ValueTask<IReadOnlyList<StoredKey>> ListAsync() => inner.ListAsync();
+
+        public IAsyncEnumerable<List<PlacedKey>> ListEntriesAsync() => ((IListsEntries)inner).ListEntriesAsync();
 
         private async Task<uint> WriteInOrderAsync(Task previous, ObjectKey key, VersionSet set)
         {
