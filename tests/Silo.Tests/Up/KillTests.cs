@@ -26,6 +26,25 @@ public sealed class KillTests(PostgresServer postgres) : IClassFixture<PostgresS
 
     [Fact]
     [Trait("Part", "slow")]
+    public async Task Fifty_kills_of_a_single_node_under_puts_deletes_and_compaction_change_no_read_and_no_listing()
+    {
+        await using var node = new LoneNode(_data.Info.FullName);
+        var (keys, random) = (new KnownKeys(node), new Random(1));
+        await node.CreateAsync();
+        for (var kill = 0; kill < 50; kill++)
+        {
+            await keys.ChangeAsync(random.Next(100, 4_000), node.KillAsync);
+            await node.StartAsync();
+            await keys.AssertIntactAsync();
+            // A kill must cost a replay, and no rebuild.
+            Assert.DoesNotContain("The index cannot be used", node.Log);
+        }
+
+        Assert.Empty(_data.Info.GetFiles("0000000001.log"));
+    }
+
+    [Fact]
+    [Trait("Part", "slow")]
     public Task Every_acknowledged_put_reads_back_after_a_kill_of_nodes_with_postgres_stores() =>
         KillAgainAndAgainAsync(() => Start("--store", "postgres"));
 
