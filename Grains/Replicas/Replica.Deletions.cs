@@ -72,7 +72,6 @@ internal sealed partial class Replica
         List<ObjectKey> writing =
             after is null ? [.. InFlight.Where(key => key.Bucket == bucket && key.Key.StartsWith(prefix, StringComparison.Ordinal))] : [];
         var keys = await Keys.GetKeysAsync();
-        keys.Index.ThrowIfDamaged();
         if (!keys.Holds(bucket)) return (writing, null);
         var stored = await keys.ScanAsync(
             scan => scan.ByName(bucket, prefix, after).Take(NamesPerPage).Select(static each => each.Key).ToList());

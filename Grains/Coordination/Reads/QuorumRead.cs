@@ -13,6 +13,8 @@ namespace OrleansKv.Coordination;
 /// </summary>
 internal sealed partial class QuorumRead
 {
+    public const string DamagedCopy = "The replica's value does not match its checksum.";
+
     /// <summary>Longer pauses would give up much of the request's time.</summary>
     internal static readonly Backoff Retry = Backoff.FromMilliseconds(50, 400);
 
@@ -304,7 +306,7 @@ internal sealed partial class QuorumRead
                 _answers.Keep(replica, VersionSet.Empty);
                 if (replica < _homes.Length) _damaged = replica;
                 AskInstead(replica);
-                Quorum.Close(replica, ReplicaStatus.Refused, "The replica's value does not match its checksum.");
+                Quorum.Close(replica, ReplicaStatus.Refused, DamagedCopy);
                 break;
         }
 

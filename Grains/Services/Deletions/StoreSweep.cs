@@ -67,8 +67,8 @@ internal sealed class StoreSweep(
             foreach (var each in ofBucket.OrderBy(static each => each.Prefix, StringComparer.Ordinal))
             {
                 if (each.Scope == DeletionScope.Bucket) yield return (each, DeletionTable.PropertiesBucket, each.Bucket);
-                if (outer is not null && each.Prefix.StartsWith(outer, StringComparison.Ordinal)) continue;
-                outer = each.Prefix;
+                if (outer is not null && (each.Prefix ?? "").StartsWith(outer, StringComparison.Ordinal)) continue;
+                outer = each.Prefix ?? "";
                 yield return (each, each.Bucket, outer);
                 yield return (each, CellNames.BucketOf(each.Bucket), outer);
             }

@@ -22,6 +22,7 @@ internal static class ElementCount
         {
             hash ^= KeyHash.Mix(cell.Hash ^ cell.Digest);
             if (cell.CellEnd <= request.At) continue;
+            if (cell.Is(KeyTraits.Damaged)) return damaged;
             // Siblings may cancel each other, which the index does not show.
             if (!cell.Is(KeyTraits.OneVersion))
             {

@@ -31,6 +31,8 @@ internal sealed class RangeListing(
     private const int ReadsAtOnce = 8;
 
     private static readonly Backoff Retry = Backoff.FromMilliseconds(50);
+    private static readonly RequestError Lost =
+        new(KvErrorCode.ValueDamaged, "The value is damaged on all replicas. Delete it, or restore it from a backup.");
 
     /// <summary>Whether the values are of a data type: replicas hold cells of them, and name one of each.</summary>
     private readonly bool _isTyped = properties.Type is not null;
@@ -97,12 +99,16 @@ internal sealed class RangeListing(
         }
 
         // A key that those who listed it no longer have is damaged there, or was forgotten since. An ordinary read tells which.
-        foreach (var name in names.Take(end).Where(IsUnread))
+        for (var i = 0; i < end; i++)
         {
-            var target = new DataTarget(new ObjectKey(bucket, name.Name), properties, IsSloppy: true, deadline);
-            var (error, set) = await reader.ReadAsync(target);
-            if (error is not null) return null;
-            sets[name.Name] = set!;
+            var name = names[i];
+            if (!IsUnread(name)) continue;
+            var (error, set) = await reader.ReadAsync(new DataTarget((bucket, name.Name), properties, IsSloppy: true, deadline));
+            if (error is null) sets[name.Name] = set!;
+            else if (!IsLost(error)) return null;
+            else if (!withValues) names[i] = name with { HasValue = true };
+            else if (i > 0) end = i;
+            else return new RangePage([new ListedKey(name.Name, [])], name.Name, IsLast: false, Lost);
         }
 
         var (keys, now) = (new List<ListedKey>(end), reader.Peers.Time.GetUtcNow());
@@ -177,11 +183,15 @@ internal sealed class RangeListing(
         if (isThere) return (null, new ListedKey(name, []));
         var target = new DataTarget(new ObjectKey(bucket, name), properties, IsSloppy: true, deadline);
         var (error, value) = await values.ReadAsync(target);
+        if (error is not null && IsLost(error)) error = Lost;
         // What cannot be read is there.
         if (error is not null) return !withValues && error.IsOfValue() ? (null, new ListedKey(name, [])) : (error, null);
         if (value is null) return (null, null);
         return (null, new ListedKey(name, withValues ? [DataValues.ContentOf(value)] : []));
     }
+
+    /// <summary>Whether all copies are damaged. No retry helps then, so the listing names the key and goes on.</summary>
+    private bool IsLost(RequestError error) => error.Replicas.Count(static each => each.Detail == QuorumRead.DamagedCopy) >= properties.N;
 
     /// <summary>Reads keys: all of them, or as many as a page may have values of; null when a replica does not answer.</summary>
     private async Task<int?> ReadAsync(RangeReplicas replicas, ImmutableArray<string> keys, bool isOne, Dictionary<string, VersionSet> sets)

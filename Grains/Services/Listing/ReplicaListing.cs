@@ -22,6 +22,8 @@ internal sealed class ReplicaListing(
     /// <summary>Cells are gone through in pieces, so that requests to the replica do not wait for all of them.</summary>
     private const int CellsPerTurn = 4_096;
 
+    private readonly SmallValues _small = new();
+
     /// <summary>The keys of a bucket that the replica holds.</summary>
     /// <param name="request">Which ones.</param>
     /// <param name="withCells">Whether they are cells, of which it is wanted what readers see of them.</param>
@@ -57,7 +59,7 @@ internal sealed class ReplicaListing(
 
     private async ValueTask<(ImmutableArray<byte> Keys, bool IsLast)> NameAsync(RangeKeys index, HeldNamesRequest request)
     {
-        var page = await NamePage.ReadAsync(index, request);
+        var page = await _small.ReadAsync(index, request);
         if (!request.IsCount || page.Keys.Count == 0) return (page.Pack(), page.IsLast);
         return (ShownCell.Pack([await ElementCount.OfAsync(page.Keys, request, reads.ReadSoundAsync)]), page.IsLast);
     }
@@ -65,12 +67,13 @@ internal sealed class ReplicaListing(
     private async ValueTask<(ImmutableArray<byte> Keys, bool IsLast)> ShowCellsAsync(RangeKeys index, HeldNamesRequest request)
     {
         var (cells, after, isLast) = (new ShownCells(request, index, ReadCellAsync), request.After, false);
-        while (!isLast && cells.Bytes < NamePage.MaxBytes && cells.All.Count < request.MaxKeys)
+        while (!isLast && cells.Bytes < ReplicaPage.MaxBytes && cells.All.Count < request.MaxKeys)
         {
             var some = Math.Min(CellsPerTurn, request.MaxKeys - cells.All.Count);
-            (var page, isLast) = await NamePage.ReadAsync(index, request with { After = after, MaxKeys = some });
+            (var page, isLast) = await _small.ReadAsync(index, request with { After = after, MaxKeys = some });
             var taken = 0;
-            for (; taken < page.Count && cells.Bytes < NamePage.MaxBytes; after = page[taken++].Key.Key) await cells.AddAsync(page[taken]);
+            for (; taken < page.Count && cells.Bytes < ReplicaPage.MaxBytes; after = page[taken++].Key.Key)
+                await cells.AddAsync(page[taken]);
             isLast &= taken == page.Count;
             if (!isLast) await Task.Yield();
         }

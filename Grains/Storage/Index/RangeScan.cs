@@ -5,7 +5,7 @@ namespace OrleansKv.Storage.Index;
 
 /// <summary>
 /// The orders in which a range's keys can be read. Scans are lazy and may block: see <see cref="RangeKeys.ScanAsync"/>. They show all
-/// writes that completed before they began. Only <see cref="PageOfPlaces"/> shows damaged keys.
+/// writes that completed before they began. The scans by hash, name and end leave out damaged keys.
 /// </summary>
 internal sealed class RangeScan(RangeKeys keys)
 {
@@ -51,6 +51,10 @@ internal sealed class RangeScan(RangeKeys keys)
 
     /// <summary>A bucket's keys with a prefix, after a name, in ordinal order.</summary>
     public IEnumerable<IndexedKey> ByName(string bucket, string prefix = "", string? after = null) =>
+        AllNames(bucket, prefix, after).Where(static key => !key.Is(KeyTraits.Damaged));
+
+    /// <summary>The same with damaged keys.</summary>
+    public IEnumerable<IndexedKey> AllNames(string bucket, string prefix, string? after) =>
         States(() => SeekNames(RowKind.Name, bucket, prefix, after), RowWriter.TableBytes);
 
     /// <summary>The same for cells that are not removed. They may have expired.</summary>

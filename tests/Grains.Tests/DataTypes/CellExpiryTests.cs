@@ -1,6 +1,6 @@
 using System.Buffers;
-using OrleansKv.Listing;
 using OrleansKv.Replicas;
+using OrleansKv.Storage.Index;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.DataTypes;
@@ -57,23 +57,12 @@ public sealed class CellExpiryTests
         Element, static set => Cells.ReadHeld(set), HeldCell.Join, static (cell, now) => cell.At(now), static (cell, to) => cell.Write(to));
 
     [Fact]
-    public async Task After_a_start_the_index_reads_the_cells_of_one_value_once()
+    public void The_index_tells_a_cell_that_expires_from_a_removed_one()
     {
-        var (order, reads) = (new OrderedNames(areCells: true), new List<string>());
-        foreach (var name in (string[])[Element, "other\0sx"]) order.Note(name, digest: 1);
-        for (var i = 0; i < 2; i++)
-        {
-            await order.CompleteAsync("k\0", name =>
-            {
-                reads.Add(name);
-                return new(Apply(name, VersionSet.Empty, 1, 0, Minute));
-            });
-        }
+        var added = Apply(Element, VersionSet.Empty, 1, 0, Minute);
+        Assert.Equal((Minute, 0L), (EndOf(added), EndOf(Apply(Element, added, 2, 0, Minute, kind: CellOperationKind.Remove))));
 
-        Assert.Equal([Element], reads);
-        Assert.Equal((true, false, 1), (order.Holds(Element, Minute - 1), order.Holds(Element, Minute), order.Present.CountOf("k")));
-        order.Present.Expire(Minute);
-        Assert.Equal((0, 0), (order.Present.CountOf("k"), order.Present.Names.Count));
+        static long EndOf(VersionSet set) => IndexedKey.Of(("$data:b", Element), digest: 1, set).CellEnd;
     }
 
     /// <summary>Three replicas with skewed clocks write, remove, retry and sync at random.</summary>

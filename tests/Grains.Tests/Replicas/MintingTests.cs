@@ -146,7 +146,7 @@ public sealed class MintingTests : IAsyncLifetime
         kv.Service<DeletionTable>().Learn([new Deletion("1", key.Bucket, DeletionScope.Keys, null, cutoff)]);
         var purged = own.PurgeAsync(key);
         // This call's turn comes after the one in which the purge began.
-        Assert.Contains(key, await own.ListAsync());
+        Assert.Contains(key, await own.ListAsync(key.Bucket).SingleAsync());
 
         gate.SetResult();
         await Task.WhenAll(stored, purged);

@@ -1,13 +1,14 @@
 using OrleansKv.DataTypes;
 using OrleansKv.Replicas;
+using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
 
 namespace OrleansKv.Listing;
 
-/// <summary>Some keys of a replica in the order of their names.</summary>
+/// <summary>Some keys of a replica in the order of their names. Damaged keys are among them, so that no list is short.</summary>
 /// <param name="Keys">The keys.</param>
 /// <param name="IsLast">True when there are no more.</param>
-internal readonly record struct NamePage(List<IndexedKey> Keys, bool IsLast)
+internal readonly record struct ReplicaPage(List<IndexedKey> Keys, bool IsLast)
 {
     /// <summary>The most bytes of names in a page, but for the last one.</summary>
     public const int MaxBytes = 1 << 20;
@@ -17,42 +18,44 @@ internal readonly record struct NamePage(List<IndexedKey> Keys, bool IsLast)
     private const int MaxWindows = 8;
 
     /// <exception cref="IOException">The index cannot be read.</exception>
-    public static async ValueTask<NamePage> ReadAsync(RangeKeys keys, HeldNamesRequest request)
+    public static async ValueTask<ReplicaPage> ReadAsync(RangeKeys keys, HeldNamesRequest request)
     {
         // The totals of a damaged index may lack the last writes.
         keys.Index.ThrowIfDamaged();
-        var before = keys.TotalsOf(request.Bucket);
-        var page = before.Keys == 0 ? new NamePage([], IsLast: true) : await keys.ScanAsync(scan => Read(keys, scan, request));
-        return before.Damaged + keys.TotalsOf(request.Bucket).Damaged == 0 ? page : throw new IOException("The bucket has damaged keys.");
+        return keys.Holds(request.Bucket) ? await keys.ScanAsync(scan => Read(keys, scan, request)) : new ReplicaPage([], IsLast: true);
     }
 
-    public ImmutableArray<byte> Pack() => HeldName.Pack(Keys.ConvertAll(NameOf));
-
-    private static HeldName NameOf(IndexedKey key) => new(key.Key.Key, key.Digest);
-
-    private static NamePage Read(RangeKeys keys, RangeScan scan, HeldNamesRequest request)
+    public static ReplicaPage Of(IEnumerable<IndexedKey> ordered, int maxKeys)
     {
-        var ordered = request.IsGrouped ? OneOfEachValue(scan, request)
-            : request.OnlyThere && CellNames.IsBucket(request.Bucket) ? LiveCells(keys, scan, request)
-            : Rows(scan, RowKind.Name, request, request.After);
         var (page, bytes) = (new List<IndexedKey>(), 0L);
         foreach (var key in ordered)
         {
-            if (page.Count == request.MaxKeys || bytes >= MaxBytes) return new NamePage(page, IsLast: false);
+            if (page.Count == maxKeys || bytes >= MaxBytes) return new ReplicaPage(page, IsLast: false);
             page.Add(key);
             bytes += NameOf(key).MaxBytes;
         }
 
-        return new NamePage(page, IsLast: true);
+        return new ReplicaPage(page, IsLast: true);
     }
 
-    private static IEnumerable<IndexedKey> Rows(RangeScan scan, RowKind kind, HeldNamesRequest request, string? after) =>
-        scan.States(() => scan.SeekNames(kind, request.Bucket, request.Prefix, after), RowWriter.TableBytes);
+    public ImmutableArray<byte> Pack() => HeldName.Pack(Keys.ConvertAll(NameOf));
+
+    /// <summary>A sweep skips a damaged key, which may so be deleted. With a digest that may end, the coordinator reads it.</summary>
+    private static HeldName NameOf(IndexedKey key) =>
+        new(key.Key.Key, key.Is(KeyTraits.Damaged) ? RecordDigest.Of(key.Digest, mayEnd: true) : key.Digest);
+
+    private static ReplicaPage Read(RangeKeys keys, RangeScan scan, HeldNamesRequest request)
+    {
+        var ordered = request.IsGrouped ? OneOfEachValue(scan, request)
+            : request.OnlyThere && CellNames.IsBucket(request.Bucket) ? LiveCells(keys, scan, request)
+            : scan.AllNames(request.Bucket, request.Prefix, request.After);
+        return Of(ordered, request.MaxKeys);
+    }
 
     private static IEnumerable<IndexedKey> LiveCells(RangeKeys keys, RangeScan scan, HeldNamesRequest request)
     {
         var (expired, isOneValue) = (0, request.Prefix.Contains(CellNames.End));
-        foreach (var cell in Rows(scan, RowKind.PresentCell, request, request.After))
+        foreach (var cell in scan.PresentCells(request.Bucket, request.Prefix, request.After))
         {
             if (cell.CellEnd > request.At)
             {
@@ -114,8 +117,8 @@ internal readonly record struct NamePage(List<IndexedKey> Keys, bool IsLast)
     /// <summary>Of each value, its first cell that is not removed, or else its first.</summary>
     private static IEnumerable<IndexedKey> OneOfEachValue(RangeScan scan, HeldNamesRequest request)
     {
-        using var all = new SkippingCursor(from => Rows(scan, RowKind.Name, request, from));
-        using var present = new SkippingCursor(from => Rows(scan, RowKind.PresentCell, request, from));
+        using var all = new SkippingCursor(from => scan.AllNames(request.Bucket, request.Prefix, from));
+        using var present = new SkippingCursor(from => scan.PresentCells(request.Bucket, request.Prefix, from));
         for (var after = request.After; all.FirstAfter(after) is { } first;)
         {
             after = CellNames.EndOf(CellNames.ValueOf(first.Key.Key).ToString());
