@@ -28,6 +28,9 @@ internal sealed class HandOver(
     private const int FailuresToLog = 3;
     private const int KeysPerDrop = 256;
 
+    /// <summary>Each key that gets its hint again is read, within the time of one call.</summary>
+    private const int HintsPerPage = 1_024;
+
     /// <summary>A page is as long as this many lists of an exchange. Each page may cost an epoch.</summary>
     private const int ListsPerPage = 4;
 
@@ -40,6 +43,7 @@ internal sealed class HandOver(
     private readonly SortedDictionary<int, HeldRange> _ranges = [];
     private Task _running = Task.CompletedTask;
     private bool _hasRun;
+    private bool _hasFailed;
     private bool _withMoves;
     private int _found;
 
@@ -118,11 +122,12 @@ internal sealed class HandOver(
 
             if (_ranges.Values.All(static held => held.Keys == 0)) _nothingSince = _lookedAt;
             if (_found > 0) logger.FallbackCopiesFound(_found);
-            (_found, _hasRun) = (0, true);
+            (_found, _hasRun, _hasFailed) = (0, true, false);
         }
         catch (Exception exception)
         {
-            logger.FallbackCopiesNotFound(exception);
+            if (!_hasFailed) logger.FallbackCopiesNotFound(exception);
+            _hasFailed = true;
         }
     }
 
@@ -176,10 +181,11 @@ internal sealed class HandOver(
         var own = peers.Grains.Replica<IReplicaHandOverGrain>(range, peers.Node);
         var (isFound, mayLack) = (held.IsFound, held.LeftOut?.SequenceEqual(homes[false]) != true);
         var (listed, dropped, waiting, busy, withoutHint) = (0, 0, 0, 0, 0);
-        for (var leaf = 0; leaf < ReplicaHandOver.Leaves;)
+        for (var leaf = 0; leaf < MerkleTree.Leaves;)
         {
             // While it is too early, it only matters whether there is anything to drop.
             var (begun, most) = (Now, IsEarly(range, held) ? KeysPerDrop : ListsPerPage * options.MaxListedKeys);
+            if (isFound && homes[false].Any()) most = Math.Min(most, HintsPerPage);
             var listedBy = peers.Catalog.State;
             var page = await WaitAsync(own.AsReference<IReplicaTransferGrain>().ListForeignPageAsync(
                 held.Version, place, [.. homes[false]], isFound, leaf, most));
@@ -187,7 +193,7 @@ internal sealed class HandOver(
             if (isFound && !isDrained) _found += page.Keys.Length + page.Waiting;
             (listed, waiting) = (listed + page.Keys.Length, waiting + page.Waiting);
             (busy, withoutHint) = (busy + page.Busy, withoutHint + page.WithoutHint);
-            (held.IsFound, held.Keys) = (false, page.Total + page.Busy);
+            (held.IsFound, held.Keys) = (isFound && page.NextLeaf < MerkleTree.Leaves, page.Total + page.Busy);
             if (page.Total > 0) await pace.RestAsync(begun, CancellationToken.None);
             if (!page.Keys.IsEmpty || (page.Waiting > 0 && mayLack))
             {

@@ -25,25 +25,28 @@ internal sealed class HintSender(
 
     private readonly Dictionary<string, BackgroundPace> _bandwidths = new(StringComparer.Ordinal);
 
-    /// <summary>The nodes that something is being sent to.</summary>
+    /// <summary>One job for each target, and under this node's name one for old rows.</summary>
     private readonly NamedJobs _sending = new();
 
     /// <summary>Goes on with all nodes that something is kept for. It waits for none, so that a slow one holds up no other.</summary>
     public Task ContinueAsync()
     {
-        var ring = peers.Replicas.Ring;
         // A node that was given up for dead leaves its data as it is.
-        if (ring.IsRemoved(peers.Node)) return Task.CompletedTask;
-        foreach (var (target, queue) in hints.Queues)
-        {
-            queue.Follow(ring);
-            if (!peers.IsReachable(target) && peers.Clocks?.IsChecked != false)
-                queue.DropOlderThan(peers.Time.GetUtcNow() - options.MaxAge);
-            else if (!queue.IsEmpty)
-                _ = _sending.RunAsync(target, () => SendAllAsync(target, queue), reason => logger.HandOverFailed(target, reason));
-        }
-
+        if (peers.Replicas.Ring.IsRemoved(peers.Node)) return Task.CompletedTask;
+        Start(peers.Node, hints.RemoveEarlierRunsAsync);
+        foreach (var (target, queue) in hints.Queues) Start(target, () => ServeAsync(target, queue));
         return Task.CompletedTask;
+    }
+
+    private void Start(string node, Func<Task> job) => _ = _sending.RunAsync(node, job, reason => logger.HandOverFailed(node, reason));
+
+    private async Task ServeAsync(string target, HintQueue queue)
+    {
+        await queue.FollowAsync(peers.Replicas.Ring);
+        if (!peers.IsReachable(target) && peers.Clocks?.IsChecked != false)
+            await queue.DropOlderThanAsync(peers.Time.GetUtcNow() - options.MaxAge);
+        else if (!queue.IsEmpty)
+            await SendAllAsync(target, queue);
     }
 
     /// <summary>Sends the oldest hints, some at once, until there is none, or the target does not take one.</summary>
@@ -51,33 +54,30 @@ internal sealed class HintSender(
     {
         if (!_bandwidths.TryGetValue(target, out var bandwidth))
             _bandwidths.Add(target, bandwidth = new BackgroundPace(options.BytesPerSecond, options.MaxSlowdown, foreground, peers.Time));
-        while (peers.IsReachable(target) && queue.Due() is { Count: > 0 } some)
+        while (peers.IsReachable(target) && await queue.DueAsync() is { Count: > 0 } some)
         {
             // Before they go, so that the time that they take counts.
-            var spent = bandwidth.SpendAsync(some.Sum(static due => due.Hint.Bytes), CancellationToken.None);
+            var spent = bandwidth.SpendAsync(some.Sum(static due => due.Bytes), CancellationToken.None);
             // A hint that was refused travels alone, so that one bad key holds up no other.
-            var batches = some.GroupBy(due => (due.Hint.Range, queue.WasPutOff(due.Hint) ? due.Hint.Key : default(ObjectKey?)));
+            var batches = some.GroupBy(due => (due.Range, queue.WasPutOff(due) ? due.Key : default(ObjectKey?)));
             var delivered = await Task.WhenAll(batches.Select(batch => SendAsync(target, queue, batch.Key.Range, [.. batch])));
             await spent;
             if (delivered.Contains(false)) break;
+            await queue.FollowAsync(peers.Replicas.Ring);
         }
     }
 
-    private async Task<bool> SendAsync(string target, HintQueue queue, int range, List<(Hint Hint, int Writes)> batch)
+    private async Task<bool> SendAsync(string target, HintQueue queue, int range, List<Hint> batch)
     {
         var begun = pace.Now;
         var read = await peers.ChannelTo(range, peers.Node).FetchAsync(
-            [.. batch.Select(static due => KeyHash.Of(due.Hint.Key))], (int)options.MaxBytesInFlight, Timeout.InfiniteTimeSpan);
+            [.. batch.Select(static due => KeyHash.Of(due.Key))], (int)options.MaxBytesInFlight, Timeout.InfiniteTimeSpan);
         var stored = read.Versions.IsEmpty ? null : await TryGiveAsync(target, range, read.Versions);
         var isOver = read.Status == ExchangeStatus.Ok && (read.Versions.IsEmpty || stored?.Refusal == WriteStatus.Stored);
         // The rest is gone, or damaged: the other home replicas are all there is.
         var sent = read.Versions.Select(static record => record.Key).ToHashSet();
-        foreach (var (hint, writes) in isOver ? batch.Take(read.Handled) : batch)
-        {
-            if (isOver) queue.End(hint, writes, isDelivered: sent.Contains(hint.Key));
-            else queue.PutOff(hint);
-        }
-
+        if (isOver) await queue.EndAsync(batch.Take(read.Handled), isDelivered: hint => sent.Contains(hint.Key));
+        else batch.ForEach(queue.PutOff);
         if (stored is not null) await pace.RestAsync(begun, read.Handled, read.Cost, stored.Cost, CancellationToken.None);
         return isOver;
     }

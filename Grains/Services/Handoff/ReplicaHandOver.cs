@@ -14,8 +14,6 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
     /// <summary>Of more keys at once it is taken for granted that the node minted versions of some.</summary>
     public const int MaxReadToDrop = 64;
 
-    public const int Leaves = 1 << RangeKeys.LeafBits;
-
     private const int KeysPerTurn = 512;
 
     /// <summary>The epoch at the last listing. No listed version is of a later one, so one new epoch serves all slices of a page.</summary>
@@ -24,11 +22,11 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
     public async ValueTask<ForeignKeysReply> ListForeignAsync(
         long ringVersion, int replicas, ImmutableArray<string> away, bool getHints, int firstLeaf, int maxKeys)
     {
-        var (status, held) = await check.PrepareAsync(ringVersion);
+        var (status, held) = await check.PrepareAsync(ringVersion, withLeaves: false);
         // Before the index is read: a write that ends during the scan may be missing from it.
-        var page = new ForeignKeysReply(status, [], 0, replica.InFlight.Count) { NextLeaf = Leaves };
+        var page = new ForeignKeysReply(status, [], 0, replica.InFlight.Count) { NextLeaf = MerkleTree.Leaves };
         if (held is null) return page;
-        var buckets = held.Buckets.Select(each => (each.Name, N: held.ReplicasOf(each.Name), each.Totals.Keys)).ToList();
+        var buckets = held.Buckets.Select(each => (each.Name, N: check.ReplicasOf(each.Name), each.Totals.Keys)).ToList();
         // A bucket whose first key has just come has no N yet. Its keys count as busy, so that the range is looked at again.
         var unknown = (int)buckets.Where(static each => each.N == 0).Sum(static each => each.Keys);
         buckets.RemoveAll(each => each.N == 0 || each.N > replicas);
@@ -37,6 +35,7 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
         var homes = buckets.ToDictionary(static each => each.Name, static each => each.N);
         var (next, all) = await held.ScanAsync(scan => WholeLeaves(scan, homes.Keys, firstLeaf, maxKeys));
         _listedIn = replica.Counter.Actor;
+        using var hinted = await hints.WatchAsync(replica.Id.Range, all.ConvertAll(static key => key.Key));
         var layout = ring.Snapshot.LayoutOf(replica.Id.Range);
         var keys = ImmutableArray.CreateBuilder<KeyDigest>();
         var (waiting, kept, withoutHint) = (0, 0, unknown);
@@ -48,9 +47,9 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
         {
             if ((index + 1) % KeysPerTurn == 0) await Task.Yield();
             var name = key.Key;
-            if (IsInUse(name))
+            if (IsInUse(name, hinted))
             {
-                if (!hints.Has(name)) withoutHint++;
+                if (!hinted.Keys.Contains(name)) withoutHint++;
                 continue;
             }
 
@@ -82,8 +81,9 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
 
     public async ValueTask<int> DropAsync(long ringVersion, ImmutableArray<KeyDigest> keys)
     {
-        if ((await check.PrepareAsync(ringVersion)).Status != ExchangeStatus.Ok) return 0;
+        if ((await check.PrepareAsync(ringVersion, withLeaves: false)).Status != ExchangeStatus.Ok) return 0;
         using var watched = await indexes.WatchAsync(keys.Select(static key => key.Key));
+        using var hinted = await hints.WatchAsync(replica.Id.Range, [.. keys.Where(watched.Holds).Select(NameOf)]);
         var counter = replica.Counter;
         var actor = counter.Actor;
         var looked = keys.Where(IsAsItWas).ToList();
@@ -96,7 +96,7 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
         if (isForgetting && dropped.Count > 0) counter.Renew(actor);
         return await replica.RemoveAsync(dropped);
 
-        bool IsAsItWas(KeyDigest key) => watched.Find(key.Key) is { } stored && stored.Digest == key.Digest && !IsInUse(stored.Key);
+        bool IsAsItWas(KeyDigest key) => watched.Holds(key) && !IsInUse(NameOf(key), hinted);
 
         ObjectKey NameOf(KeyDigest key) => watched.Find(key.Key)!.Value.Key;
 
@@ -114,7 +114,7 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
         RangeScan scan, IReadOnlyCollection<string> buckets, int firstLeaf, int maxKeys)
     {
         var keys = scan.ByHash(buckets, StartOf(firstLeaf), int.CreateSaturating(maxKeys + 1L));
-        if (keys.Count <= maxKeys) return (Leaves, keys);
+        if (keys.Count <= maxKeys) return (MerkleTree.Leaves, keys);
         var cut = RangeKeys.LeafOf(keys[^1].Hash);
         keys.RemoveAll(key => key.Hash >= StartOf(cut));
         if (keys.Count > 0) return (cut, keys);
@@ -123,5 +123,5 @@ internal sealed class ReplicaHandOver(Replica replica, ReplicaIndexes indexes, R
         static ulong StartOf(int leaf) => (ulong)leaf << (64 - RangeKeys.LeafBits);
     }
 
-    private bool IsInUse(ObjectKey key) => replica.InFlight.Contains(key) || hints.Has(key);
+    private bool IsInUse(ObjectKey key, HintTable.HintedKeys hinted) => replica.InFlight.Contains(key) || hinted.Keys.Contains(key);
 }
