@@ -45,10 +45,12 @@ internal sealed class HttpWire(string bucket, int valueBytes = Workload.ValueByt
 {
     private bool _isRead;
 
+    public Func<int, string> NameOf { get; init; } = static key => $"{key}";
+
     public override void Send(Request request)
     {
         _isRead = request.Operation == Operation.Read;
-        var head = $"/v1/buckets/{bucket}/keys/{request.Key} HTTP/1.1\r\nHost: localhost\r\n" + request.Operation switch
+        var head = $"/v1/buckets/{bucket}/keys/{NameOf(request.Key)} HTTP/1.1\r\nHost: localhost\r\n" + request.Operation switch
         {
             Operation.Create => "If-None-Match: *\r\n",
             Operation.CompareAndSet => $"If-Match: \"{request.Revision}\"\r\n",

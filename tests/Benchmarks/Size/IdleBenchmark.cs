@@ -7,13 +7,15 @@ internal static class IdleBenchmark
 {
     private const int Minutes = 5;
 
+    private static string Tool => Environment.GetEnvironmentVariable("KV_TOOL")
+        ?? throw new InvalidOperationException("KV_TOOL must name kv.dll. `./kv bench` sets it.");
+
     public static Task<int> RunAsync() => PeersBenchmark.RunAsync(async (data, cancellationToken) =>
     {
         var (stores, port) = (data.CreateSubdirectory("stores"), ServerProcess.FreePorts(1)[0]);
         await using var up = ServerProcess.Start(
-            Path.Combine(data.FullName, "up.log"), ["dotnet", SizedNode.Tool, "up", "--data", stores.FullName, "--port", $"{port}"]);
-        using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}") };
-        await up.AwaitAsync(() => SizedNode.IsReadyAsync(http, cancellationToken), cancellationToken);
+            Path.Combine(data.FullName, "up.log"), ["dotnet", Tool, "up", "--data", stores.FullName, "--port", $"{port}"]);
+        await up.AwaitAsync(() => Peer.AnswersAsync($"http://127.0.0.1:{port}/health/ready", cancellationToken), cancellationToken);
         Console.WriteLine("idle: an empty `kv up`\n\n| minute | % of a core | memory MB |\n|---:|---:|---:|");
         var percent = 0.0;
         for (var minute = 1; minute <= Minutes; minute++)

@@ -1,143 +1,98 @@
-using System.Collections.Concurrent;
+using System.CommandLine;
 using System.Diagnostics;
-using System.Net.Http.Json;
 using OrleansKv.Benchmarks.Peers;
+using OrleansKv.Silo;
 
 namespace OrleansKv.Benchmarks.Size;
 
-/// <summary>Three nodes that each hold all of many keys: memory, latency during compaction, restart and refill.</summary>
-internal sealed class SizeBenchmark(SizedNode[] nodes, int keys, CancellationToken cancellationToken)
+/// <summary>Nodes with many keys: their memory at growing sizes, or their reads beside those of another package.</summary>
+internal static class SizeBenchmark
 {
-    private const int Callers = 16;
-    private const int LeastKeys = 100_000;
+    private const int LeastKeys = 10_000, MostKeys = 1_000_000_000, WarmUpRounds = 2, Rounds = 3;
 
-    private readonly int _overwrites = Math.Min(keys / 8, 100_000);
-    private int _errors;
-    private int _written;
-
-    public static Task<int> RunAsync(string[] args)
+    public static async Task<int> RunAsync(string[] args)
     {
-        var keys = 10_000_000;
-        if (args.Length > 0 && !(args is ["--keys", var text] && int.TryParse(text, out keys) && keys >= LeastKeys))
+        var keys = new Option<int[]>("--keys")
         {
-            Console.Error.WriteLine($"size takes --keys N, with N of at least {LeastKeys}.");
-            return Task.FromResult(2);
-        }
-
-        return PeersBenchmark.RunAsync(async (data, cancellationToken) =>
+            Description = "The sizes to measure. When left out: 5 and 50 million, or 10 million with --against.",
+            AllowMultipleArgumentsPerToken = true,
+        };
+        keys.Validators.Add(static result =>
         {
-            var (ports, heap) = (ServerProcess.FreePorts(3 * SizedNode.Count), 300_000_000 + (220L * keys));
-            Console.WriteLine($"size: three nodes, n=3, {keys:N0} keys of 20 characters, 100-byte values, heap limit {heap / 1e6:N0} MB\n");
-            await using SizedNode first = Node(0), second = Node(1), third = Node(2);
-            return await new SizeBenchmark([first, second, third], keys, cancellationToken).MeasureAsync();
-
-            SizedNode Node(int index) => new(data, index, ports, heap, cancellationToken);
+            if (result.Tokens.Any(static text => !int.TryParse(text.Value, out var count) || count is < LeastKeys or > MostKeys))
+                result.AddError($"--keys must be {LeastKeys} to {MostKeys}.");
         });
+        var nodes = Symbols.Number("--nodes", "How many nodes. Each holds all keys.", 1, 1, 3);
+        var bytes = Symbols.Number("--value-bytes", "The size of a value.", 100, 1, 700);
+        var seconds = Symbols.Number("--seconds", "How long a phase or a round runs.", 10, 1, 3_600);
+        var heap = Symbols.Number("--heap-mib", "Each node's heap limit; 0 for none.", 0, 0, 1 << 20);
+        var against = new Option<FileInfo>("--against") { Description = "Only compares reads with this .nupkg." }.AcceptExistingOnly();
+        var command = new RootCommand("Nodes with many keys.") { keys, nodes, bytes, seconds, heap, against };
+        command.SetAction((parsed, _) => PeersBenchmark.RunAsync((data, token) =>
+        {
+            var (other, time) = (parsed.GetValue(against), TimeSpan.FromSeconds(parsed.GetValue(seconds)));
+            int[] sizes = parsed.GetValue(keys) is [_, ..] given ? [.. given.Distinct().Order()]
+                : other is null ? [5_000_000, 50_000_000] : [10_000_000];
+            var settings = new SizeSettings(parsed.GetValue(nodes), parsed.GetValue(bytes), time, parsed.GetValue(heap));
+            return MeasureAsync(settings, sizes, other, data, token);
+        }));
+        var line = command.Parse(args);
+        var code = await line.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null });
+        return line.Errors.Count > 0 ? 2 : code;
     }
 
-    private static void Row(string what, string figure) => Console.WriteLine($"| {what} | {figure} |");
-
-    private async Task<int> MeasureAsync()
+    private static async Task<int> MeasureAsync(
+        SizeSettings settings, int[] sizes, FileInfo? against, DirectoryInfo data, CancellationToken token)
     {
-        Console.WriteLine("| of one node | measured |\n|---|---|");
-        var node = nodes[^1];
-        await StartAllAsync();
-        using var made = await node.Http.PutAsJsonAsync($"/v1/buckets/{StoreFill.Bucket}", new { conflict = "lww" }, cancellationToken);
-        made.EnsureSuccessStatusCode();
-        var empty = await node.LiveHeapAsync();
-        Row("heap when empty", $"{empty / 1e6:N0} MB");
-        await Task.WhenAll(nodes.Select(static each => each.StopAsync()));
+        Console.WriteLine(
+            $"size: {settings.Nodes} node(s) with all keys on {Environment.ProcessorCount} cores, keys of 20 characters, "
+            + $"{settings.ValueBytes}-byte values, heap limit {(settings.HeapMiB > 0 ? $"{settings.HeapMiB} MiB" : "none")}\n");
+        var directory = data.CreateSubdirectory("current");
+        await using var current = new SizedCluster(directory, (await PeersBenchmark.UnpackAsync(directory, token)).Tool, settings, token);
+        await current.StartAsync();
+        if (against is null) return await new SizePhases(current, settings, token).RunAsync(sizes) ? 0 : 1;
 
-        var clock = Stopwatch.StartNew();
-        await Parallel.ForEachAsync(nodes, cancellationToken, (each, token) => new(StoreFill.RunAsync(each, keys, _overwrites, token)));
-        GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive);
-        Row("fill of all three through the storage engine", $"{clock.Elapsed.TotalSeconds:0} s");
-        Row("disk, just before compaction", $"{SizedNode.BytesIn(node.Store) / 1e6:N0} MB");
-
-        await StartAllAsync();
-        await MemoryAsync("after a start");
-        var hasCompacted = await CompactAsync();
-        await MemoryAsync("after that load");
-
-        await node.KillAsync();
-        await TimeStartAsync("restart after a kill");
-        await node.KillAsync();
-        node.Store.Delete(recursive: true);
-        await TimeStartAsync("refill from empty, without clients");
-        await MemoryAsync("after the refill");
-
-        var share = await node.MetricAsync("kv_store_live_bytes") / await nodes[0].MetricAsync("kv_store_live_bytes");
-        Row("data after the refill, of another node's", $"{share:P2}");
-        Row("failed requests", $"{_errors}");
-        return hasCompacted && share > 0.999 && _errors == 0 ? 0 : 1;
-
-        async Task MemoryAsync(string when)
+        directory = data.CreateSubdirectory("other");
+        var tool = await PeersBenchmark.UnpackAsync(against.FullName, directory, token);
+        await using var other = new SizedCluster(directory, tool, settings, token);
+        await other.StartAsync();
+        var isWell = true;
+        foreach (var (held, keys) in sizes.Prepend(0).Zip(sizes))
         {
-            var (resident, heap) = (node.Process.MemoryBytes, await node.LiveHeapAsync());
-            Row($"memory {when}", $"{(heap - empty) / keys:0} bytes a key; heap {heap / 1e6:N0} MB, process {resident / 1e6:N0} MB");
+            foreach (var side in new[] { current, other })
+            {
+                var (load, clock) = (new BulkLoad(side.Nodes, settings.ValueBytes, token), Stopwatch.StartNew());
+                await load.RunAsync(Enumerable.Range(held, keys - held));
+                var rate = load.Written / clock.Elapsed.TotalSeconds;
+                Console.WriteLine($"{side.Data.Name}: filled to {keys:N0} keys at {rate:N0} a second{load.Retries}");
+            }
+
+            isWell &= await CompareReadsAsync(current, other, keys);
         }
 
-        async Task TimeStartAsync(string what)
-        {
-            var others = CpuOf(nodes[..^1]);
-            clock.Restart();
-            await node.StartAsync();
-            var ready = clock.Elapsed.TotalSeconds;
-            await node.AwaitRepairedAsync();
-            var cpu = $"CPU {CpuOf([node]):0.0} s, and {CpuOf(nodes[..^1]) - others:0.0} s on the others";
-            Row(what, $"ready in {ready:0.0} s, in sync in {clock.Elapsed.TotalSeconds:0.0} s; {cpu}");
-        }
-
-        static double CpuOf(SizedNode[] some) => some.Sum(static each => each.Process.ProcessorTime.TotalSeconds);
+        return isWell ? 0 : 1;
     }
 
-    private async Task StartAllAsync()
+    private static async Task<bool> CompareReadsAsync(SizedCluster current, SizedCluster other, int keys)
     {
-        await Task.WhenAll(nodes.Select(static node => node.StartAsync()));
-        await Task.WhenAll(nodes.Select(static node => node.AwaitRepairedAsync()));
-    }
-
-    /// <summary>Reads and overwrites random keys until every node has compacted. False if one has not.</summary>
-    private async Task<bool> CompactAsync()
-    {
-        var (latencies, before, during) = (new ConcurrentQueue<double>(), new List<double>(), new List<double>());
-        using var stop = new CancellationTokenSource();
-        var load = Task.WhenAll(Enumerable.Range(0, Callers).Select(caller => CallAsync(caller, latencies, stop.Token)));
-        var (copied, last, quietSeconds) = (new double[nodes.Length], new List<double>(), 0);
-        while (!load.IsCompleted && _written < 4 * _overwrites && (copied.Contains(0) || quietSeconds < 2))
+        Console.WriteLine("\n| round | side | reads/s | p99 ms | CPU µs | RSS MB | failed |\n|---|---|---:|---:|---:|---:|---:|");
+        var (rates, errors) = (new Dictionary<SizedCluster, List<double>> { [current] = [], [other] = [] }, 0L);
+        for (var round = 1 - WarmUpRounds; round <= Rounds; round++)
         {
-            await Task.Delay(TimeSpan.FromSeconds(1), cancellationToken);
-            var now = await Task.WhenAll(nodes.Select(static node => node.MetricAsync("kv_store_compaction_written_bytes_total")));
-            (quietSeconds, copied) = (now.SequenceEqual(copied) ? quietSeconds + 1 : 0, now);
-            // The second before a copy counts too: compaction first searches the index. The first half of the load is a warm-up.
-            if (copied.Sum() > 0 && quietSeconds < 2) during.AddRange(last);
-            else if (_written > _overwrites / 2) before.AddRange(last);
-            last.Clear();
-            while (latencies.TryDequeue(out var latency)) last.Add(latency);
+            foreach (var side in round % 2 == 0 ? new[] { current, other } : [other, current])
+            {
+                var (busy, read) = (side.ProcessorTime, await side.ReadAsync(keys));
+                Console.WriteLine(
+                    $"| {(round > 0 ? round : "warm-up")} | {side.Data.Name} | {read.Rate:N0} | {read.P99.TotalMilliseconds:0.0} "
+                    + $"| {(side.ProcessorTime - busy).TotalMicroseconds / read.Answers:0} "
+                    + $"| {side.Nodes.Max(static node => node.Process.MemoryBytes) / 1e6:N0} | {read.Errors} |");
+                errors += read.Errors;
+                if (round > 0) rates[side].Add(read.Rate);
+            }
         }
 
-        await stop.CancelAsync();
-        await load;
-        Row($"GET and PUT from {Callers} callers, without compaction", Summary(before));
-        Row($"the same during compaction of {copied[^1] / 1e6:0} MB", Summary(during));
-        return !copied.Contains(0);
-
-        static string Summary(List<double> times) => times.Order().ToArray() is { Length: > 0 and var count } sorted
-            ? $"p50 {sorted[count / 2]:0.0} ms, p99 {sorted[(int)(count * 0.99)]:0.0} ms, longest {sorted[^1]:0} ms of {count:N0}"
-            : "no requests";
-    }
-
-    private async Task CallAsync(int caller, ConcurrentQueue<double> latencies, CancellationToken stop)
-    {
-        var (http, random) = (nodes[caller % nodes.Length].Http, new Random(caller));
-        for (var writes = false; !stop.IsCancellationRequested; writes = !writes)
-        {
-            var (path, began) = ($"/v1/buckets/{StoreFill.Bucket}/keys/{StoreFill.KeyOf(random.Next(keys))}", Stopwatch.GetTimestamp());
-            using var value = new ByteArrayContent(StoreFill.Value);
-            using var answer = await (writes ? http.PutAsync(path, value, cancellationToken) : http.GetAsync(path, cancellationToken));
-            latencies.Enqueue(Stopwatch.GetElapsedTime(began).TotalMilliseconds);
-            if (writes) Interlocked.Increment(ref _written);
-            if (!answer.IsSuccessStatusCode) Interlocked.Increment(ref _errors);
-        }
+        Console.WriteLine();
+        var ratio = rates[current].Order().ElementAt(Rounds / 2) / rates[other].Order().ElementAt(Rounds / 2);
+        return Target.Judge($"median of uniform reads over {keys:N0} keys, current to other", ratio, 0.6, isLeast: true) && errors == 0;
     }
 }

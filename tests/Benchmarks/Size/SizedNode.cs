@@ -1,97 +1,90 @@
-using System.Diagnostics.Tracing;
 using System.Globalization;
-using Microsoft.Diagnostics.NETCore.Client;
+using System.Net.Http.Json;
+using System.Text.Json.Nodes;
 using OrleansKv.Benchmarks.Peers;
 
 namespace OrleansKv.Benchmarks.Size;
 
-/// <summary>One of three <c>kv serve</c> with a heap limit and no other tuning. It keeps its ports over restarts.</summary>
-internal sealed class SizedNode(DirectoryInfo data, int index, int[] ports, long heapBytes, CancellationToken cancellationToken)
+/// <summary>A <c>kv serve</c> that keeps its ports over restarts.</summary>
+internal sealed class SizedNode(DirectoryInfo store, string tool, int port, Dictionary<string, string> settings, CancellationToken token)
     : IAsyncDisposable
 {
-    public const int Count = 3;
-
-    /// <summary>The runtime's event keyword that makes it collect the whole heap.</summary>
-    private const long HeapCollect = 0x800000;
+    private const int MostTries = 40, MostWarnings = 5;
 
     private ServerProcess? _process;
 
-    public static string Tool => Environment.GetEnvironmentVariable("KV_TOOL")
-        ?? throw new InvalidOperationException("KV_TOOL must name kv.dll. `./kv bench` sets it.");
+    public string Name => store.Name;
 
-    public string Name => $"node-{index + 1}";
+    public int Port => port;
 
-    public DirectoryInfo Store => new(Path.Combine(data.FullName, Name));
+    public DirectoryInfo Store => store;
 
-    public HttpClient Http { get; } = new() { BaseAddress = new Uri($"http://127.0.0.1:{ports[index]}") };
+    public HttpClient Http { get; } = new(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new($"http://127.0.0.1:{port}") };
 
     public ServerProcess Process => _process ?? throw new InvalidOperationException($"{Name} does not run.");
 
-    public static long BytesIn(DirectoryInfo directory) =>
-        directory.EnumerateFiles("*", SearchOption.AllDirectories).Sum(static file => file.Length);
+    private string Log => $"{store.FullName}.log";
 
-    public static async Task<bool> IsReadyAsync(HttpClient http, CancellationToken cancellationToken)
-    {
-        try
-        {
-            using var answer = await http.GetAsync("/health/ready", cancellationToken);
-            return answer.IsSuccessStatusCode;
-        }
-        catch (HttpRequestException)
-        {
-            return false;
-        }
-    }
+    /// <summary>Compaction may remove a file meanwhile. Exists and Length come from one look at it.</summary>
+    public static long BytesIn(DirectoryInfo directory) => Directory.GetFiles(directory.FullName, "*", SearchOption.AllDirectories)
+        .Sum(static path => new FileInfo(path) is { Exists: true } file ? file.Length : 0);
 
     public Task StartAsync()
     {
-        _process = ServerProcess.Start($"{Store.FullName}.log", ["dotnet", Tool, "serve"], new Dictionary<string, string>
+        _process = ServerProcess.Start(Log, ["dotnet", tool, "serve"], new Dictionary<string, string>(settings)
         {
-            ["Kv__Members"] = "node-1,node-2,node-3",
             ["Kv__Node__Name"] = Name,
-            ["Kv__Node__SiloPort"] = $"{ports[Count + index]}",
-            ["Kv__Node__GatewayPort"] = $"{ports[(2 * Count) + index]}",
-            ["Kv__Clustering__Seeds"] = string.Join(',', ports[Count..(2 * Count)].Select(static port => $"127.0.0.1:{port}")),
-            ["Kv__Store__Directory"] = Store.FullName,
+            ["Kv__Store__Directory"] = store.FullName,
             ["ASPNETCORE_URLS"] = $"{Http.BaseAddress}",
-            ["DOTNET_GCHeapHardLimit"] = $"{heapBytes:x}",
         });
-        return _process.AwaitAsync(() => IsReadyAsync(Http, cancellationToken), cancellationToken);
+        return _process.AwaitAsync(() => Peer.AnswersAsync($"{Http.BaseAddress}health/ready", token), token);
     }
 
-    /// <summary>Waits until the node has compared every range with both others, and repaired the differences.</summary>
-    public async Task AwaitRepairedAsync()
+    /// <summary>The kernel's high-water mark of the resident set since the last call.</summary>
+    public long TakePeakBytes()
     {
-        while (await MetricAsync("kv_antientropy_outofdate") != 0) await Task.Delay(TimeSpan.FromSeconds(0.5), cancellationToken);
+        using var process = System.Diagnostics.Process.GetProcessById(Process.Id);
+        var peak = process.PeakWorkingSet64;
+        File.AppendAllText($"/proc/{Process.Id}/clear_refs", "5");
+        return peak;
     }
 
-    /// <summary>Not a number until the node shows the metric.</summary>
-    public async Task<double> MetricAsync(string name)
+    public async Task<double> MetricAsync(string name) => (await MetricsAsync(name))[0];
+
+    /// <summary>The sum of each metric's series, from one scrape.</summary>
+    public async Task<double[]> MetricsAsync(params string[] names)
     {
-        var lines = (await Http.GetStringAsync("/metrics", cancellationToken)).Split('\n');
-        var found = Array.Find(lines, line => line.StartsWith(name + '{', StringComparison.Ordinal));
-        return found is null ? double.NaN : double.Parse(found.AsSpan(found.LastIndexOf(' ')), CultureInfo.InvariantCulture);
+        var series = (await Http.GetStringAsync("/metrics", token)).Split('\n').ToLookup(static line => line.Split(['{', ' '], 2)[0]);
+        return Array.ConvertAll(names, name => series.Contains(name)
+            ? series[name].Sum(static line => double.Parse(line.AsSpan(line.LastIndexOf(' ')), CultureInfo.InvariantCulture))
+            : double.NaN);
     }
 
-    public async Task<double> LiveHeapAsync()
+    /// <summary>Calls the API, and again for a while if it refuses: nodes that have just started may not know each other yet.</summary>
+    public async Task<JsonNode> SendAsync(HttpMethod method, string path, object? body = null)
     {
-        var collect = new EventPipeProvider("Microsoft-Windows-DotNETRuntime", EventLevel.Informational, HeapCollect);
-        using var session = await new DiagnosticsClient(Process.Id)
-            .StartEventPipeSessionAsync(collect, requestRundown: false, token: cancellationToken);
-        await Task.WhenAll(session.EventStream.CopyToAsync(Stream.Null, cancellationToken), session.StopAsync(cancellationToken));
-        return await MetricAsync("kv_memory_used_bytes");
+        for (var tries = 1; ; tries++)
+        {
+            using var request = new HttpRequestMessage(method, $"/v1/{path}");
+            if (body is not null) request.Content = body is byte[] bytes ? new ByteArrayContent(bytes) : JsonContent.Create(body);
+            using var response = await Http.SendAsync(request, token);
+            var text = await response.Content.ReadAsStringAsync(token);
+            if (response.IsSuccessStatusCode) return text.Length == 0 ? new JsonObject() : JsonNode.Parse(text)!;
+            if (tries == MostTries) throw new InvalidOperationException($"{method} {path}: {text}");
+            await Task.Delay(TimeSpan.FromSeconds(0.5), token);
+        }
     }
 
-    public async Task StopAsync()
-    {
-        await Process.StopAsync();
-        await KillAsync();
-    }
-
+    /// <summary>Kills it, and prints the last warnings and errors of its log.</summary>
     public async Task KillAsync()
     {
-        if (_process is not null) await _process.DisposeAsync();
+        if (_process is null) return;
+        await _process.DisposeAsync();
         _process = null;
+        string[] signs = ["warn: ", "fail: ", "crit: ", "Unhandled"];
+        var lines = await File.ReadAllLinesAsync(Log, CancellationToken.None);
+        foreach (var line in lines.Where(line => signs.Any(line.Contains)).TakeLast(MostWarnings))
+            await Console.Error.WriteLineAsync($"{Name}: {line}");
     }
 
     public async ValueTask DisposeAsync()

@@ -11,6 +11,9 @@ internal sealed record NodeSample(double Heap, double Resident, double Disk, dou
 {
     public const double MiB = 1 << 20;
 
+    /// <summary>The native memory of the index, up to its limit.</summary>
+    public double IndexCache { get; init; }
+
     /// <summary>A figure of each node, for one cell of a table.</summary>
     public static string Cell(IEnumerable<NodeSample> nodes, Func<NodeSample, double> figure, int decimals = 0) =>
         string.Join(' ', nodes.Select(node => figure(node).ToString($"F{decimals}", provider: null).PadLeft(3 + decimals)));

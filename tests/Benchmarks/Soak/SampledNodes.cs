@@ -121,7 +121,10 @@ internal sealed partial class SampledNodes(DirectoryInfo data, string tool, int?
         var disk = Directory.GetFiles(StoreOf(node), "*", SearchOption.AllDirectories)
             .Sum(static path => new FileInfo(path) is { Exists: true } file ? file.Length : 0) / NodeSample.MiB;
         var journal = Size("kv_changes_journal_size_bytes");
-        return new(Size("kv_memory_used_bytes"), resident, disk, Size("kv_store_live_bytes") - journal, journal, handles);
+        return new(Size("kv_memory_used_bytes"), resident, disk, Size("kv_store_live_bytes") - journal, journal, handles)
+        {
+            IndexCache = Math.Min(Size("kv_memory_index_used_bytes"), Size("kv_memory_index_limit_bytes")),
+        };
 
         double Size(string name) => Array.Find(metrics, line => line.StartsWith(name + '{', StringComparison.Ordinal)) is { } found
             ? double.Parse(found.AsSpan(found.LastIndexOf(' ')), CultureInfo.InvariantCulture) / NodeSample.MiB

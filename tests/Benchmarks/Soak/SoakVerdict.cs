@@ -31,8 +31,8 @@ internal static class SoakVerdict
     /// <summary>A node remembers the keys that its feed has served, in hash tables that double until they are full.</summary>
     private const double ServedMiBPerKey = 36 / NodeSample.MiB, ServedMiB = 11;
 
-    /// <summary>The store's defaults: a newest segment, and half of the others dead. The rest is for index snapshots.</summary>
-    private const double SegmentMiB = 64, DiskPerLiveByte = 2, SnapshotMiB = 4;
+    /// <summary>The store's defaults: a newest segment, and half of the others dead. The rest is for the index.</summary>
+    private const double SegmentMiB = 64, DiskPerLiveByte = 2, IndexMiB = 4;
 
     /// <summary>Empty if the soak is too short to judge.</summary>
     public static List<Trend> Judge(IReadOnlyList<SoakSample> samples, int minutes)
@@ -61,9 +61,11 @@ internal static class SoakVerdict
             var feed = served + Math.Max(0, journal.Late - journal.Early);
             var records = Add("records MiB", static use => use.Records, static was => (1.25 * was) + 0.25);
             // One tooth of compaction's saw can outlast a window. So the files are held to the records, which have no such teeth.
-            Add("disk MiB", static use => use.Disk, _ => (DiskPerLiveByte * (records.Late + journal.Late)) + SegmentMiB + SnapshotMiB);
+            Add("disk MiB", static use => use.Disk, _ => (DiskPerLiveByte * (records.Late + journal.Late)) + SegmentMiB + IndexMiB);
             Add("heap MiB", static use => use.Heap, was => was + feed + 4);
-            Add("RSS MiB", static use => use.Resident, was => (1.2 * was) + feed);
+            // The index's native cache grows until it reaches its limit.
+            var cache = Both(sample => sample.Nodes[node].IndexCache);
+            Add("RSS MiB", static use => use.Resident, was => (1.2 * was) + feed + Math.Max(0, cache.Late - cache.Early));
             Add("handles", static use => use.Handles, static was => was + 20);
 
             Trend Add(string name, Func<NodeSample, double> figure, Func<double, double> most)

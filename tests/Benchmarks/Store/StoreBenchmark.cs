@@ -5,7 +5,7 @@ using OrleansKv.Storage.Log;
 namespace OrleansKv.Benchmarks.Store;
 
 /// <summary>
-/// The log store beside a bare program that appends the same bytes: acknowledged writes, reads, starts, memory, and what compaction
+/// The log store beside a bare program that appends the same bytes: acknowledged writes, reads, starts, and what compaction
 /// writes. Rounds are interleaved, so that a machine that slows down slows both.
 /// </summary>
 internal static class StoreBenchmark
@@ -97,41 +97,13 @@ internal static class StoreBenchmark
     private static async Task OpenAsync(string directory, int keys)
     {
         var path = Path.Combine(directory, $"open-{keys}");
-        await FillAsync(path, keys);
-        // What ran last holds on to the closed store until others have run.
-        await FillAsync(path + "-small", 1);
-        var before = UsedBytes();
-        var (time, withStore) = await OpenOnceAsync(path, keys);
-        var bytes = (withStore - before) / (double)keys;
-        // A key of 12 characters in UTF-16: what the key itself takes.
-        const int KeyBytes = 2 * 12;
-        Print("");
-        var memory = FormattableString.Invariant($"{bytes:0} bytes a key, {bytes - KeyBytes:0} beyond the key's own text (target: 160)");
-        Print($"open, {keys:N0} keys: {time.TotalSeconds:0.00} s (target at 1 M: 5 s); memory {memory}");
-    }
-
-    /// <summary>A method of its own, so that nothing of it is left when it has ended.</summary>
-    private static async Task FillAsync(string path, int keys)
-    {
-        await using var store = await BenchStore.OpenAsync(path);
-        await store.FillAsync(keys);
-    }
-
-    /// <summary>The time of a start, and the bytes in use with the store open.</summary>
-    private static async Task<(TimeSpan Time, long UsedBytes)> OpenOnceAsync(string path, int keys)
-    {
+        await using (var filled = await BenchStore.OpenAsync(path)) await filled.FillAsync(keys);
         var started = Stopwatch.GetTimestamp();
         await using var store = await BenchStore.OpenAsync(path, new LogStoreOptions { CacheBytes = 0 });
         var time = Stopwatch.GetElapsedTime(started);
         if ((await store.GetAsync(BenchStore.Key(keys - 1))).Siblings.Length != 1) throw new InvalidOperationException("The last key is not as it was written.");
-        return (time, UsedBytes());
-    }
-
-    private static long UsedBytes()
-    {
-        GC.Collect();
-        GC.WaitForPendingFinalizers();
-        return GC.GetTotalMemory(forceFullCollection: true);
+        Print("");
+        Print($"open, {keys:N0} keys: {time.TotalSeconds:0.00} s (target at 1 M: 5 s)");
     }
 
     /// <summary>Overwrites keys at random until everything has been written three times over, with half of the data live on average.</summary>
