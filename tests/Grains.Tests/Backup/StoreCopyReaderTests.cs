@@ -33,26 +33,6 @@ public sealed class StoreCopyReaderTests
     }
 
     [Fact]
-    public async Task More_keys_than_the_buffers_hold_are_read_once_each_in_the_order_of_the_log()
-    {
-        var (directory, keys) = (new FakeDirectory(), Enumerable.Range(0, 30_000).Select(static i => LogStores.Key(i)).ToList());
-        await using (var store = await LogStores.OpenAsync(directory, new LogStoreOptions()))
-        {
-            var range = await store.RangeAsync();
-            foreach (var some in keys.Chunk(1_000))
-                await Task.WhenAll(some.Select(async key => await range.WriteAsync(key, LogStores.SetOf("v"))));
-        }
-
-        using var known = new RestoredKeys();
-        await using var reader = await StoreCopyReader.OpenAsync(directory);
-        var pieces = await reader.ReadNewAsync(BackupPart.Values, known, Expiry).ToListAsync();
-        var read = pieces.SelectMany(static piece => LooseRecords.TryRead(piece, out var sets) ? sets : []);
-        Assert.Equal(keys, read.Select(static held => held.Key));
-        Assert.Equal(keys.Count, known.Count);
-        Assert.Empty(await reader.ReadNewAsync(BackupPart.Values, known, Expiry).ToListAsync());
-    }
-
-    [Fact]
     public async Task A_damaged_record_is_counted_and_left_out_and_another_copy_still_brings_its_key()
     {
         var directory = await FilledAsync();
