@@ -12,6 +12,9 @@ internal static class RocksApi
 {
     private const string Library = "rocksdb";
 
+    private static readonly string[] Passing =
+        ["Too many open files", "No file descriptors", "Cannot allocate memory", "Out of memory", "lock file", "lock hold by"];
+
     // The package keeps the build for musl under another name.
     static RocksApi() => NativeLibrary.SetDllImportResolver(typeof(RocksApi).Assembly, static (name, assembly, _) =>
         name != Library ? 0 : NativeLibrary.Load(IsMusl ? "rocksdb-musl" : Library, assembly, DllImportSearchPath.AssemblyDirectory));
@@ -28,8 +31,12 @@ internal static class RocksApi
         rocksdb_free(error);
         return message.Contains("No space left on device", StringComparison.Ordinal) || IsOverQuota(message)
             ? new StoreFullException($"No space is left on the disk: {message}")
+            : IsPassing(message) ? new StoreUnavailableException($"The index cannot be used now: {message}")
             : new IOException(message);
     }
+
+    /// <summary>True for a lack of descriptors or memory, and for a lock that is held. The files are then in order.</summary>
+    public static bool IsPassing(string message) => Passing.Any(words => message.Contains(words, StringComparison.Ordinal));
 
     public static bool IsOverQuota(string message) => message.Contains("quota exceeded", StringComparison.OrdinalIgnoreCase);
 

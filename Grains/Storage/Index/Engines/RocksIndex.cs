@@ -56,7 +56,7 @@ internal sealed partial class RocksIndex : IOrderedIndex
         {
             if (index._directory.HasDatabase) index.OpenExisting();
         }
-        catch (IOException exception)
+        catch (IOException exception) when (!IsPassing(exception.Message))
         {
             logger?.IndexFilesDiscarded(index._directory.FullPath, exception.Message);
             index._directory.Empty();
@@ -240,6 +240,8 @@ internal sealed partial class RocksIndex : IOrderedIndex
     {
         var failure = FailureOf(error);
         ObjectDisposedException.ThrowIf(_isDisposed, this);
+        // After such an error in the background, RocksDB takes no more writes.
+        if (failure is StoreUnavailableException) return new IOException(failure.Message, failure);
         if (!IsOverQuota(failure.Message)) return failure;
         // RocksDB resumes after a full disk, but not after a full quota. Reads go on until there is room for a rebuild.
         _directory.EnsureRoom(_writeBufferBytes);

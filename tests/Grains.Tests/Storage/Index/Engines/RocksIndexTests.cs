@@ -45,6 +45,16 @@ public sealed class RocksIndexTests : IDisposable
     [InlineData("flipped")]
     public void Damage_in_many_places_never_gives_wrong_rows(string damage) => Damage(damage, 120);
 
+    [Fact]
+    public void An_index_that_is_in_use_is_not_taken_for_damaged()
+    {
+        Save(_root, 1);
+        using (RocksIndex.Open(_root)) Assert.Throws<StoreUnavailableException>(() => RocksIndex.Open(_root));
+
+        using var index = RocksIndex.Open(_root);
+        Assert.Equal(Value(1), index.Get(Key(0)));
+    }
+
     [SmallDiskFact]
     public async Task On_a_full_disk_reads_go_on_and_writes_resume_when_there_is_room()
     {
