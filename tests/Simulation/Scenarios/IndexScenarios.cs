@@ -55,6 +55,7 @@ internal static class IndexScenarios
         await stage.B.EnsureRunningAsync();
         var found = await stage.B.Process!.Run(async () => await stage.B.Service<INodeStore>().Index![stage.Range].FindAsync(Key));
         stage.Expect(found is null, "the index has a key that its log has not");
+        if (found is not null) return;
         stage.Isolate();
         await stage.PassAsync(20);
         stage.A.Kill();

@@ -1,3 +1,6 @@
+using Microsoft.Extensions.Logging;
+using OrleansKv.Storage.Index;
+
 namespace OrleansKv.Storage.Files;
 
 /// <summary>
@@ -14,7 +17,11 @@ internal sealed class FakeDirectory : IStoreDirectory
     private bool _isLocked;
     private int _life;
 
+    public FakeDirectory() => Index = new FakeIndex(operation => Before?.Invoke(operation, "index"));
+
     public string Name => "fake";
+
+    public FakeIndex Index { get; }
 
     /// <summary>Called before each operation with its name and the file's; throws to make it fail.</summary>
     public Action<string, string>? Before { get; set; }
@@ -46,8 +53,7 @@ internal sealed class FakeDirectory : IStoreDirectory
     {
         lock (_lock)
         {
-            _life++;
-            _isLocked = false;
+            Kill(survives);
             foreach (var content in _names.Values.Concat(_durableNames.Values).Distinct().ToList()) content.Crash(survives ?? (static () => false));
             foreach (var name in _names.Keys.Union(_durableNames.Keys).ToList())
             {
@@ -61,11 +67,12 @@ internal sealed class FakeDirectory : IStoreDirectory
         }
     }
 
-    /// <summary>A process stops: all that was written is still there.</summary>
-    public void Kill()
+    /// <summary>A process stops: all that was written is still there, but for the batches of the index that are not chosen.</summary>
+    public void Kill(Func<bool>? survives = null)
     {
         lock (_lock)
         {
+            Index.Crash(survives);
             _life++;
             _isLocked = false;
         }
@@ -75,7 +82,7 @@ internal sealed class FakeDirectory : IStoreDirectory
     {
         lock (_lock)
         {
-            var copy = new FakeDirectory();
+            var copy = new FakeDirectory { Index = { Flushed = Index.Flushed } };
             foreach (var (name, content) in _names) copy[name] = content.Written;
             return copy;
         }
@@ -141,6 +148,8 @@ internal sealed class FakeDirectory : IStoreDirectory
             return new(new Unlock(this, _life));
         }
     }
+
+    ValueTask<IOrderedIndex> IStoreDirectory.OpenIndexAsync(ILogger logger) => new(Index.Open());
 
     private sealed class Unlock(FakeDirectory directory, int life) : IAsyncDisposable
     {

@@ -8,7 +8,7 @@ public sealed class CompactionFailureTests
 {
     private const string First = "0000000001.log";
 
-    /// <summary>Without index snapshots, so that each opening reads all.</summary>
+    /// <summary>Each opening reads all segments.</summary>
     private static readonly LogStoreOptions Options = LogStores.Eager with { SnapshotAfterBytes = 1L << 40 };
 
     [Theory]

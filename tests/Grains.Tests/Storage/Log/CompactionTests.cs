@@ -84,6 +84,7 @@ public sealed class CompactionTests
             await using (var again = await LogStores.OpenAsync(directory, options))
             {
                 AssertUndamaged(again.Recovery);
+                if (!relaxed) Assert.Equal(0, directory.Index.Clears);
                 await AssertPartlyDeadAsync(again);
                 await again.MaintainAsync();
                 await AssertPartlyDeadAsync(again);
@@ -228,19 +229,6 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public Task An_index_snapshot_pauses_between_its_blocks_however_small_it_is() => Task.Run(async () =>
-    {
-        var (time, directory) = (new ManualTime(), new FakeDirectory());
-        var options = LogStores.Small with { SnapshotAfterBytes = 4096, CompactionBytesPerSecond = 64 * 1024 };
-        await using var store = await LogStores.OpenAsync(directory, options, time: time);
-        await FillAsync(store, rounds: 1);
-        time.Advance(options.MaintenanceInterval);
-        Assert.Contains(directory.Names, static name => name.EndsWith(".snapshot.new", StringComparison.Ordinal));
-        time.Advance(TimeSpan.FromSeconds(1));
-        Assert.Contains(directory.Names, static name => name.EndsWith(".snapshot", StringComparison.Ordinal));
-    });
-
-    [Fact]
     public async Task A_store_that_is_closed_while_it_compacts_stops_in_order()
     {
         var (time, directory) = (new ManualTime(), new FakeDirectory());
@@ -311,7 +299,7 @@ public sealed class CompactionTests
         {
             await store.MaintainAsync();
         }
-        catch (StoreFailedException)
+        catch (IOException) when (accesses > step)
         {
             // So does a process that is dead.
         }

@@ -1,10 +1,12 @@
 using System.Globalization;
 using OrleansKv.Storage.Files;
+using OrleansKv.Storage.Index;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 
 /// <summary>
-/// Random sequences of writes, maintenance, failed syncs, full disks, kills and losses of power.
+/// Random sequences of writes, removals, maintenance, failed syncs, full disks, old and damaged indexes, kills and losses of power.
 /// The process can die between any two calls that change the disk.
 /// </summary>
 public sealed class FaultSequenceTests
@@ -42,6 +44,11 @@ public sealed class FaultSequenceTests
         /// <summary>By key, the step of the last value that is known to be durable. A loss of power must not take it.</summary>
         private readonly int[] _durable = new int[Keys];
 
+        /// <summary>All removals that were tried. An absent key has the step of the first one that can explain it.</summary>
+        private readonly List<(int Key, int Step)> _removals = [];
+
+        private readonly List<MemoryIndex> _oldIndexes = [];
+
         private LogNodeStore? _store;
         private Space _space;
         private int _syncsUntilFailure;
@@ -60,6 +67,7 @@ public sealed class FaultSequenceTests
             catch (IOException exception)
             {
                 var isRefusal = exception is StoreFullException && _space != Space.Enough;
+                isRefusal |= exception is StoreUnavailableException && _directory.Index.IsDamaged;
                 // Assert.True would format the stack trace of every expected exception.
                 if (!isRefusal && !_hasSyncFailed && !_isDead) Assert.Fail($"Seed {seed}, step {step}: {exception}");
             }
@@ -79,6 +87,8 @@ public sealed class FaultSequenceTests
             else if (choice < 30 || (_store.Failure is not null && choice < 70)) Kill();
             else if (choice < 36 || _store.Failure is not null) await CloseAsync(_store);
             else if (choice < 50) await _store.MaintainAsync();
+            // On a full disk, the log may still end with a torn write. Only a start can account for that.
+            else if (choice < 53) _directory.Index.IsDamaged |= _store.Recovery.TornBytes == 0;
             else await PutAsync(_store, step);
         }
 
@@ -97,8 +107,8 @@ public sealed class FaultSequenceTests
 
             var isRefused = _space switch
             {
-                Space.NoNewFiles => operation == "create",
-                Space.NoWrites => operation is "create" or "write",
+                Space.NoNewFiles => operation is "create" or "flush index",
+                Space.NoWrites => operation is "create" or "write" or "write index" or "flush index",
                 Space.NoWritesToOldFiles => operation == "write" && name.EndsWith(Segment.Suffix, StringComparison.Ordinal),
                 _ => false,
             };
@@ -114,7 +124,7 @@ public sealed class FaultSequenceTests
 
         private void Kill()
         {
-            _directory.Kill();
+            _directory.Kill(() => _random.Next(3) == 0);
             _store = null;
         }
 
@@ -127,7 +137,9 @@ public sealed class FaultSequenceTests
         private async Task OpenAsync(int step)
         {
             var options = LogStores.Eager with { SnapshotAfterBytes = 4096, Fsync = isRelaxed ? FsyncPolicy.Never : FsyncPolicy.Always };
-            _store = await LogStores.OpenAsync(_directory, options);
+            _oldIndexes.Add(_directory.Index.Flushed);
+            if (_random.Next(5) == 0) _directory.Index.Flushed = _oldIndexes[_random.Next(_oldIndexes.Count)];
+            _store = await LogStores.OpenAsync(_directory, options with { IndexBufferBytes = 1 << _random.Next(7, 13) });
             var found = _store.Recovery;
             starts.Add((found, _space));
             var isWhole = found is { DamagedExtents: 0, DamagedKeys: 0, MissingSegments: 0, IsCutShort: false };
@@ -135,7 +147,8 @@ public sealed class FaultSequenceTests
             for (var key = 0; key < Keys; key++)
             {
                 var value = await (await _store.RangeAsync()).ValueAsync(LogStores.Key(key));
-                var written = value is null ? 0 : int.Parse(value.TrimEnd('x'), CultureInfo.InvariantCulture);
+                var written = value is not null ? int.Parse(value.TrimEnd('x'), CultureInfo.InvariantCulture)
+                    : _seen[key] == 0 ? 0 : _removals.Find(removal => removal.Key == key && removal.Step >= _seen[key]).Step;
                 Assert.True(written >= _seen[key], $"Seed {seed}, step {step}: key {key} is of step {written}, not of {_seen[key]}.");
                 _seen[key] = written;
             }
@@ -148,7 +161,10 @@ public sealed class FaultSequenceTests
         {
             var key = _random.Next(Keys);
             _directory.BytesOfFailingWrites = _random.Next(2) * _random.Next(900);
-            await (await store.RangeAsync()).PutAsync(LogStores.Key(key), step + new string('x', _random.Next(1200)));
+            var (range, removes) = (await store.RangeAsync(), _random.Next(4) == 0);
+            if (removes) _removals.Add((key, step));
+            if (removes) await range.WriteAsync(LogStores.Key(key), VersionSet.Empty);
+            else await range.PutAsync(LogStores.Key(key), step + new string('x', _random.Next(1200)));
             _seen[key] = step;
             if (!isRelaxed) _seen.CopyTo(_durable, 0);
         }

@@ -26,19 +26,21 @@ public sealed class LogStoreCheckTests
         Assert.InRange(report.Records["set"], Keys, 2 * Keys);
         Assert.InRange(report.Records["removed"], report.Recovery.Segments, 2 * report.Recovery.Segments);
         Assert.Equal(2, report.Records["closed"]);
-        Assert.Null(Assert.Single(report.Snapshots).Problem);
+        Assert.Empty(report.Snapshots);
+        Assert.Same(before.Index.Flushed, directory.Index.Flushed);
         Assert.Equal(before.Names, directory.Names);
         Assert.All(before.Names, name => Assert.Equal(before[name], directory[name]));
         await (await LogStores.OpenAsync(directory, Options)).DisposeAsync();
     }
 
     [Fact]
-    public async Task Any_flipped_byte_of_a_segment_is_found_with_its_place()
+    public async Task A_flipped_byte_of_a_segment_is_found_with_its_place()
     {
         var directory = await FilledAsync();
         var bytes = directory[First];
         var end = (await LogStoreCheck.RunAsync(directory)).Recovery.Segments > 1 ? bytes.Length : 0;
-        for (var at = 0; at < end; at += at < 1200 ? 7 : 1)
+        // Each check opens an index on the disk. DamageTests flips every byte.
+        for (var at = 0; at < end; at += 23)
         {
             var copy = directory.Copy();
             copy[First] = [.. bytes[..at], (byte)(bytes[at] ^ 0x20), .. bytes[(at + 1)..]];
@@ -106,30 +108,6 @@ public sealed class LogStoreCheckTests
         Assert.Equal(!isUnfinished, report.IsDamaged);
         Assert.Equal((false, isUnfinished), (report.Recovery.WasClosed, report.Recovery.TornBytes > 0));
         Assert.Equal(isUnfinished ? 2 : 3, report.Keys);
-    }
-
-    [Fact]
-    public async Task A_snapshot_that_is_damaged_or_says_otherwise_than_the_segments_is_found()
-    {
-        var directory = await FilledAsync();
-        var name = directory.Names.Single(static name => name.EndsWith(".snapshot", StringComparison.Ordinal));
-        var damaged = directory.Copy();
-        damaged[name] = [.. damaged[name][..^40], 1, .. damaged[name][^39..]];
-        Assert.Contains("damaged", Assert.Single((await LogStoreCheck.RunAsync(damaged)).Snapshots).Problem);
-
-        // A whole snapshot, but of fewer keys.
-        var block = new byte[1000];
-        var other = new List<byte>();
-        var header = SegmentHeader.Read(directory[First], out _)!;
-        var begin = new SnapshotHeader(header.StoreId, header.Node, SnapshotHeader.NumberOf(name)!.Value).Encode();
-        begin.CopyTo(block, SnapshotBlock.HeadBytes);
-        other.AddRange(block[..SnapshotBlock.Frame(block, 0, SnapshotBlock.Header, begin.Length)]);
-        block.AsSpan().Clear();
-        other.AddRange(block[..SnapshotBlock.Frame(block, 1, SnapshotBlock.End, 8)]);
-        directory[name] = [.. other];
-        var report = await LogStoreCheck.RunAsync(directory);
-        Assert.True(report.IsDamaged);
-        Assert.Contains("otherwise than the segments", Assert.Single(report.Snapshots).Problem);
     }
 
     [Fact]

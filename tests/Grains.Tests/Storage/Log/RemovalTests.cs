@@ -52,7 +52,7 @@ public sealed class RemovalTests
             {
                 await store.MaintainAsync();
             }
-            catch (StoreFailedException)
+            catch (IOException) when (accesses > step)
             {
                 // So does a process that is dead.
             }
@@ -79,150 +79,16 @@ public sealed class RemovalTests
             if (operation != "read") return;
             directory.Before = null;
             Assert.True(range.WriteAsync(LogStores.Key(0), VersionSet.Empty).IsCompletedSuccessfully);
-            Assert.False(((LogRangeStore)range).Index.TryFind(LogStores.Key(0), out _, out _));
+            Assert.Null(range.FindDigest(LogStores.Key(0)));
             throw new IOException("The file is gone.");
         };
         Assert.Null(await range.ReadAsync(LogStores.Key(0)));
     }
 
-    [Fact]
-    public async Task A_snapshot_that_knows_a_removal_outlives_the_segment_of_it()
-    {
-        var directory = new FakeDirectory();
-        await using (var store = await LogStores.OpenAsync(directory, LogStores.Eager with { CompactionLiveShare = 0 }))
-        {
-            var range = await store.RangeAsync();
-            for (var i = 0; i < Removed; i++) await range.WriteAsync(LogStores.Key(i), LogStores.SetOf($"{i}"));
-            for (var i = 0; i < Removed; i++) await range.WriteAsync(LogStores.Key(i), VersionSet.Empty);
-            await store.MaintainAsync();
-        }
-
-        // The next life's snapshot may be the one that was written before removals were forgotten.
-        await using var again = await LogStores.OpenAsync(directory, LogStores.Eager);
-        Assert.Equal(0, again.Recovery.DamagedKeys);
-        Assert.Empty(await (await again.RangeAsync()).ListAsync());
-    }
-
-    [Fact]
-    public async Task A_removal_is_remembered_as_long_as_the_snapshot_has_the_key()
-    {
-        var directory = new FakeDirectory();
-        await using (var store = await LogStores.OpenAsync(directory, LogStores.Eager))
-        {
-            var range = await store.RangeAsync();
-            for (var i = 0; i < Removed; i++) await range.WriteAsync(LogStores.Key(i), LogStores.SetOf($"{i}"));
-            await store.MaintainAsync();
-        }
-
-        await using (var store = await LogStores.OpenAsync(directory, LogStores.Eager with { SnapshotAfterBytes = 1L << 40 }))
-        {
-            var range = await store.RangeAsync();
-            for (var i = 0; i < Removed; i++) await range.WriteAsync(LogStores.Key(i), VersionSet.Empty);
-            for (var i = 0; i < 10; i++)
-            {
-                await FillAsync(store, first: 10_000 * (i + 1));
-                await store.MaintainAsync();
-            }
-        }
-
-        await using var again = await LogStores.OpenAsync(directory, LogStores.Eager);
-        Assert.Equal(0, again.Recovery.DamagedKeys);
-        Assert.Null(await (await again.RangeAsync()).ReadAsync(LogStores.Key(7)));
-    }
-
-    [Theory]
-    [InlineData("sync")]
-    [InlineData("open")]
-    public async Task A_removal_is_remembered_for_a_snapshot_that_only_a_later_start_can_use(string failing)
-    {
-        var directory = new FakeDirectory();
-        var store = await LogStores.OpenAsync(directory, LogStores.Eager);
-        await WriteAllAsync(store, LogStores.SetOf("value"));
-        directory.Before = (at, name) =>
-        {
-            if (at == failing && (name == "" || IsSnapshot(name))) throw new IOException("once");
-        };
-        await store.MaintainAsync();
-        if (failing == "open")
-        {
-            await store.DisposeAsync();
-            store = await LogStores.OpenAsync(directory, LogStores.Eager);
-        }
-
-        // No newer snapshot takes its place.
-        directory.Before = static (at, name) =>
-        {
-            if (at == "create" && name.StartsWith("index", StringComparison.Ordinal)) throw new StoreFullException("full");
-        };
-        await WriteAllAsync(store, VersionSet.Empty);
-        await store.MaintainAsync();
-        await store.DisposeAsync();
-        await AssertOpensEmptyAsync(directory);
-    }
-
-    [Fact]
-    public async Task A_removal_is_remembered_for_an_older_snapshot_that_could_not_be_deleted()
-    {
-        var directory = new FakeDirectory
-        {
-            Before = static (at, name) =>
-            {
-                if (at == "delete" && IsSnapshot(name)) throw new IOException("not deleted");
-            },
-        };
-        await using (var store = await LogStores.OpenAsync(directory, LogStores.Eager))
-        {
-            await WriteAllAsync(store, LogStores.SetOf("value"));
-            await store.MaintainAsync();
-            await WriteAllAsync(store, VersionSet.Empty);
-            await store.MaintainAsync();
-            await store.MaintainAsync();
-        }
-
-        var newer = directory.Names.Where(IsSnapshot).Skip(1).ToList();
-        Assert.NotEmpty(newer);
-        foreach (var name in newer) directory[name] = [];
-        await AssertOpensEmptyAsync(directory);
-    }
-
-    [Fact]
-    public async Task A_loss_of_power_brings_back_no_snapshot_whose_removals_were_forgotten()
-    {
-        var directory = new FakeDirectory();
-        var store = await LogStores.OpenAsync(directory, LogStores.Eager);
-        await WriteAllAsync(store, LogStores.SetOf("value"));
-        await store.MaintainAsync();
-        await WriteAllAsync(store, VersionSet.Empty);
-        await store.MaintainAsync();
-        await store.MaintainAsync();
-        directory.Crash();
-
-        directory[directory.Names.Last(IsSnapshot)] = [];
-        await AssertOpensEmptyAsync(directory);
-    }
-
-    [Fact]
-    public async Task Removals_are_forgotten_once_a_new_snapshot_has_replaced_a_damaged_one()
-    {
-        var directory = new FakeDirectory();
-        await using (var first = await LogStores.OpenAsync(directory, LogStores.Eager))
-        {
-            await WriteAllAsync(first, LogStores.SetOf("value"));
-            await first.MaintainAsync();
-        }
-
-        directory[directory.Names.Single(IsSnapshot)] = [];
-        await using var store = await LogStores.OpenAsync(directory, LogStores.Eager);
-        await WriteAllAsync(store, VersionSet.Empty);
-        await store.MaintainAsync();
-        await store.MaintainAsync();
-        AssertFewRemovalsAreLeft(store);
-    }
-
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_removal_that_only_a_snapshot_has_counted_is_copied_or_else_its_segment_stays(bool isUnreadable)
+    public async Task A_removal_that_only_the_index_has_counted_is_copied_or_else_its_segment_stays(bool isUnreadable)
     {
         var (directory, segment) = await RemoveFromLiveSegmentAsync();
         if (isUnreadable) FlipInRecordOfFirstKey(directory, segment);
@@ -235,7 +101,7 @@ public sealed class RemovalTests
         Assert.Contains(Segment.NameOf(1), directory.Names);
         Assert.Equal(isUnreadable, directory.Names.Contains(segment));
         if (isUnreadable) FlipInRecordOfFirstKey(directory, segment);
-        directory.Delete(directory.Names.Single(IsSnapshot));
+        directory.Index.Delete();
         await using var again = await LogStores.OpenAsync(directory);
         Assert.Null(await (await again.RangeAsync()).ReadAsync(LogStores.Key(0)));
     }
@@ -245,12 +111,63 @@ public sealed class RemovalTests
     {
         var (directory, _) = await RemoveFromLiveSegmentAsync();
         FlipInRecordOfFirstKey(directory, Segment.NameOf(1));
-        directory.Delete(directory.Names.Single(IsSnapshot));
+        directory.Index.Delete();
         await using var store = await LogStores.OpenAsync(directory);
         Assert.Equal((1, 0), (store.Recovery.DamagedExtents, store.Recovery.DamagedKeys));
     }
 
-    private static bool IsSnapshot(string name) => SnapshotHeader.NumberOf(name) is not null;
+    [Fact]
+    public async Task A_damaged_removal_that_is_whole_again_does_not_become_a_key()
+    {
+        var (directory, segment) = await RemoveFromLiveSegmentAsync();
+        FlipInRecordOfFirstKey(directory, segment);
+        await using (var store = await LogStores.OpenAsync(directory)) Assert.Equal(1, store.Recovery.DamagedKeys);
+        FlipInRecordOfFirstKey(directory, segment);
+        await using var again = await LogStores.OpenAsync(directory);
+        Assert.DoesNotContain(await (await again.RangeAsync()).ListAsync(), static held => held.Key == LogStores.Key(0));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_index_from_yesterday_brings_no_removed_key_back(bool compacts)
+    {
+        var directory = new FakeDirectory();
+        await using (var store = await LogStores.OpenAsync(directory, LogStores.Eager))
+            await WriteAllAsync(store, LogStores.SetOf("value"));
+        var yesterday = directory.Index.Flushed;
+        await using (var store = await LogStores.OpenAsync(directory, LogStores.Eager))
+        {
+            await WriteAllAsync(store, VersionSet.Empty);
+            if (compacts) await store.MaintainAsync();
+        }
+
+        await AssertOpensEmptyAsync(directory.Copy());
+        directory.Index.Flushed = yesterday;
+        await AssertOpensEmptyAsync(directory);
+        Assert.Equal(compacts ? 1 : 0, directory.Index.Clears);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Removals_are_forgotten_although_the_index_has_no_space_and_no_key_returns(bool getsSpace)
+    {
+        var directory = new FakeDirectory();
+        var store = await LogStores.OpenAsync(directory, LogStores.Eager);
+        await WriteAllAsync(store, LogStores.SetOf("value"));
+        await store.MaintainAsync();
+        await WriteAllAsync(store, VersionSet.Empty);
+        directory.Index.IsFull = true;
+        await store.MaintainAsync();
+        AssertFewRemovalsAreLeft(store);
+
+        directory.Index.IsFull = !getsSpace;
+        await store.MaintainAsync();
+        directory.Crash();
+        await AssertOpensEmptyAsync(directory);
+        Assert.Equal(getsSpace ? 0 : 1, directory.Index.Clears);
+    }
 
     private static async Task WriteAllAsync(LogNodeStore store, VersionSet set)
     {
@@ -260,8 +177,6 @@ public sealed class RemovalTests
 
     private static async Task AssertOpensEmptyAsync(FakeDirectory directory)
     {
-        directory.Before = null;
-        Assert.Contains(directory.Names, IsSnapshot);
         await using var store = await LogStores.OpenAsync(directory, LogStores.Eager);
         Assert.Equal(0, store.Recovery.DamagedKeys);
         Assert.Empty(await (await store.RangeAsync()).ListAsync());

@@ -8,7 +8,7 @@ public sealed class UnsyncedRecordsTests
 {
     private static readonly ObjectKey Key = LogStores.Key(1);
     private static readonly string Padding = new('x', 700);
-    private static readonly LogStoreOptions WithSnapshots = LogStores.Small with { SnapshotAfterBytes = 8192, CompactionLiveShare = 0 };
+    private static readonly LogStoreOptions WithFlushes = LogStores.Small with { SnapshotAfterBytes = 8192, CompactionLiveShare = 0 };
 
     [Fact]
     public async Task What_a_failed_sync_left_in_memory_is_on_the_disk_before_the_next_start_serves_it()
@@ -134,36 +134,36 @@ public sealed class UnsyncedRecordsTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_snapshot_loses_no_key_whose_newest_record_failed_to_sync(bool closes)
+    public async Task A_flush_of_the_index_loses_no_key_whose_newest_record_failed_to_sync(bool closes)
     {
         var directory = new FakeDirectory();
-        var range = await (await OpenWithSnapshotDueAsync(directory, WithSnapshots)).RangeAsync();
+        var range = await (await OpenWithFlushDueAsync(directory, WithFlushes)).RangeAsync();
         directory.BeforeSync = FailSync;
         await Assert.ThrowsAsync<StoreFailedException>(() => range.PutAsync(Key, "later"));
         directory.Kill();
 
-        // There is space for a snapshot, but not for the last records.
+        // There is space for the index, but not for the last records.
         directory.BeforeSync = null;
         directory.Before = static (operation, name) => { if (Segment.NumberOf(name) is not null) RefuseWrites(operation, name); };
-        var full = await LogStores.OpenAsync(directory, WithSnapshots);
+        var full = await LogStores.OpenAsync(directory, WithFlushes);
         if (closes) await full.DisposeAsync();
         else await full.MaintainAsync();
 
         directory.Before = null;
         directory.Crash();
-        await using var last = await LogStores.OpenAsync(directory, WithSnapshots);
+        await using var last = await LogStores.OpenAsync(directory, WithFlushes);
         Assert.Equal("durable", await (await last.RangeAsync()).ValueAsync(Key));
     }
 
     [Fact]
-    public async Task A_snapshot_loses_no_key_whose_newest_record_waits_for_a_sync()
+    public async Task A_flush_of_the_index_loses_no_key_whose_newest_record_waits_for_a_sync()
     {
         var directory = new FakeDirectory();
-        var store = await OpenWithSnapshotDueAsync(directory, WithSnapshots with { Fsync = FsyncPolicy.Never });
+        var store = await OpenWithFlushDueAsync(directory, WithFlushes with { Fsync = FsyncPolicy.Never });
         await (await store.RangeAsync()).PutAsync(Key, "later");
         await store.MaintainAsync();
         directory.Crash();
-        await using var last = await LogStores.OpenAsync(directory, WithSnapshots);
+        await using var last = await LogStores.OpenAsync(directory, WithFlushes);
         Assert.NotEqual(0, last.Recovery.CoveredSegments);
         Assert.Equal("later", await (await last.RangeAsync()).ValueAsync(Key));
     }
@@ -185,8 +185,8 @@ public sealed class UnsyncedRecordsTests
         if (operation == "sync" && name == "") throw new IOException("the disk did not take it");
     }
 
-    /// <summary>The key's value is in a full segment, which the next snapshot covers.</summary>
-    private static async Task<LogNodeStore> OpenWithSnapshotDueAsync(FakeDirectory directory, LogStoreOptions options)
+    /// <summary>The key's value is in a full segment, which the next flush of the index covers.</summary>
+    private static async Task<LogNodeStore> OpenWithFlushDueAsync(FakeDirectory directory, LogStoreOptions options)
     {
         var store = await LogStores.OpenAsync(directory, options);
         var range = await store.RangeAsync();

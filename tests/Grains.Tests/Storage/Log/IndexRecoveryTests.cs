@@ -1,147 +1,173 @@
 using System.Text;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Files;
+using OrleansKv.Storage.Index;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 
-public sealed class IndexSnapshotTests
+/// <summary>What a start does with the index that it finds.</summary>
+public sealed class IndexRecoveryTests
 {
     private const int Keys = 60;
 
     /// <summary>Nothing is compacted, so that segments stay where tests look for them.</summary>
-    private static readonly LogStoreOptions Options = LogStores.Small with { SnapshotAfterBytes = 8192, CompactionLiveShare = 0 };
+    private static readonly LogStoreOptions Options = LogStores.Eager with { CompactionLiveShare = 0 };
 
-    [Fact]
-    public async Task An_opening_reads_the_snapshot_and_later_segments_alone()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_start_reads_only_the_end_of_the_log(bool closes)
     {
-        var directory = await FilledAsync();
-        var snapshot = Snapshot(directory);
-        var read = new HashSet<string>();
-        directory.Before = (operation, name) => { if (operation == "read" && !name.EndsWith(".new", StringComparison.Ordinal)) read.Add(name); };
-        var headers = directory.Names.Count(static name => name.EndsWith(".log", StringComparison.Ordinal));
+        var directory = new FakeDirectory();
+        var first = await LogStores.OpenAsync(directory, Options);
+        await FillAsync(first);
+        if (closes) await first.DisposeAsync();
+        else await first.MaintainAsync();
+        directory.Crash();
+
         await using var store = await LogStores.OpenAsync(directory, Options);
-        directory.Before = null;
-        Assert.Equal(headers - 1, store.Recovery.CoveredSegments);
-        Assert.Equal(Keys, store.Recovery.Keys);
-        // Of covered segments, the header alone was read.
-        Assert.InRange(store.Recovery.Records, 1, 20);
-        Assert.Contains(snapshot, read);
-        Assert.True(store.Recovery is { WasClosed: true, NewEpoch: false }, $"{store.Recovery}");
+        Assert.InRange(store.Recovery.Segments - store.Recovery.CoveredSegments, 1, 3);
+        Assert.InRange(store.Recovery.Records, 1, Keys / 2);
         await AssertKeysAsync(store);
     }
 
     [Theory]
-    [InlineData(0, 0)]
-    [InlineData(31, 496)]
-    [InlineData(33, 512)]
-    [InlineData(513, 513)]
-    public void Snapshots_come_further_apart_as_they_grow(long snapshotMiB, long logMiB) =>
-        Assert.Equal(logMiB << 20, IndexSnapshots.LogBytesAfter(snapshotMiB << 20));
-
-    [Fact]
-    public async Task Live_bytes_are_the_same_with_and_without_the_snapshot()
+    [InlineData("missing")]
+    [InlineData("missing on a full disk")]
+    [InlineData("damaged")]
+    [InlineData("of another store")]
+    [InlineData("of another format")]
+    public async Task An_unusable_index_is_rebuilt_with_the_same_keys_digests_and_totals(string how)
     {
         var directory = await FilledAsync();
-        var other = directory.Copy();
-        other.Delete(Snapshot(other));
-        await using var with = await LogStores.OpenAsync(directory, Options);
-        await using var without = await LogStores.OpenAsync(other, Options);
-        Assert.NotEqual(0, with.Recovery.CoveredSegments);
-        Assert.Equal(0, without.Recovery.CoveredSegments);
-        Assert.Equal(without.Statistics, with.Statistics);
-        Assert.Equal(without.Actor, with.Actor);
-    }
-
-    [Fact]
-    public async Task Digests_are_the_same_with_and_without_the_snapshot()
-    {
-        var directory = new FakeDirectory();
         await using (var store = await LogStores.OpenAsync(directory, Options))
+            foreach (var (i, set) in LogStores.Ending.Index()) await (await store.RangeAsync()).WriteAsync(KeyOf(-1 - i), set);
+        var other = directory.Copy();
+        (other.Index.IsDamaged, other.Index.IsFull) = (how == "damaged", how == "missing on a full disk");
+        if (how.StartsWith("missing", StringComparison.Ordinal)) other.Index.Delete();
+        if (how == "of another store") other.Index.Flushed = (await FilledAsync()).Index.Flushed;
+        if (how == "of another format")
         {
-            for (var i = 0; i < LogStores.Ending.Length; i++) await (await store.RangeAsync()).WriteAsync(new ObjectKey("ending", $"{i}"), LogStores.Ending[i]);
-            await FillAsync(store);
-            await store.MaintainAsync();
+            using var engine = other.Index.Open();
+            var marker = RowWriter.Key(RowKind.Marker, 0).ToArray();
+            engine.Write([new(marker, [99, .. engine.Get(marker)![1..]])]);
+            engine.Flush();
         }
 
-        var other = directory.Copy();
-        other.Delete(Snapshot(other));
-        await using var with = await LogStores.OpenAsync(directory, Options);
-        await using var without = await LogStores.OpenAsync(other, Options);
-        Assert.NotEqual(0, with.Recovery.CoveredSegments);
-        var listed = (await (await with.RangeAsync()).ListAsync()).ToHashSet();
-        Assert.Equal(LogStores.Ending.Length, listed.Count(static stored => RecordDigest.MayEnd(stored.Digest)));
-        Assert.Equal(listed, (await (await without.RangeAsync()).ListAsync()).ToHashSet());
+        await using var kept = await LogStores.OpenAsync(directory, Options);
+        await using var rebuilt = await LogStores.OpenAsync(other, Options);
+        Assert.NotEqual(0, kept.Recovery.CoveredSegments);
+        Assert.True(rebuilt.Recovery is { CoveredSegments: 0, HasLost: false }, $"{rebuilt.Recovery}");
+        Assert.Equal((kept.Statistics, kept.Actor), (rebuilt.Statistics, rebuilt.Actor));
+        var (one, two) = ((LogRangeStore)await kept.RangeAsync(), (LogRangeStore)await rebuilt.RangeAsync());
+        Assert.Equal(await one.ListAsync(), await two.ListAsync());
+        Assert.Equal(one.Keys.Buckets.ToHashSet(), two.Keys.Buckets.ToHashSet());
+        await AssertKeysAsync(rebuilt);
     }
 
-    [Fact]
-    public async Task A_small_store_has_no_snapshot_and_a_larger_one_gets_one_when_it_is_closed()
+    [Theory]
+    [InlineData(1)]
+    [InlineData(Keys)]
+    public async Task An_index_ahead_of_the_log_is_rebuilt(int laterWrites)
     {
-        var directory = new FakeDirectory();
+        var directory = await FilledAsync();
         var store = await LogStores.OpenAsync(directory, Options);
-        await (await store.RangeAsync()).PutAsync(LogStores.Key(0), new string('x', 8000));
-        await store.MaintainAsync();
+        var behind = directory.Copy();
+        for (var key = 0; key < laterWrites; key++) await PutAsync(store, key, "later");
         await store.DisposeAsync();
-        Assert.DoesNotContain(directory.Names, static name => name.EndsWith(".snapshot", StringComparison.Ordinal));
 
-        store = await LogStores.OpenAsync(directory, Options);
-        await (await store.RangeAsync()).PutAsync(LogStores.Key(1), new string('x', 8000));
-        await store.DisposeAsync();
-        Assert.NotEmpty(Snapshot(directory));
+        behind.Index.Flushed = directory.Index.Flushed;
+        await using var again = await LogStores.OpenAsync(behind, Options);
+        await AssertKeysAsync(again);
     }
 
-    [Fact]
-    public async Task A_newer_snapshot_takes_the_place_of_the_old_one()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_index_of_a_copy_that_went_another_way_is_rebuilt(bool restarts)
     {
         var directory = await FilledAsync();
-        var old = Snapshot(directory);
-        await using (var store = await LogStores.OpenAsync(directory, Options))
+        var copy = directory.Copy();
+        // Without a restart, the two logs differ in one letter of a key.
+        await RemoveAsync(directory, 90);
+        await RemoveAsync(copy, restarts ? [12, 18] : [12]);
+
+        directory.Index.Flushed = copy.Index.Flushed;
+        await using var again = await LogStores.OpenAsync(directory, Options);
+        await AssertKeysAsync(again);
+
+        async Task RemoveAsync(FakeDirectory from, params int[] keys)
         {
-            await FillAsync(store);
-            await store.MaintainAsync();
+            await using (var store = await LogStores.OpenAsync(from, Options))
+                foreach (var key in keys) await (await store.RangeAsync()).WriteAsync(KeyOf(key), VersionSet.Empty);
+            if (restarts) await (await LogStores.OpenAsync(from, Options)).DisposeAsync();
         }
+    }
 
-        Assert.NotEqual(old, Snapshot(directory));
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_rebuild_that_dies_at_any_step_loses_no_key_and_hides_no_damage(bool isDamaged)
+    {
+        var filled = await FilledAsync();
+        if (isDamaged) await FlipLiveAsync(filled);
+        filled.Index.Delete();
+        for (var step = 0; ; step++)
+        {
+            var (directory, changes) = (filled.Copy(), 0);
+            directory.Before = (at, _) => { if (at is not ("read" or "open") && changes++ >= step) throw new IOException("dead"); };
+            await Record.ExceptionAsync(() => LogStores.OpenAsync(directory, Options));
+            if (changes <= step) break;
+            directory.Before = null;
+            directory.Kill(static () => true);
+
+            await using var store = await LogStores.OpenAsync(directory, Options);
+            Assert.Equal(isDamaged ? (1, 1L) : (0, 0L), (store.Losses.Count, await CountDamagedAsync(store)));
+        }
     }
 
     [Fact]
-    public async Task A_snapshot_with_any_byte_changed_or_cut_off_is_not_used()
+    public async Task The_snapshots_of_an_earlier_release_are_deleted_unread()
     {
         var directory = await FilledAsync();
-        var name = Snapshot(directory);
+        directory.Index.Delete();
+        directory["index-0000000003.snapshot"] = directory["index-0000000004.snapshot.new"] = [1, 2, 3];
+        await AssertKeysAsync(await LogStores.OpenAsync(directory, Options));
+        directory.Crash();
+        Assert.All(directory.Names, static name => Assert.NotNull(Segment.NumberOf(name)));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_missing_segment_that_is_put_back_is_read_again(bool wasIndexLost)
+    {
+        var (directory, name) = (await FilledAsync(), Segment.NameOf(2));
         var bytes = directory[name];
-        for (var at = 0; at < bytes.Length; at += at < 200 || at > bytes.Length - 60 ? 1 : 37)
-        {
-            await AssertRefusedAsync(directory, name, [.. bytes[..at], (byte)(bytes[at] ^ 0x10), .. bytes[(at + 1)..]], $"changed at {at}");
-            await AssertRefusedAsync(directory, name, bytes[..at], $"cut at {at}");
-        }
+        directory.Delete(name);
+        if (wasIndexLost) directory.Index.Delete();
+        await (await LogStores.OpenAsync(directory, Options)).DisposeAsync();
 
-        await AssertRefusedAsync(directory, name, [.. bytes, 0], "something behind its end");
         directory[name] = bytes;
         await using var store = await LogStores.OpenAsync(directory, Options);
-        Assert.NotEqual(0, store.Recovery.CoveredSegments);
+        await store.MaintainAsync();
+        await AssertKeysAsync(store);
     }
 
     [Fact]
-    public async Task A_snapshot_of_another_store_of_another_format_or_of_segments_that_are_not_there_is_not_used()
+    public async Task A_key_that_the_flushed_index_has_as_damaged_counts_as_a_loss_after_a_crash()
     {
         var directory = await FilledAsync();
-        var name = Snapshot(directory);
-        var stranger = await FilledAsync();
-        await AssertRefusedAsync(directory, name, stranger[name], "of another store");
+        await FlipLiveAsync(directory);
+        var store = await LogStores.OpenAsync(directory, Options);
+        for (var key = 1; key <= Keys; key++) await PutAsync(store, Keys + key, Value(key));
+        Assert.Equal(1, await CountDamagedAsync(store));
+        await store.MaintainAsync();
+        directory.Crash();
 
-        var other = new byte[SnapshotBlock.HeadBytes + 100];
-        var number = SnapshotHeader.NumberOf(name)!.Value;
-        foreach (var version in new[] { SnapshotHeader.OldestVersion - 1, SnapshotHeader.CurrentVersion + 1 })
-        {
-            var header = new SnapshotHeader(7, LogStores.Node, number, version).Encode();
-            header.CopyTo(other, SnapshotBlock.HeadBytes);
-            await AssertRefusedAsync(directory, name, other[..SnapshotBlock.Frame(other, 0, SnapshotBlock.Header, header.Length)], $"of format {version}");
-        }
-
-        var ahead = directory.Copy();
-        foreach (var segment in ahead.Names.Where(file => Segment.NumberOf(file) >= number)) ahead.Delete(segment);
-        await using var store = await LogStores.OpenAsync(ahead, Options);
-        Assert.Equal(0, store.Recovery.CoveredSegments);
+        await using var again = await LogStores.OpenAsync(directory, Options);
+        Assert.Equal((1, 1), (again.Recovery.DamagedKeys, again.Losses.Count));
     }
 
     [Fact]
@@ -210,15 +236,12 @@ public sealed class IndexSnapshotTests
         var directory = await FilledAsync();
         await using (var store = await LogStores.OpenAsync(directory, Options))
         {
-            // Everything is written again, so that all covered segments are removed while their snapshot stays.
             for (var key = 0; key < Keys; key++) await PutAsync(store, key, Value(key));
-            directory.Before = (operation, name) => { if (operation == "create" && name.EndsWith(".snapshot.new", StringComparison.Ordinal)) throw new StoreFullException("full"); };
             await store.MaintainAsync();
             Assert.DoesNotContain("0000000002.log", directory.Names);
         }
 
-        directory.Before = null;
-        var newest = directory.Names.Where(static name => name.EndsWith(".log", StringComparison.Ordinal)).ElementAt(^3);
+        var newest = directory.Names.ElementAt(^2);
         await FlipAsync(directory, newest, "bucketkey"u8.ToArray());
         await using var again = await LogStores.OpenAsync(directory, Options);
         Assert.NotEqual(0, again.Recovery.CoveredSegments + again.Recovery.DamagedExtents);
@@ -228,7 +251,8 @@ public sealed class IndexSnapshotTests
 
     private static string Value(int key) => $"value of key {key} " + new string('x', 300);
 
-    private static async Task PutAsync(LogNodeStore store, int key, string value) => await (await store.RangeAsync(key % 3)).PutAsync(KeyOf(key), value);
+    private static async Task PutAsync(LogNodeStore store, int key, string value) =>
+        await (await store.RangeAsync(key % 3)).PutAsync(KeyOf(key), value);
 
     private static ObjectKey KeyOf(int key) => LogStores.Key(key) with { Bucket = key % 2 == 0 ? "bucket" : "other" };
 
@@ -236,7 +260,7 @@ public sealed class IndexSnapshotTests
     {
         try
         {
-            return await (await store.RangeAsync(key % 3)).ValueAsync(KeyOf(key));
+            return await (await store.RangeAsync(key % 3)).ValueAsync(KeyOf(key)) ?? "missing";
         }
         catch (RecordDamagedException)
         {
@@ -276,16 +300,6 @@ public sealed class IndexSnapshotTests
         await FillAsync(store);
         await store.MaintainAsync();
         return directory;
-    }
-
-    private static string Snapshot(FakeDirectory directory) => Assert.Single(directory.Names, static name => name.EndsWith(".snapshot", StringComparison.Ordinal));
-
-    private static async Task AssertRefusedAsync(FakeDirectory directory, string name, byte[] snapshot, string what)
-    {
-        var copy = directory.Copy();
-        copy[name] = snapshot;
-        await using var store = await LogStores.OpenAsync(copy, Options);
-        Assert.True(store.Recovery is { CoveredSegments: 0, NewEpoch: false, Keys: Keys }, $"{what}: {store.Recovery}");
     }
 
     /// <summary>Changes a record that its key has no newer one of.</summary>
