@@ -16,6 +16,11 @@ internal interface ICommitObserver
     /// <summary>The commits of one key come in the order in which the store took them.</summary>
     void OnCommitted(in Commit commit);
 
+    /// <summary>A write has failed, but the store may hold it.</summary>
+    void OnOutcomeUnknown()
+    {
+    }
+
     /// <summary>A read has found the key's record damaged.</summary>
     void OnDamaged(ObjectKey key)
     {

@@ -1,4 +1,5 @@
 using OrleansKv.Consensus;
+using OrleansKv.Storage;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
@@ -53,6 +54,11 @@ internal sealed partial class Replica
             try
             {
                 digest = await store.WriteAsync(key, set);
+            }
+            catch (StoreUnavailableException)
+            {
+                foreach (var observer in observers) observer.OnOutcomeUnknown();
+                throw;
             }
             finally
             {

@@ -38,6 +38,8 @@ internal sealed class ReplicaIndexes : ICommitObserver, IListingObserver, IHeldK
         UpdateWatches(key, set.IsNothing ? null : digest);
     }
 
+    public void OnOutcomeUnknown() => Doubt();
+
     public void OnDamaged(ObjectKey key)
     {
         Doubt();

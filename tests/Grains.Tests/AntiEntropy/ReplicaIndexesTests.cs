@@ -60,6 +60,11 @@ public sealed class ReplicaIndexesTests
         _store.Writing.SetException(new IOException("full"));
         Assert.Equal(WriteStatus.StoreFailed, await write);
         Assert.Equal(digest, DigestOf(tree, 1));
+        Assert.False(_indexes.IsDoubtful);
+        _store.Writing = new TaskCompletionSource();
+        _store.Writing.SetException(new StoreUnavailableException("no answer"));
+        Assert.Equal(WriteStatus.StoreFailed, await MergeAsync("c"));
+        Assert.True(_indexes.IsDoubtful);
         _store.Writing = null;
         await replica.RemoveAsync([Key(1)]);
         Assert.Equal(0, tree.Count);
