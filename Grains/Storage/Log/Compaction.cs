@@ -58,7 +58,11 @@ internal sealed class Compaction(
         {
             // With the oldest segment gone, the removals of the next one may be dead.
             while (Uses().FindAll(static use => use.IsDead) is { Count: > 0 } dead)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
                 await RemoveAsync(dead.ConvertAll(static use => use.Segment));
+            }
+
             if (upkeep.IsFlushDue) await upkeep.FlushAsync();
             await log.Disk.CheckAsync();
             var chosen = Choose();

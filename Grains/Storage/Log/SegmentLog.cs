@@ -230,7 +230,8 @@ internal sealed class SegmentLog(
         catch (StoreFullException) when (length == 0 && least < capacity)
         {
             // What the store itself has to say may be that segments go, which frees some space.
-            file = await directory.CreateAsync(unfinished, capacity = least);
+            // It gets room to say that the segment before goes too. Otherwise each removal would leave another dead segment.
+            file = await directory.CreateAsync(unfinished, capacity = least + (2 * LengthOf(controls)));
         }
 
         var header = new SegmentHeader(StoreId, node, epochs.Actor.Epoch, number, previous?.End ?? 0, capacity, options.Fsync.IsRelaxed)
