@@ -58,7 +58,7 @@ public sealed record CoordinationOptions
     /// <summary>The share of reads that may be hedged. 0 to 1; default 0.05.</summary>
     public double MaxHedgedShare { get; init; } = 0.05;
 
-    /// <summary>The share of memory in use at which a node refuses new keys; 1 is no limit. 0.01 to 1; default 0.65.</summary>
+    /// <summary>The share of the heap at which a node refuses new keys in memory; 1 is no limit. 0.01 to 1; default 0.65.</summary>
     public double MaxMemoryShare { get; init; } = 0.65;
 
     /// <summary>
