@@ -49,6 +49,7 @@ public sealed class DiskReserveTests
     }
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task A_small_disk_fills_up_to_its_reserve_and_has_room_again_after_a_quarter_of_its_keys_is_removed()
     {
         await using var store = await LogStores.OpenAsync(_disk, new() { CompactionBytesPerSecond = 1L << 36 });
