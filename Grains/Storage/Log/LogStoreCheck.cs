@@ -3,7 +3,6 @@ using OrleansKv.Consensus;
 using OrleansKv.Storage.Files;
 using OrleansKv.Storage.Index;
 using OrleansKv.Storage.States;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Log;
 

@@ -62,7 +62,7 @@ internal static class SizeBenchmark
             foreach (var side in new[] { current, other })
             {
                 var (load, clock) = (new BulkLoad(side.Nodes, settings.ValueBytes, token), Stopwatch.StartNew());
-                await load.RunAsync(Enumerable.Range(held, keys - held));
+                await load.RunAsync(Enumerable.Range(held, keys - held), CancellationToken.None);
                 var rate = load.Written / clock.Elapsed.TotalSeconds;
                 Console.WriteLine($"{side.Data.Name}: filled to {keys:N0} keys at {rate:N0} a second{load.Retries}");
             }
