@@ -32,7 +32,10 @@ internal interface INodeUsageGrain : IGrainWithStringKey
 
 /// <summary>Keys and bytes in the order of the buckets asked for, and the ranges that the node could count.</summary>
 [GenerateSerializer, Immutable, Alias("kv.RangeSums")]
-internal sealed record RangeSums([property: Id(0)] long[] Keys, [property: Id(1)] long[] Bytes, [property: Id(2)] int[] Ranges);
+internal sealed record RangeSums(
+    [property: Id(0)] ImmutableArray<long> Keys,
+    [property: Id(1)] ImmutableArray<long> Bytes,
+    [property: Id(2)] ImmutableArray<int> Ranges);
 
 /// <summary>What a bucket holds, with each key counted once. Partial figures lack the ranges that no replica could count.</summary>
 [GenerateSerializer, Immutable, Alias("kv.BucketUsage")]

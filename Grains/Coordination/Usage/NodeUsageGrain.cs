@@ -50,7 +50,7 @@ internal sealed class NodeUsageGrain(
             }
         }
 
-        return new(keys, bytes, [.. counted]);
+        return new([.. keys], [.. bytes], [.. counted]);
     }
 
     public async ValueTask<long> CountBytesAsync(string bucket)
