@@ -9,29 +9,67 @@ namespace OrleansKv.Cluster;
 /// <summary>What clients see while the nodes of an earlier release are replaced by those of this one.</summary>
 public sealed partial class UpgradeTests
 {
-    internal const string Last = "f102031", MaxLevel = "Kv__Coordination__MaxFeatureLevel", Raised = "the cluster has feature level 2";
+    internal const string Last = "d18e6e84", LastAtLevelOne = "f102031";
+    internal const string MaxLevel = "Kv__Coordination__MaxFeatureLevel", Raised = "the cluster has feature level 2";
     private const string LastWithoutSeeds = "c601a0c";
 
     [ReleaseFact(Last)]
     [Trait("Part", "slow")]
     [Trait("Part", "real")]
-    public Task A_rolling_upgrade_from_the_last_release_costs_no_request_and_no_write() => UpgradeAsync(nodes: 3, isTimed: false);
+    public Task A_rolling_upgrade_from_the_last_release_and_the_rollback_of_a_node_cost_no_request_and_no_write() =>
+        UpgradeAndRollBackAsync(new ProcessCluster { Size = 3 }, 1);
 
     [ReleaseFact(Last)]
     [Trait("Part", "slow")]
+    public Task A_cluster_with_a_database_goes_from_the_last_release_to_this_one_and_all_the_way_back() =>
+        UpgradeAndRollBackAsync(new DatabaseCluster { Size = 3 }, 0, 1, 2, 3);
+
+    [ReleaseFact(LastAtLevelOne)]
+    [Trait("Part", "slow")]
+    public Task A_rolling_upgrade_from_feature_level_1_costs_no_request_and_no_write() => UpgradeAsync(nodes: 3, isTimed: false);
+
+    [ReleaseFact(LastAtLevelOne)]
+    [Trait("Part", "slow")]
     public Task One_of_five_nodes_also_logs_no_warning_and_then_keeps_that_release_out() => UpgradeAsync(nodes: 5, isTimed: true);
+
+    private static async Task UpgradeAndRollBackAsync(ProcessCluster cluster, params int[] rolledBack)
+    {
+        var (released, metadata, all) = (await BuildAsync(Last), new Metadata(), Enumerable.Range(0, cluster.Size + 1));
+        cluster.Released = released;
+        await cluster.InitializeAsync();
+        try
+        {
+            await cluster.AwaitWholeAsync();
+            await metadata.ChangeAsync(new(cluster.FrontDoor));
+            // Only feature level 2 has quotas.
+            await new Api(cluster.FrontDoor).PutAsync("buckets/limited", new { quota = 1_000_000_000 });
+            cluster.Released = null;
+            var written = await ReplaceAsync(cluster, metadata, all.Reverse());
+            await metadata.CheckAsync(all.Select(process => new Api(cluster.UrlOf(process))));
+
+            cluster.Released = released;
+            await ReplaceAsync(cluster, metadata, rolledBack);
+            await metadata.CheckAsync(all.Select(process => new Api(cluster.UrlOf(process))));
+            Assert.Empty(await Load.FindLostAsync(written, cluster.UrlOf(1)));
+        }
+        finally
+        {
+            await cluster.DisposeAsync();
+        }
+    }
 
     /// <summary>The timed checks hold only if cold processes answer within their one-second time-outs.</summary>
     private static async Task UpgradeAsync(int nodes, bool isTimed)
     {
-        var (released, metadata) = (await BuildAsync(Last), new Metadata());
+        var (released, metadata) = (await BuildAsync(LastAtLevelOne), new Metadata());
         var cluster = new DatabaseCluster { Released = released, Size = nodes };
         await cluster.InitializeAsync();
         try
         {
             await cluster.AwaitWholeAsync();
             await metadata.ChangeAsync(new(cluster.FrontDoor));
-            await UpgradeAllAsync(cluster, metadata, isTimed);
+            cluster.Released = null;
+            await ReplaceAsync(cluster, metadata, Enumerable.Range(0, nodes + 1).Reverse(), raisesLevel: true, changesDuringRise: isTimed);
             await metadata.CheckAsync(Enumerable.Range(0, nodes + 1).Select(process => new Api(cluster.UrlOf(process))));
             if (isTimed) AssertNoWarning(LogOf(cluster));
 
@@ -157,7 +195,7 @@ public sealed partial class UpgradeTests
     internal static void AssertNoWarning(string log) => Assert.False(Warning().IsMatch(log), string.Join('\n', Warning().Matches(log)));
 
     /// <summary>
-    /// The last release does not announce a stop, so its nodes are reported down (1402). On a busy machine, Orleans may need a second
+    /// Release f102031 does not announce a stop, so its nodes are reported down (1402). On a busy machine, Orleans may need a second
     /// attempt to join through the database (100661), and a reservation at feature level 1 may last over a second (1052).
     /// </summary>
     [GeneratedRegex(@"^.*\b(warn|fail|crit): (?!.*\[(1052|1402|100661)\]).*\n.*", RegexOptions.Multiline)]
@@ -166,27 +204,29 @@ public sealed partial class UpgradeTests
     private static string LogOf(ProcessCluster cluster) =>
         string.Concat(Directory.GetFiles(cluster.Data, "node-*.log").Select(File.ReadAllText));
 
-    /// <summary>Replaces each node and then the front door. Old and new processes take turns in changing metadata.</summary>
-    private static async Task UpgradeAllAsync(ProcessCluster cluster, Metadata metadata, bool changesDuringRise)
+    /// <summary>Restarts processes under load; 0 is the front door. Old and new processes take turns in changing metadata.</summary>
+    /// <returns>The keys that were written.</returns>
+    private static async Task<List<string>> ReplaceAsync(
+        ProcessCluster cluster, Metadata metadata, IEnumerable<int> processes, bool raisesLevel = false, bool changesDuringRise = false)
     {
         var written = new List<string>();
-        cluster.Released = null;
-        for (var process = cluster.Size; process >= 0; process--)
+        foreach (var process in processes)
         {
             var others = Enumerable.Range(0, cluster.Size + 1).Where(other => other != process);
             await using var load = Load.Start([.. others.Select(cluster.UrlOf)]);
             await load.AwaitAsync(300);
             await cluster.DoAsync("restart", process == 0 ? "front-door" : $"node-{process}");
             await cluster.AwaitWholeAsync();
-            if (process == 1 && !changesDuringRise) await AwaitRaisedAsync(() => LogOf(cluster));
+            if (raisesLevel && process == 1 && !changesDuringRise) await AwaitRaisedAsync(() => LogOf(cluster));
             await Task.WhenAll(load.AwaitAsync(300), metadata.ChangeAsync(new(cluster.UrlOf(process - (process % 2)))));
-            if (process == 1) await AwaitRaisedAsync(() => LogOf(cluster));
+            if (raisesLevel && process == 1) await AwaitRaisedAsync(() => LogOf(cluster));
             Assert.Empty(await load.StopAndFindLostAsync(cluster.UrlOf(process)));
             Assert.True(load.Errors.Count == 0, string.Join('\n', load.Errors));
             written.AddRange(load.Acknowledged);
         }
 
         Assert.Empty(await Load.FindLostAsync(written, cluster.FrontDoor));
+        return written;
     }
 
     /// <summary>Builds the programs of a release from the repository's history. Returns where they are.</summary>

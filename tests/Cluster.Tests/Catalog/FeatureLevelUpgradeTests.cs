@@ -8,10 +8,10 @@ namespace OrleansKv.Cluster.Catalog;
 [Trait("Part", "slow")]
 public sealed class FeatureLevelUpgradeTests(ITestOutputHelper output) : ServedClusterTest(output)
 {
-    [ReleaseFact(UpgradeTests.Last)]
+    [ReleaseFact(UpgradeTests.LastAtLevelOne)]
     public async Task One_node_holds_the_level_and_a_rollback_then_keeps_all_metadata()
     {
-        var (released, metadata) = (await UpgradeTests.BuildAsync(UpgradeTests.Last), new Metadata(Far));
+        var (released, metadata) = (await UpgradeTests.BuildAsync(UpgradeTests.LastAtLevelOne), new Metadata(Far));
         await StartAllAsync(released);
         Key = (await Apis[0].AddKeyAsync("admin")).Key;
         await Task.WhenAll(Nodes.Select(static node => node.StopAsync()));
@@ -24,7 +24,7 @@ public sealed class FeatureLevelUpgradeTests(ITestOutputHelper output) : ServedC
         await metadata.CheckAsync(Apis);
     }
 
-    [ReleaseFact(UpgradeTests.Last)]
+    [ReleaseFact(UpgradeTests.LastAtLevelOne)]
     public async Task A_rolling_upgrade_keeps_access_keys_and_links_and_then_the_seeds_refuse_the_last_release()
     {
         var (released, metadata) = await StartReleasedAsync();
@@ -55,7 +55,7 @@ public sealed class FeatureLevelUpgradeTests(ITestOutputHelper output) : ServedC
         UpgradeTests.AssertNoWarning(log);
     }
 
-    [ReleaseFact(UpgradeTests.Last)]
+    [ReleaseFact(UpgradeTests.LastAtLevelOne)]
     public async Task Data_of_the_last_release_keeps_its_metadata_and_then_that_release_is_refused()
     {
         var (released, metadata) = await StartReleasedAsync();
@@ -83,7 +83,7 @@ public sealed class FeatureLevelUpgradeTests(ITestOutputHelper output) : ServedC
 
     private async Task<(string Released, Metadata Metadata)> StartReleasedAsync()
     {
-        var (released, metadata) = (await UpgradeTests.BuildAsync(UpgradeTests.Last), new Metadata(Far));
+        var (released, metadata) = (await UpgradeTests.BuildAsync(UpgradeTests.LastAtLevelOne), new Metadata(Far));
         await StartAllAsync(released);
         Key = (await Apis[0].AddKeyAsync("admin")).Key;
         await metadata.ChangeAsync(Apis[0]);

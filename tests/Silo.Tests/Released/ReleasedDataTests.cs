@@ -8,6 +8,7 @@ using System.Text.Json;
 using OrleansKv.Catalog;
 using OrleansKv.Redis;
 using OrleansKv.Ring;
+using OrleansKv.Silo.Backup;
 using OrleansKv.Silo.Up;
 
 namespace OrleansKv.Silo.Released;
@@ -35,8 +36,25 @@ public sealed class ReleasedDataTests
             Redis = new() { Port = sections.ContainsKey("redis") ? TestPorts.Free(5) : 0 },
         };
 
-        foreach (var level in (int[])[FeatureLevel.Oldest, FeatureLevel.Catalog, FeatureLevel.Catalog])
-            await AssertOpensAsync(settings, level, sections, madeAt);
+        if (release is "6c9cf6a" or "c601a0c" or "f102031") await AssertOpensAsync(settings, FeatureLevel.Oldest, sections, madeAt);
+        for (var start = 0; start < 2; start++) await AssertOpensAsync(settings, FeatureLevel.Catalog, sections, madeAt);
+    }
+
+    [Theory]
+    [InlineData("d18e6e84")]
+    public async Task A_backup_file_of_an_earlier_release_restores_its_buckets_and_keys_and_Redis_values(string release)
+    {
+        var settings = new UpSettings(5, 0, StoreSettings.Memory) { Redis = new() { Port = TestPorts.Free(5) } };
+        await using var up = await RestoreCluster.StartAsync(settings);
+        await using var file = File.OpenRead(Path.Combine(Here(), $"{release}.kvb"));
+        await RestoreCluster.KvAsync(up, "restore -", input: file);
+
+        using var http = new HttpClient { BaseAddress = new Uri(up.Url) };
+        var expected = JsonElement.Parse(await File.ReadAllBytesAsync(Path.Combine(Here(), $"{release}.json")));
+        foreach (var bucket in expected.GetProperty("buckets").EnumerateObject())
+            Assert.Equal(bucket.Value.ToString(), await http.GetStringAsync($"/v1/buckets/{bucket.Name}"), AreSameJson);
+        await AssertKeysAsync(release, up);
+        await AssertRepliesAsync(settings.Redis.Port, expected.GetProperty("redis"));
     }
 
     private static async Task AssertOpensAsync(UpSettings settings, int level, Dictionary<string, JsonElement> sections, DateTime madeAt)
