@@ -54,7 +54,9 @@ public sealed class ReleasedDataTests
         foreach (var bucket in expected.GetProperty("buckets").EnumerateObject())
             Assert.Equal(bucket.Value.ToString(), await http.GetStringAsync($"/v1/buckets/{bucket.Name}"), AreSameJson);
         await AssertKeysAsync(release, up);
-        await AssertRepliesAsync(settings.Redis.Port, expected.GetProperty("redis"));
+        // A backup leaves out the loaded scripts.
+        var commands = expected.GetProperty("redis").EnumerateArray().Where(static pair => pair[0][0].GetString() != "EVALSHA");
+        await AssertRepliesAsync(settings.Redis.Port, commands);
     }
 
     private static async Task AssertOpensAsync(UpSettings settings, int level, Dictionary<string, JsonElement> sections, DateTime madeAt)
@@ -75,7 +77,7 @@ public sealed class ReleasedDataTests
             Assert.Equal(bucket.Value.ToString(), await http.GetStringAsync($"/v1/buckets/{bucket.Name}"), AreSameJson);
         foreach (var key in sections["keys"].EnumerateArray())
             Assert.Equal(key[2].ToString(), await ReadAsync(http, key[0].GetString()!, key[1].GetString()!), AreSameJson);
-        if (sections.TryGetValue("redis", out var commands)) await AssertRepliesAsync(settings.Redis.Port, commands);
+        if (sections.TryGetValue("redis", out var commands)) await AssertRepliesAsync(settings.Redis.Port, commands.EnumerateArray());
         if (sections.TryGetValue("revisions", out var revisions)) await AssertRevisionsAsync(http, revisions);
         if (sections.TryGetValue("cursor", out var cursor)) await AssertFeedResumesAsync(http, cursor.GetString()!, madeAt);
     }
@@ -96,10 +98,10 @@ public sealed class ReleasedDataTests
         await TarFile.ExtractToDirectoryAsync(archive, directory, overwriteFiles: false);
     }
 
-    private static async Task AssertRepliesAsync(int port, JsonElement commands)
+    private static async Task AssertRepliesAsync(int port, IEnumerable<JsonElement> commands)
     {
         using var redis = await RespClient.ConnectAsync(port);
-        foreach (var pair in commands.EnumerateArray())
+        foreach (var pair in commands)
             Assert.Equal(RespOf(pair[1]), await redis.CallAsync([.. pair[0].EnumerateArray().Select(Bytes)]));
 
         static string Bytes(JsonElement word) => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(word.ToString()));
