@@ -171,6 +171,10 @@ internal sealed record Checkpoint(
     /// <summary>Whether <see cref="Since"/> was moved past deletions, for a replaced target.</summary>
     [Id(24)]
     public bool HasWithheld { get; init; }
+
+    /// <summary>The sender's setting, so that all nodes agree on when the link expires. Null from release d18e6e84 and earlier.</summary>
+    [Id(25)]
+    public TimeSpan? MaxLag { get; init; }
 }
 
 [GenerateSerializer, Immutable, Alias("kv.SentDeletion")]

@@ -49,7 +49,17 @@ internal class ReplicationTable(ReplicationOptions options)
     public IEnumerable<Checkpoint> CheckpointsOf(string bucket) => State.Checkpoints.Where(each => each.Bucket == bucket);
 
     /// <summary>An expired link sends nothing, so it stays expired.</summary>
-    public bool HasExpired(Checkpoint at, DateTimeOffset now) => !at.IsFenced && now - at.UpTo > options.MaxLag;
+    public bool HasExpired(Checkpoint at, DateTimeOffset now) => !at.IsFenced && now - at.UpTo > (at.MaxLag ?? options.MaxLag);
+
+    /// <summary>The limit that the sender writes into a checkpoint. An expired link keeps its own: tombstones may be gone.</summary>
+    public TimeSpan MaxLagFor(Checkpoint at, DateTimeOffset now) => at.MaxLag is { } kept && HasExpired(at, now) ? kept : options.MaxLag;
+
+    /// <summary>Writes this node's limit into a checkpoint that it is the sender of, also while the link is paused.</summary>
+    public void ShareMaxLag(Checkpoint at, string node, DateTimeOffset now)
+    {
+        if (MaxLagFor(at, now) is var limit && limit != at.MaxLag)
+            Learn(new() { Checkpoints = [at with { Node = node, MaxLag = limit, MadeAt = at.MadeAt.AddTicks(1) }] });
+    }
 
     /// <summary>The link, if it is to go on from this checkpoint.</summary>
     public ClusterLink? FindActive(Checkpoint at, DateTimeOffset now) =>

@@ -59,8 +59,11 @@ internal sealed class BucketSender(
 
     private static DateTimeOffset Later(DateTimeOffset left, DateTimeOffset right) => left > right ? left : right;
 
-    private void Save(Checkpoint at) =>
-        table.Learn(new() { Checkpoints = [at with { Node = peers.Node, MadeAt = Later(Now, at.MadeAt.AddTicks(1)) }] });
+    private void Save(Checkpoint at) => table.Learn(new()
+    {
+        // Two ticks, because ShareMaxLag may have added one meanwhile.
+        Checkpoints = [at with { Node = peers.Node, MadeAt = Later(Now, at.MadeAt.AddTicks(2)), MaxLag = table.MaxLagFor(at, Now) }],
+    });
 
     private async Task<Checkpoint> AdvanceAsync(ClusterLink link, Checkpoint at, CancellationToken cancellationToken)
     {

@@ -97,6 +97,7 @@ internal sealed class ReplicatorGrain(
         var ring = peers.Ring.Snapshot.Nodes.Order(StringComparer.Ordinal).ToList();
         if (!sync.IsConfirmed) return Task.CompletedTask;
         var own = checkpoints.Where(each => SenderOf(each, ring) == peers.Node).ToList();
+        foreach (var each in own) table.ShareMaxLag(each, peers.Node, now);
         Run([.. own.Where(each => table.FindActive(each, now) is not null).Select(static each => (each.LinkId, each.Bucket))]);
         var expired = own.Count(each => table.HasExpired(each, now));
         if (expired > _expired) logger.LinksExpired(expired);
