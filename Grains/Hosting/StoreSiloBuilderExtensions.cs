@@ -33,13 +33,18 @@ public static class StoreSiloBuilderExtensions
         var settings = options ?? new LogStoreOptions();
         settings.Validate();
         IndexMemory.Request(settings.IndexMemoryBytes);
-        return silo.UseNodeStore(async provider => await LogNodeStore.OpenAsync(
-            directory,
-            provider.GetRequiredService<ILocalSiloDetails>().Name,
-            settings,
-            provider.GetRequiredService<TimeProvider>(),
-            provider.GetRequiredService<Random>(),
-            provider.GetRequiredService<ILogger<LogNodeStore>>()));
+        return silo.UseNodeStore(async provider =>
+        {
+            var store = await LogNodeStore.OpenAsync(
+                directory,
+                provider.GetRequiredService<ILocalSiloDetails>().Name,
+                settings,
+                provider.GetRequiredService<TimeProvider>(),
+                provider.GetRequiredService<Random>(),
+                provider.GetRequiredService<ILogger<LogNodeStore>>());
+            if (provider.GetService<StoreFailure>() is { } failure) store.FilesLost = failure.Report;
+            return store;
+        });
     }
 
     /// <summary>Keeps the node's data in a PostgreSQL database, in a schema of the node's own, of which it has sole use while it runs.</summary>

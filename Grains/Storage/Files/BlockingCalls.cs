@@ -74,6 +74,8 @@ internal static class BlockingCalls
 /// </summary>
 internal static class Posix
 {
+    internal const int StatusBytes = 256;
+    internal const uint ChangeTime = 0x80, Inode = 0x100;
     private const int ReadOnly = 0;
     private const int Interrupted = 4;
     private const int NotPermitted = 1;
@@ -87,6 +89,8 @@ internal static class Posix
 
     /// <summary>Linux only; false also once the system, its C library or a file system has said that it has no such reads.</summary>
     private static volatile bool _canReadCached = OperatingSystem.IsLinux() && Environment.Is64BitProcess;
+
+    private static volatile bool _hasStatx = OperatingSystem.IsLinux();
 
     internal static void SyncDirectory(string directoryPath)
     {
@@ -135,16 +139,21 @@ internal static class Posix
     /// <summary>A file's <c>struct statx</c>, which has one layout on all processors. Null if the system does not tell.</summary>
     internal static byte[]? StatusOf(string path, bool followLinks)
     {
-        if (!OperatingSystem.IsLinux()) return null;
-        var (name, status) = (Encoding.UTF8.GetBytes(path + '\0'), new byte[256]);
+        var (name, status) = (Encoding.UTF8.GetBytes(path + '\0'), new byte[StatusBytes]);
+        return TryGetStatus(name, BasicsBirthAndMount, status, followLinks) ? status : null;
+    }
+
+    /// <summary>As <see cref="StatusOf"/>, for some fields and without allocations. The path ends with a zero.</summary>
+    internal static bool TryGetStatus(byte[] path, uint fields, Span<byte> status, bool followLinks = true)
+    {
         try
         {
-            return Statx(WorkingDirectory, name, followLinks ? 0 : NoFollow, BasicsBirthAndMount, status) == 0 ? status : null;
+            return _hasStatx && Statx(WorkingDirectory, path, followLinks ? 0 : NoFollow, fields, ref status[0]) == 0;
         }
         catch (EntryPointNotFoundException)
         {
             // Older C libraries lack the call.
-            return null;
+            return _hasStatx = false;
         }
     }
 
@@ -164,7 +173,7 @@ internal static class Posix
     private static extern int Open(byte[] path, int flags);
 
     [DllImport("libc", EntryPoint = "statx")]
-    private static extern int Statx(int directory, byte[] path, int flags, uint mask, [Out] byte[] status);
+    private static extern int Statx(int directory, byte[] path, int flags, uint mask, ref byte status);
 
     [DllImport("libc", EntryPoint = "fsync", SetLastError = true)]
     private static extern int Sync(int descriptor);

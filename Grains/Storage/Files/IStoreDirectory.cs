@@ -60,6 +60,11 @@ public interface IStoreDirectory
     /// <summary>The size of the disk, and how much of it is free; null if the directory cannot tell.</summary>
     /// <exception cref="IOException">The disk cannot be examined.</exception>
     internal ValueTask<(long Total, long Free)?> GetSpaceAsync() => default;
+
+    /// <summary>Checks that the open files are those that a restart would find. The caller holds the lock.</summary>
+    /// <param name="all">Whether to look at older files even if the directory shows no change.</param>
+    /// <exception cref="IOException">They are not.</exception>
+    internal ValueTask CheckFilesAsync(bool all) => default;
 }
 
 /// <summary>

@@ -5,7 +5,7 @@ using OrleansKv.Versioning;
 
 namespace OrleansKv.Storage.Files;
 
-/// <summary>A directory of the operating system, made when it is not there.</summary>
+/// <summary>A directory of the operating system, made when it is not there. Only the owner can read what it makes.</summary>
 public sealed class SystemStoreDirectory : IStoreDirectory
 {
     internal const string LockName = "lock";
@@ -15,6 +15,9 @@ public sealed class SystemStoreDirectory : IStoreDirectory
 
     private readonly string _path;
     private readonly FileAccess _access;
+
+    /// <summary>The files that were opened since the lock was taken.</summary>
+    private volatile HeldFiles? _held;
 
     /// <summary>Names a directory; nothing is touched yet.</summary>
     /// <param name="path">The directory's path.</param>
@@ -31,11 +34,16 @@ public sealed class SystemStoreDirectory : IStoreDirectory
 
     /// <inheritdoc/>
     public async ValueTask<IStoreFile> OpenAsync(string name) => await BlockingCalls.RunAsync(() =>
-        new SystemStoreFile(File.OpenHandle(PathOf(name), FileMode.Open, _access, FileShare.Read | FileShare.Delete)));
+    {
+        var file = new SystemStoreFile(File.OpenHandle(PathOf(name), FileMode.Open, _access, FileShare.Read | FileShare.Delete));
+        _held?.Add(name);
+        return file;
+    });
 
     /// <inheritdoc/>
     public async ValueTask<IStoreFile> CreateAsync(string name, long length) => await BlockingCalls.RunAsync(() =>
     {
+        _held?.Release(name);
         var handle = Preallocate(PathOf(name), length);
         try
         {
@@ -51,8 +59,13 @@ public sealed class SystemStoreDirectory : IStoreDirectory
     });
 
     /// <inheritdoc/>
-    public async ValueTask RenameAsync(string name, string newName) =>
-        await BlockingCalls.RunAsync(() => File.Move(PathOf(name), PathOf(newName), overwrite: true));
+    public async ValueTask RenameAsync(string name, string newName) => await BlockingCalls.RunAsync(() =>
+    {
+        _held?.Release(name);
+        _held?.Release(newName);
+        File.Move(PathOf(name), PathOf(newName), overwrite: true);
+        _held?.Add(newName);
+    });
 
     /// <inheritdoc/>
     public async ValueTask<uint> GetStampAsync(string name) => await BlockingCalls.RunAsync(() =>
@@ -63,7 +76,11 @@ public sealed class SystemStoreDirectory : IStoreDirectory
     });
 
     /// <inheritdoc/>
-    public async ValueTask DeleteAsync(string name) => await BlockingCalls.RunAsync(() => File.Delete(PathOf(name)));
+    public async ValueTask DeleteAsync(string name) => await BlockingCalls.RunAsync(() =>
+    {
+        _held?.Release(name);
+        File.Delete(PathOf(name));
+    });
 
     /// <inheritdoc/>
     public async ValueTask SyncAsync() => await BlockingCalls.RunAsync(() => Posix.SyncDirectory(_path));
@@ -71,10 +88,13 @@ public sealed class SystemStoreDirectory : IStoreDirectory
     /// <inheritdoc/>
     public async ValueTask<IAsyncDisposable> LockAsync() => await BlockingCalls.RunAsync<IAsyncDisposable>(() =>
     {
-        DurableFiles.CreateDirectory(_path);
+        DurableFiles.CreateDirectory(_path, isPrivate: true);
         try
         {
-            return new FileStream(PathOf(LockName), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, bufferSize: 0);
+            var file = OpenPrivate(PathOf(LockName), FileShare.None);
+            _held = new HeldFiles(_path);
+            _held.Add(LockName);
+            return file;
         }
         catch (IOException exception) when (IsTaken(exception))
         {
@@ -94,8 +114,20 @@ public sealed class SystemStoreDirectory : IStoreDirectory
     async ValueTask<(long Total, long Free)?> IStoreDirectory.GetSpaceAsync() =>
         await BlockingCalls.RunAsync(() => IndexDirectory.SpaceOf(_path));
 
+    async ValueTask IStoreDirectory.CheckFilesAsync(bool all) => await BlockingCalls.RunAsync(() => _held?.Check(all));
+
+    /// <summary>A file that exists keeps its mode: a change of the lock's would make the store take itself for a copy.</summary>
+    private static FileStream OpenPrivate(string path, FileShare share)
+    {
+        var options = new FileStreamOptions { Mode = FileMode.OpenOrCreate, Access = FileAccess.ReadWrite, Share = share, BufferSize = 0 };
+        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        return new FileStream(path, options);
+    }
+
     private static SafeFileHandle Preallocate(string path, long length)
     {
+        // File.OpenHandle cannot set a new file's mode.
+        OpenPrivate(path, FileShare.ReadWrite | FileShare.Delete).Dispose();
         try
         {
             return File.OpenHandle(path, FileMode.Create, FileAccess.ReadWrite, FileShare.Read | FileShare.Delete, FileOptions.None, preallocationSize: length);
@@ -139,6 +171,10 @@ internal sealed class SystemStoreFile(SafeFileHandle handle, SafeFileHandle? wri
     [ThreadStatic]
     private static byte[]? _gathered;
 
+    /// <summary>The first bytes of the last write.</summary>
+    private readonly byte[] _mark = new byte[16];
+    private long? _markOffset;
+
     public long Length => RandomAccess.GetLength(handle);
 
     /// <summary>To have another thread read costs more than the read itself where the system has the data in memory.</summary>
@@ -152,8 +188,23 @@ internal sealed class SystemStoreFile(SafeFileHandle handle, SafeFileHandle? wri
         return read;
     });
 
-    public async ValueTask WriteAsync(IReadOnlyList<ReadOnlyMemory<byte>> buffers, long offset) =>
-        await BlockingCalls.RunAsync(() => Write(buffers, offset));
+    public async ValueTask WriteAsync(IReadOnlyList<ReadOnlyMemory<byte>> buffers, long offset) => await BlockingCalls.RunAsync(() =>
+    {
+        CheckMark();
+        _markOffset = null;
+        Write(buffers, offset);
+        if (buffers is not [var first, ..] || first.Length < _mark.Length) return;
+        first[.._mark.Length].CopyTo(_mark);
+        _markOffset = offset;
+    });
+
+    /// <summary>A copy over the file keeps its inode. A restart would stop at the copy's end, and miss what is appended later.</summary>
+    private void CheckMark()
+    {
+        Span<byte> found = stackalloc byte[_mark.Length];
+        if (_markOffset is { } offset && !found[..RandomAccess.Read(handle, found, offset)].SequenceEqual(_mark))
+            throw new IOException("The newest segment no longer has the node's last write: it was cut or overwritten.");
+    }
 
     /// <summary>Most batches are many small records: to copy them takes less than to pin each and have the system gather them.</summary>
     private void Write(IReadOnlyList<ReadOnlyMemory<byte>> buffers, long offset)
@@ -184,7 +235,7 @@ internal sealed class SystemStoreFile(SafeFileHandle handle, SafeFileHandle? wri
     /// </summary>
     public async ValueTask PrepareAsync(long offset, int length)
     {
-        if (writeThrough is null) return;
+        if (writeThrough is not { IsClosed: false }) return;
         await BlockingCalls.RunAsideAsync(() =>
         {
             for (var end = offset + length; offset < end; offset += Zeros.Length)
@@ -193,11 +244,18 @@ internal sealed class SystemStoreFile(SafeFileHandle handle, SafeFileHandle? wri
         });
     }
 
-    public async ValueTask TruncateAsync(long length) => await BlockingCalls.RunAsync(() => RandomAccess.SetLength(handle, length));
+    public async ValueTask TruncateAsync(long length) => await BlockingCalls.RunAsync(() =>
+    {
+        // The segment is finished. From now on it takes one of the process's handles, not two.
+        writeThrough?.Dispose();
+        _markOffset = null;
+        RandomAccess.SetLength(handle, length);
+    });
 
     public async ValueTask ClearAsync(long offset) => await BlockingCalls.RunAsync(() =>
     {
         var length = RandomAccess.GetLength(handle);
+        _markOffset = null;
         RandomAccess.SetLength(handle, offset);
         RandomAccess.SetLength(handle, length);
     });

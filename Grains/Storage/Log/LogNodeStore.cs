@@ -89,6 +89,9 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     /// <summary>Why the store takes no more writes; null while it does.</summary>
     public Exception? Failure => _commits.Failure;
 
+    /// <summary>Hears that maintenance has found the files gone. An idle node has no write that would tell it.</summary>
+    internal Action<StoreFailedException>? FilesLost { get; set; }
+
     /// <summary>What the store holds, and what it wrote since it was opened.</summary>
     public LogStoreStatistics Statistics =>
         new(_log.Count, _log.DataBytes, _recovered.Usage.LiveBytes, _log.WrittenBytes, _epochs.FoundDamage, _compaction.CopiedBytes);
@@ -199,6 +202,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     {
         try
         {
+            await CheckFilesAsync();
             if (_recovered.Index.Damage is not null) await _upkeep.RebuildAsync(cancellationToken);
             // The last records may say that segments are dead or removed. They must be durable before compaction deletes those.
             if (_log.HasUnsure) await SyncAsync();
@@ -237,6 +241,21 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     KeyIndex INodeStore.Index => _recovered.Index;
 
     DiskReserve INodeStore.Disk => _log.Disk;
+
+    private async ValueTask CheckFilesAsync()
+    {
+        try
+        {
+            await _directory.CheckFilesAsync(all: true);
+        }
+        catch (IOException exception)
+        {
+            if (Failure is null) _logger.StoreFailed(_directory.Name, exception);
+            var failed = _commits.Fail(exception);
+            FilesLost?.Invoke(failed);
+            throw failed;
+        }
+    }
 
     private IEnumerable<RangeKeys> HeldRanges()
     {
@@ -334,6 +353,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
             if (batch.Any(static append => append.IsCopy)) index.Change(() => batch = SegmentLog.CopiesFirst(batch));
             if (batch.Any(static append => append.Length > 0)) index.MakeRoom();
             await _log.WriteAsync(batch);
+            await _directory.CheckFilesAsync(all: false);
             Apply(index, batch);
             _isFullLogged = false;
         }

@@ -104,7 +104,7 @@ internal sealed class LogRangeStore(
     private bool TryMakeAgain(ObjectKey key, RecordPlace place, Span<byte> buffer)
     {
         if (cache.Find(range, key, place.Position) is not { } cached) return false;
-        var (record, length) = RecordCodec.Set(range, key, cached, maxRecordBytes);
+        var (record, length) = RecordCodec.Set(range, key, cached, Array.MaxLength);
         var isSame = length == place.Length && RecordCodec.DigestOf(record, cached) == place.Digest;
         if (isSame) record.AsSpan(0, length).CopyTo(buffer);
         if (isSame) logger.RecordMadeAgain(range, place.Segment, place.Offset);

@@ -32,6 +32,7 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
 
     /// <summary>The server of the session that had the lock last.</summary>
     private ServerState? _predecessor;
+    private string _tables = "";
     private bool _hasVoted;
     private int? _raisedTo;
     private bool _isDisposed;
@@ -185,7 +186,7 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
             if (IsInDoubt) await LoseSessionAsync();
             var session = _session ??= await ConnectAsync(isOpen: true);
             var pending = Epochs.TakePending();
-            await session.WriteAsync(pending, batch);
+            await session.WriteAsync(pending, batch, _tables);
             return pending;
         }
     }
@@ -248,6 +249,7 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
                 Epochs = new DotEpochs(_node, meta?.Epoch ?? 0, reason is null ? meta!.Mark : null, _time, _random);
                 MayHaveForgotten = reason is not null;
                 Origin = await session.ReadOriginAsync();
+                _tables = await session.ReadTablesAsync();
                 _hasVoted = await session.HasVotesAsync();
             }
             else if (_hasVoted && reason is not null && (!synced || meta!.History != session.Server.History))

@@ -26,6 +26,9 @@ internal sealed class WriterSession(NpgsqlConnection connection, string schema, 
     /// <summary>The connection, for what is done once.</summary>
     internal NpgsqlConnection Connection => connection;
 
+    private string TablesQuery => field ??=
+        $"SELECT concat_ws('/', tableoid, xmin, '{_quoted}.records'::regclass::oid) FROM {_quoted}.format";
+
     /// <summary>Connects, without the lock.</summary>
     /// <exception cref="StoreUnusableException">The server cannot hold a store.</exception>
     internal static async ValueTask<WriterSession> ConnectAsync(NpgsqlDataSource source, string schema)
@@ -68,7 +71,8 @@ internal sealed class WriterSession(NpgsqlConnection connection, string schema, 
     }
 
     /// <summary>Writes in one round trip and one transaction what the store has to say and the last write of each key.</summary>
-    internal async ValueTask WriteAsync(PendingControl? pending, IReadOnlyList<PendingWrite> writes)
+    /// <exception cref="StoreFailedException">The tables are not those that the store has opened.</exception>
+    internal async ValueTask WriteAsync(PendingControl? pending, IReadOnlyList<PendingWrite> writes, string tables)
     {
         await using var batch = new NpgsqlBatch(Connection);
         if (pending is not null)
@@ -102,8 +106,20 @@ internal sealed class WriterSession(NpgsqlConnection connection, string schema, 
         }
 
         if (last.Exists(static write => SyncedWrites.Include(write.Key, write.Set!))) batch.BatchCommands.Add(new(ForceSync));
+        if (batch.BatchCommands.Count == 0) return;
+        // The lock and the session outlive a dump that is loaded over the schema.
+        var check = new NpgsqlBatchCommand($"SELECT 1 WHERE ({TablesQuery}) = $1") { Parameters = { new() { Value = tables } } };
+        batch.BatchCommands.Add(check);
         // Several statements without a transaction around them are one, as they go out with one Sync message.
-        if (batch.BatchCommands.Count > 0) await batch.ExecuteNonQueryAsync();
+        await batch.ExecuteNonQueryAsync();
+        if (check.Rows == 0) throw new StoreFailedException($"The tables in the schema {_quoted} were emptied or replaced.");
+    }
+
+    /// <summary>A text that changes when a table is replaced or the schema is loaded again, and not with a vacuum or a failover.</summary>
+    internal async ValueTask<string> ReadTablesAsync()
+    {
+        await using var command = new NpgsqlCommand(TablesQuery, Connection);
+        return $"{await command.ExecuteScalarAsync()}";
     }
 
     /// <summary>A restored dump has new tables or new rows. A promoted standby and a point-in-time recovery have a new history.</summary>

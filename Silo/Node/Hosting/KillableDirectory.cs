@@ -39,6 +39,8 @@ internal sealed class KillableDirectory(IStoreDirectory directory) : IStoreDirec
 
     ValueTask<(long Total, long Free)?> IStoreDirectory.GetSpaceAsync() => directory.GetSpaceAsync();
 
+    ValueTask IStoreDirectory.CheckFilesAsync(bool all) => directory.CheckFilesAsync(all);
+
     private IStoreDirectory Alive() => Alive(directory);
 
     private T Alive<T>(T target) => _isKilled ? throw new IOException("The node was killed.") : target;

@@ -23,7 +23,7 @@ internal sealed class IndexDirectory(string path)
     /// <exception cref="StoreFullException">So many bytes do not fit.</exception>
     public void EnsureRoom(long bytes) => BlockingCalls.Translated(() =>
     {
-        DurableFiles.CreateDirectory(path);
+        DurableFiles.CreateDirectory(path, isPrivate: true);
         using var file = File.Create(Path.Combine(path, "probe"), 0, FileOptions.DeleteOnClose);
         var zeros = new byte[16 << 10];
         while (file.Position < bytes) file.Write(zeros);

@@ -191,6 +191,19 @@ public sealed class PostgresFaultTests(PostgresServer server) : IAsyncLifetime
         Assert.NotNull(store.Failure);
     }
 
+    [Theory]
+    [InlineData("VACUUM (FULL, FREEZE) @.format, @.records", false)]
+    [InlineData("TRUNCATE @.format, @.records; INSERT INTO @.format VALUES (1)", true)]
+    [InlineData("ALTER TABLE @.records RENAME TO old; CREATE TABLE @.records (LIKE @.old INCLUDING ALL)", true)]
+    public async Task Tables_that_are_loaded_again_under_a_running_store_end_it(string sql, bool ends)
+    {
+        var range = await (await _stores.OpenAsync()).RangeAsync();
+        for (var i = 0; i < 10; i++) await range.PutAsync(LogStores.Key(1), "the statements get prepared");
+        await server.ExecuteAsync(sql.Replace("@", _stores.SchemaOf(), StringComparison.Ordinal));
+        var failure = await Record.ExceptionAsync(() => range.PutAsync(LogStores.Key(1), "later"));
+        Assert.Equal(ends ? typeof(StoreFailedException) : null, failure?.GetType());
+    }
+
     [Fact]
     public async Task A_record_under_another_key_is_damaged()
     {
