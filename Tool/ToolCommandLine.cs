@@ -1,5 +1,7 @@
+using OrleansKv.Client.Api.Health;
 using OrleansKv.Drill;
 using OrleansKv.Silo;
+using OrleansKv.Silo.Data;
 
 namespace OrleansKv.Tool;
 
@@ -27,6 +29,9 @@ internal static class ToolCommandLine
         var root = KvCommandLine.Create(output, error);
         // `node` has all of it.
         root.Subcommands.Single(static command => command.Name == "plan").Hidden = true;
+        // The node program's own check is a container's probe, which must ask the process beside it whatever the variables say.
+        root.Subcommands.Remove(root.Subcommands.Single(static command => command.Name == HealthCommand.Name));
+        root.Subcommands.Add(HealthCommand.Create(error, ClusterUrl.OfVariable, AuthorityOption.OfVariable));
         root.Subcommands.Add(NodeCommand.Create(output));
         root.Subcommands.Add(ClusterCommand.Create(output, error));
         root.Subcommands.Add(DrillCommand.Create(output, error));

@@ -15,11 +15,14 @@ internal static class HealthCommand
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
 
     /// <summary>Makes the command. It ends with 0 when the check passes and with 1 when not, the reason on <paramref name="error"/>.</summary>
-    public static Command Create(TextWriter error)
+    /// <param name="error">Takes the reason of a failure.</param>
+    /// <param name="usualCluster">Names the cluster if <c>--url</c> is left out.</param>
+    /// <param name="usualAuthority">Names the authority's file for https if <c>--ca</c> is left out.</param>
+    public static Command Create(TextWriter error, Func<Uri?>? usualCluster = null, Func<string?>? usualAuthority = null)
     {
         var url = new Option<Uri>("--url")
         {
-            Description = "The check to ask, an http or https URL.",
+            Description = "The check to ask, an http or https URL." + (usualCluster is null ? "" : " KV_URL replaces the default's host."),
             DefaultValueFactory = _ => new Uri(DefaultUrl),
             CustomParser = result =>
             {
@@ -32,16 +35,21 @@ internal static class HealthCommand
         };
         var authority = new Option<string?>("--ca")
         {
-            Description =
-                "The file with the certificate of the authority to trust with https; when left out, those that this machine trusts.",
+            Description = "The file with the certificate of the authority to trust with https; when left out, "
+                + $"{(usualAuthority is null ? "" : "that of KV_CA, or ")}those that this machine trusts.",
             HelpName = "FILE",
             CustomParser = static result => CheckAuthority(result.Tokens[0].Value, "--ca", result.AddError),
         };
         var command =
             new Command(Name, "Asks a health check of a running process. Ends with 0 when it passes, with 1 when not.") { url, authority };
-        command.SetAction(
-            (parsed, cancellationToken) =>
-            HealthProbe.RunAsync(parsed.GetValue(url)!, Timeout, error, cancellationToken, parsed.GetValue(authority)));
+        command.SetAction((parsed, cancellationToken) =>
+        {
+            var check = parsed.GetResult(url) is not { Implicit: false } && usualCluster?.Invoke() is { } cluster
+                ? new Uri($"{cluster.AbsoluteUri.TrimEnd('/')}/health/live")
+                : parsed.GetValue(url)!;
+            var trusted = parsed.GetValue(authority) ?? (check.Scheme == Uri.UriSchemeHttps ? usualAuthority?.Invoke() : null);
+            return HealthProbe.RunAsync(check, Timeout, error, cancellationToken, trusted);
+        });
         return command;
     }
 

@@ -117,7 +117,7 @@ internal sealed class BackupCommand
         isStream |= target == StandardStreams.Dash || (data is null && target.EndsWith(".kvb", StringComparison.Ordinal));
         if (isStream && data is not null)
             throw Misuse("With --data, TARGET must be a directory, and the options for one file do not apply. For one file, use --url.");
-        var door = doors.Read(parsed);
+        var door = doors.Read(parsed, readsVariable: false);
         var variable = hasUrl || hasPort ? "" : Environment.GetEnvironmentVariable(ClusterUrl.Variable) ?? "";
         var namesCluster = hasUrl || hasPort || variable.Length > 0;
         // Earlier releases ignored the variable, so a wrong one must not fail a copy of directories.

@@ -21,7 +21,9 @@ internal sealed record Door(Uri Url, string? Authority = null, string? Key = nul
 
     /// <summary>What a command line says to name it, with a space in front; nothing where it need not.</summary>
     public string Arguments =>
-        !IsLocal ? $" --url {Url}" : Url.Port == UsualPort ? "" : string.Create(CultureInfo.InvariantCulture, $" --port {Url.Port}");
+        !IsLocal ? $" --url {Url}"
+        : Url.Port == UsualPort && string.IsNullOrEmpty(Environment.GetEnvironmentVariable(ClusterUrl.Variable)) ? ""
+        : string.Create(CultureInfo.InvariantCulture, $" --port {Url.Port}");
 
     /// <summary>The one at a port of this machine.</summary>
     public static Door OnPort(int port) => new(new Uri($"http://127.0.0.1:{port}"));

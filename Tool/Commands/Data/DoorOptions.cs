@@ -26,14 +26,14 @@ internal sealed class DoorOptions
     /// <summary>For a command that talks to any cluster: the one that <c>KV_URL</c> names, if none is given.</summary>
     public static DoorOptions OfCluster(Command command) => new(command, ClusterUrl.Option(), null);
 
-    /// <summary>For a command and its steps that look on this machine, at a port, unless an address is given.</summary>
+    /// <summary>For a command and its steps that take a port of this machine, or an address. Both go before <c>KV_URL</c>.</summary>
     public static DoorOptions OfMachine(Command command)
     {
         var port = Symbols.Number("--port", "The front door's port on this machine.", Door.UsualPort, 1, 65535);
         port.Recursive = true;
         var url = new Option<Uri?>("--url")
         {
-            Description = "The front door's address, where it has https or is on another machine. Goes before --port.",
+            Description = $"The front door's address. Goes before --port. Without either, that of the variable {ClusterUrl.Variable}.",
             HelpName = "URL",
             CustomParser = static result => ClusterUrl.Read(result.Tokens[0].Value, "--url", result.AddError),
             Recursive = true,
@@ -49,9 +49,11 @@ internal sealed class DoorOptions
     }
 
     /// <summary>What they say.</summary>
-    /// <exception cref="CommandException">There is something else in the place of the access key.</exception>
-    public Door Read(ParseResult parsed) => new(
-        (HasOnlyPort(parsed) ? null : parsed.GetValue(_url)) ?? Door.OnPort(_port is null ? Door.UsualPort : parsed.GetValue(_port)).Url,
+    /// <remarks><paramref name="readsVariable"/>: false if the caller sees to <c>KV_URL</c> itself.</remarks>
+    /// <exception cref="CommandException">There is something else in the place of the address or the access key.</exception>
+    public Door Read(ParseResult parsed, bool readsVariable = true) => new(
+        (HasOnlyPort(parsed) ? null : parsed.GetValue(_url) ?? (readsVariable ? ClusterUrl.OfVariable() : null))
+            ?? Door.OnPort(_port is null ? Door.UsualPort : parsed.GetValue(_port)).Url,
         parsed.GetValue(_authority),
         ToolKey.Read(parsed.GetValue(_keyFile)));
 
@@ -76,6 +78,12 @@ internal static class ClusterUrl
         CustomParser = static result => Read(result.Tokens[0].Value, "--url", result.AddError),
     };
 
+    /// <summary>The address in the variable; null if it is not set.</summary>
+    /// <exception cref="CommandException">It holds no address.</exception>
+    public static Uri? OfVariable() => Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } text
+        ? Read(text, Variable, static reason => throw new CommandException(reason, ExitCode.WrongCommandLine))
+        : null;
+
     /// <summary>Reads an address as people type it.</summary>
     public static Uri? Read(string text, string name, Action<string> fail)
     {
@@ -92,6 +100,12 @@ internal static class AuthorityOption
 {
     /// <summary>The variable that names it where the option is left out.</summary>
     public const string Variable = "KV_CA";
+
+    /// <summary>The file in the variable; null if it is not set.</summary>
+    /// <exception cref="CommandException">It holds no authority.</exception>
+    public static string? OfVariable() => Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } file
+        ? CheckAuthority(file, Variable, static reason => throw new CommandException(reason, ExitCode.WrongCommandLine))
+        : null;
 
     public static Option<string?> Create() => new("--ca")
     {

@@ -33,7 +33,7 @@ internal static class CommandsPage
             These are the commands of the tool `kv`. Each takes `--help`, and `kv --version` shows the version. Brackets mark what is
             optional; the tables show which options take a value. After `--`, no word is an option.
             """);
-        page.Add("## Connection options", "Commands with `[CONNECTION]` take these. `kv node` ignores `KV_URL`.");
+        page.Add("## Connection options", "Commands with `[CONNECTION]` take these.");
         page.AddTable(Header, ConnectionOf(commands["get"]).Select(static option => new[] { $"`{Usage(option)}`", "", Meaning(option) }));
         string[] others = [.. commands.Keys.Except(Sections.SelectMany(static section => section.Commands))];
         foreach (var (title, names) in Sections.Append(("Other commands", others)))

@@ -31,7 +31,7 @@ internal static class SettingsPage
     // Most are read by .NET or OpenTelemetry, so the product has no member to describe them on.
     private static readonly (string Name, string Default, string Meaning)[] Variables =
     [
-        ("KV_URL", "`http://127.0.0.1:8080`", "The cluster for data commands without `--url`."),
+        ("KV_URL", "`http://127.0.0.1:8080`", "The cluster for commands without `--url` or `--port`."),
         ("KV_KEY", "none", "The access key itself, for commands without `--key-file`."),
         ("KV_TO_KEY", "none", "The access key of the other cluster, for `kv replicate add`."),
         ("KV_CA", "the machine's trust store", "The certificate authority's file, for commands without `--ca`."),

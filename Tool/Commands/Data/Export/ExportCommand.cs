@@ -31,7 +31,7 @@ internal static class ExportCommand
             var from = parsed.GetValue(bucket) is { Length: > 0 } named ? named : await BucketExport.ListAsync(cluster, cancellationToken);
             var (watch, keys, unread) = (Stopwatch.StartNew(), 0L, new List<string>());
             var progress = new ProgressLine(console.Error, console.IsErrorTerminal);
-            using var target = StandardStreams.PathOf(parsed.GetValue(file)) is { } path ? new OutputFile(path) : null;
+            using var target = StandardStreams.PathOf(parsed.GetValue(file)) is { } path ? new OutputFile(path, isPrivate: true) : null;
             var (output, isCsv) = (target?.Stream ?? console.Output, parsed.GetValue(format) == FileFormat.Csv);
             await using (IEntryWriter writer = isCsv ? new CsvEntryWriter(output) : new JsonLinesWriter(output))
             {
