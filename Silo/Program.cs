@@ -1,3 +1,4 @@
 using OrleansKv.Silo;
 
+OwnFile.MaskForNodes(args);
 return await KvCommandLine.RunAsync(args, Console.Out, Console.Error);

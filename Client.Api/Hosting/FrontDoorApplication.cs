@@ -52,6 +52,7 @@ internal static class FrontDoorApplication
         try
         {
             builder = ProgramSettings.CreateBuilder(args, error);
+            SettingSlips.Warn<FrontDoorSettings>(builder.Configuration, error);
             settings = FrontDoorConfiguration.Read(builder.Configuration);
             OrleansClientComposition.Add(builder, settings);
             builder.Services.AddFailover(settings.Failover).AddKvServer(settings.Api);
@@ -74,6 +75,7 @@ internal static class FrontDoorApplication
         if (settings.Clustering.Kind == GatewayList.AdoNet) builder.Services.AddClusteringWatch(settings.Clustering.ConnectionString!);
         using var stop = new StopSignals();
         stop.AddTo(builder.Services);
+        BudgetedListeners.AddTo(builder.Services);
         await using var app = builder.Build();
         app.MapKvApi();
         app.MapKvPage();

@@ -95,6 +95,7 @@ public static class KvCacheServiceCollectionExtensions
         var (client, options) = ClientOf(provider, name);
         var logger = provider.GetRequiredService<ILogger<CacheEntries>>();
         RecordOptions<KvCacheOptions>.WarnOfUnnamed(provider, name, logger);
+        BoundDurations.Warn(provider, (nameof(options.Timeout), options.Timeout));
         return new(client, options, logger, provider.GetRequiredService<TimeProvider>());
     }
 

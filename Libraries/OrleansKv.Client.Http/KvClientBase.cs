@@ -25,6 +25,7 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
         logger ??= NullLogger.Instance;
         if (!options.HasAddress && (options.IsConfigured || options.Bound is not null))
             logger.DefaultEndpoint(options.Bound?.Section.Path ?? nameof(options.Endpoints), transport.Endpoints[0]);
+        if (options.Doubts is { } doubts) logger.DoubtfulDuration(doubts);
         Time = time ??= TimeProvider.System;
         var unreachable = new UnreachableAddresses(options.UnreachableFor, time);
         var ring = new RingCache(transport, options, unreachable, time, logger);

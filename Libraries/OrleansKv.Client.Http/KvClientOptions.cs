@@ -119,6 +119,9 @@ public sealed record KvClientOptions : KvClientOptionsBase
     /// <summary>Whether the application reads configuration for its clients, so that the default address deserves a warning.</summary>
     internal bool IsConfigured { get; set; }
 
+    /// <summary>The warning for durations in the connection string that are probably not what was meant.</summary>
+    internal string? Doubts { get; set; }
+
     internal bool HasAddress => Endpoints.Count + NodeUrls.Count > 0 || Orleans is not null;
 
     /// <summary>Where a binder last looked for endpoints, and what they were afterwards.</summary>

@@ -86,6 +86,7 @@ public static class KvGrainStorageHostingExtensions
             : provider.GetService<IKvClient>() ?? OwnClient(provider, name);
         var logger = provider.GetRequiredService<ILogger<KvGrainStorage>>();
         RecordOptions<KvGrainStorageOptions>.WarnOfUnnamed(provider, name, logger);
+        BoundDurations.Warn(provider, (nameof(options.ClearedStateLifetime), options.ClearedStateLifetime));
         return new KvGrainStorage(
             new StateStore(client, options.Bucket, serviceId, options.ClearedStateLifetime, logger), options.GrainStorageSerializer,
             provider.GetRequiredService<IActivatorProvider>(), provider.GetRequiredService<TimeProvider>());

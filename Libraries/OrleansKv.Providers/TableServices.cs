@@ -54,6 +54,7 @@ internal static class TableServices
     {
         if (!RequestCheck.IsBucket(bucket))
             throw new OrleansConfigurationException($"{options}.Bucket is '{bucket}'; it must be 1 to 64 of A-Z a-z 0-9 . _ -.");
+        BoundDurations.Warn(provider, (nameof(KvClusteringOptions.StartTimeout), timeout));
         if (timeout < TimeSpan.Zero || timeout > TimeSpan.FromDays(1))
             throw new OrleansConfigurationException($"{options}.StartTimeout is {timeout}; it must be 0 to 1 day.");
         if (UsesOwnCluster(provider, clientName))

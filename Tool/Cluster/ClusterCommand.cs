@@ -5,6 +5,7 @@ using OrleansKv.Client.Api;
 using OrleansKv.Silo;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Up;
+using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Tool;
 
@@ -109,7 +110,9 @@ internal static class ClusterCommand
         if (Value("--data") == "") throw Wrong("--data needs a value.");
         var readySeconds = NumberOf("KV_READY_SECONDS", Environment.GetEnvironmentVariable("KV_READY_SECONDS"), 3_600) ?? 60;
 
-        var data = Path.TrimEndingDirectorySeparator(Directory.CreateDirectory(Value("--data") ?? "data/cluster").FullName);
+        var data = Path.TrimEndingDirectorySeparator(Path.GetFullPath(Value("--data") ?? "data/cluster"));
+        DurableFiles.CreateDirectory(data, isPrivate: true);
+        if (action == "up") UpVariables.Read(error);
         var cluster = new LocalCluster(data, output, error) { PostgresPort = postgresPort, ReadySeconds = readySeconds };
         await (action switch
         {

@@ -35,7 +35,7 @@ internal sealed class ClusterDirectory(string data)
     {
         get => [.. Lines($"{data}/nodes.list").Select(static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
             .Where(static words => words.Length > 1).Select(static words => (words[0], int.Parse(words[1]), words[2..]))];
-        set => File.WriteAllLines(
+        set => Write(
             $"{data}/nodes.list", value.Select(static node => $"{node.Name} {node.Place} {string.Join(' ', node.Settings)}".TrimEnd()));
     }
 

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using OrleansKv.Silo;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Up;
 using static OrleansKv.Tool.ShellFiles;
@@ -16,7 +17,8 @@ internal sealed record ClusterProcess(string Data, string Name)
     private const int SigKill = 9, SigTerm = 15, SigCont = 18, SigStop = 19;
 
     /// <summary>Only a parent learns the exit code, so a shell stays as the parent.</summary>
-    private const string Parent = """exec >>"$0.log" 2>&1 </dev/null; "$@" & echo $! >"$0.pid"; wait $!; echo $? >"$0.exit" """;
+    private const string Parent =
+        """umask 077; exec >>"$0.log" 2>&1 </dev/null; "$@" & echo $! >"$0.pid"; wait $!; echo $? >"$0.exit" """;
 
     private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(2) };
 
@@ -35,12 +37,12 @@ internal sealed record ClusterProcess(string Data, string Name)
 
     public string FileOf(string kind) => Path.Combine(Data, $"{Name}.{kind}");
 
-    public void KeepDown() => File.WriteAllText(FileOf("down"), "");
+    public void KeepDown() => OwnFile.Open(FileOf("down"), FileMode.Create, FileShare.ReadWrite).Dispose();
 
     /// <summary>Sets the program for the next start; null keeps the current one.</summary>
     public void Use(string? program)
     {
-        if (program is not null) File.WriteAllText(FileOf("command"), $"dotnet {program}{(Name == FrontDoor ? "" : " serve")}\n");
+        if (program is not null) Write(FileOf("command"), $"dotnet {program}{(Name == FrontDoor ? "" : " serve")}");
     }
 
     public async Task StartAsync()

@@ -75,9 +75,13 @@ internal sealed class LocalCluster(string data, TextWriter output, TextWriter er
     /// <summary>Hands each process that ends by itself to the supervisor. Other commands start processes too, so this polls.</summary>
     public async Task SuperviseAsync(CancellationToken stopping)
     {
-        var supervisor = new Supervisor(TimeSpan.FromSeconds(0.5), (name, reason, delay) => File.AppendAllText(
-            SupervisorProcess.FileOf("log"),
-            delay is null ? $"kv: {name} cannot start, and is left alone\n" : $"kv: {name} {reason} and is started again\n"));
+        var supervisor = new Supervisor(TimeSpan.FromSeconds(0.5), (name, reason, delay) =>
+        {
+            var log = SupervisorProcess.FileOf("log");
+            OwnFile.Open(log, FileMode.OpenOrCreate, FileShare.ReadWrite).Dispose();
+            File.AppendAllText(
+                log, delay is null ? $"kv: {name} cannot start, and is left alone\n" : $"kv: {name} {reason} and is started again\n");
+        });
         var restarts = new Dictionary<string, Task>();
         var failedStarts = new Dictionary<string, int>();
         while (!stopping.IsCancellationRequested)

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Up;
+using OrleansKv.Storage.Files;
 using static OrleansKv.Tool.ShellFiles;
 
 namespace OrleansKv.Tool;
@@ -27,7 +28,10 @@ internal sealed class OwnPostgres(string data)
         var password = $"{_home}/password";
         if (!File.Exists($"{_home}/data/PG_VERSION"))
         {
-            Directory.CreateDirectory(_home);
+            DurableFiles.CreateDirectory(_home, isPrivate: true);
+            LetPass(new(data));
+            // By default, the directory lies in that of `kv up`.
+            if (Directory.GetParent(data) is { } parent && File.Exists($"{parent.FullName}/nodes.json")) LetPass(parent);
             Write(password, RandomNumberGenerator.GetHexString(32, lowercase: true));
             if (Environment.IsPrivilegedProcess) await Programs.RunAsync(Programs.Piped("chown", "-R", "postgres", _home));
             if ((await RunAsync("test", "-r", password)).Code != 0)
@@ -51,6 +55,14 @@ internal sealed class OwnPostgres(string data)
 
     public Task StopAsync(string mode = "fast") =>
         File.Exists($"{_home}/data/postmaster.pid") ? ControlAsync("-m", mode, "stop") : Task.CompletedTask;
+
+    /// <summary>Lets the user postgres pass through a directory of root, if that opens nothing in it to other users.</summary>
+    private static void LetPass(DirectoryInfo directory)
+    {
+        if (!Environment.IsPrivilegedProcess || OperatingSystem.IsWindows()) return;
+        if (directory.EnumerateFileSystemInfos().All(static each => !each.UnixFileMode.HasFlag(UnixFileMode.OtherRead)))
+            directory.UnixFileMode |= UnixFileMode.OtherExecute;
+    }
 
     private async Task<bool> ControlAsync(params string[] words) =>
         (await RunAsync([$"{Bin}/pg_ctl", "-D", $"{_home}/data", "-w", .. words])).Code == 0;

@@ -78,6 +78,8 @@ internal sealed class AccessLookup(Peers peers, ClusterCatalog catalog, AccessOp
         if (_configured is not { } key) return null;
         if (!Keys.TryGetValue(key.Id, out var known)) return await catalog.ChangeAsync(state => state.AddConfiguredKey(key), deadline);
         if (known.WithdrawnAt is not null && !Interlocked.Exchange(ref _hasWarned, true)) logger.ConfiguredKeyWithdrawn(key.Id);
+        var other = Keys.Values.FirstOrDefault(each => each is { Name: AccessOptions.Name, WithdrawnAt: null } && each.Id != key.Id);
+        if (other is not null && !Interlocked.Exchange(ref _hasWarned, true)) logger.OtherConfiguredKey(key.Id, other.Id);
         return null;
     }
 
@@ -114,6 +116,13 @@ internal static partial class AccessLog
         LogLevel.Warning,
         "The configured administrator's key, {Id}, was withdrawn, and is not taken any more. Configure another one, or none")]
     public static partial void ConfiguredKeyWithdrawn(this ILogger logger, string id);
+
+    [LoggerMessage(
+        5132,
+        LogLevel.Warning,
+        "Kv:Access:AdminKey is the key {Id} here, but the key {Other}, configured earlier or on another node, has all rights too. "
+        + "Changing the setting revokes nothing: run 'kv keys remove' for the one that should not work")]
+    public static partial void OtherConfiguredKey(this ILogger logger, string id, string other);
 
     [LoggerMessage(1802, LogLevel.Warning, "An Orleans client was cut off: it called a grain '{Type}', which is for the nodes alone")]
     public static partial void ClientCutOff(this ILogger logger, string type);

@@ -37,7 +37,11 @@ internal static class ClientRegistration
 
         // Without a name the key is null, which is the same as none.
         services.TryAddKeyedSingleton(name, (provider, _) =>
-            create(provider, Complete(provider, RecordOptions<KvClientOptions>.Get(provider, optionsName))));
+        {
+            var options = Complete(provider, RecordOptions<KvClientOptions>.Get(provider, optionsName));
+            BoundDurations.Warn(provider, BoundDurations.Of(options));
+            return create(provider, options);
+        });
         var client = ServiceDescriptor.KeyedSingleton<IKvClient>(name, (provider, _) =>
             name is null ? provider.GetRequiredService<TClient>() : provider.GetRequiredKeyedService<TClient>(name));
         if (replaces && entry.Registered is { } former)

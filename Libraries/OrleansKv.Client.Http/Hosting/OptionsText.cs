@@ -50,6 +50,9 @@ internal static class OptionsText
             try
             {
                 set(options, (string)pairs[keyword]);
+                var (name, _) = BoundDurations.Of(options).FirstOrDefault(each => Keywords.Comparer.Equals(each.Name, keyword));
+                if (name is not null && DurationText.DoubtOf($"{name} in the connection string", (string)pairs[keyword]) is { } doubt)
+                    options.Doubts = $"{options.Doubts} {doubt}".TrimStart();
             }
             catch (Exception exception) when (exception is FormatException or OverflowException)
             {

@@ -32,6 +32,9 @@ internal static partial class ClientLog
 
     [LoggerMessage(6011, LogLevel.Warning, "The unnamed {Options} have no effect. Configure those with the name '{Name}'.")]
     public static partial void UnnamedOptions(this ILogger logger, string options, string name);
+
+    [LoggerMessage(5131, LogLevel.Warning, "Check this duration: {Doubt}")]
+    public static partial void DoubtfulDuration(this ILogger logger, string doubt);
 }
 
 /// <summary>The client's meter and activity source, both named <see cref="Name"/>. No tag ever holds a key, a bucket or a value.</summary>

@@ -14,13 +14,17 @@ namespace OrleansKv.Redis;
 /// <summary>Sets TLS up as on the host's other ports.</summary>
 internal delegate void TlsSetup(HttpsConnectionAdapterOptions https, RenewedCertificate? certificate);
 
+/// <summary>Has the port share the limit of open files with the host's other ports.</summary>
+internal delegate void TransportSetup(IServiceCollection services);
+
 /// <summary>
 /// The Redis port, on a Kestrel server of its own. An endpoint on the node's web server would replace its URLs, and share its limits. And
 /// the nodes of <c>kv up</c> have no web server.
 /// </summary>
 internal sealed class RedisListener(
     RedisHandler handler, Sessions sessions, KeyStore store, INodeAccess access, RedisOptions options, ILoggerFactory logs,
-    TimeProvider time, TlsSetup setUpTls, RenewedCertificate? certificate = null) : BackgroundService
+    TimeProvider time, TlsSetup setUpTls, RenewedCertificate? certificate = null, TransportSetup? setUpTransport = null)
+    : BackgroundService
 {
     private const int SpareConnections = 1_000;
 
@@ -39,6 +43,7 @@ internal sealed class RedisListener(
         // The handler never blocks, so reads and sends need no hop to another thread.
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(server => server.Listen(_endpoint, Configure))
             .UseSockets(static tcp => (tcp.UnsafePreferInlineScheduling, tcp.WaitForDataBeforeAllocatingBuffer) = (true, false));
+        setUpTransport?.Invoke(builder.Services);
         try
         {
             _host = builder.Build();

@@ -33,7 +33,7 @@ internal static class NodeRedis
         services.AddSingleton<RingSize>(static provider => () => provider.GetRequiredService<CurrentRing>().Snapshot.Ring.Members.Length);
         services.AddSingleton<RangeOfKey>(static provider =>
             key => KeySpace.RangeOf(key.Bucket, key.Key, provider.GetRequiredService<CurrentRing>().Snapshot.KeyRanges));
-        services.AddSingleton<MakeContent>(ValueChecksum.Create);
+        services.AddSingleton<MakeContent>(ValueChecksum.Create).AddSingleton<TransportSetup>(BudgetedListeners.AddTo);
         services.AddSingleton<INodeAccess, NodeAccess>().AddSingleton<TlsSetup>(DoorHttps.Configure).AddRedisListener(redis, limits);
     }
 

@@ -49,6 +49,7 @@ internal static class NodeProcess
             flags.CheckOthers(args);
             builder = ProgramSettings.CreateBuilder(args, error);
             flags.ApplyTo(builder.Configuration);
+            if (!hasParent) SettingSlips.Warn<ServeSettings>(builder.Configuration, error);
             settings = ServeConfiguration.Read(builder.Configuration);
             Add(builder, settings);
             ServeSilo.Add(builder, settings, network, run, (code, reason) => End(error, code, reason));
@@ -79,6 +80,7 @@ internal static class NodeProcess
         // The silo's errors count from the end of its start: a start that fails is told in a sentence.
         var started = CancellationToken.None;
         builder.Logging.AddFilter("Orleans.Runtime.Silo", level => level >= LogLevel.Error && started.IsCancellationRequested);
+        BudgetedListeners.AddTo(builder.Services);
         await using var app = builder.Build();
         started = app.Lifetime.ApplicationStarted;
         if (settings.Node.BatchScheduling)

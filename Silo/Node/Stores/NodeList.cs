@@ -44,9 +44,10 @@ internal sealed record NodeList(int Founding, ImmutableArray<RingMember> Later)
     {
         try
         {
-            DurableFiles.CreateDirectory(directory.FullName);
+            DurableFiles.CreateDirectory(directory.FullName, isPrivate: true);
             var file = Path.Combine(directory.FullName, FileName);
-            File.WriteAllBytes(file + ".new", JsonSerializer.SerializeToUtf8Bytes(this, NodeListJson.Default.NodeList));
+            using (var written = OwnFile.Open(file + ".new", FileMode.Create))
+                JsonSerializer.Serialize(written, this, NodeListJson.Default.NodeList);
             DurableFiles.Rename(file + ".new", file, overwrite: true);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)

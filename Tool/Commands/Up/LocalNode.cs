@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Orleans.Configuration;
+using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Hosting;
@@ -40,11 +41,13 @@ internal sealed class LocalNode : IRunningNode
             _connections.AddTo(silo);
             links.AddTo(silo);
             SeedClustering.AddTo(silo, _ => seeds, reason => _ending.TrySetResult(new NodeEnding(reason, ComesBack: false)));
+            MemoryLinks.MarkUsed(silo);
             silo.AddOrleansKv(options with { Joining = node.Joining });
             store.Use(silo, _directory);
             CoalescedTimers.AddTo(silo);
         });
         node.Redis?.AddTo(builder.Services, options.Coordination, store.Kind);
+        BudgetedListeners.AddTo(builder.Services);
         _host = builder.Build();
         Grains = _host.Services.GetRequiredService<IGrainFactory>();
         Coordinator = _host.Services.GetRequiredService<ICoordinatorGrain>();
@@ -135,6 +138,14 @@ internal sealed class MemoryLinks
         options.ConfigureSiloOutboundConnection(builder => builder.Use(next => connection => RunAsync(connection, next, isCaller: true)));
         options.ConfigureSiloInboundConnection(builder => builder.Use(next => connection => RunAsync(connection, next, isCaller: false)));
     });
+
+    /// <summary>The sockets of links look idle. Call it after the seeds were added: only a caller that speaks gets past those.</summary>
+    public static void MarkUsed(ISiloBuilder silo) => silo.Configure<SiloConnectionOptions>(static options =>
+        options.ConfigureSiloInboundConnection(static builder => builder.Use(static next => connection =>
+        {
+            ConnectionBudget.MarkUsed(connection);
+            return next(connection);
+        })));
 
     /// <summary>Runs one end of a connection. Both ends know the two addresses, and find their link by them.</summary>
     internal async Task RunAsync(ConnectionContext connection, ConnectionDelegate next, bool isCaller)

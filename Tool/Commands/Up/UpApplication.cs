@@ -176,6 +176,7 @@ internal sealed class UpApplication(UpCluster cluster, WebApplication frontDoor,
             builder.Services.AddSingleton(LocalGrains.Of(() => cluster.EntryFrom(0)?.Grains ?? throw new InvalidOperationException("No node is running.")));
         }
         builder.Services.AddKvServer(settings.Api ?? new ApiOptions { MaxValueBytes = coordination.MaxValueBytes });
+        BudgetedListeners.AddTo(builder.Services);
         var app = builder.Build();
         app.MapKvApi();
         app.MapKvPage();

@@ -55,7 +55,7 @@ internal static class UpCommand
         IDisposable? exporting;
         try
         {
-            settings = UpVariables.Apply(settings, new ConfigurationBuilder().AddEnvironmentVariables().Build());
+            settings = UpVariables.Apply(settings, UpVariables.Read(error));
             exporting = OtlpExport.Start((settings.Api ?? new ApiOptions()).Meters);
         }
         catch (Exception exception) when (exception is ArgumentException or InvalidOperationException)

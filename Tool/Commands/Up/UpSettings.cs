@@ -50,6 +50,14 @@ internal static class UpVariables
     /// <summary>Whether a variable applies to all nodes.</summary>
     public static bool IsForNodes(string variable) => NodeSections.Any(section => IsIn(section, variable));
 
+    /// <summary>Reads the environment, and warns of slips in it.</summary>
+    public static IConfiguration Read(TextWriter warnings)
+    {
+        var variables = new ConfigurationBuilder().AddEnvironmentVariables().Build();
+        SettingSlips.Warn<ServeSettings>(variables, warnings);
+        return variables;
+    }
+
     /// <summary>Adds what the variables say to the settings.</summary>
     /// <exception cref="ArgumentException">One does not apply to <c>kv up</c>, or is out of its bounds.</exception>
     /// <exception cref="InvalidOperationException">One is unknown, or not of its type.</exception>
@@ -103,7 +111,7 @@ internal static class UpKey
     {
         if (FileOf(store) is not { } path) return AccessKeyText.Create();
         if (File.Exists(path)) return LimitedInput.ReadText(path).Trim();
-        DurableFiles.CreateDirectory(store.Data.FullName);
+        DurableFiles.CreateDirectory(store.Data.FullName, isPrivate: true);
         var key = AccessKeyText.Create();
         // A leftover file would pass its permissions on to the key.
         File.Delete(path + ".new");

@@ -11,7 +11,8 @@ internal static class LogEventsPage
         (1000, "Requests and buckets"), (1100, "Replicas"), (1200, "Log store"), (1250, "PostgreSQL store"), (1300, "Node state"),
         (1400, "Membership"), (1450, "Ring changes"), (1500, "Hinted handoff"), (1600, "Anti-entropy"), (1700, "Tombstones"),
         (1750, "Listing"), (1800, "Access keys"), (1850, "Data types"), (2300, "Change feeds"), (2340, "Replication between clusters"),
-        (5000, "Front door"), (5100, "Starting nodes"), (5110, "Redis listener"), (5200, "TLS and certificates"), (5300, "Discovery"),
+        (5000, "Front door"), (5100, "Starting nodes"), (5110, "Redis listener"), (5130, "Open files and settings"),
+        (5200, "TLS and certificates"), (5300, "Discovery"),
         (6000, "Client libraries"),
     ];
 
