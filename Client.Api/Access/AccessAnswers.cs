@@ -99,7 +99,7 @@ internal sealed class AccessAnswers(ICoordinators coordinators, ClusterGrains gr
         {
             _anyone = new Known(answer, at);
         }
-        else if (answer.Key is null)
+        else if (answer.Key is null || answer.Doubt is not null)
         {
             _keys.TryRemove(hash, out _);
         }

@@ -60,6 +60,10 @@ public sealed record AccessAnswer([property: Id(0)] AccessState State, [property
     /// <summary>The node's clocks. A front door asks before its first request and then each second, and so keeps its time.</summary>
     [Id(2)]
     internal ClockReading? Clock { get; init; }
+
+    /// <summary>Why the node cannot tell whether the caller's key is in force; null if it can.</summary>
+    [Id(3)]
+    internal string? Doubt { get; init; }
 }
 
 /// <summary>The answer to a change of the keys, or to a question for them.</summary>

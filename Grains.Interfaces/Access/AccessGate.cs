@@ -39,8 +39,8 @@ internal sealed class AccessGate(IAccessAnswers answers, ClientLimits limits)
         var budget = limits.AreOn ? limits.BudgetOf(answers.KeyOf(text)?.Id, request.Address) : null;
         if (isCounted && budget is not null && limits.WaitOf(budget) is { } wait) return new(Denial.RateLimited with { RetryAfter = wait });
 
-        var (state, key) = await answers.FindAsync(text, cancellationToken);
-        return new(request.Needed.Check(state, key), state == AccessState.On ? key : null, budget);
+        var answer = await answers.FindAsync(text, cancellationToken);
+        return new(request.Needed.Check(answer), answer.State == AccessState.On ? answer.Key : null, budget);
     }
 }
 

@@ -17,6 +17,11 @@ internal readonly record struct Permission(AccessNeed Need, StringValues Buckets
         _ => IsGrantedTo(key) ? null : Denial.NoRight,
     };
 
+    /// <summary>The same. A key in doubt opens no bucket, but an administrator must still be able to recover the cluster.</summary>
+    public Denial? Check(AccessAnswer answer) => answer.Doubt is { } doubt && !IsAdministration(answer.Key)
+        ? new(DenialKind.NotReady, doubt)
+        : Check(answer.State, answer.Key);
+
     public bool IsGrantedTo(AccessKey key)
     {
         if (Buckets.Count == 0) return Rights == AccessRights.None && key.Allows(Need, null);
@@ -24,4 +29,8 @@ internal readonly record struct Permission(AccessNeed Need, StringValues Buckets
             if (!key.Allows(Need, bucket) || !key.RightsOn(bucket!).HasFlag(Rights)) return false;
         return true;
     }
+
+    private bool IsAdministration(AccessKey? key) =>
+        Need is AccessNeed.Key or AccessNeed.AdministerCluster && Rights == AccessRights.None
+        && key?.Allows(AccessNeed.AdministerCluster, null) == true;
 }

@@ -17,6 +17,10 @@ internal interface ICatalogGrain : IGrainWithStringKey
     /// <summary>Whether the node holds keys of a bucket. It first stores the catalog up to the version, which the caller has.</summary>
     [Alias("HasKeys"), ResponseTimeout("00:01:00")]
     ValueTask<bool> HasKeysAsync(string bucket, long version, string caller);
+
+    /// <summary>Whether the node holds keys of a bucket that would have kept it from changing its kind.</summary>
+    [Alias("IsInUse")]
+    ValueTask<bool> IsInUseAsync(string bucket);
 }
 
 /// <summary>The step from one version of the catalog to a later one. A step from version 0 is a snapshot.</summary>
@@ -38,7 +42,16 @@ internal sealed record CatalogNews(
     [property: Id(0)] RingState Agreed,
     [property: Id(1)] long Version,
     [property: Id(2)] long StoredVersion,
-    [property: Id(3)] ImmutableArray<CatalogRecord> Records);
+    [property: Id(3)] ImmutableArray<CatalogRecord> Records)
+{
+    /// <summary>The sender's name if it may have forgotten changes of the catalog; otherwise null.</summary>
+    [Id(4)]
+    public string? Forgetful { get; init; }
+
+    /// <summary>True if the sender may lack keys that it has acknowledged.</summary>
+    [Id(5)]
+    public bool IsRefilling { get; init; }
+}
 
 /// <summary>What all nodes of a cluster can do. A feature is used only once the cluster has its level.</summary>
 internal static class FeatureLevel

@@ -162,4 +162,8 @@ public sealed record HeldNames(
     /// <summary>The bucket's unfinished deletions, which the coordinator may have missed; null for none.</summary>
     [Id(4)]
     internal ImmutableArray<Deletion>? Deletions { get; init; }
+
+    /// <summary>The node may have forgotten keys, or that the bucket has changed its kind.</summary>
+    [Id(5)]
+    internal bool IsUnsure { get; init; }
 }

@@ -269,7 +269,7 @@ public sealed record ReadReply(
     [Id(5)]
     internal long KindVersion { get; init; }
 
-    /// <summary>The key is missing, but the node may have forgotten that the bucket became linearizable.</summary>
+    /// <summary>The node may have forgotten a value of the key, or that the bucket has changed its kind.</summary>
     [Id(6)]
     internal bool IsUnsure { get; init; }
 }

@@ -30,6 +30,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     private readonly SiblingPace _siblingPace = services.GetRequiredService<SiblingPace>();
     private readonly WorkUnderWay _requests = services.GetRequiredService<WorkUnderWay>();
     private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
+    private readonly BucketsInUse _inUse = services.GetRequiredService<BucketsInUse>();
     private readonly RequestRunner _runner = services.GetRequiredService<RequestRunner>();
     private readonly LinearizableRequests _linearizable = services.GetRequiredService<LinearizableRequests>();
     private readonly BucketChanges _changes = services.GetRequiredService<BucketChanges>();
@@ -184,6 +185,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         var outcome = await _writer.WriteAsync(target, new(content, context, precondition, precondition is null ? null : known));
         if (outcome.IsStoredNowhere) return await RetryIfOutdatedAsync(request, isDelete, target, outcome.Error!);
         if (outcome.Error is not null) return Refused(outcome.Error);
+        if (target.W.Count > 1) _inUse.NoteWritten(key.Bucket);
         await _siblingPace.WaitAsync(outcome.Set!, started, target.Deadline);
         return Written(key, context, outcome.LacksDelete && !isDelete ? await ReadBackAsync(target, outcome) : outcome.Set!, outcome.Dot);
     }

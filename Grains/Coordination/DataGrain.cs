@@ -71,7 +71,8 @@ public sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataGra
         }
 
         var ttl = request.Ttl ?? target.Bucket.Ttl;
-        var (error, value) = await _values.UpdateAsync(target, operation, request.Id, request.WithValue, ttl);
+        // An operation merges with whatever its reads have missed.
+        var (error, value) = await _values.UpdateAsync(target with { NeedsWitnesses = false }, operation, request.Id, request.WithValue, ttl);
         return Answer(error, value);
     }
 
@@ -107,6 +108,7 @@ public sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataGra
         // The node may have been away when the bucket got its type.
         if (target is { IsPlain: true } && (await _buckets.ReadAsync(key.Bucket, target.Deadline)).Error is null)
             (refusal, target) = await _runner.PrepareAsync(key, r, w, timeout, sloppy, target.Deadline);
+        if (target is { IsPlain: true } && await _buckets.CheckCatalogAsync(target.Deadline) is { } doubt) return (doubt, null);
         return target is { IsPlain: true }
             ? (RequestRules.Invalid(
                 "The bucket has no type: its values are bytes. One with 'conflict' \"merge\" and a 'type' has counters, registers, sets or "

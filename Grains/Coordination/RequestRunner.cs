@@ -93,7 +93,7 @@ internal sealed class RequestRunner(
         if (!clocks.IsChecked) await Waits.EndsWithinAsync(clocks.CheckAsync(), (timeout ?? options.RequestTimeout) / 4, time);
         var deadline = DeadlineOf(timeout);
         if (notAfter < deadline) deadline = notAfter.Value;
-        var found = await buckets.FindAsync(key.Bucket, deadline);
+        var found = await buckets.FindTrustedAsync(key.Bucket, deadline);
         if (found.Properties?.Consistency != Consistency.Linearizable && buckets.StateOf(key.Bucket) != BucketState.Plain)
             found = await buckets.FindDecidedAsync(key.Bucket, deadline);
         if (found.Properties is not { } bucket) return (found.Error!.NotDone(), null);
@@ -110,7 +110,8 @@ internal sealed class RequestRunner(
             var detail = $"The bucket is {EnumText.Of(bucket.Consistency)}: only its home replicas count, so that sloppy cannot be true.";
             return (RequestRules.Invalid(detail).NotDone(), null);
         }
-        return (null, new DataTarget(key, bucket, isSloppy, deadline) { KindVersion = catalog.KindVersionOf(key.Bucket) });
+        var kindVersion = catalog.KindVersionOf(key.Bucket);
+        return (null, new DataTarget(key, bucket, isSloppy, deadline) { KindVersion = kindVersion, NeedsWitnesses = true });
     }
 
     /// <summary>When a request must be answered.</summary>

@@ -110,7 +110,7 @@ internal sealed class ClusterGrain(
     {
         if (RequestRules.Check(key) is { } refusal) return new LocateResult(refusal, key, "", 0, 0, []);
         var deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
-        var bucket = await buckets.FindAsync(key.Bucket, deadline);
+        var bucket = await buckets.FindTrustedAsync(key.Bucket, deadline);
         if (bucket.Error is not null) return new LocateResult(bucket.Error, key, "", 0, 0, []);
 
         var ring = peers.Replicas.Ring;

@@ -52,6 +52,7 @@ public sealed partial class KeyRangeGrain(
             Deletions = Get<Peers>().Deletions,
             Catalog = Get<Peers>().Catalog,
             Journal = services.GetService<NodeJournals>(),
+            Witness = services.GetService<IWitness>(),
         };
         var merging = new ReplicaMerging(
             Indexes, Get<DeletionJournal>().AwaitsSweep, Get<ValueMerges>(), Get<DataTypeOptions>(), time, logger);

@@ -133,6 +133,7 @@ public static class KvSiloBuilderExtensions
         services.AddMeasured(ReplicaMetrics.Memories);
         services.AddSingleton<OwnReplicas>();
         services.AddSingleton<RangeCompleteness>();
+        services.AddSingleton<CatalogDoubt>().AddSingleton<BucketsInUse>().AddSingleton<IWitness, Witness>();
         services.AddSingleton(new CurrentRing(new RingSnapshot(1, new HashRing(options.Members, options.Ring))));
         services.AddSingleton<RingJournal>();
         services.AddSingleton(WithRingLog<RingAgreement>);

@@ -65,6 +65,16 @@ internal sealed partial class Replica
         }
     }
 
+    /// <summary>The versions of a bucket's first keys, without their values. It may be called on any thread.</summary>
+    public async Task<List<VersionedValue>> SampleAsync(string bucket, int keys)
+    {
+        await _turns;
+        var versions = new List<VersionedValue>();
+        foreach (var key in (await PageAsync(bucket, "", null)).Keys.Take(keys))
+            versions.AddRange((await Reads.ReadSoundAsync(key))?.WithoutValues().Siblings ?? []);
+        return versions;
+    }
+
     private async Task<(List<ObjectKey> Keys, string? Next)> PageAsync(string bucket, string prefix, string? after)
     {
         await _turns;

@@ -33,7 +33,8 @@ internal sealed partial class Replica(
     public IDotCounter Counter => store.Counter;
 
     public ReplicaReads Reads { get; } =
-        new(id, store, node.Ring, node.Completeness, observers, node.Failure, node.StateOf, hasType, node.Catalog, node.Deletions, logger);
+        new(id, store, node.Ring, node.Completeness, observers, node.Failure, node.StateOf, hasType, node.Catalog, node.Deletions,
+            node.Witness, logger);
 
     /// <summary>The keys whose writes have begun and are not committed yet.</summary>
     public ICollection<ObjectKey> InFlight => _inFlight.Keys;
@@ -49,6 +50,7 @@ internal sealed partial class Replica(
         await _turns;
         if (command.Content.ExpiresAt is not null && store.FindDigest(command.Key) is null)
             await Task.Delay(node.Memory.PauseBefore(command.Deadline.ToUnixTimeMilliseconds()), node.Time);
+        if (!await node.KnowsKindAsync(command.Key, command.KindVersion)) return Refused(WriteStatus.NeedsConsensus);
         if (!isOperation && hasType(command.Key.Bucket)) return Refused(WriteStatus.BucketHasType);
         if (node.StateOf(command.Key.Bucket) != BucketState.Plain) return Refused(WriteStatus.NeedsConsensus);
         if (command.KindVersion < node.Catalog?.KindVersionOf(command.Key.Bucket)) return Refused(WriteStatus.NeedsConsensus);
@@ -112,6 +114,7 @@ internal sealed partial class Replica(
     public async Task<WriteStatus> MergeAsync(MergeCommand command, Action? superseded, Action? changed)
     {
         await _turns;
+        if (!await node.KnowsKindAsync(command.Key, command.KindVersion)) return WriteStatus.NeedsConsensus;
         if (Reads.IsStale(command.RingVersion)) return WriteStatus.StaleRing;
         var isRepair = command.RepairTicket == RepairTicket;
         var cause = isRepair ? CommitCause.Exchange : CommitCause.Write;

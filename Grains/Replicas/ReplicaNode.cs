@@ -23,7 +23,13 @@ internal sealed record ReplicaNode(
 
     public NodeCatalog? Catalog { get; init; }
 
+    public IWitness? Witness { get; init; }
+
     public DiskLevel Disk => Store.Disk?.Level ?? DiskLevel.Normal;
+
+    /// <summary>False for a client's write, which has a kind version, if the node may have forgotten the bucket's kind.</summary>
+    public ValueTask<bool> KnowsKindAsync(ObjectKey key, long? kindVersion) =>
+        kindVersion is not null && Witness is { MayLackCatalog: true } ? new(Witness.KnowsKindAsync(key.Bucket)) : new(true);
 
     /// <summary>Whether a change would store a new value in space that is reserved. The cluster's own records always fit.</summary>
     public bool LacksSpaceFor(ObjectKey key, VersionSet held, VersionSet next, bool mayUseReserve) =>

@@ -12,7 +12,8 @@ namespace OrleansKv.Replicas;
 /// <summary>Reads what a <see cref="Replica"/> has committed. It never serves a value that fails its checksum.</summary>
 internal sealed class ReplicaReads(
     KeyRangeId id, IRangeStore store, CurrentRing ring, RangeCompleteness completeness, ICommitObserver[] observers, StoreFailure failure,
-    Func<string, BucketState> stateOf, Func<string, bool> hasType, NodeCatalog? catalog, DeletionTable deletions, ILogger logger)
+    Func<string, BucketState> stateOf, Func<string, bool> hasType, NodeCatalog? catalog, DeletionTable deletions, IWitness? witness,
+    ILogger logger)
 {
     /// <summary>Registers that are being reaped here, and are gone on all other replicas. Nothing may copy them any more.</summary>
     public HashSet<ObjectKey> LastCopies { get; } = [];
@@ -30,12 +31,15 @@ internal sealed class ReplicaReads(
         return ringVersion < version || !own.Contains(id.Node);
     }
 
+    /// <inheritdoc cref="IWitness.IsUnsure"/>
+    public bool IsUnsure(string bucket, long ringVersion) => witness?.IsUnsure(id.Range, ringVersion, bucket) == true;
+
     /// <summary>Answers a read at once, on any thread; null where it takes a turn of its own.</summary>
     public ReadReply? TryRead(ObjectKey key, long ringVersion)
     {
         if (IsStale(ringVersion)) return Replies.StaleRing;
-        var upTo = CompleteUpTo(key, ringVersion);
-        return store.TryRead(key, out var set) ? ReplyOf(key, set, Math.Min(upTo, CompleteUpTo(key, ringVersion))) : null;
+        var (upTo, isUnsure) = (CompleteUpTo(key, ringVersion), IsUnsure(key.Bucket, ringVersion));
+        return store.TryRead(key, out var set) ? ReplyOf(key, set, Math.Min(upTo, CompleteUpTo(key, ringVersion)), isUnsure) : null;
     }
 
     public async ValueTask<ReadReply> ReadAsync(ObjectKey key, long ringVersion)
@@ -45,9 +49,10 @@ internal sealed class ReplicaReads(
         {
             // As of before the read, which may take so long that what it finds is filled over meanwhile, and as of after it, which may have
             // found damage.
-            var before = CompleteUpTo(key, ringVersion);
+            var (before, isUnsure) = (CompleteUpTo(key, ringVersion), IsUnsure(key.Bucket, ringVersion));
             var set = await ReadRecordAsync(key);
-            if (ReplyOf(key, set, Math.Min(before, CompleteUpTo(key, ringVersion))) is { } reply) return reply;
+            isUnsure |= IsUnsure(key.Bucket, ringVersion);
+            if (ReplyOf(key, set, Math.Min(before, CompleteUpTo(key, ringVersion)), isUnsure) is { } reply) return reply;
         }
         catch (RecordDamagedException)
         {
@@ -66,6 +71,7 @@ internal sealed class ReplicaReads(
     /// <summary>Answers, on any thread, that the replica holds the version set of a digest; null where its index does not say so.</summary>
     public ReadReply? TryAnswerSame(ObjectKey key, long ringVersion, uint digest)
     {
+        if (IsUnsure(key.Bucket, ringVersion)) return null;
         // As of before and after the look, as with a read.
         var before = CompleteUpTo(key, ringVersion);
         if (IsStale(ringVersion) || store.FindDigest(key) != digest || deletions.FindUnfinished(key) is not null || IsFenced(key))
@@ -158,12 +164,11 @@ internal sealed class ReplicaReads(
 
     private bool IsFenced(ObjectKey key) => stateOf(key.Bucket) != BucketState.Plain || hasType(key.Bucket);
 
-    private ReadReply? ReplyOf(ObjectKey key, VersionSet? set, int upTo)
+    private ReadReply? ReplyOf(ObjectKey key, VersionSet? set, int upTo, bool isUnsure)
     {
         if (ReplyOf(set, upTo) is not { } reply) return null;
         if (IsFenced(key) || set?.IsRegister() == true) reply = reply with { IsFenced = true };
-        else if (set is null && completeness.IsUnsure && catalog is { State.Level: not FeatureLevel.Oldest })
-            reply = reply with { IsUnsure = true };
+        if (isUnsure) reply = reply with { IsUnsure = true };
         return WithKind(key, deletions.FindUnfinished(key) is { } deletion ? reply with { Deletion = deletion } : reply);
     }
 

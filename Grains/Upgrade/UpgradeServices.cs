@@ -23,8 +23,8 @@ internal static class UpgradeServices
         .LogSparingly<BucketLookup>();
 }
 
-internal sealed class UpgradingLookup(Peers peers, ClusterCatalog catalog, LevelOne old, BucketObjects objects)
-    : BucketLookup(peers, catalog)
+internal sealed class UpgradingLookup(Peers peers, ClusterCatalog catalog, BucketsInUse inUse, LevelOne old, BucketObjects objects)
+    : BucketLookup(peers, catalog, inUse)
 {
     public override ValueTask<(RequestError? Error, BucketProperties? Properties)> FindAsync(string bucket, DateTimeOffset deadline) =>
         old.IsInUse ? FindOldAsync(bucket, deadline) : base.FindAsync(bucket, deadline);

@@ -50,7 +50,7 @@ internal class BucketChanges(
         string bucket, BucketProperties asked, Func<BucketEntry, bool> stays, DateTimeOffset deadline, long? written = null)
     {
         var (wanted, isBegun) = (asked with { KeepsConflictUnderKeys = false, DeadNodes = null }, false);
-        var (error, former) = await lookup.FindAsync(bucket, deadline);
+        var (error, former) = await lookup.FindTrustedAsync(bucket, deadline);
         while (error is null || (error == CatalogRules.Raced && Now < deadline))
         {
             error = (await catalog.SyncAsync(former == wanted ? Now + Waits.Half(peers, deadline) : deadline)).Error;
@@ -104,13 +104,18 @@ internal class BucketChanges(
     public virtual async Task<(bool HasKeys, List<string> Absent)> FindKeysAsync(
         string bucket, Func<List<string>, bool> mayBeAbsent, DateTimeOffset deadline)
     {
-        var (present, version) = ((await catalog.SyncAsync(deadline, waitsForAll: true)).Nodes, peers.Catalog.State.Version);
+        var reach = await catalog.SyncAsync(deadline, waitsForAll: true);
+        var (present, version) = (reach.Nodes, peers.Catalog.State.Version);
         var nodes = peers.Ring.Snapshot.Nodes.ToList();
         var answers = await peers.AskAllAsync(
-            mayBeAbsent([.. nodes.Except(present)]) ? present : nodes.Union(present),
+            mayBeAbsent(Absent(present)) ? present : nodes.Union(present),
             (ICatalogGrain node) => node.HasKeysAsync(bucket, version, peers.Node), deadline > Now ? (deadline - Now) / 2 : default,
             (node, exception) => logger.CatalogNotSynced(node, exception.Reason()));
-        return (answers.ContainsValue(true), [.. nodes.Except(answers.Keys)]);
+        return (answers.ContainsValue(true), Absent(answers.Keys));
+
+        // An absent node may have the only copy left of what a refilling one has forgotten.
+        List<string> Absent(IEnumerable<string> heard) =>
+            nodes.Except(heard).ToList() is [_, ..] absent ? [.. absent.Union(nodes.Intersect(reach.Refilling))] : [];
     }
 
     private static RequestError InUse(BucketProperties former, BucketProperties wanted)
@@ -147,7 +152,8 @@ internal class BucketChanges(
         var remedy = losesType
             ? "A bucket gives up its type only while all nodes answer. Start or remove them first."
             : $"They may hold keys of the bucket, which has w={w}. Start or remove them, or state that they are dead with --dead.";
-        return new RequestError(KvErrorCode.QuorumNotMet, $"These nodes do not answer: {string.Join(", ", absent)}. {remedy}").NotDone();
+        var detail = $"These nodes are being refilled or do not answer: {string.Join(", ", absent)}. {remedy}";
+        return new RequestError(KvErrorCode.QuorumNotMet, detail).NotDone();
 
         // Fewer than W nodes cannot acknowledge a write alone. What they take with a lower w is set aside, but a CRDT cannot be.
         bool MayBeAbsent(List<string> nodes) =>

@@ -7,7 +7,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Coordination;
 
 /// <summary>Finds a bucket's properties in this node's copy of the catalog.</summary>
-internal class BucketLookup(Peers peers, ClusterCatalog catalog)
+internal class BucketLookup(Peers peers, ClusterCatalog catalog, BucketsInUse inUse)
 {
     /// <summary>Backups and older stores have properties as objects of this bucket. Clients cannot name it.</summary>
     internal const string ReservedBucket = Storage.SyncedWrites.Buckets;
@@ -38,6 +38,18 @@ internal class BucketLookup(Peers peers, ClusterCatalog catalog)
     public virtual ValueTask<(RequestError? Error, BucketProperties? Properties)> FindAsync(string bucket, DateTimeOffset deadline) =>
         peers.Catalog.Known.IsCompleted ? new((null, PropertiesOf(bucket))) : FindLaterAsync(bucket, deadline);
 
+    /// <summary>The same for a client's request. While the catalog is in doubt, it fails unless the bucket's kind is known.</summary>
+    public ValueTask<(RequestError? Error, BucketProperties? Properties)> FindTrustedAsync(string bucket, DateTimeOffset deadline) =>
+        peers.Catalog.Known.IsCompleted && !catalog.Doubt.IsInDoubt ? FindAsync(bucket, deadline) : FindInDoubtAsync(bucket, deadline);
+
+    /// <summary>Null if a client may be told that the catalog lacks something.</summary>
+    public async ValueTask<RequestError?> CheckCatalogAsync(DateTimeOffset deadline)
+    {
+        if (!await Waits.EndsWithinAsync(peers.Catalog.Known, Waits.Half(peers, deadline), peers.Time)) return NotKnown;
+        await catalog.ConfirmAsync(deadline);
+        return catalog.Doubt.Refuse();
+    }
+
     /// <summary>True for a bucket whose values have a type. Their cells are stored under another bucket's name.</summary>
     public virtual bool HasType(string bucket) => !bucket.StartsWith('$') && PropertiesOf(bucket).Type is not null;
 
@@ -58,7 +70,7 @@ internal class BucketLookup(Peers peers, ClusterCatalog catalog)
     public virtual async Task<BucketResult> ReadAsync(string bucket, DateTimeOffset deadline)
     {
         await catalog.SyncAsync(peers.Time.GetUtcNow() + Waits.Half(peers, deadline));
-        var (error, properties) = await FindAsync(bucket, deadline);
+        var (error, properties) = await FindTrustedAsync(bucket, deadline);
         return new BucketResult(error, properties);
     }
 
@@ -70,6 +82,26 @@ internal class BucketLookup(Peers peers, ClusterCatalog catalog)
         var owner when RegisterRecords.IsTransactions(owner) => Linearizable with { N = RegisterRecords.ReplicasOf(owner) },
         var owner => peers.Catalog.Find(owner)?.Properties ?? Defaults,
     };
+
+    private async ValueTask<(RequestError? Error, BucketProperties? Properties)> FindInDoubtAsync(string bucket, DateTimeOffset deadline)
+    {
+        var found = await FindAsync(bucket, deadline);
+        if (found.Error is not null || await IsKindKnownAsync(bucket, deadline)) return found;
+        await catalog.ConfirmAsync(deadline);
+        return !await IsKindKnownAsync(bucket, deadline) && catalog.Doubt.Refuse() is { } error
+            ? (error, null)
+            : await FindAsync(bucket, deadline);
+    }
+
+    /// <summary>A linearizable bucket stays so. One that was set up as eventual is to stay writable, even if it is empty.</summary>
+    private async ValueTask<bool> IsKindKnownAsync(string bucket, DateTimeOffset deadline)
+    {
+        if (!catalog.Doubt.IsInDoubt || bucket.StartsWith('$')) return true;
+        if (peers.Catalog.Find(bucket)?.Properties is { Consistency: not Consistency.Strong }) return true;
+        if (catalog.Doubt.Informants is not [_, ..] nodes) return false;
+        var asked = inUse.AskAsync(bucket, nodes);
+        return await Waits.EndsWithinAsync(asked, Waits.Half(peers, deadline), peers.Time) && await asked;
+    }
 
     private async ValueTask<(RequestError? Error, BucketProperties? Properties)> FindLaterAsync(string bucket, DateTimeOffset deadline) =>
         await Waits.EndsWithinAsync(peers.Catalog.Known, (deadline - peers.Time.GetUtcNow()) / 2, peers.Time)

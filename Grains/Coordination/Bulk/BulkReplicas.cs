@@ -43,7 +43,6 @@ internal sealed class BulkReplicas(Peers peers)
 
         void Note(int i, ReadReply reply) => answers[i] = peers.Deletions.Apply(new(bucket, keys[i].Key), reply) switch
         {
-            { IsUnsure: true } => new(Holding.Unusual),
             _ when reply.CompleteUpTo < completeUpTo || reply.IsFenced || reply.KindVersion > call.KindVersion => new(Holding.Unusual),
             { Status: ReadStatus.Missing } or { Status: ReadStatus.Found, Set.IsNothing: true } => new(Holding.Nothing),
             { Status: ReadStatus.Found, Set: { } set } when VersionSetCodec.MaxLengthOf(set) <= MaxHeldBytes => new(

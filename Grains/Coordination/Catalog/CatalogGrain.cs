@@ -6,13 +6,17 @@ using OrleansKv.Storage;
 namespace OrleansKv.Catalog;
 
 /// <summary>Serves other nodes' calls about the catalog.</summary>
-internal sealed class CatalogGrain(ClusterCatalog catalog, RingAgreement agreement, CatalogJournal journal, Peers peers, INodeStore store)
+internal sealed class CatalogGrain(
+    ClusterCatalog catalog, RingAgreement agreement, CatalogJournal journal, Peers peers, INodeStore store, BucketsInUse inUse)
     : PinnedGrain, ICatalogGrain
 {
     public async ValueTask StartAsync() => await catalog.Starting;
 
+    public async ValueTask<bool> IsInUseAsync(string bucket) => await inUse.HasAsync(bucket);
+
     public async ValueTask<CatalogNews> SyncAsync(CatalogNews news) => await catalog.InTurnAsync(async () =>
     {
+        if (news.Forgetful is { } node) catalog.Doubt.Note(node, isWitness: false);
         await Waits.EndsWithinAsync(agreement.LearnAsync(news.Agreed, news.Records), peers.Options.RequestTimeout, peers.Time);
         return agreement.NewsFor(news.Version);
     });

@@ -1,42 +1,80 @@
+using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
 using OrleansKv.Ring;
 
 namespace OrleansKv.Catalog;
 
 /// <summary>Exchanges the catalog with all nodes at once. Used in the turns of the ring grain.</summary>
-internal sealed class CatalogSync(Peers peers, RingAgreement agreement, ILogger<ClusterCatalog> logger)
+internal sealed class CatalogSync(
+    Peers peers, RingAgreement agreement, RangeCompleteness completeness, CatalogDoubt doubt, ILogger<ClusterCatalog> logger)
 {
     /// <summary>A change has several steps. Only its first waits for a node that has just died, which gossip does not know yet.</summary>
     private readonly Dictionary<string, (SiloAddress? Silo, long At)> _late = [];
 
-    /// <summary>Fails unless a majority of the members answers, and has stored the version.</summary>
+    public CatalogDoubt Doubt => doubt;
+
+    /// <summary>
+    /// Fails unless a majority of the members answers, and has stored the version. Without a version it must find every change. A majority
+    /// has stored each, so that takes half of the members as witnesses. If all members answer, nobody knows more.
+    /// </summary>
     public async Task<CatalogReach> RunAsync(DateTimeOffset deadline, bool waitsForAll, long version = 0)
     {
         var (reached, majority, grace) = (new HashSet<string>(), new TaskCompletionSource(), peers.Options.ReplicaTimeout / 2);
+        var (witnesses, confirmed, lapses) = (new HashSet<string>(), new TaskCompletionSource(), completeness.Lapses);
+        var refilling = new List<string>();
         var calls = peers.Nodes.Names.Union([peers.Node]).ToDictionary(static node => node, async node =>
         {
             if (await Fallible.FailureOfAsync(() => ExchangeAsync(node)) is { } reason) logger.CatalogNotSynced(node, reason);
         });
         var hasHope = 2 * Members().Count(node => !peers.Nodes.IsAway(node)) > Members().Count();
         await WaitAsync(Task.WhenAny(majority.Task, Task.WhenAll(calls.Values)), hasHope ? TimeSpan.MaxValue : grace);
+        if (version == 0 && HasMajority() && !confirmed.Task.IsCompleted)
+        {
+            var wait = Members().Except(reached).All(peers.Nodes.IsAway) ? grace : 2 * peers.Options.ReplicaTimeout;
+            await WaitAsync(Task.WhenAny(confirmed.Task, Task.WhenAll(calls.Values)), wait);
+        }
+
         var expected = calls.Keys.Where(node => waitsForAll && !peers.Nodes.IsSilent(node) && !IsLate(node)).ToList();
         await WaitAsync(Task.WhenAll(expected.Select(node => calls[node])), grace);
         foreach (var node in expected.Except(reached)) _late[node] = (peers.Nodes.AddressOf(node), peers.Time.GetTimestamp());
-        var error = HasMajority() ? null : new RequestError(
+        var present = Members().Where(reached.Contains).ToLookup(IsWitness);
+        var unconfirmed = version > 0 || confirmed.Task.IsCompleted
+            ? null
+            : doubt.Fail([.. present[true]], [.. present[false]], Members().Except(reached));
+        var error = HasMajority() ? unconfirmed : new RequestError(
             KvErrorCode.QuorumNotMet,
             $"This needs a majority of the nodes. No answer came from: {string.Join(", ", Members().Except(reached))}.").NotDone();
-        return new CatalogReach(error, [.. calls.Keys.Where(reached.Contains)]);
+        return new CatalogReach(error, [.. calls.Keys.Where(reached.Contains)]) { Refilling = [.. refilling] };
 
         bool HasMajority() => 2 * Members().Count(reached.Contains) > Members().Count();
+
+        bool IsWitness(string node) => node == peers.Node ? agreement.IsWitness : witnesses.Contains(node);
 
         ValueTask<bool> WaitAsync(Task work, TimeSpan most) =>
             Waits.EndsWithinAsync(work, deadline - peers.Time.GetUtcNow() is var left && left < most ? left : most, peers.Time);
 
         async Task ExchangeAsync(string node)
         {
-            if ((node == peers.Node && version == 0) || await agreement.ExchangeAsync(node) >= version) reached.Add(node);
+            var news = node == peers.Node && version == 0 ? null : await agreement.ExchangeAsync(node);
+            if (news is null || news.StoredVersion >= version) reached.Add(node);
+            if (news?.Forgetful is null) witnesses.Add(node);
+            if (news?.IsRefilling ?? completeness.IsRefilling) refilling.Add(node);
+            if (version == 0 && !confirmed.Task.IsCompleted) Judge(node);
             _late.Remove(node);
             if (HasMajority()) majority.TrySetResult();
+        }
+
+        void Judge(string node)
+        {
+            if (Members().All(reached.Contains) || (HasMajority() && 2 * Members().Count(IsWitness) >= Members().Count()))
+            {
+                doubt.Confirm(lapses);
+                confirmed.SetResult();
+            }
+            else
+            {
+                doubt.Note(node, IsWitness(node));
+            }
         }
     }
 
@@ -46,5 +84,9 @@ internal sealed class CatalogSync(Peers peers, RingAgreement agreement, ILogger<
         && peers.Time.GetElapsedTime(late.At) < peers.Options.RequestTimeout;
 }
 
-/// <summary>The nodes that have answered, and an error if they are no majority.</summary>
-internal sealed record CatalogReach(RequestError? Error, ImmutableArray<string> Nodes);
+/// <summary>The nodes that have answered, and an error if they are too few.</summary>
+internal sealed record CatalogReach(RequestError? Error, ImmutableArray<string> Nodes)
+{
+    /// <summary>Those of them that may lack keys which they have acknowledged.</summary>
+    public ImmutableArray<string> Refilling { get; init; } = [];
+}

@@ -25,6 +25,12 @@ internal static partial class CatalogLog
         1905, LogLevel.Warning,
         "This node began a new cluster on an empty disk, and has now found its old one. It discards the catalog that it began")]
     public static partial void FalseStart(this ILogger logger);
+
+    [LoggerMessage(1920, LogLevel.Warning, "This node refuses requests that depend on the catalog. {Reason}")]
+    public static partial void CatalogInDoubt(this ILogger logger, string reason);
+
+    [LoggerMessage(1921, LogLevel.Information, "This node serves by its catalog again")]
+    public static partial void CatalogDoubtEnded(this ILogger logger);
 }
 
 internal static class CatalogMetrics

@@ -22,6 +22,7 @@ internal class ClusterCatalog(
     private readonly TaskCompletionSource _attached = new();
     private Turns _turns = null!;
     private Task _deciding = Task.CompletedTask;
+    private Task _confirming = Task.CompletedTask;
 
     public static RequestError InDoubt { get; } =
         new(KvErrorCode.QuorumNotMet, "No majority of the nodes confirmed the change in time. It may still take effect.")
@@ -32,6 +33,8 @@ internal class ClusterCatalog(
     /// <summary>The node's first attempt to catch up.</summary>
     public Task Starting { get; private set; } = Task.CompletedTask;
 
+    public CatalogDoubt Doubt => sync.Doubt;
+
     protected Peers Peers => peers;
 
     protected DateTimeOffset Now => peers.Time.GetUtcNow();
@@ -40,7 +43,13 @@ internal class ClusterCatalog(
     public virtual Task AttachAsync()
     {
         _turns = new Turns();
-        _attached.TrySetResult();
+        if (_attached.TrySetResult())
+        {
+            // At once: a witness that answers now may be gone when the first request comes.
+            completeness.Lapsed += BeginConfirming;
+            Doubt.Raised += BeginConfirming;
+        }
+
         Starting = JoinAsync();
         return Task.CompletedTask;
     }
@@ -54,6 +63,21 @@ internal class ClusterCatalog(
     /// <summary>Fetches all changes that were acknowledged before the call, if a majority answers.</summary>
     public virtual Task<CatalogReach> SyncAsync(DateTimeOffset deadline, bool waitsForAll = false) =>
         InTurnAsync(() => sync.RunAsync(deadline, waitsForAll));
+
+    /// <summary>Tries to end a doubt about the catalog. Callers share their exchanges with the other nodes.</summary>
+    public async ValueTask ConfirmAsync(DateTimeOffset deadline)
+    {
+        if (!Doubt.IsInDoubt || !peers.Catalog.Known.IsCompleted) return;
+        var confirming = InTurnAsync(async () =>
+        {
+            // An exchange that is under way may have begun before the doubt, or before a witness came back.
+            await _confirming;
+            if (Doubt.IsInDoubt && _confirming.IsCompleted) _confirming = TryConfirmAsync();
+            await _confirming;
+            return true;
+        });
+        await Waits.EndsWithinAsync(confirming, Waits.Half(peers, deadline), peers.Time);
+    }
 
     /// <summary>Runs a rule on the newest catalog. After success, its change is in force on all nodes that answer.</summary>
     public virtual Task<RequestError?> ChangeAsync(Func<CatalogState, Ruling> rule, DateTimeOffset deadline) => InTurnAsync(async () =>
@@ -73,14 +97,18 @@ internal class ClusterCatalog(
     public virtual async Task JoinAsync()
     {
         var reach = await sync.RunAsync(Now + peers.Options.ReplicaTimeout, waitsForAll: !journal.WasWhole);
+        var members = peers.Ring.Snapshot.Ring.Members;
+        var hasMajority = 2 * members.Count(member => reach.Nodes.Contains(member.Node)) > members.Length;
         var isCurrent = journal.State.Version >= agreement.State.CatalogVersion;
-        if (peers.Catalog.State.Version > 0 ? journal.WasWhole || isCurrent : agreement.State.Catalog is null && reach.Error is null)
+        if (peers.Catalog.State.Version > 0 ? journal.WasWhole || isCurrent : agreement.State.Catalog is null && hasMajority)
             peers.Catalog.SetKnown();
+        BeginConfirming();
     }
 
-    /// <summary>Fetches the changes that gossip tells of.</summary>
+    /// <summary>Fetches the changes that gossip tells of, and those that a node may have forgotten.</summary>
     public async Task FollowAsync()
     {
+        await ConfirmAsync(Now + peers.Options.RequestTimeout);
         var members = peers.Members.Current.Members.Select(static member => member.Record);
         if (members.Any(each => each.Facts.CatalogVersion > journal.State.Version && peers.IsReachable(each.Node)))
             await sync.RunAsync(Now + peers.Options.ReplicaTimeout, waitsForAll: false);
@@ -97,6 +125,14 @@ internal class ClusterCatalog(
         bool IsNeeded() => journal.State.Version == 0
             ? peers.IsFirstMember && completeness.IsRemembered
             : completeness.IsUnsure && completeness.MayHaveLostVotes;
+    }
+
+    private void BeginConfirming() => _ = ConfirmAsync(Now).AsTask();
+
+    private async Task TryConfirmAsync()
+    {
+        if ((await sync.RunAsync(Now + peers.Options.ReplicaTimeout, waitsForAll: false)).Error is not null)
+            await Task.Delay(Retry, peers.Time);
     }
 
     private async Task DrainAsync()

@@ -70,10 +70,17 @@ internal sealed class RingAgreement(
     }
 
     /// <summary>What this node tells one whose catalog has that version.</summary>
-    public CatalogNews NewsFor(long version) => new(State, catalog.State.Version, catalog.StoredVersion, catalog.Since(version));
+    public CatalogNews NewsFor(long version) => new(State, catalog.State.Version, catalog.StoredVersion, catalog.Since(version))
+    {
+        Forgetful = IsWitness ? null : peers.Node,
+        IsRefilling = completeness.IsRefilling,
+    };
 
-    /// <summary>Brings this node and another to the same state. Returns the version of the catalog that the other has stored.</summary>
-    public async Task<long> ExchangeAsync(string node)
+    /// <summary>A new cluster has no catalog to forget, so its nodes need not first find out that they are new.</summary>
+    public bool IsWitness => completeness.IsWitness || (journal.Record.Catalog is null && !completeness.MayHaveLostVotes);
+
+    /// <summary>Brings this node and another to the same state. Returns what the other has said last.</summary>
+    public async Task<CatalogNews> ExchangeAsync(string node)
     {
         var (other, own, wait) = (peers.Grains.GetGrain<ICatalogGrain>(node), NewsFor(long.MaxValue), peers.Options.RequestTimeout);
         var news = await other.SyncAsync(own).AsTask().WaitAsync(wait, peers.Time);
@@ -81,7 +88,7 @@ internal sealed class RingAgreement(
         var learning = LearnAsync(news.Agreed, news.Records);
         // The news is in force already. This node's own disk may hang.
         if (learning.IsCompleted) await learning;
-        return news.StoredVersion;
+        return news;
     }
 
     /// <summary>Keeps what has not been kept yet: a state that the store did not take, and what tells the data directory from others.</summary>

@@ -72,11 +72,15 @@ internal sealed class CellPages(Peers peers, DataTarget target, string prefix, b
         for (var pause = QuorumRead.Retry.First; ; pause = QuorumRead.Retry.After(pause))
         {
             var range = KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, peers.Replicas.Ring.KeyRanges);
-            var replicas = Replicas = new RangeReplicas(peers, range, target.Bucket.N, target.R, target.IsSloppy, target.Deadline);
+            var replicas = Replicas = new RangeReplicas(peers, range, target.Bucket.N, target.R, target.IsSloppy, target.Deadline)
+            {
+                NeedsWitnesses = target.NeedsWitnesses,
+            };
             var request = new HeldNamesRequest(
                 CellNames.BucketOf(target.Key.Bucket), _cells, _after, size, replicas.RingVersion, OnlyThere: true);
             await replicas.ListAsync(request with { At = At, IsCount = isCount }, withCells: withContent);
-            var missed = replicas.Missed("Too few of the key's home replicas answered the read.");
+            var hasValue = _after is not null || replicas.Answers.Exists(static answer => answer.Names.Keys.Length > 0);
+            var missed = replicas.Missed("Too few of the key's home replicas answered the read.", hasValue);
             if (missed is null || !await replicas.TryPauseForRetryAsync(pause)) return missed;
         }
     }

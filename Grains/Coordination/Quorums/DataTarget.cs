@@ -16,8 +16,11 @@ internal sealed record DataTarget(ObjectKey Key, BucketProperties Bucket, bool I
     /// <summary>See <see cref="NodeCatalog.KindVersionOf"/>; null for background work.</summary>
     public long? KindVersion { get; init; }
 
-    /// <summary>The key must be absent. A node that forgot a change of kind and one that missed it must not make a second winner.</summary>
+    /// <summary>The key must be absent.</summary>
     public bool IsCreate { get; init; }
+
+    /// <summary>Whether "no value" is an answer to a client, which replicas that may have forgotten cannot give.</summary>
+    public bool NeedsWitnesses { get; init; }
 
     public bool IsPlain => !IsLinearizable && Bucket.Type is null;
 
@@ -39,7 +42,7 @@ internal sealed record DataTarget(ObjectKey Key, BucketProperties Bucket, bool I
 
     /// <summary>False for the reply of a replica that knows the bucket as another kind.</summary>
     public bool Fits(ReadReply reply) =>
-        !(reply.IsFenced && IsPlain) && !(reply.KindVersion > KindVersion) && !(reply.IsUnsure && IsCreate);
+        !(reply.IsFenced && IsPlain) && !(reply.KindVersion > KindVersion);
 
     /// <summary>A cell of a value of a data type.</summary>
     /// <param name="path">Its path.</param>

@@ -84,6 +84,7 @@ internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
         }
 
         var joined = _peers.Deletions.Apply(target.Key, answers.Join());
+        if (Array.Exists(replies, static reply => reply!.IsUnsure) && joined.Live(_peers.Time.GetUtcNow()).IsEmpty) return null;
         reader.ValueSizes.Note(_position, joined.ValueBytes());
         for (var i = 0; i < replies.Length; i++)
         {

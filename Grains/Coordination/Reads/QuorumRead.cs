@@ -95,7 +95,7 @@ internal sealed partial class QuorumRead
             if (read._awaited is { } calls) await Waits.EndsWithinAsync(Task.WhenAll(calls), Waits.Half(peers, deadline), peers.Time);
             // Another try waits for them again only if they have answered.
             if (read._awaited?.Exists(static call => !call.IsCompleted) == true) minters = [];
-            if (await read.WaitAsync() is not { } error)
+            if ((await read.WaitAsync() ?? await read.AwaitWitnessesAsync(wait)) is not { } error)
             {
                 var joined = read.Join();
                 if (joined.IsNothing && !read.IsKnownToBeNothing && read._fetch is null)
@@ -277,11 +277,12 @@ internal sealed partial class QuorumRead
     private void Take(int replica, ReadReply reply, bool isDigest)
     {
         if (!Quorum.IsOpen(replica)) return;
+        if (reply.IsUnsure && _target.NeedsWitnesses) (_unsure ??= []).Add(replica);
         switch (reply.Status)
         {
             case ReadStatus.Found or ReadStatus.Missing when !_target.Fits(reply):
                 RefusedBy(Quorum.NodeOf(replica));
-                Quorum.Close(replica, ReplicaStatus.Refused, "The replica knows another kind of bucket, or may have forgotten one.");
+                Quorum.Close(replica, ReplicaStatus.Refused, "The replica knows another kind of bucket.");
                 break;
             case ReadStatus.Found or ReadStatus.Missing when reply.CompleteUpTo < _homes.Length && _fallbacks is null:
                 MetIncomplete = true;

@@ -40,12 +40,23 @@ internal sealed class RangeReplicas(
     private bool _mayAnswerLater;
     private bool _isOver;
     private int _homesAnswered;
+    private int _unsure;
 
     /// <summary>The version of the ring by which they are chosen.</summary>
     public long RingVersion => _table.Ring.VersionOf(range);
 
     /// <summary>What they have answered.</summary>
     public List<ReplicaNames> Answers { get; } = [];
+
+    /// <summary>Whether to ask on until the answers also show what is not there.</summary>
+    public bool NeedsWitnesses { get; init; } = true;
+
+    /// <summary>True if the answers rest on replicas that may have forgotten keys, and another home replica may know more.</summary>
+    private bool LacksWitnesses =>
+        NeedsWitnesses && _unsure > 0 && _homesAnswered < Homes.Count(Counts)
+        && Answers.Count(static answer => answer.IsHome && !answer.Names.IsUnsure) < Needed.Count;
+
+    private bool NeedsMore => _homesAnswered < Needed.Count || LacksWitnesses;
 
     private ImmutableArray<ReplicaReference> Homes => _table.HomeReplicas(range, n);
 
@@ -60,7 +71,11 @@ internal sealed class RangeReplicas(
             && Homes.Where(Counts).Count(home => peers.IsReachable(home.Node)) <= _homesAnswered);
 
     /// <summary>The failure, in words, when the answers are not enough; null when they are.</summary>
-    public RequestError? Missed(string detail) => IsEnough ? null : Failure(detail);
+    /// <param name="detail">The words for too few answers.</param>
+    /// <param name="hasValue">True if the caller has found what it looks for, and tells nobody that something is missing.</param>
+    public RequestError? Missed(string detail, bool hasValue = false) => !IsEnough ? Failure(detail)
+        : LacksWitnesses && !hasValue ? Failure($"{detail} One that did has a new, damaged or copied store, and may have forgotten keys.")
+        : null;
 
     /// <summary>A failure for which replicas are the reason, in words, with what each of them did.</summary>
     public RequestError Failure(string detail) =>
@@ -108,9 +123,8 @@ internal sealed class RangeReplicas(
         var asked = homes.Take(Needed.Count).Select(home => AskAsync(home, request, withCells, isHome: true)).ToList();
         await Waits.EndsWithinAsync(Task.WhenAll(asked), Patience, peers.Time);
         // Whoever answers first counts.
-        if (_homesAnswered < Needed.Count)
-            asked.AddRange(homes.Skip(Needed.Count).Select(home => AskAsync(home, request, withCells, isHome: true)));
-        while (_homesAnswered < Needed.Count && asked.Count > 0) asked.Remove(await Task.WhenAny(asked));
+        if (NeedsMore) asked.AddRange(homes.Skip(Needed.Count).Select(home => AskAsync(home, request, withCells, isHome: true)));
+        while (NeedsMore && asked.Count > 0) asked.Remove(await Task.WhenAny(asked));
         _isOver = true;
     }
 
@@ -184,6 +198,9 @@ internal sealed class RangeReplicas(
             Answers.Add(new ReplicaNames(replica.Node, isHome, names));
             _outcomes.Add(new ReplicaOutcome(replica.Node, ReplicaStatus.Ok, null));
             if (isHome) _homesAnswered++;
+            if (names.IsUnsure) _unsure++;
+            // The nodes of a new cluster soon know that they lack nothing.
+            _mayAnswerLater |= names.IsUnsure && peers.Catalog.State.Version == 0;
         }
         catch (Exception exception)
         {

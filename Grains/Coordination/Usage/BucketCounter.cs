@@ -17,6 +17,9 @@ internal sealed class BucketCounter(Peers peers, BucketLookup lookup, NodeLinks 
             return new(refusal, []);
         if (!await Waits.EndsWithinAsync(peers.Catalog.Known, peers.Options.ReplicaTimeout, peers.Time))
             return new(BucketLookup.NotKnown, []);
+        var deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
+        foreach (var name in names)
+            if ((await lookup.FindTrustedAsync(name, deadline)).Error is { } doubt) return new(doubt, []);
         if (peers.Catalog.State.Level == FeatureLevel.Oldest)
             await Task.WhenAll(peers.Ring.Snapshot.Nodes.Except([peers.Node]).Select(async node => await links.To(node).ProveAsync()));
         var counted = await Task.WhenAll(names.GroupBy(name => lookup.PropertiesOf(name).N, (n, same) => CountAsync([.. same], n)));

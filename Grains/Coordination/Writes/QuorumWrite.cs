@@ -372,7 +372,7 @@ internal sealed class QuorumWrite
         WriteStatus.StoreOverloaded => "Too much waits for the node's disk.",
         WriteStatus.StoreFailed => "The node's store has failed, or cannot be reached.",
         WriteStatus.BucketHasType => "The bucket has got a type, as far as the node knows: its values are changed by operations.",
-        WriteStatus.NeedsConsensus => "The bucket is changing its consistency, type or n, or has just done so.",
+        WriteStatus.NeedsConsensus => "The bucket is changing its consistency, type or n, or may have done so.",
         _ => status.ToString(),
     };
 

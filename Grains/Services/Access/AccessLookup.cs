@@ -33,7 +33,10 @@ internal sealed class AccessLookup(Peers peers, ClusterCatalog catalog, AccessOp
     {
         await Waits.EndsWithinAsync(peers.Catalog.Known, peers.Options.ReplicaTimeout, peers.Time);
         if (State == AccessState.Unknown) return new AccessAnswer(AccessState.Unknown, null);
+        // Requests that run in spite of a lasting doubt must not each wait for the absent nodes.
+        if (!catalog.Doubt.IsLasting) await catalog.ConfirmAsync(Deadline);
         if (CheckAtOnce(text) is { } answer) return answer;
+        if (catalog.Doubt.Refuse() is { } doubt) return new AccessAnswer(AccessState.On, KnownKey(text!)) { Doubt = doubt.Detail };
         await SeekAsync();
         return new AccessAnswer(AccessState.On, KnownKey(text!));
     }
@@ -44,7 +47,8 @@ internal sealed class AccessLookup(Peers peers, ClusterCatalog catalog, AccessOp
         var state = State;
         if (state == AccessState.Unknown) return null;
         if (state == AccessState.Off || text is null) return new AccessAnswer(state, null);
-        return KnownKey(text) is { } key ? new AccessAnswer(state, key) : null;
+        // The node's own settings vouch for the configured key.
+        return KnownKey(text) is { } key && (!catalog.Doubt.IsInDoubt || key.Id == _configured?.Id) ? new AccessAnswer(state, key) : null;
     }
 
     /// <summary>The key with a text, if it is in force; null for any other text.</summary>

@@ -29,6 +29,7 @@ internal sealed class BackupGrain(
         // A majority has stored each change, so half of the members are enough to find it.
         ImmutableArray<string> gaps = 2 * absent.Count <= ring.Ring.Members.Length ? []
             : [$"Bucket properties, deletions and access keys may be out of date: {string.Join(", ", absent)} did not answer."];
+        if (gaps.IsEmpty && reach.Error is not null && catalog.Doubt.Refuse() is { } doubt) gaps = [doubt.Detail];
         var snapshot = (state with { Links = state.Links.Clear() }).Snapshot();
         var defaults = Encoding.UTF8.GetString(BucketDocument.Write(buckets.Defaults).AsSpan());
         return new BackupSourceReply(null, new BackupSource(options.Value.ClusterId, now, ring.KeyRanges, snapshot, defaults, gaps));

@@ -116,6 +116,7 @@ internal sealed class FeedReader(
         if (properties is { Changes: false }) error = (await buckets.ReadAsync(bucket, deadline)).Error;
         var known = catalog.FindWritten(bucket);
         if (known is { Properties.Changes: true }) return (null, known);
+        error ??= await buckets.CheckCatalogAsync(deadline);
         if (error is not null) return (error with { Code = KvErrorCode.QuorumNotMet }, null);
         // Only a drop takes a bucket's properties away. A linearizable bucket keeps some.
         var isDropped = known?.Properties.IsDropped ?? (hadFeed || peers.Deletions.CutoffOf((BucketLookup.ReservedBucket, bucket)) > 0);

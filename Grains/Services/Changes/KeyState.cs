@@ -61,7 +61,7 @@ internal sealed class KeyState(ObjectKey key, int range, RingSnapshot ring, int 
         && Voters.Count(reply => RegisterRecords.BallotOf(reply.Set ?? VersionSet.Empty) == RegisterRecords.BallotOf(Set)) >= Majority;
 
     private IEnumerable<ReadReply> Voters => AtHome.Select(static answer => answer.Held.Reply)
-        .Where(reply => reply.Status != ReadStatus.Corrupt && reply.CompleteUpTo >= Homes.Length);
+        .Where(reply => reply.Status != ReadStatus.Corrupt && reply.CompleteUpTo >= Homes.Length && !reply.IsUnsure);
 
     public bool HasAnswered(string node) => Answers.Exists(answer => answer.Node == node);
 

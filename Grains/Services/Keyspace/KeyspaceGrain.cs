@@ -36,7 +36,8 @@ internal sealed class KeyspaceGrain(
     {
         // The node may have been away when a database was created. One read brings the whole catalog.
         if (names.FirstOrDefault(name => buckets.StateOf(name) != BucketState.Linearizable) is { } unknown
-            && (await buckets.ReadAsync(unknown, Deadline)).Error is { } unread && !catalog.Known.IsCompleted)
+            && (await buckets.ReadAsync(unknown, Deadline)).Error is { } unread
+            && (!catalog.Known.IsCompleted || catalog.State.Level != FeatureLevel.Oldest))
             return Failed(unread);
         var found = names.Where(name => buckets.StateOf(name) != BucketState.Plain).ToList();
         foreach (var (error, _) in await Task.WhenAll(found.Select(name => buckets.FindDecidedAsync(name, Deadline))))
@@ -132,6 +133,7 @@ internal sealed class KeyspaceGrain(
             bucket, static _ => true, peers.Time.GetUtcNow() + (2 * Waits.Half(peers, Deadline)));
         // Afterwards: the keys may be the first ones of a database that was just created.
         if ((await buckets.FindDecidedAsync(bucket, Deadline)).Error is { } error) return (null, Failed(error));
+        if (ScanOf(bucket) is null && await buckets.CheckCatalogAsync(Deadline) is { } doubt) return (null, Failed(doubt));
         var instead = hasKeys || IsSetUp(bucket) ? Failed(NotLinearizable(bucket)) : new(null, []);
         return (ScanOf(bucket), instead);
     }

@@ -94,7 +94,7 @@ public sealed class ListingGrain(IServiceProvider services) : Grain, IListingGra
 
         var began = _peers.Time.GetUtcNow();
         var deadline = began + _peers.Options.RequestTimeout;
-        var bucket = await _buckets.FindAsync(request.Bucket, deadline);
+        var bucket = await _buckets.FindTrustedAsync(request.Bucket, deadline);
         if (bucket.Error is { } error) return new(error, [], null);
         var listing =
             new RangeListing(_reader, _merges, _values, _registers, request.Bucket, bucket.Properties!, prefix, withValues, deadline);
@@ -148,6 +148,7 @@ public sealed class ListingGrain(IServiceProvider services) : Grain, IListingGra
         if (ListToken.Read(after, BucketLookup.ReservedBucket, "", 1) is not { } start) return new(BadToken, [], null);
         var from = start.After ?? "";
         var deadline = _peers.Time.GetUtcNow() + _peers.Options.RequestTimeout;
+        if (await _buckets.CheckCatalogAsync(deadline) is { } doubt) return new(doubt, [], null);
         while (true)
         {
             cancellationToken.ThrowIfCancellationRequested();

@@ -35,6 +35,7 @@ internal sealed class ReplicaListing(
         {
             // As for reads: before and after, since what is lacking may be filled, or damage be found, in between.
             var before = completeness.CompleteUpTo(id.Range, request.RingVersion, kinds);
+            var wasUnsure = reads.IsUnsure(request.Bucket, request.RingVersion);
             var index = await held.GetKeysAsync();
             var (keys, isLast) = withCells && !request.IsCount ? await ShowCellsAsync(index, request) : await NameAsync(index, request);
             if (reads.IsStale(request.RingVersion)) return Without(ExchangeStatus.StaleRing);
@@ -43,6 +44,7 @@ internal sealed class ReplicaListing(
                 ExchangeStatus.Ok, keys, isLast, Math.Min(before, completeness.CompleteUpTo(id.Range, request.RingVersion, kinds)))
             {
                 Deletions = unfinished.IsEmpty ? null : unfinished,
+                IsUnsure = wasUnsure || reads.IsUnsure(request.Bucket, request.RingVersion),
             };
         }
         catch (IOException exception)

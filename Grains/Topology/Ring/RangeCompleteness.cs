@@ -15,6 +15,8 @@ public sealed class RangeCompleteness
     /// <summary>Ranges in which damage was found, and is not being made good yet.</summary>
     private ImmutableHashSet<int> _doubted = [];
     private volatile RecordKinds _suspect = RecordKinds.All;
+    private volatile int _lapses;
+    private volatile int _caughtUpAt = -1;
 
     /// <summary>The largest N for which the node's replica of a range has all that it acknowledged to buckets of that N and of smaller ones: 0 when nothing is known, or sure.</summary>
     /// <param name="range">The range.</param>
@@ -27,9 +29,12 @@ public sealed class RangeCompleteness
     internal RecordKinds Suspect { get => _suspect; set => _suspect = value; }
 
     /// <summary>Like <see cref="CompleteUpTo(int, long)"/>, for the given kinds of records.</summary>
-    internal int CompleteUpTo(int range, long version, RecordKinds kinds)
+    internal int CompleteUpTo(int range, long version, RecordKinds kinds) => IsRemembered ? FilledUpTo(range, version, kinds) : 0;
+
+    /// <summary>The same, also for a new node that most others have not met yet.</summary>
+    internal int FilledUpTo(int range, long version, RecordKinds kinds)
     {
-        if (!IsRemembered || (!_doubted.IsEmpty && _doubted.Contains(range))) return 0;
+        if (!_doubted.IsEmpty && _doubted.Contains(range)) return 0;
         if ((Suspect & kinds) == 0) return int.MaxValue;
         if (_filling is not { } filling) return 0;
         if (filling.IsEmpty || !filling.TryGetValue(range, out var known)) return int.MaxValue;
@@ -40,7 +45,28 @@ public sealed class RangeCompleteness
     public bool? LostDisk { get; internal set; }
 
     /// <summary>Whether the store was found to be new, damaged or a copy since the node started.</summary>
-    internal bool MayHaveLostVotes { get; set; }
+    internal bool MayHaveLostVotes
+    {
+        get => _lapses > 0;
+        set
+        {
+            if (!value) return;
+            _lapses++;
+            Lapsed?.Invoke();
+        }
+    }
+
+    /// <summary>Raised each time that this is found.</summary>
+    internal event Action? Lapsed;
+
+    /// <summary>How often it was found.</summary>
+    internal int Lapses => _lapses;
+
+    /// <summary>True if the node's catalog has every change that the node ever stored. A crash takes only plain records.</summary>
+    internal bool IsWitness => _caughtUpAt == _lapses || (_lapses == 0 && (LostDisk == false || Suspect == RecordKinds.Plain));
+
+    /// <summary>Says that the node has fetched the catalog from enough witnesses, after so many <see cref="Lapses"/>.</summary>
+    internal void CaughtUp(int lapses) => _caughtUpAt = Math.Max(_caughtUpAt, lapses);
 
     /// <summary>This process has changed the catalog. So each vote that the node may have lost was for a decided decree.</summary>
     internal bool HasDecided { get; set; }
@@ -59,6 +85,9 @@ public sealed class RangeCompleteness
 
     /// <summary>The number of ranges that are known to lack something; null while nothing is known.</summary>
     public int? Lacking => _filling?.Values.Count(static known => known.UpTo < int.MaxValue);
+
+    /// <summary>True from when the node is found to lack something until all its ranges are filled.</summary>
+    internal bool IsRefilling => IsDoubted || (Lacking is { } lacking ? lacking > 0 : MayHaveLostVotes);
 
     /// <summary>The ranges that are being filled, or were since the filling under way began; null while nothing is known.</summary>
     internal IEnumerable<int>? Filling => _filling?.Keys;

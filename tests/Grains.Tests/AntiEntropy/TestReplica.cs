@@ -45,7 +45,7 @@ internal sealed class TestReplica : IReplicaExchangeGrain, IReplicaTransferGrain
         var (silo, time) = (new LocalNode(node), coordination.Time);
         var states = new NodeStates(store, new HybridLogicalClock(time, TimeSpan.FromMinutes(1)), time, NullLogger<NodeStates>.Instance);
         var services = new ServiceCollection()
-            .AddSingleton(new BucketLookup(coordination, null!))
+            .AddSingleton(new BucketLookup(coordination, null!, null!))
             .AddSingleton(coordination)
             .AddSingleton(new NodeIndex(store))
             .AddSingleton(fakes.Reader)

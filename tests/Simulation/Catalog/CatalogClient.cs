@@ -38,14 +38,15 @@ internal sealed class CatalogClient(SimulatedWorld world)
         return isDone;
     }
 
-    public async Task<bool> PutAsync(SimulatedNode node, ObjectKey key, WriteMode mode)
+    public async Task<bool> PutAsync(SimulatedNode node, ObjectKey key, WriteMode mode, bool repeatsUnknown = false)
     {
         var value = $"raced-{++_values}";
         var request = new PutRequest(
             key, [.. Encoding.ASCII.GetBytes(value)], null, null, mode == WriteMode.IfAbsent ? new(MustBeAbsent: true, []) : null,
             mode == WriteMode.One ? new QuorumSize(QuorumKind.Count, 1) : null, null);
         var result = await world.AskAsync(node, (ICoordinatorGrain grain) => grain.PutAsync(request, default));
-        if (!Note(node, $"put {key.Bucket}/{key.Key} {value} {mode}", result is not null, result?.Error?.Detail)) return false;
+        if (!Note(node, $"put {key.Bucket}/{key.Key} {value} {mode}", result is not null, result?.Error?.Detail))
+            return repeatsUnknown && result?.Error?.Outcome == FailureOutcome.Unknown && await PutAsync(node, key, mode);
         History.Writes.Add(new(key, value, mode, world.Now, result!.Revision));
         return true;
     }

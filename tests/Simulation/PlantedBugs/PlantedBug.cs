@@ -259,8 +259,26 @@ internal static class PlantedBug
     /// <summary>A member that may have lost votes on the catalog counts like any other.</summary>
     public const string LostCatalogVotes = "lost-catalog-votes";
 
-    /// <summary>Such a member counts when a create asks whether the key is absent.</summary>
+    /// <summary>Such a member counts as a witness of the catalog, and of absent keys.</summary>
     public const string LostCatalogCreates = "lost-catalog-creates";
+
+    /// <summary>A replica that may have forgotten a key helps to say that it has no value.</summary>
+    public const string ForgetfulSaysMissing = "forgetful-says-missing";
+
+    /// <summary>Such a replica counts for a listing.</summary>
+    public const string ForgetfulLists = "forgetful-lists";
+
+    /// <summary>Such a replica takes writes to a bucket whose kind it may have forgotten.</summary>
+    public const string ForgetfulTakesWrites = "forgetful-takes-writes";
+
+    /// <summary>Its node helps to say that a bucket is empty, and may change its kind.</summary>
+    public const string ForgetfulSaysEmpty = "forgetful-says-empty";
+
+    /// <summary>Access keys are checked against a catalog that is in doubt.</summary>
+    public const string DoubtedKeyAccepted = "doubted-key-accepted";
+
+    /// <summary>Writes that a node took alone show that their bucket has kept its kind.</summary>
+    public const string StraysProveKind = "strays-prove-kind";
 
     /// <summary>A withdrawn access key leaves the catalog, so a node's settings add it again.</summary>
     public const string WithdrawnKeyForgotten = "withdrawn-key-forgotten";

@@ -134,7 +134,7 @@ internal sealed class CatalogScenarios(Stage stage)
         foreach (var node in new[] { stage.B, stage.C })
         {
             await Task.WhenAll(
-                _client.SetAsync(node, "other", Counters),
+                _client.SetAsync(node, "other", Counters), _client.ListKeysAsync(node), _client.ReadAsync(node, ("locks", Keys[0])),
                 _client.PutAsync(node, ("locks", Keys[1]), WriteMode.IfAbsent),
                 _client.PutAsync(node, ("locks", Keys[2]), WriteMode.Quorum));
         }
@@ -246,11 +246,9 @@ internal sealed class CatalogScenarios(Stage stage)
     private async Task SetAsync(SimulatedNode node, string bucket, BucketProperties properties) =>
         stage.Expect(await _client.SetAsync(node, bucket, properties), $"{node.Name} did not change {bucket}");
 
-    /// <summary>A write by consensus fails if its proposer has just been cut off.</summary>
+    /// <summary>A create by consensus may end as unknown, once, if its proposer has just been cut off.</summary>
     private Task PutAllAsync(SimulatedNode node, string bucket, WriteMode mode) => Task.WhenAll(Keys.Select(async key =>
-    {
-        for (var attempt = 0; attempt < 3; attempt++)
-            if (await _client.PutAsync(node, (bucket, key), mode)) return;
-        stage.Expect(false, $"{node.Name} did not write {bucket}/{key}");
-    }));
+        stage.Expect(
+            await _client.PutAsync(node, (bucket, key), mode, repeatsUnknown: mode == WriteMode.IfAbsent),
+            $"{node.Name} did not write {bucket}/{key}")));
 }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Reflection;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Configuration;
+using OrleansKv.Backup;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Listing;
@@ -98,8 +99,11 @@ internal sealed class ClientCallCheck(AccessLookup access) : IAccessCheck
     /// <exception cref="SiloUnavailableException">The node cannot tell yet. Clients try it again, here or at another node.</exception>
     private async ValueTask<AccessKey?> KeyOfAsync(string? text, AccessNeed need, string? bucket, object? request)
     {
-        var (state, key) = await access.CheckAsync(text);
-        var denial = new Permission(need, bucket).Check(state, key);
+        var answer = await access.CheckAsync(text);
+        var (state, key) = answer;
+        // These name no bucket, and yet read or write values.
+        if (answer.Doubt is { } doubt && request is TransactionRequest or BackupCursor) throw new SiloUnavailableException(doubt);
+        var denial = new Permission(need, bucket).Check(answer);
         if (denial?.Kind == DenialKind.NotReady) throw new SiloUnavailableException(denial.Detail);
         if (denial is not null) throw new AccessRefusedException(denial.Kind == DenialKind.NoRight, denial.Detail);
         if (state == AccessState.Off) return null;
