@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using OrleansKv.Simulation.Checks;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Scenarios;
@@ -24,6 +25,24 @@ public sealed class SimulationPageTests
 
     [Fact]
     public void Every_scenario_is_in_the_page() => AssertNamed(DirectedScenario.All.Select(static scenario => scenario.Name));
+
+    [Fact]
+    public void Every_exemption_quotes_the_guarantees()
+    {
+        var guarantees = File.ReadAllText(Path.Combine(RepositoryRoot(), "docs/develop/guarantees.md"));
+        var text = Regex.Replace(guarantees, @"\]\([^)]*\)|\[|\*\*", "");
+        text = Regex.Replace(text, @"\s+", " ");
+        var section = Page.Split("\n### Exemptions\n")[1].Split("\n#")[0];
+        var rows = section.Split('\n').Where(static line => line.StartsWith('|')).Skip(2).ToList();
+
+        Assert.NotEmpty(rows);
+        Assert.All(rows, row =>
+        {
+            var quotes = Regex.Matches(row.Split('|')[^2], "\"([^\"]+)\"");
+            Assert.NotEmpty(quotes);
+            Assert.All(quotes, quote => Assert.Contains(quote.Groups[1].Value, text, StringComparison.Ordinal));
+        });
+    }
 
     /// <summary>As the first cell of a row of a table: where it is explained.</summary>
     private static void AssertNamed(IEnumerable<string> names)

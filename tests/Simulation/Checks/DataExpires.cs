@@ -13,7 +13,7 @@ internal sealed class DataExpires : ICheck
 
     public string Promise =>
         "No read, count or list shows a change of a CRDT twice, or after its time to live, and all its records can be reaped. In a strong "
-        + "bucket that lost no copy, a change is visible until the window that it joined ends, and no longer.";
+        + "bucket, a change is visible until the window that it joined ends, and no longer.";
 
     public IEnumerable<(TimeSpan At, string Detail)> Judge(History history, Lineages lineages)
     {
@@ -25,7 +25,7 @@ internal sealed class DataExpires : ICheck
         foreach (var value in history.Expiring.Where(value => !history.LostProperties(value.Key.Bucket)))
         {
             var bucket = buckets[value.Key.Bucket];
-            var windows = new Windows(history, value, bucket.Consistency == Consistency.Strong && !history.LostACopy(value.Key, bucket.N));
+            var windows = new Windows(history, value, bucket.Consistency == Consistency.Strong && !history.LostAQuorum(value.Key, bucket));
             foreach (var (kind, call, change, seenLeast, seenMost) in value.Reads)
             {
                 int[] changes = change is { } one ? [one] : [.. Enumerable.Range(0, value.Changes.Count)];

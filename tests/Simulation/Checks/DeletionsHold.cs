@@ -14,8 +14,7 @@ internal sealed class DeletionsHold : ICheck
     public IEnumerable<(TimeSpan At, string Detail)> Judge(History history, Lineages lineages)
     {
         var (seen, skew) = (history.Deletions, history.ClocksAhead + history.ClocksBehind);
-        // A replica that lost its disk has lost the deletion too, until another node tells it.
-        foreach (var read in seen.Reads.Where(read => read.IsFinal || history.LostNodes == 0))
+        foreach (var read in seen.Reads)
         {
             var calls = seen.Calls.FindAll(call => call.Covers(read.Key));
             foreach (var write in seen.Writes.Where(write => write.Key == read.Key && write.Acknowledged < read.Started))
@@ -27,7 +26,7 @@ internal sealed class DeletionsHold : ICheck
                     yield return (read.Started, $"{write} is lost; the last deletion was {calls.LastOrDefault()}");
             }
         }
-        foreach (var (key, count, started) in seen.Counts.Where(_ => history.LostNodes == 0))
+        foreach (var (key, count, started) in seen.Counts)
         {
             var left = seen.Writes.Count(write => write.Key == key && write.Started < started && TakerOf(write, started) is null);
             if (count > left) yield return (started, $"{key} shows {count} writes, but only {left} are not deleted");

@@ -11,13 +11,13 @@ internal sealed class ElementsAsLastChanged : ICheck
 
     public string Promise =>
         "In the end a set has an element, once, when its only writer last added it, and not when that last removed it. Not judged where "
-        + "one of its operations was not acknowledged, nor where a home replica lost its data.";
+        + "one of its operations was not acknowledged, nor where W home replicas lost their data.";
 
     public IEnumerable<(TimeSpan At, string Detail)> Judge(History history, Lineages lineages)
     {
         foreach (var final in history.FinalData)
         {
-            if (history.LostACopy(final.Key, history.Plan.DataBuckets[final.Key.Bucket].N)) continue;
+            if (history.LostAQuorum(final.Key, history.Plan.DataBuckets[final.Key.Bucket])) continue;
             var changes = history.Data.Where(
                 record => record.Key == final.Key && record.Action is DataAction.Add or DataAction.Remove or DataAction.RemoveField);
             var elements = ElementsOf(final);

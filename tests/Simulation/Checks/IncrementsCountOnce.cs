@@ -12,7 +12,7 @@ internal sealed class IncrementsCountOnce : ICheck
     public string Promise =>
         "In the end a counter has every increment since its last delete that was acknowledged, however often it was sent, and of the "
         + "others each at most once. So has each strict read of a strong bucket, and each answer with the value, of those before it, "
-        + "unless a home replica lost its data. Where nodes forget ids soon, one that was not acknowledged may count once for each home "
+        + "unless W replicas lost their data. Where nodes forget ids soon, one that was not acknowledged may count once for each home "
         + "replica.";
 
     public IEnumerable<(TimeSpan At, string Detail)> Judge(History history, Lineages lineages)
@@ -30,7 +30,7 @@ internal sealed class IncrementsCountOnce : ICheck
 
         foreach (var read in history.Data.Where(static record => record.Count is not null))
         {
-            if (LostACopy(history, read.Key) || history.LostProperties(read.Key.Bucket)) continue;
+            if (history.LostAQuorum(read.Key, history.Plan.DataBuckets[read.Key.Bucket])) continue;
             var least = changes[read.Key].Count(record => record.Done <= read.Started || record == read);
             var most = MostOf(history, changes[read.Key].Where(record => record.Started <= read.Done));
             if (read.Count < least || read.Count > most)
@@ -43,15 +43,13 @@ internal sealed class IncrementsCountOnce : ICheck
     private static string? JudgeSum(History history, List<DataRecord> all, long number)
     {
         var (least, most) = (all.Count(static record => record.IsDone), MostOf(history, all));
-        var isTooMuch = number > most && !(history.Plan.ForgetsSoon && LostACopy(history, all[0].Key));
-        return number < least || isTooMuch ? $"{least} increments were acknowledged, and {most} sent" : null;
+        return number < least || number > most ? $"{least} increments were acknowledged, and {most} sent" : null;
     }
 
     /// <summary>The same for one that belongs to a client: two bits of the number tell how often each increment counted.</summary>
     private static string? JudgeEach(History history, List<DataRecord> all, long number)
     {
         var delete = all.FindLastIndex(static record => record.Action == DataAction.Delete);
-        var isExcused = LostACopy(history, all[0].Key) && (delete >= 0 || history.Plan.ForgetsSoon);
         for (var i = 0; i < all.Count; i++)
         {
             if (all[i].Action == DataAction.Delete) continue;
@@ -59,15 +57,12 @@ internal sealed class IncrementsCountOnce : ICheck
             // One that was not acknowledged when the delete began may come after it.
             var isKnown = record.IsDone && (delete < 0 || (all[delete].IsDone && (i > delete || record.Done <= all[delete].Started)));
             var (least, most) = !isKnown ? (0, MostOf(history, [record])) : i < delete ? (0, 0) : (1, 1);
-            if (times < least || (times > most && !isExcused))
+            if (times < least || times > most)
                 return $"{record}, which added {record.Amount}, counted {times} times, and not {least} to {most}";
         }
 
         return null;
     }
-
-    private static bool LostACopy(History history, Replicas.ObjectKey key) =>
-        history.LostACopy(key, history.Plan.DataBuckets[key.Bucket].N);
 
     private static int MostOf(History history, IEnumerable<DataRecord> records)
     {

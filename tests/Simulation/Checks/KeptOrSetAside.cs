@@ -1,6 +1,8 @@
 using System.Text;
+using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.Simulation.Catalog;
+using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Histories;
 
 namespace OrleansKv.Simulation.Checks;
@@ -26,7 +28,7 @@ internal sealed class KeptOrSetAside : ICheck
                 (true, true) => "is both in its bucket and set aside",
                 (true, _) when isStray => "has entered a bucket of another kind",
                 (_, true) when !isStray => "is set aside, but belongs in its bucket",
-                (_, true) when write.Mode != WriteMode.One && !WasOn(write, history.LostItsDisk) => "had a quorum, but is set aside",
+                (_, true) when write.Mode != WriteMode.One && !MayHaveMissed(write) => "had a quorum, but is set aside",
                 (false, false) when write is not { Mode: WriteMode.One, Revision: null }
                     || !WasOn(write, node => node == history.DeadNode || history.LostItsDisk(node)) => "is lost",
                 _ => null,
@@ -34,7 +36,15 @@ internal sealed class KeptOrSetAside : ICheck
             if (problem is not null) yield return (write.Acknowledged, $"{write} {problem}");
         }
 
-        bool WasOn(RacingWrite write, Func<string, bool> isMeant) => history.Stored.Any(stored => stored.Key == write.Key
-            && isMeant(stored.Node) && stored.Set.Siblings.Any(each => Ascii.Equals(each.Content.Value.AsSpan(), write.Value)));
+        // Its second copy was lost later. Or a node took its own strays, from before a restart, for proof that the bucket was in use.
+        bool MayHaveMissed(RacingWrite write) => WasOn(write, history.LostItsDisk) && CopiesOf(write).Any(copy =>
+            history.Faults.Any(fault => fault.Node == copy.Node && fault.At >= copy.At && FaultCatalog.Destructive.Contains(fault.Kind))
+            || history.Stored.Any(stray => stray.Key.Bucket == copy.Key.Bucket && stray.Node == copy.Node && stray.Life < copy.Life
+                && !stray.Set.IsRegister()));
+
+        bool WasOn(RacingWrite write, Func<string, bool> isMeant) => CopiesOf(write).Any(copy => isMeant(copy.Node));
+
+        IEnumerable<StoredSet> CopiesOf(RacingWrite write) => history.Stored.Where(stored => stored.Key == write.Key
+            && stored.Set.Siblings.Any(each => Ascii.Equals(each.Content.Value.AsSpan(), write.Value)));
     }
 }

@@ -9,7 +9,7 @@ internal sealed class ListsAreWhole : ICheck
     public string Name => "lists-are-whole";
 
     public string Promise =>
-        "A list of a bucket has no key twice, and each key once of which home replicas had acknowledged a write before it began, so many that any R of them include one, and that was never deleted and does not expire. What is missing is not judged where a home replica lost its data; nor, where one replica is enough, if a node went by an older ring.";
+        "A list of a bucket has no key twice, and each key once of which home replicas had acknowledged a write before it began, so many that any R of them include one, and that was never deleted and does not expire. What is missing is not judged where W home replicas lost their data; nor, where one replica is enough, if a node went by an older ring.";
 
     public IEnumerable<(TimeSpan At, string Detail)> Judge(History history, Lineages lineages)
     {
@@ -40,18 +40,18 @@ internal sealed class ListsAreWhole : ICheck
     private static DataRecord? WrittenBefore(History history, IGrouping<Replicas.ObjectKey, DataRecord> value, KeyList list)
     {
         var bucket = history.Plan.DataBuckets[list.Bucket];
-        if (bucket.Consistency != Consistency.Strong || history.LostACopy(value.Key, bucket.N)) return null;
+        if (bucket.Consistency != Consistency.Strong || history.LostAQuorum(value.Key, bucket)) return null;
         if (value.Any(static record => record.Action is DataAction.Remove or DataAction.RemoveField or DataAction.Delete)) return null;
         return value.FirstOrDefault(record => record.Action != DataAction.ReadCounter && record.Done <= list.Started);
     }
 
     private static Operation? WrittenBefore(History history, Lineage lineage, KeyList list)
     {
-        if (lineage.HasForgetfulReplica || lineage.LostCopies > 0 || lineage.Operations.Any(static operation => operation.Kind == OperationKind.Delete || operation.Lifetime is not null)) return null;
+        if (lineage.Operations.Any(static operation => operation.Kind == OperationKind.Delete || operation.Lifetime is not null)) return null;
         var bucket = lineage.Final.Bucket;
         var replicas = QuorumArithmetic.Resolve(bucket.R, bucket.N);
         if (replicas == 1 && history.HadAnOlderRing) return null;
         return lineage.Acknowledged.FirstOrDefault(write =>
-            write.Kind == OperationKind.Put && write.Ended <= list.Started && !write.IsSloppy && QuorumArithmetic.Intersect(replicas, write.Needed, bucket.N) && lineage.OfAcknowledged(write).Any());
+            write.Kind == OperationKind.Put && write.Ended <= list.Started && !write.IsSloppy && !lineage.MayBeLost(write) && QuorumArithmetic.Intersect(replicas, write.Needed, bucket.N) && lineage.OfAcknowledged(write).Any());
     }
 }

@@ -9,13 +9,12 @@ internal sealed class NoFalseMissing : ICheck
     public string Name => "no-false-missing";
 
     public string Promise =>
-        "No answer, also where fallbacks count, says that nothing is known of a key of which home replicas had acknowledged a write before, so many that any R of them include one, unless the key was forgotten at its end. Not judged where a home replica lost its data; nor, of answers for which one replica is enough, where a node went by an older ring: it may have asked itself.";
+        "No answer, also where fallbacks count, says that nothing is known of a key of which home replicas had acknowledged a write before, so many that any R of them include one, unless the key was forgotten at its end. Not judged where W home replicas lost their data; nor, of answers for which one replica is enough, where a node went by an older ring: it may have asked itself.";
 
     public IEnumerable<(TimeSpan At, string Detail)> Judge(History history, Lineages lineages)
     {
         foreach (var lineage in lineages.All)
         {
-            if (lineage.HasForgetfulReplica || lineage.LostCopies > 0) continue;
             foreach (var answer in lineage.Operations)
             {
                 if (SaysMissing(lineage, answer) && KnownBefore(history, lineage, answer) is { } write)
@@ -33,7 +32,7 @@ internal sealed class NoFalseMissing : ICheck
         var replicas = answer.Kind == OperationKind.Get ? answer.Needed : QuorumArithmetic.Resolve(answer.Bucket.R, answer.Bucket.N);
         if (replicas == 1 && history.HadAnOlderRing) return null;
         return lineage.Acknowledged.FirstOrDefault(write =>
-            write.Ended <= answer.Started && !write.IsSloppy && QuorumArithmetic.Intersect(replicas, write.Needed, write.Bucket.N)
+            write.Ended <= answer.Started && !write.IsSloppy && !lineage.MayBeLost(write) && QuorumArithmetic.Intersect(replicas, write.Needed, write.Bucket.N)
             && lineage.OfAcknowledged(write).Any() && !lineage.Of(write).Any(version => lineage.WasReaped(version.Dot, answer.Ended!.Value)));
     }
 }

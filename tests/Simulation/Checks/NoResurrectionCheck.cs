@@ -24,7 +24,7 @@ internal abstract class NoResurrectionCheck(bool afterLoss) : ICheck
             if (lineage.HasForgetfulReplica != afterLoss) continue;
             foreach (var value in read.Read)
             {
-                if (replaced.Contains(value.Dot) && lineage.Find(value.Dot) is { } version && sweep.Replacing(version) is { } write && read.Meets(write) && !lineage.WasForgotten(value.Dot))
+                if (replaced.Contains(value.Dot) && lineage.Find(value.Dot) is { } version && sweep.Replacing(version) is { } write && read.Meets(write))
                     yield return (read.Ended!.Value, $"{read} of {read.Needed} replicas returned {version.Describe()}, which {write} had replaced: {write.Needed} had acknowledged that {read.Started - write.Ended} earlier");
             }
         }
@@ -33,7 +33,7 @@ internal abstract class NoResurrectionCheck(bool afterLoss) : ICheck
         sweep.AdvanceTo(lineage.End);
         foreach (var version in lineage.Minted)
         {
-            if (lineage.Left.Contains(version.Dot) && replaced.Contains(version.Dot) && sweep.Replacing(version) is { } write && !lineage.WasForgotten(version.Dot))
+            if (lineage.Left.Contains(version.Dot) && replaced.Contains(version.Dot) && sweep.Replacing(version) is { } write)
                 yield return (write.Ended!.Value, $"{version.Describe()} is there in the end, although {write} replaced it, which {write.Needed} replicas acknowledged");
         }
     }
@@ -74,10 +74,9 @@ internal abstract class NoResurrectionCheck(bool afterLoss) : ICheck
             return null;
         }
 
-        /// <summary>A delete without a context, whose own read certainly met every write acknowledged before: no replica had forgotten any.</summary>
+        /// <summary>A delete without a context, whose own read certainly met every write acknowledged before.</summary>
         private static bool DeletesWhatItReads(Lineage lineage, Operation write) =>
-            !lineage.HasForgetfulReplica
-            && write is { Kind: OperationKind.Delete, ContextUse: ContextUse.None }
+            !(lineage.HasForgetfulReplica && write.IsSloppy) && write is { Kind: OperationKind.Delete, ContextUse: ContextUse.None }
             && QuorumArithmetic.Intersect(QuorumArithmetic.Resolve(write.Bucket.R, write.Bucket.N), write.Needed, write.Bucket.N);
     }
 }

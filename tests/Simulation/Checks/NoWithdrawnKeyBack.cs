@@ -16,7 +16,7 @@ internal sealed class NoWithdrawnKeyBack : ICheck
         {
             var id = key.Id;
             foreach (var (started, node, _) in seen.KeyLists.Where(list => list.Started > key.Withdrawn && list.Ids.Contains(id)))
-                if (!history.HasLostADisk(started)) yield return (started, $"{node} lists {key.Name}, withdrawn at {key.Withdrawn}");
+                yield return (started, $"{node} lists {key.Name}, which was withdrawn at {key.Withdrawn}");
             foreach (var (at, node, _, _) in seen.FinalNodes.Where(each => each.Accepted.Contains(key)))
                 yield return (at, $"{node} accepts {key.Name}, which was withdrawn at {key.Withdrawn}");
             var since = seen.Versions.Where(each => each.At <= key.Withdrawn).Max(static each => (long?)each.State.Version) ?? 0;

@@ -9,14 +9,13 @@ internal sealed class NothingForgottenTooSoon : ICheck
     public string Name => "nothing-forgotten-too-soon";
 
     public string Promise =>
-        "When a home replica forgets a key, all home replicas have made durable what it had, or forgotten it already, and no other node has a value that it replaced, unless it was removed from the cluster. Not judged of nodes whose disk lost something, nor of keys that have moved.";
+        "When a home replica forgets a key, all home replicas have made durable what it had, or forgotten it already, and no other node has a value that it replaced, unless it was removed from the cluster. Not judged of nodes whose disk lost something.";
 
     public IEnumerable<(TimeSpan At, string Detail)> Judge(History history, Lineages lineages)
     {
         // What failed too: it may have become durable all the same.
         var stored = history.Stored.ToLookup(static stored => stored.Key);
         return from lineage in lineages.All
-               where !lineage.HasMoved
                from problem in new Key(history, lineage, [.. stored[lineage.Final.Key]]).Judge()
                select problem;
     }
@@ -40,7 +39,8 @@ internal sealed class NothingForgottenTooSoon : ICheck
                 var last = _durable.GetValueOrDefault(stored.Node, VersionSet.Empty);
                 if (stored.Set.IsNothing && !last.IsNothing && lineage.IsHome(stored.Node, stored.At) && !history.LostItsDisk(stored.Node))
                 {
-                    if (lineage.Homes.FirstOrDefault(home => Lacks(home, last, stored.At)) is { } behind)
+                    var homes = history.HomesOf(stored.Key, lineage.Final.Bucket.N, stored.Node, stored.At);
+                    if (homes.FirstOrDefault(home => Lacks(home, last, stored.At)) is { } behind)
                         yield return (stored.At, $"{stored.Node} forgot {stored.Key.Bucket}/{stored.Key.Key}, which {behind} did not have as it was");
                     if (_durable.FirstOrDefault(other => HasReplaced(other.Value, last) && !history.LostItsDisk(other.Key) && !history.IsRemoved(other.Key, stored.Node, stored.At)).Key is { } holder)
                         yield return (stored.At, $"{stored.Node} forgot {stored.Key.Bucket}/{stored.Key.Key}, of which {holder} had a value that was replaced");

@@ -21,7 +21,6 @@ internal sealed class OneWinner : ICheck
                 yield return (second.Acknowledged, $"both {first} and {second} have won");
             foreach (var (_, started, revision) in seen.Reads.Where(read => read.Key == writes.Key))
             {
-                if (revision is null && history.HasLostADisk(started)) continue;
                 if (writes.FirstOrDefault(write => write.Acknowledged < started && write.Revision > (revision ?? 0)) is { } missed)
                     yield return (started, $"a read has revision {revision ?? 0} after {missed}");
             }

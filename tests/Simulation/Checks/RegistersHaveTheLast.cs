@@ -9,15 +9,15 @@ internal sealed class RegistersHaveTheLast : ICheck
 
     public string Promise =>
         "In the end a register has a value that was written; and where clocks were right, the one that its only writer wrote last, or one "
-        + "that it was still waiting for then. Not judged where one of its writes was not acknowledged, nor where a home replica lost its "
-        + "data.";
+        + "that it was still waiting for then. Not judged where one of its writes was not acknowledged, nor where W home replicas lost "
+        + "their data.";
 
     public IEnumerable<(TimeSpan At, string Detail)> Judge(History history, Lineages lineages)
     {
         foreach (var final in history.FinalData)
         {
             var writes = history.Data.Where(record => record.Key == final.Key && record.Action == DataAction.Assign).ToList();
-            if (writes.Count == 0 || history.LostACopy(final.Key, history.Plan.DataBuckets[final.Key.Bucket].N)
+            if (writes.Count == 0 || history.LostAQuorum(final.Key, history.Plan.DataBuckets[final.Key.Bucket])
                 || writes.Any(static write => !write.IsDone))
                 continue;
             var areClocksRight = history is { ClocksAhead.Ticks: 0, ClocksBehind.Ticks: 0 };

@@ -1,3 +1,4 @@
+using OrleansKv.Coordination;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
@@ -115,6 +116,10 @@ internal sealed class History(SimulationPlan plan)
     /// <summary>The home replicas of a key in the end.</summary>
     public IEnumerable<string> HomesOf(ObjectKey key, int n) => Rings[^1].Ring.LayoutOf(RangeOf(key)).WriteHomes(n);
 
+    /// <summary>The same at a time, by the ring that a node went by.</summary>
+    public IEnumerable<string> HomesOf(ObjectKey key, int n, string node, TimeSpan at) =>
+        RingOf(node, at).LayoutOf(RangeOf(key)).WriteHomes(n);
+
     /// <summary>All nodes that have been home replicas of a key at some time.</summary>
     public IEnumerable<string> EverHomesOf(ObjectKey key, int n) => Rings.SelectMany(ring => ring.Ring.LayoutOf(RangeOf(key)).WriteHomes(n)).Distinct();
 
@@ -122,7 +127,7 @@ internal sealed class History(SimulationPlan plan)
     public bool IsHome(ObjectKey key, int n, string node, TimeSpan at) => RingOf(node, at).LayoutOf(RangeOf(key)).PlaceOf(node) < n;
 
     /// <summary>How many home replicas a key had at a time by the ring that a node went by: fewer than N where the ring had fewer nodes.</summary>
-    public int CountHomes(ObjectKey key, int n, string node, TimeSpan at) => RingOf(node, at).LayoutOf(RangeOf(key)).WriteHomes(n).Count();
+    public int CountHomes(ObjectKey key, int n, string node, TimeSpan at) => HomesOf(key, n, node, at).Count();
 
     /// <summary>True for a node that had been removed from the cluster at a time, by the ring that another one went by.</summary>
     public bool IsRemoved(string node, string seenBy, TimeSpan at) => RingOf(seenBy, at).State.IsRemoved(node);
@@ -189,11 +194,9 @@ internal sealed class History(SimulationPlan plan)
     /// <summary>True when data was destroyed that a node had kept.</summary>
     public bool LostItsDisk(string node) => _forgetful.Contains(node);
 
-    /// <summary>From then on, a node that forgot a change of the catalog and one that missed it may answer a read together.</summary>
-    public bool HasLostADisk(TimeSpan at) => _faults.Exists(fault => fault.At <= at && FaultCatalog.Destructive.Contains(fault.Kind));
-
-    /// <summary>True when a fault destroyed data that the disk of one of the key's home replicas had kept, or the node stays dead.</summary>
-    public bool LostACopy(ObjectKey key, int n) => LostCopies(key, n) > 0;
+    /// <summary>True when all home replicas that acknowledged a write with the bucket's W may have lost it.</summary>
+    public bool LostAQuorum(ObjectKey key, BucketProperties bucket) =>
+        LostCopies(key, bucket.N) >= QuorumArithmetic.Resolve(bucket.W, bucket.N);
 
     /// <summary>Home replicas of a key whose node lost its data, or stays dead.</summary>
     public int LostCopies(ObjectKey key, int n) => EverHomesOf(key, n).Count(node => node == DeadNode || LostItsDisk(node));

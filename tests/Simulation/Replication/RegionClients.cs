@@ -163,8 +163,7 @@ internal sealed class RegionClients(SimulatedWorld east, SimulatedWorld west)
         {
             var element = _random.Pick(elements);
             if (_mayBeReplaced.Add(element) && await UpdateAsync(region, key, DataOperation.ChangeSet([], [element]), $"-{element}")
-                && await ReadAsync() is { Error: null } after && after.Value?.Elements.Contains(element) != true
-                && !region.History.LostItsDisk(region.Plan.Victim))
+                && await ReadAsync() is { Error: null } after && after.Value?.Elements.Contains(element) != true)
                 _removed.Add(element);
         }
 
