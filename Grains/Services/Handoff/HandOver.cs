@@ -46,6 +46,8 @@ internal sealed class HandOver(
     private bool _hasFailed;
     private bool _withMoves;
     private int _found;
+    private long _catalogVersion;
+    private bool _isLookDue;
 
     /// <summary>When the last look through the store began, and the last one that left nothing to hand over.</summary>
     private TimeSpan? _lookedAt;
@@ -140,11 +142,15 @@ internal sealed class HandOver(
         var interval = snapshot.IsMoving && handoff.SweepInterval > LongestWait ? LongestWait : handoff.SweepInterval;
         // A change of the ring waits for a node that leaves to have looked whether there is anything else.
         var isLeaving = _ranges.Any(range => range.Value.Since >= _lookedAt && !snapshot.IsMemberAt(range.Key, peers.Node));
-        if (Now - _lookedAt < interval && !isLeaving) return;
+        // A node that has missed a smaller N took writes as a home replica, and so has no hints for them.
+        var (catalog, seen) = (peers.Catalog.State, _catalogVersion);
+        _catalogVersion = catalog.Version;
+        _isLookDue |= catalog.Version > seen && catalog.Buckets.Values.Any(each => each.KindSince > seen && !each.IsFenced());
+        if (Now - _lookedAt < interval && !isLeaving && !_isLookDue) return;
         var begun = Now;
         foreach (var range in await store.ListRangesAsync())
             if (range < snapshot.KeyRanges && snapshot.LayoutOf(range).PlaceOf(peers.Node) > 0) Note(range, begun, isFound: true);
-        _lookedAt = begun;
+        (_lookedAt, _isLookDue) = (begun, false);
     }
 
     private HeldRange Note(int range, TimeSpan due, bool isFound = false)
