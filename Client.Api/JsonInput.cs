@@ -160,18 +160,20 @@ internal static class JsonInput
 /// <summary>Takes the JSON documents that clients send.</summary>
 internal sealed class JsonBody(ApiOptions options)
 {
+    public const string MergePatch = "application/merge-patch+json";
+
     /// <summary>Reads a body, which must be JSON of at most <paramref name="maxBytes"/>: by default the limit for documents.</summary>
     public async ValueTask<byte[]> ReadAsync(HttpContext context, int? maxBytes = null, Action<long>? grown = null)
     {
         var limit = maxBytes ?? options.MaxDocumentBytes;
-        if (!IsJson(context.Request.ContentType))
+        if (!IsJson(context.Request))
             throw new BadInputException("The body must be JSON, with Content-Type: application/json.", ProblemKind.UnsupportedMediaType);
         return await BodyReader.ReadAsync(context.Request, limit, grown, context.RequestAborted)
             ?? throw BodyReader.TooLarge("document", limit);
     }
 
-    private static bool IsJson(string? contentType) =>
-        MediaTypeHeaderValue.TryParse(contentType, out var type)
-        && type.MatchesMediaType("application/json")
+    private static bool IsJson(HttpRequest request) =>
+        MediaTypeHeaderValue.TryParse(request.ContentType, out var type)
+        && (type.MatchesMediaType("application/json") || (HttpMethods.IsPatch(request.Method) && type.MatchesMediaType(MergePatch)))
         && (!type.Charset.HasValue || type.Charset.AsSpan().Trim('"').Equals("utf-8", StringComparison.OrdinalIgnoreCase));
 }

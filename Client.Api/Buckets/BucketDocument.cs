@@ -31,6 +31,10 @@ internal sealed record BucketDocument(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? Quota { get; init; }
 
+    /// <summary>In the answer to a change: the properties that it changed without naming them. Left out if there are none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string[]? Reset { get; init; }
+
     /// <summary>Makes the document of a bucket.</summary>
     public static BucketDocument Of(BucketProperties properties) =>
         new(properties.N, properties.R, properties.W, properties.Conflict, properties.Type, properties.Consistency, properties.Ttl)

@@ -8,28 +8,45 @@ using OrleansKv.Usage;
 
 namespace OrleansKv.Client.Api.Buckets;
 
-/// <summary>Reads and replaces a bucket's properties.</summary>
+/// <summary>Reads and changes a bucket's properties.</summary>
 internal sealed class BucketEndpoints(ICoordinators coordinators, JsonBody json, ProblemWriter problems)
 {
+    private const string NeedsUpgrade = "needs this release on all nodes, and feature level 2. Finish the upgrade first.";
+
     private static readonly string[] PutParameters = ["dead"];
 
     /// <summary>GET.</summary>
-    public async Task GetAsync(HttpContext context) =>
-        await AnswerAsync(context, await coordinators.GetBucketAsync(BucketOf(context), context.RequestAborted));
-
-    /// <summary>PUT: replaces all properties; a field that is left out takes the cluster's default.</summary>
-    public async Task PutAsync(HttpContext context)
+    public async Task GetAsync(HttpContext context)
     {
-        var (bucket, dead) = (RawPath.Of(context).GetBucket(), DeadNodesOf(context));
-        RequestHeaders.CheckDocument(context.Request.Headers, "the properties of a bucket");
-        var body = await json.ReadAsync(context);
-        var cluster = await coordinators.AskAsync((IClusterGrain cluster, CancellationToken _) => cluster.GetClusterAsync(), context.RequestAborted);
-        var properties = BucketReader.Read(body, cluster.Defaults) with { DeadNodes = dead };
-        properties = properties with { KeepsConflictUnderKeys = context.Request.Headers.ContainsKey("X-Kv-Keep-Conflict") };
-        var result = await coordinators.PutBucketAsync(bucket, properties, context.RequestAborted);
-        if (properties.QuotaBytes is not null && result.Properties is { QuotaBytes: null })
-            throw new BadInputException("The coordinator runs an earlier release, and has set all properties but the quota.");
+        var result = await coordinators.GetBucketAsync(BucketOf(context), context.RequestAborted);
+        if (result.Properties is { } found && !EntityTags.Matches(context.Request.Headers.IfMatch, BucketChange.TagOf(found)))
+            throw new BadInputException("The bucket's properties are not those of If-Match.", ProblemKind.PreconditionFailed);
         await AnswerAsync(context, result);
+    }
+
+    /// <summary>PUT and PATCH. A field that is left out takes the cluster's default in a PUT, and stays in a PATCH.</summary>
+    public async Task ChangeAsync(HttpContext context)
+    {
+        var (bucket, dead, headers) = (RawPath.Of(context).GetBucket(), DeadNodesOf(context), context.Request.Headers);
+        RequestHeaders.CheckDocument(headers, "the properties of a bucket", takesIfMatch: true);
+        var change = BucketReader.Read(await json.ReadAsync(context), HttpMethods.IsPut(context.Request.Method));
+        change = change with
+        {
+            Values = change.Values with { DeadNodes = dead, KeepsConflictUnderKeys = headers.ContainsKey("X-Kv-Keep-Conflict") },
+            // Every bucket has properties, so a star always matches.
+            IfMatch = EntityTags.ReadCondition(headers, isDelete: false) is { ETags: not ["*"] and var tags } ? [.. tags] : null,
+        };
+        var changed = await coordinators.ChangeBucketAsync(bucket, change, context.RequestAborted);
+        if (changed is null && !change.Replaces)
+        {
+            // An earlier front door has the same status, so clients need only one fallback.
+            context.Response.Headers.Allow = "GET, HEAD, PUT";
+            await problems.WriteAsync(context, ProblemKind.MethodNotAllowed, $"PATCH {NeedsUpgrade}");
+            return;
+        }
+
+        var (result, former) = changed ?? await PutAtEarlierReleaseAsync(bucket, change, context.RequestAborted);
+        await AnswerAsync(context, result, result.Properties is { } inForce ? change.ResetBetween(former!, inForce) : BucketFields.None);
     }
 
     /// <summary>GET of its keys and bytes.</summary>
@@ -42,12 +59,28 @@ internal sealed class BucketEndpoints(ICoordinators coordinators, JsonBody json,
         else await JsonText.WriteAsync(context, usage[0], ApiJson.Default.BucketUsage);
     }
 
-    private Task AnswerAsync(HttpContext context, BucketResult result) => result switch
+    private async Task<ChangedBucket> PutAtEarlierReleaseAsync(string bucket, BucketChange change, CancellationToken token)
     {
-        { Error: { } error } => problems.WriteAsync(context, error),
-        { Properties: { } properties } => JsonText.WriteAsync(context, BucketDocument.Of(properties), ApiJson.Default.BucketDocument),
-        _ => throw new InvalidOperationException("The coordinator answered with neither properties nor an error."),
-    };
+        if (change.IfMatch is not null) throw new BadInputException($"If-Match for a bucket {NeedsUpgrade}");
+        var read = await coordinators.GetBucketAsync(bucket, token);
+        if (read.Properties is not { } former) return new(read);
+        var cluster = await coordinators.AskAsync((IClusterGrain cluster, CancellationToken _) => cluster.GetClusterAsync(), token);
+        var wanted = change.ApplyTo(former, cluster.Defaults);
+        var result = await coordinators.PutBucketAsync(bucket, wanted, token);
+        return wanted.QuotaBytes is not null && result.Properties is { QuotaBytes: null }
+            ? throw new BadInputException("The coordinator runs an earlier release, and has set all properties but the quota.")
+            : new(result, former);
+    }
+
+    private Task AnswerAsync(HttpContext context, BucketResult result, BucketFields reset = BucketFields.None)
+    {
+        if (result.Error is { } error) return problems.WriteAsync(context, error);
+        if (result.Properties is not { } properties)
+            throw new InvalidOperationException("The coordinator answered with neither properties nor an error.");
+        context.Response.Headers.ETag = EntityTags.Quote(BucketChange.TagOf(properties));
+        var document = BucketDocument.Of(properties) with { Reset = reset == BucketFields.None ? null : [.. BucketChange.NamesOf(reset)] };
+        return JsonText.WriteAsync(context, document, ApiJson.Default.BucketDocument);
+    }
 
     /// <summary>The coordinator checks the names, because a bucket's administrator may not see the cluster's nodes.</summary>
     private static string? DeadNodesOf(HttpContext context)

@@ -20,22 +20,29 @@ internal static class BucketReader
         ("kb", 1_000), ("mb", 1_000_000), ("gb", 1_000_000_000), ("tb", 1_000_000_000_000), ("b", 1),
     ];
 
-    /// <summary>Reads a document over the defaults; on failure <paramref name="problem"/> is a sentence for the client.</summary>
+    /// <summary>Reads a patch; on failure <paramref name="problem"/> is a sentence for the client.</summary>
     public static bool TryRead(
-        ReadOnlyMemory<byte> json, BucketProperties defaults, [NotNullWhen(true)] out BucketProperties? properties,
-        [NotNullWhen(false)] out string? problem) => JsonInput.Try(() => Read(json, defaults), out properties, out problem);
+        ReadOnlyMemory<byte> json, [NotNullWhen(true)] out BucketChange? change, [NotNullWhen(false)] out string? problem) =>
+        JsonInput.Try(() => Read(json, replaces: false), out change, out problem);
 
-    /// <summary>Reads a document over the defaults.</summary>
-    public static BucketProperties Read(ReadOnlyMemory<byte> json, BucketProperties defaults)
+    /// <summary>Reads the document of a PUT, or a JSON merge patch (RFC 7396).</summary>
+    public static BucketChange Read(ReadOnlyMemory<byte> json, bool replaces)
     {
-        var fields = JsonInput.ReadObject(json).EnumerateObject();
-        var read = fields.Aggregate(defaults, With);
-        // The cluster's default quorums and conflict rule do not apply to consensus.
-        if (read.Consistency == Consistency.Linearizable)
-            read = fields.Aggregate(defaults with { R = default, W = default, Conflict = ConflictPolicy.LastWriteWins }, With);
-        var saysType = fields.Any(static field => field.Name.Equals("type", StringComparison.OrdinalIgnoreCase));
-        // Where values no longer merge, a default type has no meaning.
-        return saysType || read.Conflict == ConflictPolicy.Merge ? read : read with { Type = null };
+        var change = new BucketChange(new(0, default, default, default, default), BucketFields.None) { Replaces = replaces };
+        foreach (var field in JsonInput.ReadObject(json).EnumerateObject())
+        {
+            // The answer to a PUT may be put again.
+            if (replaces && field is { Name: "reset", Value.ValueKind: JsonValueKind.Array }) continue;
+            var named = BucketChange.FieldOf(field.Name);
+            // A bucket can do without a type, a ttl or a quota. There, null means none.
+            var clears = !replaces && field.Value.ValueKind == JsonValueKind.Null
+                && named is not (BucketFields.None or BucketFields.Type or BucketFields.Ttl or BucketFields.Quota);
+            change = clears
+                ? change with { Cleared = change.Cleared | named }
+                : change with { Values = With(change.Values, field), Given = change.Given | named };
+        }
+
+        return change;
     }
 
     private static BucketProperties With(BucketProperties read, JsonProperty field)

@@ -26,11 +26,15 @@ internal sealed record ClusterDocument(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public CatalogDocument? Catalog { get; init; }
 
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<BucketCopies>? FewerCopies { get; init; }
+
     public static ClusterDocument Of(ClusterView view) => new(
         view.Name, view.AnsweredBy, view.Version, view.KeyRanges, view.RingVersion, BucketDocument.Of(view.Defaults), view.MaxValueBytes,
         new NodeReports(view.Nodes).Summarize(), [.. view.Nodes.Select(NodeDocument.Of)])
     {
         Catalog = CatalogDocument.Of(view),
+        FewerCopies = view.FewerCopies,
     };
 }
 
@@ -52,10 +56,13 @@ internal sealed record ClusterSummary(
 /// <param name="Nodes">Every configured node.</param>
 internal sealed record NodesDocument(string AnsweredBy, ImmutableArray<NodeDocument> Nodes)
 {
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<BucketCopies>? FewerCopies { get; init; }
+
     public static NodesDocument Of(ClusterView view)
     {
         var reports = new NodeReports(view.Nodes);
-        return new NodesDocument(view.AnsweredBy, [.. view.Nodes.Select(node => NodeDocument.Of(node, reports))]);
+        return new(view.AnsweredBy, [.. view.Nodes.Select(node => NodeDocument.Of(node, reports))]) { FewerCopies = view.FewerCopies };
     }
 }
 

@@ -35,6 +35,9 @@ internal sealed class OwnCoordinator(ClusterGrains grains, ICoordinatorGrain? ow
     public ValueTask<BucketResult> PutBucketAsync(string bucket, BucketProperties properties, CancellationToken cancellationToken) =>
         Coordinator.PutBucketAsync(bucket, properties, cancellationToken);
 
+    public ValueTask<ChangedBucket?> ChangeBucketAsync(string bucket, BucketChange change, CancellationToken cancellationToken) =>
+        grains.At<IBucketGrain>(0).ChangeAsync(bucket, BucketChangeRequest.Of(change), cancellationToken);
+
     public ValueTask<ChangePage> ReadChangesAsync(string bucket, ChangesRequest request, CancellationToken cancellationToken) =>
         grains.ReadChangesAsync(0, bucket, request, cancellationToken);
 

@@ -155,7 +155,8 @@ public static class KvApiEndpointRouteBuilderExtensions
         Map(AccessNeed.List, "/v1/buckets/{bucket}/keys", Get, lists.GetKeysAsync, RawRoute.Keys);
         Map(AccessNeed.Write, "/v1/buckets/{bucket}/keys", Post, services.GetRequiredService<BulkEndpoint>().PostAsync, RawRoute.Keys);
         Map(AccessNeed.Bucket, "/v1/buckets/{bucket}", Get, buckets.GetAsync, RawRoute.Bucket);
-        Map(AccessNeed.AdministerBucket, "/v1/buckets/{bucket}", Put, buckets.PutAsync, RawRoute.Bucket);
+        Map(AccessNeed.AdministerBucket, "/v1/buckets/{bucket}", Put, buckets.ChangeAsync, RawRoute.Bucket);
+        Map(AccessNeed.AdministerBucket, "/v1/buckets/{bucket}", [HttpMethods.Patch], buckets.ChangeAsync, RawRoute.Bucket);
         Map(AccessNeed.List, "/v1/buckets/{bucket}/usage", Get, buckets.GetUsageAsync, RawRoute.Usage);
         Map(AccessNeed.AdministerBucket, "/v1/buckets/{bucket}/deletions", Get, WithoutQuery(deletions.ListAsync), RawRoute.Deletions);
         Map(AccessNeed.AdministerAndDelete, "/v1/buckets/{bucket}/deletions", Post, WithoutQuery(deletions.StartAsync), RawRoute.Deletions);

@@ -10,7 +10,8 @@ internal static class RequestHeaders
     private const int MaxIdLength = 64;
 
     private static readonly string[] NotOfTouch = ["If-Match", "If-None-Match", HeaderNames.Context];
-    private static readonly string[] NotOfDocuments = ["If-Match", "If-None-Match", "Content-Range", HeaderNames.Context];
+    private static readonly string[] NotOfConditionalDocuments = ["If-None-Match", "Content-Range", HeaderNames.Context];
+    private static readonly string[] NotOfDocuments = ["If-Match", .. NotOfConditionalDocuments];
 
     /// <summary>The causal context of a write, if it has one.</summary>
     public static string? ContextOf(IHeaderDictionary headers) => headers[HeaderNames.Context] switch
@@ -69,10 +70,11 @@ internal static class RequestHeaders
                 + "to tell two writes apart: use If-Match with the entity tag of a read.");
     }
 
-    /// <summary>Checks a request whose body says what to do, which has no conditions and no contexts.</summary>
-    public static void CheckDocument(IHeaderDictionary headers, string what)
+    /// <summary>Checks a request whose body says what to do, which has no contexts, and at most If-Match as a condition.</summary>
+    public static void CheckDocument(IHeaderDictionary headers, string what, bool takesIfMatch = false)
     {
-        var name = FindUnsupported(headers, NotOfDocuments) ?? (IsIdentity(headers.ContentEncoding) ? null : "Content-Encoding");
+        var name = FindUnsupported(headers, takesIfMatch ? NotOfConditionalDocuments : NotOfDocuments)
+            ?? (IsIdentity(headers.ContentEncoding) ? null : "Content-Encoding");
         if (name is not null) throw new BadInputException($"{name} is not supported for {what}.");
     }
 

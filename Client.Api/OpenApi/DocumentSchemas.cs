@@ -20,10 +20,11 @@ internal static class DocumentSchemas
         ("Operation", Operation(document)),
         ("Bucket", Bucket(required: true)),
         ("BucketChange", Bucket(required: false)),
+        ("BucketPatch", BucketPatch()),
         .. ListPaths.Schemas(document),
         ("Keys", Keys()),
         ("Changes", ChangePaths.Page()),
-        ("Cluster", ClusterSchema(document)),
+        ("Cluster", WithFewerCopies(ClusterSchema(document))),
         ("Ring", Ring()),
         ("Location", Object(
             ("bucket", Text("The bucket.")),
@@ -101,6 +102,14 @@ internal static class DocumentSchemas
         Required = members.Select(member => member.Name).ToHashSet(),
     };
 
+    /// <summary>Adds a member that is left out if it is empty.</summary>
+    public static OpenApiSchema WithFewerCopies(OpenApiSchema schema)
+    {
+        schema.Properties!["fewerCopies"] = Array(Object(
+            ("bucket", Text("A bucket with fewer replicas than the cluster's default.")), ("n", Whole("Its replicas of each key."))));
+        return schema;
+    }
+
     private static OpenApiSchema ClusterSchema(OpenApiDocument document)
     {
         var schema = Object(
@@ -125,6 +134,16 @@ internal static class DocumentSchemas
         return schema;
     }
 
+    private static OpenApiSchema BucketPatch()
+    {
+        var schema = Bucket(required: false);
+        schema.Properties!.Remove("reset");
+        schema.Properties = schema.Properties.ToDictionary(
+            static each => each.Key,
+            static IOpenApiSchema (each) => new OpenApiSchema { AnyOf = [each.Value, new OpenApiSchema { Type = JsonSchemaType.Null }] });
+        return schema;
+    }
+
     private static OpenApiSchema Bucket(bool required)
     {
         var schema = Object(
@@ -137,13 +156,14 @@ internal static class DocumentSchemas
                 "What readers are promised. strong demands R+W>N. linearizable is chosen before the first write, and never changes.",
                 "eventual", "strong", "linearizable")),
             ("changes", Truth("Whether the bucket has a change feed. Left out of answers if false.")),
+            ("reset", Array(Text("In the answer to a change: a property that it changed without naming it. A PUT ignores it."))),
             ("quota", new OpenApiSchema
             {
                 Type = required ? JsonSchemaType.Integer : JsonSchemaType.Integer | JsonSchemaType.String | JsonSchemaType.Null,
                 Description = "The bytes from which writes are refused with 507. A request may give a size such as 10GB. Left out if none.",
             }),
             ("ttl", Nullable(Ttl("How long a value lives whose put does not say; null: for ever.", pattern: "^[0-9]{1,9}(ms|s|m|h|d)$"))));
-        schema.Required!.ExceptWith(["type", "changes", "quota"]);
+        schema.Required!.ExceptWith(["type", "changes", "quota", "reset"]);
         if (!required)
             schema.Required = null;
         schema.AdditionalPropertiesAllowed = false;

@@ -10,7 +10,7 @@ internal static class NodeSchemas
 
     public static IEnumerable<(string Name, OpenApiSchema Schema)> All(OpenApiDocument document) =>
     [
-        ("Nodes", Object(("answeredBy", Text("The node that answers.")), ("nodes", Array(Reference("Node", document))))),
+        ("Nodes", WithFewerCopies(Object(("answeredBy", Text("The node that answers.")), ("nodes", Array(Reference("Node", document)))))),
         ("Node", Node(document)),
         ("Belief", Belief()),
         ("NodeHints", Hints()),

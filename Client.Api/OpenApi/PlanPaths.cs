@@ -55,7 +55,7 @@ internal static class PlanSchemas
     [
         ("RingChange", Change()),
         ("NewPlan", NewPlan(document)),
-        ("Plan", Plan(document)),
+        ("Plan", WithFewerCopies(Plan(document))),
         ("Plans", Object(
             ("ringVersion", Whole("The version of the ring.")),
             ("plans", Array(Reference("Plan", document))))),

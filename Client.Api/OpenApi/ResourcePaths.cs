@@ -12,7 +12,7 @@ internal static class ResourcePaths
     [
         ("/v1/buckets/{bucket}/changes", ChangePaths.Item(operations)),
         ("/v1/buckets/{bucket}/deletions", DeletionPaths.Item(operations, options)),
-        ("/v1/buckets/{bucket}", OperationBuilder.Path((HttpMethod.Get, GetBucket(operations)), (HttpMethod.Put, PutBucket(operations, options)))),
+        ("/v1/buckets/{bucket}", BucketPaths.Item(operations, options)),
         ("/v1/cluster", Get(operations, "getCluster", "The cluster as the answering node sees it.", "Cluster")),
         ("/v1/cluster/nodes", Get(operations, "getNodes", "The nodes, and what each of them says.", "Nodes")),
         ("/v1/cluster/ring", Get(operations, "getRing", "The ring: members, balance and preference lists.", "Ring")),
@@ -43,27 +43,6 @@ internal static class ResourcePaths
 
     private static OpenApiPathItem Health(OperationBuilder operations, string id, string summary, params ProblemKind[] problems) =>
         OperationBuilder.Path((HttpMethod.Get, operations.Operation(id, summary, [], [(200, operations.Json(summary, "Health"))], problems)));
-
-    private static OpenApiOperation GetBucket(OperationBuilder operations) => operations.Operation(
-        "getBucket",
-        "A bucket's properties; the cluster's defaults for a bucket that has none of its own.",
-        [ObjectPaths.Bucket()],
-        [(200, operations.Json("The properties.", "Bucket"))],
-        ProblemKind.InvalidArgument, ProblemKind.QuorumNotMet, ProblemKind.Overloaded, ProblemKind.Internal, ProblemKind.ClusterUnavailable, ProblemKind.DeadlineExceeded);
-
-    private static OpenApiOperation PutBucket(OperationBuilder operations, ApiOptions options)
-    {
-        var put = operations.Operation(
-            "putBucket",
-            "Replaces a bucket's properties; a field that is left out takes the cluster's default.",
-            [ObjectPaths.Bucket(), OperationBuilder.InQuery("dead", DocumentSchemas.Text(
-                "Nodes that are known to be dead, with commas between. A change of n, type or consistency goes on without them."))],
-            [(200, operations.Json("The properties now in force.", "Bucket"))],
-            ProblemKind.InvalidArgument, ProblemKind.RequestTimeout, ProblemKind.BucketInUse, ProblemKind.ValueTooLarge, ProblemKind.UnsupportedMediaType,
-            ProblemKind.QuorumNotMet, ProblemKind.Overloaded, ProblemKind.Internal, ProblemKind.ClusterUnavailable, ProblemKind.DeadlineExceeded, ProblemKind.StoreFull);
-        put.RequestBody = operations.JsonBody("BucketChange", options.MaxDocumentBytes);
-        return put;
-    }
 
     private static OpenApiPathItem Plain(string id, string summary, string answer, string mediaType, JsonSchemaType type)
     {

@@ -4,6 +4,7 @@ using System.Text.Json.Serialization;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
+using OrleansKv.Coordination;
 using OrleansKv.Ring;
 
 namespace OrleansKv.Client.Api.Plans;
@@ -156,10 +157,16 @@ internal sealed record PlanDocument(
     int SettledRanges,
     ImmutableArray<RangeMoveView> Moving)
 {
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<BucketCopies>? FewerCopies { get; init; }
+
     public static PlanDocument Of(RingPlanView view) => new(
         view.Plan.Id, view.Plan.Status, [.. view.Plan.Changes.Select(ChangeDocument.Of)], view.Plan.CreatedAt, view.Plan.CommittedAt, view.Plan.EndedAt, view.Nodes,
         view.BalanceBefore, view.BalanceAfter, view.SpreadBefore, view.SpreadAfter, view.MovedReplicas, view.LeastReplicas, view.MovedBytes, view.ExpectedSeconds, view.LongestSeconds,
-        view.SettledRanges, view.Moving);
+        view.SettledRanges, view.Moving)
+    {
+        FewerCopies = view.FewerCopies,
+    };
 }
 
 /// <summary>A change of the ring as the API shows it: as it may be sent again. What it does not name is left out.</summary>

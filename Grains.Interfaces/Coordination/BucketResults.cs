@@ -10,7 +10,12 @@ namespace OrleansKv.Coordination;
 [GenerateSerializer, Immutable, Alias("kv.BucketResult")]
 public sealed record BucketResult(
     [property: Id(0)] RequestError? Error,
-    [property: Id(1)] BucketProperties? Properties);
+    [property: Id(1)] BucketProperties? Properties)
+{
+    /// <summary>In the answer to a read: the coordinator's release has <see cref="IBucketGrain"/>.</summary>
+    [Id(2)]
+    internal bool HasBucketGrain { get; init; }
+}
 
 /// <summary>What a node knows of the properties of buckets.</summary>
 /// <param name="Buckets">Those that were asked for and that somebody has given properties.</param>

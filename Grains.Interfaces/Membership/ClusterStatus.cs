@@ -64,6 +64,10 @@ public sealed record ClusterView(
     /// <inheritdoc cref="NodeIntroduction.ReleaseLevel"/>
     [Id(11)]
     internal int ReleaseLevel { get; init; }
+
+    /// <summary>The buckets whose N is below the default; null if there are none.</summary>
+    [Id(12)]
+    internal ImmutableArray<BucketCopies>? FewerCopies { get; init; }
 }
 
 /// <summary>A configured node as the answering node sees it.</summary>

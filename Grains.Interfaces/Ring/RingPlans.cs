@@ -1,4 +1,5 @@
 using OrleansKv.Access;
+using OrleansKv.Coordination;
 
 namespace OrleansKv.Ring;
 
@@ -94,7 +95,12 @@ public sealed record RingPlanView(
     [property: Id(9)] double ExpectedSeconds,
     [property: Id(10)] int SettledRanges,
     [property: Id(11)] ImmutableArray<RangeMoveView> Moving,
-    [property: Id(12)] double LongestSeconds = 0);
+    [property: Id(12)] double LongestSeconds = 0)
+{
+    /// <summary>The buckets whose N is below the default; null if there are none.</summary>
+    [Id(13)]
+    internal ImmutableArray<BucketCopies>? FewerCopies { get; init; }
+}
 
 /// <summary>What a plan gives a node, and takes from it.</summary>
 /// <param name="Node">The node.</param>

@@ -33,7 +33,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     private readonly BucketsInUse _inUse = services.GetRequiredService<BucketsInUse>();
     private readonly RequestRunner _runner = services.GetRequiredService<RequestRunner>();
     private readonly LinearizableRequests _linearizable = services.GetRequiredService<LinearizableRequests>();
-    private readonly BucketChanges _changes = services.GetRequiredService<BucketChanges>();
+    private readonly BucketRequests _changes = services.GetRequiredService<BucketRequests>();
     private readonly DataValues _data = services.GetRequiredService<DataValues>();
     private readonly Quotas _quotas = services.GetRequiredService<Quotas>();
     private readonly OwnCoordinators _own = services.GetRequiredService<OwnCoordinators>();
@@ -73,35 +73,6 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         _runner.MeasureAsync(
             KvOperation.Delete, this, request, 0, static (self, request) => self.DeleteCoreAsync(request),
             static (self, error) => self.Refused(error), static result => result.Error, cancellationToken);
-
-    /// <inheritdoc/>
-    public ValueTask<BucketResult> GetBucketAsync(string bucket, CancellationToken cancellationToken) =>
-        RunAsync(RequestRules.CheckBucket(bucket), () => _buckets.ReadAsync(bucket, _runner.DeadlineOf(null)), cancellationToken);
-
-    /// <inheritdoc/>
-    public ValueTask<BucketResult> PutBucketAsync(string bucket, BucketProperties properties, CancellationToken cancellationToken)
-    {
-        var refusal = RequestRules.CheckBucket(bucket);
-        if (refusal is null && BucketRules.Check(properties, _changes.MostReplicasOf(bucket), _peers.Options.MaxTtl) is { } reason)
-            refusal = RequestRules.Invalid(reason);
-        if (refusal is null && properties.DeadNodes?.Split(',').Except(_peers.Ring.Snapshot.Nodes).FirstOrDefault() is { } unknown)
-            refusal = RequestRules.Invalid($"'{unknown}' is named as dead, but is not a node of the ring.");
-        return RunAsync(refusal, () => _changes.WriteAsync(bucket, properties, _runner.DeadlineOf(null)), cancellationToken);
-    }
-
-    private async ValueTask<BucketResult> RunAsync(RequestError? refusal, Func<Task<BucketResult>> run, CancellationToken cancellationToken)
-    {
-        if ((refusal ?? _runner.Enter(0)) is { } error) return new BucketResult(error, null);
-        var work = run();
-        try
-        {
-            return await work.WaitAsync(cancellationToken);
-        }
-        finally
-        {
-            _requests.EndAfter(work, 0);
-        }
-    }
 
     private async Task<GetResult> GetCoreAsync(GetRequest request, DateTimeOffset? notAfter = null)
     {

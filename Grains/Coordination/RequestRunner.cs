@@ -100,8 +100,12 @@ internal sealed class RequestRunner(
         if (time.GetUtcNow() >= deadline) return (TooLate.NotDone(), null);
         if (r is not null || w is not null)
         {
-            bucket = bucket with { R = r ?? bucket.R, W = w ?? bucket.W };
-            if (BucketRules.CheckQuorums(bucket) is { } reason) return (RequestRules.Invalid(reason).NotDone(), null);
+            var (asked, replicas) = (bucket with { R = r ?? bucket.R, W = w ?? bucket.W }, buckets.ReplicasOf(bucket));
+            var reason = BucketRules.CheckQuorums(asked);
+            if (reason is null) (bucket, reason) = (asked, BucketRules.CheckCounts(r ?? default, w ?? default, replicas));
+            // These quorums intersect only while the cluster is small. The bucket's own also do if it grows during the request.
+            else if (BucketRules.CheckQuorums(asked with { N = replicas }) is null) reason = null;
+            if (reason is not null) return (RequestRules.Invalid(reason).NotDone(), null);
         }
 
         var isSloppy = sloppy ?? bucket.Consistency == Consistency.Eventual;

@@ -21,7 +21,8 @@ namespace OrleansKv.Membership;
 /// <summary>Answers questions about the cluster, and starts deletions, on the silo that took the call.</summary>
 internal sealed class ClusterGrain(
     CurrentRing currentRing, IOptions<ClusterOptions> cluster, IMemberStates states, Peers peers, BucketLookup buckets,
-    DeletionRequests deletions, AccessLookup access, RequestRunner runner, RangeCompleteness completeness, BucketCounter counter)
+    DeletionRequests deletions, AccessLookup access, RequestRunner runner, RangeCompleteness completeness, BucketCounter counter,
+    FewerCopies fewerCopies)
     : WorkerGrain, IClusterGrain, IDeletionGrain, IHealthGrain, IUsageGrain, IOpenToClients
 {
     private static readonly string Release =
@@ -74,6 +75,7 @@ internal sealed class ClusterGrain(
     {
         var view = await GetClusterAsync();
         var names = view.Nodes.Select(static node => node.Node);
+        var fewer = fewerCopies.FindAsync();
         var reports = await peers.AskAllAsync(names, static (IRingGrain node) => node.GetReportAsync(), peers.Options.ReplicaTimeout);
         var catalog = peers.Catalog.State;
         return view with
@@ -83,6 +85,7 @@ internal sealed class ClusterGrain(
             CatalogVersion = catalog.Version,
             ClusterLevel = catalog.Level,
             ReleaseLevel = FeatureLevel.Latest,
+            FewerCopies = await fewer,
         };
     }
 

@@ -173,6 +173,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<IScriptRecords, ScriptRecords>().TryAddSingleton<ScriptThreads>();
         services.AddLifecycle<Resignation>();
         services.AddSingleton<RequestRunner>();
+        services.AddSingleton<BucketRequests>().AddSingleton<FewerCopies>();
         services.AddSingleton<BucketCounter>().AddSingleton<Quotas>().AddLifecycle<BucketShares>();
         services.AddSingleton<BackupPages>().AddLifecycle<BackupAge>();
         services.AddSingleton(options.DataTypes.For(options.Coordination, options.Versioning));

@@ -20,7 +20,7 @@ internal sealed class BucketObjects(
     internal const string ReservedBucket = Storage.SyncedWrites.Buckets;
 
     /// <summary>The properties of a bucket that has none of its own.</summary>
-    public BucketProperties Defaults => peers.Options.DefaultBucketAmong(peers.Replicas.Ring.MostMembers);
+    public BucketProperties Defaults => peers.Options.DefaultBucket;
 
     /// <summary>
     /// The properties by which to run a request: the node's copy, which is read again in the background when it has grown old. It does for

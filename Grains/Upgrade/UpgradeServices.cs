@@ -52,15 +52,16 @@ internal sealed class UpgradingChanges : BucketChanges
 
     public UpgradingChanges(
         Peers peers, ClusterCatalog catalog, BucketLookup lookup, HybridLogicalClock clock, LevelOne old, BucketObjects objects,
-        BucketDecisions decisions, ILogger<ClusterCatalog> logger)
-        : base(peers, catalog, lookup, clock, logger) =>
+        BucketDecisions decisions, CatalogJournal journal, Random random, ILogger<ClusterCatalog> logger)
+        : base(peers, catalog, lookup, clock, journal, random, logger) =>
         (_peers, _old, _objects, _decisions, _logger) = (peers, old, objects, decisions, logger);
 
     public override Task<BucketResult> SetAsync(
-        string bucket, BucketProperties asked, Func<BucketEntry, bool> stays, DateTimeOffset deadline, long? written = null) =>
+        string bucket, BucketProperties asked, Func<BucketEntry, bool> stays, DateTimeOffset deadline, long? written = null,
+        BucketProperties? expected = null) =>
         _old.RunAsync(
             () => SetOldAsync(bucket, asked with { DeadNodes = null }, stays, deadline),
-            () => base.SetAsync(bucket, asked, stays, deadline, written), static error => new(error, null), deadline);
+            () => base.SetAsync(bucket, asked, stays, deadline, written, expected), static error => new(error, null), deadline);
 
     public override Task EndOldReservationsAsync() => _old.IsInUse ? Task.CompletedTask : base.EndOldReservationsAsync();
 

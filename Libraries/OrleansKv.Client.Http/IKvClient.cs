@@ -73,7 +73,7 @@ public partial interface IKvClient
     /// <exception cref="KvException">The read was refused or failed.</exception>
     Task<BucketProperties> GetBucketAsync(string bucket, CancellationToken cancellationToken = default);
 
-    /// <summary>Replaces all of a bucket's properties.</summary>
+    /// <summary>Replaces all of a bucket's properties. To change some, use <see cref="KvBucketUpdates.UpdateBucketAsync"/>.</summary>
     /// <param name="bucket">The bucket.</param>
     /// <param name="properties">The properties: take what <see cref="GetBucketAsync"/> returns, and change it.</param>
     /// <param name="cancellationToken">Ends the wait.</param>

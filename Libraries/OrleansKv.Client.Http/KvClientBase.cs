@@ -157,11 +157,7 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
         var inForce = await _runner.RunAsync(
             new Call("put-bucket", null, null, IsWrite: true, MayRepeat: true),
             (address, token) => _transport.PutBucketAsync(address, bucket, properties, token), static _ => 0, cancellationToken);
-        Recent.Note(bucket, inForce);
-        const string NoQuota = "The coordinator runs an earlier release, and has set all properties but the quota.";
-        return properties.QuotaBytes is not null && inForce.QuotaBytes is null
-            ? throw new KvException(400, KvCodes.InvalidArgument, NoQuota)
-            : inForce;
+        return NoteChanged(bucket, properties, inForce);
     }
 
     /// <inheritdoc/>

@@ -43,8 +43,7 @@ try
 
     // A counter merges by itself: its bucket has a type, and writers say what to do.
     const string counters = "console-sample-counters";
-    await client.PutBucketAsync(
-        counters, await client.GetBucketAsync(counters) with { Conflict = KvConflict.Merge, Type = KvDataType.Counter });
+    await client.UpdateBucketAsync(counters, b => b with { Conflict = KvConflict.Merge, Type = KvDataType.Counter });
     await Task.WhenAll(Enumerable.Range(0, 10).Select(_ => client.IncrementAsync(counters, key)));
     Console.WriteLine($"counted: {await client.GetCounterAsync(counters, key)}");
 

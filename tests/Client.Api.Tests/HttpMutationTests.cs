@@ -8,15 +8,12 @@ using OrleansKv.Client.Api.Objects;
 using OrleansKv.Client.Api.Plans;
 using OrleansKv.Client.Api.Repair;
 using OrleansKv.Client.Api.Routing;
-using OrleansKv.Coordination;
 using Xunit.Abstractions;
 
 namespace OrleansKv.Client.Api;
 
 public sealed class HttpMutationTests(ITestOutputHelper output)
 {
-    private static readonly BucketProperties Defaults = new(3, default, default, default, default);
-
     [Fact]
     public Task A_damaged_operation_is_read_or_refused() => RunAsync(
         bytes => OperationReader.TryRead(bytes, out _, out _),
@@ -27,7 +24,7 @@ public sealed class HttpMutationTests(ITestOutputHelper output)
 
     [Fact]
     public Task A_damaged_bucket_plan_or_access_key_is_read_or_refused() => RunAsync(
-        bytes => BucketReader.TryRead(bytes, Defaults, out _, out _)
+        bytes => BucketReader.TryRead(bytes, out _, out _)
             || Accepts(() => PlanReader.Read(bytes)) || Accepts(() => NewKeyReader.Read(bytes)),
         """{"n":3,"r":"quorum","w":2,"conflict":"merge","type":"set","consistency":"eventual","ttl":"30d"}""",
         """{"changes":[{"change":"join","node":"a","weight":2,"zone":"z"},{"change":"replace","node":"b","by":"c"}]}""",

@@ -16,6 +16,7 @@ export const cluster = {
   about: null,
   answeredBy: null,
   nodes: null,
+  fewerCopies: null,
   plans: [],
   ringVersion: 0,
   rates: new Map(),
@@ -50,7 +51,7 @@ export async function refresh() {
 
 async function read() {
   try {
-    const [about, { answeredBy, nodes }, { ringVersion, plans }, metrics] = await Promise.all([
+    const [about, { answeredBy, nodes, fewerCopies }, { ringVersion, plans }, metrics] = await Promise.all([
       cluster.about ?? json('v1/cluster'),
       json('v1/cluster/nodes'),
       json('v1/cluster/plans'),
@@ -60,6 +61,7 @@ async function read() {
       about,
       answeredBy,
       nodes,
+      fewerCopies,
       ringVersion,
       plans,
       rates: record(nodes, metrics),

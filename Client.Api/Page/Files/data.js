@@ -6,6 +6,7 @@ import { deletionsOf } from './deletions.js';
 import { el, show, their } from './dom.js';
 import { Pages } from './pages.js';
 import { facts, link, problemText, table, way } from './parts.js';
+import { propertiesOf } from './properties.js';
 import { openValue } from './value.js';
 import { bytes, count, many } from './words.js';
 
@@ -61,6 +62,7 @@ async function openBucket(main, bucket, signal) {
   let live = null;
   let following = null;
   const deletions = deletionsOf(bucket, signal, () => draw(), load);
+  const editor = propertiesOf(bucket, signal, () => draw(), load);
 
   const draw = () =>
     signal.aborted ||
@@ -103,6 +105,7 @@ async function openBucket(main, bucket, signal) {
           el('button', null, 'Show'),
         ),
       ),
+      editor(),
       deletions(prefix),
       names(pages, 'key', prefix ? 'No key begins like that.' : 'This bucket has no keys.', all =>
         el(

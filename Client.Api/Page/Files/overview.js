@@ -5,7 +5,7 @@ import { cluster, watch } from './cluster.js';
 import { el, show } from './dom.js';
 import { facts, link } from './parts.js';
 import { progressOf, underWay } from './plan-words.js';
-import { sum, troublesOf } from './states.js';
+import { fewerCopiesText, sum, troublesOf } from './states.js';
 import { about, bytes, count, list, many, span } from './words.js';
 
 export const title = () => 'Overview';
@@ -32,6 +32,7 @@ const isPart = () => cluster.measured.length > 0 && cluster.measured.length < cl
 
 function state() {
   const troubles = troublesOf(cluster.nodes);
+  if (cluster.fewerCopies) troubles.push({ level: 'watch', text: fewerCopiesText(cluster.fewerCopies) });
   if (troubles.length === 0) return el('p', { class: 'note good' }, 'All is well: every node is up, and all replicas were found equal.');
   return el(
     'ul',

@@ -6,7 +6,7 @@ import { el, show } from './dom.js';
 import { facts, problemText, progress, table } from './parts.js';
 import { PlanForm } from './plan-form.js';
 import { changeText, changesText, progressOf, underWay } from './plan-words.js';
-import { badge } from './states.js';
+import { badge, fewerCopiesText } from './states.js';
 import { bytes, count, many, moment, span } from './words.js';
 
 /** Of the ranges that move, those in the greatest danger are shown. */
@@ -139,6 +139,7 @@ const changes = plan => [
   plan.status === 'staged' &&
     plan.changes.some(change => change.change === 'remove') &&
     el('p', { class: 'note watch' }, 'A removed node cannot come back, and its name is never used again.'),
+  plan.fewerCopies && el('p', { class: 'note watch' }, fewerCopiesText(plan.fewerCopies)),
 ];
 
 /** What a staged plan is to do. */

@@ -9,14 +9,12 @@ namespace OrleansKv.Coordination;
 /// stop taking writes. The second follows when the nodes have said whether they hold keys. Any node can make the second.
 /// </summary>
 internal class BucketChanges(
-    Peers peers, ClusterCatalog catalog, BucketLookup lookup, HybridLogicalClock clock, ILogger<ClusterCatalog> logger)
+    Peers peers, ClusterCatalog catalog, BucketLookup lookup, HybridLogicalClock clock, CatalogJournal journal, Random random,
+    ILogger<ClusterCatalog> logger)
 {
     private (CatalogState? State, List<BucketEntry> Reserved, long At) _looked = (null, [], 0);
 
-    /// <summary>
-    /// The properties of a new Redis database. N can never change, so a small cluster gets the full default too. It keeps a replica on each
-    /// node until it has grown.
-    /// </summary>
+    /// <summary>The properties of a new Redis database.</summary>
     public BucketProperties OfDatabase => BucketLookup.Linearizable with
     {
         N = peers.Options.DefaultBucket.N,
@@ -25,31 +23,37 @@ internal class BucketChanges(
 
     private DateTimeOffset Now => peers.Time.GetUtcNow();
 
-    /// <summary>The largest N that a bucket may be given: the number of nodes, or the N that a linearizable bucket must keep.</summary>
-    public int MostReplicasOf(string bucket) => Math.Max(
-        peers.Ring.Snapshot.Ring.Members.Length,
-        peers.Catalog.Find(bucket)?.Properties is { Consistency: Consistency.Linearizable } own ? own.N : 0);
-
-    /// <summary>Gives a bucket the properties that a client asks for.</summary>
-    public Task<BucketResult> WriteAsync(string bucket, BucketProperties wanted, DateTimeOffset deadline)
+    /// <summary>
+    /// Why a bucket cannot have these properties; null if it can. A small cluster takes the default N, and keeps a replica on each node
+    /// until it has grown. What a bucket has at present may stay in a cluster that has shrunk.
+    /// </summary>
+    public string? Check(BucketProperties wanted, BucketProperties? present = null)
     {
-        if (wanted.Kind().IsLinearizable)
-        {
-            wanted = wanted with { Conflict = ConflictPolicy.LastWriteWins, KeepsConflictUnderKeys = false };
-            // The default N of a small cluster means a replica on each node, as a larger N does.
-            if (wanted is { R.Kind: QuorumKind.Quorum, W.Kind: QuorumKind.Quorum } && wanted.N == peers.Ring.Snapshot.MostMembers)
-                wanted = wanted with { N = Math.Max(wanted.N, MostReplicasOf(bucket)) };
-        }
-
-        // An Orleans client may send back what it has read.
-        return SetAsync(bucket, wanted with { IsDropped = false }, static _ => false, deadline);
+        var nodes = peers.Ring.Snapshot.Ring.Members.Length;
+        var fits = wanted.N <= lookup.Defaults.N || wanted.N == present?.N;
+        return BucketRules.Check(wanted, fits ? BucketRules.MaxN : nodes, peers.Options.MaxTtl) ?? (wanted.Kind().IsLinearizable
+            ? null
+            : BucketRules.CheckCounts(wanted.R == present?.R ? default : wanted.R, wanted.W == present?.W ? default : wanted.W, nodes));
     }
 
-    /// <summary>Sets properties, unless the bucket has its own and they are to stay. Returns those in force.</summary>
+    /// <summary>Gives a bucket the properties that a client asks for.</summary>
+    public Task<BucketResult> WriteAsync(string bucket, BucketProperties wanted, DateTimeOffset deadline, BucketProperties? expected = null)
+    {
+        if (wanted.Kind().IsLinearizable) wanted = wanted with { Conflict = ConflictPolicy.LastWriteWins, KeepsConflictUnderKeys = false };
+        // An Orleans client may send back what it has read.
+        return SetAsync(bucket, wanted with { IsDropped = false }, static _ => false, deadline, expected: expected);
+    }
+
+    /// <summary>
+    /// Sets properties, unless the bucket has its own and they are to stay. Returns those in force. If the bucket has others than the
+    /// expected ones, it returns those together with an error.
+    /// </summary>
     public virtual async Task<BucketResult> SetAsync(
-        string bucket, BucketProperties asked, Func<BucketEntry, bool> stays, DateTimeOffset deadline, long? written = null)
+        string bucket, BucketProperties asked, Func<BucketEntry, bool> stays, DateTimeOffset deadline, long? written = null,
+        BucketProperties? expected = null)
     {
         var (wanted, isBegun) = (asked with { KeepsConflictUnderKeys = false, DeadNodes = null }, false);
+        var (reservedAt, isInDoubt) = (default(long?), false);
         var (error, former) = await lookup.FindTrustedAsync(bucket, deadline);
         while (error is null || (error == CatalogRules.Raced && Now < deadline))
         {
@@ -62,6 +66,9 @@ internal class BucketChanges(
                 continue;
             }
 
+            if (entry.ReservedAt == reservedAt && entry.KindSince > reservedAt) return new(null, wanted);
+            if (expected is not null && former != expected)
+                return new(isInDoubt || entry.ReservedAt > reservedAt ? ClusterCatalog.InDoubt : CatalogRules.Raced, former);
             if (entry.Properties is null ? former == wanted && error is not null : former == wanted || stays(entry))
                 return new(null, former);
             if (error is not null) break;
@@ -75,9 +82,14 @@ internal class BucketChanges(
             }
 
             var (seen, now) = (former, written ?? clock.Next().Value);
-            error = await catalog.ChangeAsync(
-                state => state.SetBucket(entry, seen, wanted with { DeadNodes = asked.DeadNodes }, now), deadline);
+            // Two nodes that propose the same properties in one millisecond must not both win. This adds less than a millisecond.
+            if (expected is not null) now = Math.Max(now, entry.Written + 1) + random.Next(1 << (HybridTimestamp.LogicalBits - 2));
+            var proposal = new BucketProposal(
+                journal, state => state.SetBucket(entry, seen, wanted with { DeadNodes = asked.DeadNodes }, now));
+            error = await catalog.ChangeAsync(proposal.Rule, deadline);
             if (error is null && former.Kind() == wanted.Kind()) return new(null, wanted);
+            if (error is null) reservedAt = proposal.Version;
+            isInDoubt |= proposal.IsInDoubt;
             isBegun |= error is null || error == CatalogRules.Raced;
         }
 

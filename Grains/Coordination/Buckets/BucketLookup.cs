@@ -1,7 +1,6 @@
 using OrleansKv.Catalog;
 using OrleansKv.Consensus;
 using OrleansKv.DataTypes;
-using OrleansKv.Ring;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
@@ -17,18 +16,14 @@ internal class BucketLookup(Peers peers, ClusterCatalog catalog, BucketsInUse in
     public static RequestError NotKnown { get; } =
         new(KvErrorCode.QuorumNotMet, "This node has a new or damaged store, and has not got the catalog from the others yet.");
 
-    private Tuple<RingSnapshot, BucketProperties>? _defaults;
-
     public static RequestError BeingDecided { get; } =
         new(KvErrorCode.QuorumNotMet, "The bucket's consistency, type or n is changing, and this node has not heard the decision yet.");
 
     public static BucketProperties Linearizable { get; } =
         new(RegisterRecords.InternalN, QuorumSize.Quorum, QuorumSize.Quorum, ConflictPolicy.LastWriteWins, Consistency.Linearizable);
 
-    /// <summary>The properties of a bucket that has none of its own.</summary>
-    public BucketProperties Defaults => peers.Ring.Snapshot is var ring && _defaults is { } known && known.Item1 == ring
-        ? known.Item2
-        : (_defaults = new(ring, peers.Options.DefaultBucketAmong(ring.MostMembers))).Item2;
+    /// <summary>The properties of a bucket that has none of its own. N may exceed the number of nodes.</summary>
+    public BucketProperties Defaults => peers.Options.DefaultBucket;
 
     /// <summary>The properties of <see cref="ReservedBucket"/>.</summary>
     public BucketProperties Reserved =>
@@ -52,6 +47,9 @@ internal class BucketLookup(Peers peers, ClusterCatalog catalog, BucketsInUse in
 
     /// <summary>True for a bucket whose values have a type. Their cells are stored under another bucket's name.</summary>
     public virtual bool HasType(string bucket) => !bucket.StartsWith('$') && PropertiesOf(bucket).Type is not null;
+
+    /// <summary>How many replicas a key of the bucket has at present: fewer than N in a small cluster.</summary>
+    public int ReplicasOf(BucketProperties bucket) => peers.Ring.Snapshot.ReplicasOf(bucket.N);
 
     public BucketState StateOf(string bucket) => peers.Catalog.StateOf(bucket);
 

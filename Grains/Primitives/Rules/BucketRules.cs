@@ -44,6 +44,12 @@ public static class BucketRules
         return QuorumArithmetic.Intersect(r, w, n) ? null : $"a strong bucket needs r + w > n; r={r}, w={w}, n={n}.";
     }
 
+    /// <summary>A quorum shrinks with a small cluster. A number of replicas is a promise, which it cannot keep.</summary>
+    internal static string? CheckCounts(QuorumSize r, QuorumSize w, int nodes) =>
+        r.Kind == QuorumKind.Count && r.Count > nodes ? $"r must not exceed the cluster's {nodes} nodes; it is {r}."
+        : w.Kind == QuorumKind.Count && w.Count > nodes ? $"w must not exceed the cluster's {nodes} nodes; it is {w}."
+        : null;
+
     private static string? CheckType(DataType type, BucketProperties properties)
     {
         if (!Enum.IsDefined(type)) return "type must be 'counter', 'register', 'set' or 'map'.";

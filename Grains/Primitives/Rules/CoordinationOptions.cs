@@ -90,7 +90,7 @@ public sealed record CoordinationOptions
 
     /// <summary>
     /// Properties of a bucket that has none. Set its parts, such as the replication factor <c>DefaultBucket:N=2</c> or
-    /// <c>DefaultBucket:R:Kind=one</c>. N is lower in a smaller cluster. Default N 3, R and W quorum, siblings, eventual.
+    /// <c>DefaultBucket:R:Kind=one</c>. N may exceed the number of nodes. Default N 3, R and W quorum, siblings, eventual.
     /// </summary>
     public BucketProperties DefaultBucket { get; init; } = new(3, QuorumSize.Quorum, QuorumSize.Quorum, Versioning.ConflictPolicy.Siblings, Consistency.Eventual);
 

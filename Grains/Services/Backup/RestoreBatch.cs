@@ -76,7 +76,7 @@ internal sealed class RestoreBatch(Peers peers, BucketLookup buckets, Registers 
         var range = KeySpace.RangeOf(key.Bucket, key.Key, _table.Ring.KeyRanges);
         // With fewer than three replicas, the loss of one leaves no majority. An eventual bucket then relies on hints, as its writes do.
         var homes = bucket.Consistency == Consistency.Strong ? QuorumArithmetic.Resolve(bucket.W, bucket.N)
-            : bucket.N < 3 ? 0 : QuorumArithmetic.Majority(bucket.N);
+            : _table.Ring.ReplicasOf(bucket.N) < 3 ? 0 : QuorumArithmetic.Majority(bucket.N);
         var merge = new MergeCommand(key, peers.Deletions.Revive(key, set), bucket.Conflict, _table.Ring.VersionOf(range))
         {
             RepairTicket = RecordChannel.RestoreTicket,

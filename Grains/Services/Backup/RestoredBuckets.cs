@@ -129,14 +129,9 @@ internal sealed class RestoredBuckets(Peers peers, ClusterCatalog catalog, Bucke
             : bucket.Written == 0;
     }
 
-    private RequestError? CheckRules(BucketRecord bucket)
-    {
-        // A small cluster must take its own backup, with the N of its Redis databases.
-        var nodes = Math.Max(bucket.Properties.Kind().IsLinearizable ? changes.OfDatabase.N : 0, peers.Ring.Snapshot.Ring.Members.Length);
-        return BucketRules.Check(bucket.Properties, nodes, peers.Options.MaxTtl) is { } reason
-            ? Refusal(bucket, $"{reason} Create it here first, with properties that fit.")
-            : null;
-    }
+    private RequestError? CheckRules(BucketRecord bucket) => changes.Check(bucket.Properties) is { } reason
+        ? Refusal(bucket, $"{reason} Create it here first, with properties that fit.")
+        : null;
 
     private async Task<bool> IsBeingSweptAsync(string bucket) => peers.Deletions.Unfinished.Any(each => each.Bucket == bucket)
         && await peers.Grains.GetGrain<IDeletionGrain>(0).ListAsync(bucket) is var found

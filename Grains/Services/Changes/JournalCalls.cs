@@ -26,7 +26,7 @@ internal sealed class JournalCalls(Peers peers, ILogger<JournalGrain> logger)
     public Task<T?> TryAsync<T>(string node, Func<ValueTask<T>> call, TimeSpan wait = default) => Fallible.TryAsync(
         () => call().AsTask().WaitAsync(wait + peers.Options.ReplicaTimeout, peers.Time), reason => logger.JournalNotRead(node, reason));
 
-    private bool CanSpare(string node, BucketProperties bucket) => bucket.N > 2
+    private bool CanSpare(string node, BucketProperties bucket) => peers.Ring.Snapshot.ReplicasOf(bucket.N) > 2
         && peers.Ring.Snapshot.Nodes.All(other => other == node || (IsUp(other) && !_failing.ContainsKey(other)));
 
     private async Task<T?> CallAsync<T>(string node, Func<IJournalGrain, ValueTask<T>> ask)

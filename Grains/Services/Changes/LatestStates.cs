@@ -84,7 +84,7 @@ internal sealed class LatestStates(Peers peers, JournalCalls calls, VersioningOp
     /// key again. A bucket with W = 1 takes that risk.
     /// </summary>
     private bool HasSecondHolder(FeedQuery query, KeyState key) => key.Answers.Count(answer => Covers(query, key, answer.Held, key.Set))
-        >= Math.Min(2, QuorumArithmetic.Resolve(query.Properties.W, query.Properties.N));
+        >= Math.Min(2, QuorumArithmetic.Resolve(query.Properties.W, key.Homes.Length));
 
     private bool IsHeld(FeedQuery query, KeyState key, VersionSet set)
     {

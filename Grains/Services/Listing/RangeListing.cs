@@ -191,7 +191,8 @@ internal sealed class RangeListing(
     }
 
     /// <summary>Whether all copies are damaged. No retry helps then, so the listing names the key and goes on.</summary>
-    private bool IsLost(RequestError error) => error.Replicas.Count(static each => each.Detail == QuorumRead.DamagedCopy) >= properties.N;
+    private bool IsLost(RequestError error) =>
+        error.Replicas.Count(static each => each.Detail == QuorumRead.DamagedCopy) >= reader.Peers.Ring.Snapshot.ReplicasOf(properties.N);
 
     /// <summary>Reads keys: all of them, or as many as a page may have values of; null when a replica does not answer.</summary>
     private async Task<int?> ReadAsync(RangeReplicas replicas, ImmutableArray<string> keys, bool isOne, Dictionary<string, VersionSet> sets)

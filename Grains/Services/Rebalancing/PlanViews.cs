@@ -7,7 +7,7 @@ namespace OrleansKv.Ring;
 
 /// <summary>Shows plans: what each one does, and how far it is.</summary>
 internal sealed class PlanViews(
-    CurrentRing ring, RingChanges changes, Peers peers, AntiEntropyOptions exchanges, HandoffOptions handoff)
+    CurrentRing ring, RingChanges changes, Peers peers, AntiEntropyOptions exchanges, HandoffOptions handoff, FewerCopies fewerCopies)
 {
     private int N => peers.Options.DefaultBucket.N;
 
@@ -15,9 +15,13 @@ internal sealed class PlanViews(
     public async ValueTask<ImmutableArray<RingPlanView>> OfAsync(string? id)
     {
         var snapshot = ring.Snapshot;
-        if (id is null) return [.. snapshot.State.Plans.Select(plan => Of(snapshot, plan, null))];
+        var fewer = id is not null || snapshot.State.Plans.Any(IsOpen) ? await fewerCopies.FindAsync() : null;
+        if (id is null)
+            return [.. snapshot.State.Plans.Select(plan => Of(snapshot, plan, null) with { FewerCopies = IsOpen(plan) ? fewer : null })];
         if (snapshot.State.FindPlan(id) is not { } found) return [];
-        return [Of(snapshot, found, await SizesAsync(snapshot))];
+        return [Of(snapshot, found, await SizesAsync(snapshot)) with { FewerCopies = fewer }];
+
+        static bool IsOpen(RingPlan plan) => plan.Status is RingPlanStatus.Staged or RingPlanStatus.Committed;
     }
 
     private RingPlanView Of(RingSnapshot snapshot, RingPlan plan, Dictionary<int, RangeSize>? sizes)

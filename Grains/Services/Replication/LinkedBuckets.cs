@@ -6,7 +6,7 @@ namespace OrleansKv.Replication;
 
 /// <summary>Reads and writes the properties of buckets at both ends of a link.</summary>
 internal sealed class LinkedBuckets(
-    Peers peers, BucketLookup lookup, NodeCatalog catalog, BucketChanges changes, ReplicationSync sync)
+    Peers peers, BucketLookup lookup, NodeCatalog catalog, BucketChanges changes, BucketRequests requests, ReplicationSync sync)
 {
     /// <summary>Changes when this cluster is rebuilt or restored. Null below feature level 2.</summary>
     public string? History => catalog.State is { Level: >= FeatureLevel.Catalog } state ? state.Cluster + state.Branch : null;
@@ -33,7 +33,8 @@ internal sealed class LinkedBuckets(
     public LinkBatch BatchOf(BatchKind kind, ClusterLink link, string bucket, BucketProperties? properties) =>
         LinkBatch.Of(kind, link, properties) with
         {
-            HasDefaultN = properties?.N == lookup.Defaults.N,
+            // Earlier releases lowered the default to the size of a small cluster.
+            HasDefaultN = properties?.N == lookup.Defaults.N || properties?.N == lookup.ReplicasOf(lookup.Defaults),
             History = History is { } history ? history + peers.Replication.CopyOf(bucket)?.Branch : null,
         };
 
@@ -51,7 +52,11 @@ internal sealed class LinkedBuckets(
     public async Task<RequestError?> SwitchFeedOnAsync(string bucket)
     {
         var (error, properties) = await ReadAsync(bucket);
-        return properties is { Changes: false } ? await WriteAsync(bucket, properties with { Changes = true }) : error;
+        if (properties is not { Changes: false }) return error;
+        var wanted = properties with { Changes = true };
+        return await requests.ChangeAsync(bucket, new(wanted, BucketFields.Changes), Deadline) is { } changed
+            ? changed.Result.Error
+            : await WriteAsync(bucket, wanted);
     }
 
     /// <summary>Whether the bucket surely has neither properties nor keys, as after a drop. Null if the drop is about to finish.</summary>
@@ -64,7 +69,7 @@ internal sealed class LinkedBuckets(
     public async Task<bool?> HasKeysAsync(string bucket, bool needsAll = false)
     {
         var own = catalog.FindWritten(bucket)?.Properties ?? lookup.Defaults;
-        var w = needsAll ? 1 : QuorumArithmetic.Resolve(own.W, own.N);
+        var w = needsAll ? 1 : QuorumArithmetic.Resolve(own.W, lookup.ReplicasOf(own));
         var (hasKeys, absent) = await changes.FindKeysAsync(bucket, nodes => nodes.Count < w, Deadline);
         if (hasKeys && own.Consistency == Consistency.Linearizable)
         {
@@ -90,14 +95,16 @@ internal sealed class LinkedBuckets(
 
         if (FindOwn(bucket) is not null) return read;
         var nodes = peers.Ring.Snapshot.Ring.Members.Length;
-        var n = hasKeys == false && !hasDefaultN ? Math.Min(source.N, nodes) : present.N;
-        var (r, w) = n == source.N ? (source.R, source.W) : (QuorumSize.Quorum, QuorumSize.Quorum);
+        var n = hasKeys == false && !hasDefaultN ? Math.Min(source.N, Math.Max(nodes, lookup.Defaults.N)) : present.N;
+        var takesQuorums = n == source.N && BucketRules.CheckCounts(source.R, source.W, nodes) is null;
+        var (r, w) = takesQuorums ? (source.R, source.W) : (QuorumSize.Quorum, QuorumSize.Quorum);
         var planned = new BucketProperties(n, r, w, source.Conflict, source.Consistency, source.Ttl)
         {
             Type = source.Type,
+            Changes = present.Changes,
             QuotaBytes = present.QuotaBytes,
         };
-        return BucketRules.Check(planned, nodes, peers.Options.MaxTtl) is { } unfit
+        return changes.Check(planned, present) is { } unfit
             ? new(LinkRules.Refused($"The bucket '{bucket}' does not fit the target: {unfit}"), null)
             : new(null, planned);
     }

@@ -137,7 +137,8 @@ internal sealed class RecordMerger(
         // With fewer than three replicas, the loss of one leaves no majority. An eventual bucket then counts the fallback, and its own W.
         bool HasQuorum()
         {
-            var (w, isSloppy) = (QuorumArithmetic.Resolve(bucket.W, bucket.N), bucket is { N: < 3, Consistency: Consistency.Eventual });
+            var w = QuorumArithmetic.Resolve(bucket.W, bucket.N);
+            var isSloppy = bucket.Consistency == Consistency.Eventual && table.Ring.ReplicasOf(bucket.N) < 3;
             var needed = isSloppy || bucket.Consistency == Consistency.Strong ? w : QuorumArithmetic.Majority(bucket.N);
             var fallbacks = isSloppy ? stored.Except(homes).Count() : 0;
             return sides.All(side => side.Count(home => stored.Contains(home.Node)) + fallbacks >= Math.Min(needed, side.Length));

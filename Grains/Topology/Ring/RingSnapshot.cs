@@ -66,6 +66,9 @@ public sealed class RingSnapshot
     /// <summary>The most members of a membership that key ranges go by.</summary>
     public int MostMembers => State.Memberships.Max(static membership => membership.Members.Length);
 
+    /// <summary>How many of n replicas the ring has nodes for.</summary>
+    internal int ReplicasOf(int n) => n <= Ring.Members.Length ? n : Math.Min(n, MostMembers);
+
     /// <summary>True for a node of a membership that key ranges go by.</summary>
     public bool Contains(string node) => _nodes.ContainsKey(node);
 

@@ -69,11 +69,11 @@ internal sealed class CacheWatch(IKvClient client, LocalCopies copies, KvCacheOp
 
     private async Task SwitchFeedOnAsync(CancellationToken stop)
     {
-        // A new bucket gets both in one write, or servers that start together would switch each other's feed off.
+        // A new bucket gets both in one write, because nodes of an earlier release cannot merge concurrent changes.
         await new PackageBucket(client, options.Bucket, static found => found.Conflict == KvConflict.LastWriteWins
             ? found
             : found with { Conflict = KvConflict.LastWriteWins, Changes = true }).PrepareAsync(stop);
-        if (await client.GetBucketAsync(options.Bucket, stop) is { Changes: false } found)
-            await client.PutBucketAsync(options.Bucket, found with { Changes = true }, stop);
+        if (await client.GetBucketAsync(options.Bucket, stop) is { Changes: false })
+            await client.UpdateBucketAsync(options.Bucket, static found => found with { Changes = true }, stop);
     }
 }

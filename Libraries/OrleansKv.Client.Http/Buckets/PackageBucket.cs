@@ -24,31 +24,41 @@ internal sealed class PackageBucket(IKvClient client, string name, Func<BucketPr
         if (_isPrepared)
             return;
         var found = await client.GetBucketAsync(name, cancellationToken);
-        if (found.Type is not null)
-            throw new KvException(KvCodes.BucketInUse, $"{BucketTypes.Describe(name, found)}. Choose another bucket.");
+        if (Needed(found) != found)
+            found = await ChangeAsync(Needed(found), cancellationToken);
         IsLinearizable = found.Consistency == Consistency.Linearizable;
-        // A linearizable bucket has no concurrent versions and no stale reads, which suits every package.
-        var needed = IsLinearizable ? found with { Ttl = change(found).Ttl } : change(found);
-        if (needed != found)
-            await ChangeAsync(needed, cancellationToken);
         _isPrepared = true;
     }
 
-    private async Task ChangeAsync(BucketProperties needed, CancellationToken cancellationToken)
+    private BucketProperties Needed(BucketProperties found)
     {
-        // Two quorums have a replica in common: so what one host has written the others find at once.
-        needed = needed with { R = QuorumSize.Quorum, W = QuorumSize.Quorum };
-        // The cluster checks for keys, because the package's access key need not have the right to list.
-        var guarded = needed with { KeepsConflictUnderKeys = needed.Conflict == ConflictPolicy.LastWriteWins };
+        if (found.Type is not null)
+            throw new KvException(KvCodes.BucketInUse, $"{BucketTypes.Describe(name, found)}. Choose another bucket.");
+        // A linearizable bucket has no concurrent versions and no stale reads, which suits every package.
+        var needed = found.Consistency == Consistency.Linearizable ? found with { Ttl = change(found).Ttl } : change(found);
+        return needed == found ? found : needed with
+        {
+            // Two majorities have a replica in common: so what one host has written the others find at once.
+            R = AtLeastMajority(needed.R),
+            W = AtLeastMajority(needed.W),
+            // The cluster checks for keys, because the package's access key need not have the right to list.
+            KeepsConflictUnderKeys = needed.Conflict == ConflictPolicy.LastWriteWins,
+        };
+
+        QuorumSize AtLeastMajority(QuorumSize size) => size.Kind == QuorumKind.All || size.Count > found.N / 2 ? size : QuorumSize.Quorum;
+    }
+
+    private async Task<BucketProperties> ChangeAsync(BucketProperties needed, CancellationToken cancellationToken)
+    {
         try
         {
-            await client.PutBucketAsync(name, guarded, cancellationToken);
+            return await client.UpdateBucketAsync(name, Needed, cancellationToken);
         }
-        catch (KvException refusal) when (refusal.Code == KvCodes.BucketInUse && guarded.KeepsConflictUnderKeys)
+        catch (KvException refusal) when (refusal.Code == KvCodes.BucketInUse && needed.KeepsConflictUnderKeys)
         {
             // The keys may be those of a host that was faster.
-            if ((await client.GetBucketAsync(name, cancellationToken)).Conflict == needed.Conflict)
-                return;
+            if (await client.GetBucketAsync(name, cancellationToken) is var present && present.Conflict == needed.Conflict)
+                return present;
             throw new KvException(
                 KvCodes.BucketInUse,
                 $"The bucket '{name}' has keys, and conflict=lww would hide their siblings. Nothing was changed. Set the option Bucket to "

@@ -150,6 +150,23 @@ internal sealed partial class HttpTransport : IKvTransport
         return await BucketAsync(message, cancellationToken);
     }
 
+    public async Task<BucketProperties?> PatchBucketAsync(
+        string address, string bucket, BucketChange change, CancellationToken cancellationToken)
+    {
+        using var message = new HttpRequestMessage(HttpMethod.Patch, TargetWriter.Bucket(address, bucket, change.Values.DeadNodes));
+        message.Content = new ByteArrayContent(BucketText.Write(change)) { Headers = { ContentType = Json } };
+        if (change.Values.KeepsConflictUnderKeys) message.Headers.Add("X-Kv-Keep-Conflict", "if-keys");
+        foreach (var tag in change.IfMatch ?? []) Add(message.Headers, "If-Match", $"\"{tag}\"");
+        try
+        {
+            return await BucketAsync(message, cancellationToken);
+        }
+        catch (KvException refusal) when (refusal.Status == (int)HttpStatusCode.MethodNotAllowed)
+        {
+            return null;
+        }
+    }
+
     public async Task<ListPage> ListBucketsAsync(string address, string? after, CancellationToken cancellationToken)
     {
         var document = await FetchAsync(TargetWriter.Buckets(address, after), ClientJson.Default.BucketsDocument, cancellationToken);

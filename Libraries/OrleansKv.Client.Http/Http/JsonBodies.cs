@@ -1,4 +1,5 @@
 using System.Text.Encodings.Web;
+using System.Text.Json.Nodes;
 using OrleansKv.Client.Http.Documents;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
@@ -23,6 +24,16 @@ internal static class BucketText
             properties.Type is { } type ? EnumText.Of(type) : null,
             properties.Changes, properties.QuotaBytes),
         ClientJson.Default.BucketDocument);
+
+    /// <summary>A JSON merge patch.</summary>
+    public static byte[] Write(BucketChange change)
+    {
+        var (all, patch) = (JsonNode.Parse(Write(change.Values))!, new JsonObject());
+        all["changes"] = change.Values.Changes;
+        foreach (var name in BucketChange.NamesOf(change.Given)) patch[name] = all[name]?.DeepClone();
+        foreach (var name in BucketChange.NamesOf(change.Cleared)) patch[name] = null;
+        return System.Text.Encoding.UTF8.GetBytes(patch.ToJsonString());
+    }
 
     /// <exception cref="JsonException">The document is not one of a bucket.</exception>
     public static BucketProperties Read(BucketDocument document) => new(

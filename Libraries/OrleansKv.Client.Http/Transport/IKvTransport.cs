@@ -44,6 +44,9 @@ internal interface IKvTransport : IAsyncDisposable
 
     Task<BucketProperties> PutBucketAsync(string address, string bucket, BucketProperties properties, CancellationToken cancellationToken);
 
+    /// <summary>Null if the cluster cannot patch before its upgrade has ended. Nothing is changed then.</summary>
+    Task<BucketProperties?> PatchBucketAsync(string address, string bucket, BucketChange change, CancellationToken cancellationToken);
+
     Task<ListPage> ListBucketsAsync(string address, string? after, CancellationToken cancellationToken);
 
     Task<KvBucketUsage> GetUsageAsync(string address, string bucket, CancellationToken cancellationToken);

@@ -29,7 +29,7 @@ internal sealed partial class StateBucket(IKvClient client, string name, ILogger
         if (found.Consistency == Consistency.Linearizable) return true;
         // A strong bucket stays strong even if it is empty: silos of an earlier release may use it.
         var isNew = found is { Consistency: Consistency.Eventual, Type: null };
-        var refusal = isNew ? await TryCreateAsync(found) : null;
+        var refusal = isNew ? await TryCreateAsync() : null;
         if (isNew && refusal is null) return true;
 
         var strong = new PackageBucket(
@@ -42,11 +42,11 @@ internal sealed partial class StateBucket(IKvClient client, string name, ILogger
     }
 
     /// <summary>Returns the reason if the bucket has keys, or the cluster does not know linearizable buckets.</summary>
-    private async Task<string?> TryCreateAsync(BucketProperties found)
+    private async Task<string?> TryCreateAsync()
     {
         try
         {
-            await client.PutBucketAsync(name, BucketKinds.AsLinearizable(found));
+            await client.UpdateBucketAsync(name, BucketKinds.AsLinearizable);
             return null;
         }
         catch (KvException refusal) when (refusal.Code is KvCodes.BucketInUse or KvCodes.InvalidArgument)

@@ -101,7 +101,7 @@ internal sealed class TableBucket(IKvClient client, string name, TimeSpan startT
     {
         if (_isPrepared) return;
         var found = await client.GetBucketAsync(name, cancellationToken);
-        if (found is { Consistency: Consistency.Eventual, Type: null }) found = await CreateAsync(found, cancellationToken);
+        if (found is { Consistency: Consistency.Eventual, Type: null }) found = await CreateAsync(cancellationToken);
         if (found.Consistency != Consistency.Linearizable)
         {
             throw new KvException(
@@ -110,11 +110,11 @@ internal sealed class TableBucket(IKvClient client, string name, TimeSpan startT
         _isPrepared = true;
     }
 
-    private async Task<BucketProperties> CreateAsync(BucketProperties found, CancellationToken cancellationToken)
+    private async Task<BucketProperties> CreateAsync(CancellationToken cancellationToken)
     {
         try
         {
-            return await client.PutBucketAsync(name, BucketKinds.AsLinearizable(found), cancellationToken);
+            return await client.UpdateBucketAsync(name, BucketKinds.AsLinearizable, cancellationToken);
         }
         catch (KvException refusal) when (refusal.Code == KvCodes.BucketInUse)
         {

@@ -51,6 +51,9 @@ internal sealed record Plan(
 {
     /// <summary>How long it takes while clients are busy all the time; 0 where that is not known.</summary>
     public double LongestSeconds { get; init; }
+
+    /// <summary>The buckets whose N is below the default; null if there are none.</summary>
+    public ImmutableArray<Coordination.BucketCopies>? FewerCopies { get; init; }
 }
 
 /// <summary>A key range that moves, as the API shows it.</summary>

@@ -23,6 +23,7 @@ internal static class PlanText
             await output.WriteLineAsync(Invariant($"  balance {plan.BalanceBefore:0.###} -> {plan.BalanceAfter:0.###}, ranges spread over zones {plan.SpreadBefore:P0} -> {plan.SpreadAfter:P0}"));
         }
 
+        foreach (var line in FewerCopiesText.LinesOf(plan.FewerCopies)) await output.WriteLineAsync($"  {line}");
         if (plan.Status != "staged") await WriteRangesAsync(plan, output);
     }
 
@@ -36,6 +37,9 @@ internal static class PlanText
             await output.WriteLineAsync($"{plan.Id}  {plan.Status}: {string.Join("; ", plan.Changes)}");
             if (plan.Status != "staged") await WriteRangesAsync(plan, output);
         }
+
+        var fewer = open.Find(static plan => plan.FewerCopies is not null)?.FewerCopies;
+        foreach (var line in FewerCopiesText.LinesOf(fewer)) await output.WriteLineAsync(line);
     }
 
     private static string TimeOf(Plan plan) => plan.Status != "staged" ? ""

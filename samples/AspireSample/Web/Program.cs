@@ -9,7 +9,7 @@ var app = builder.Build();
 
 // The AppHost has waited for the cluster, so it can be used at once.
 var kv = app.Services.GetRequiredService<IKvClient>();
-await kv.PutBucketAsync("visits", await kv.GetBucketAsync("visits") with { Conflict = KvConflict.Merge, Type = KvDataType.Counter });
+await kv.UpdateBucketAsync("visits", b => b with { Conflict = KvConflict.Merge, Type = KvDataType.Counter });
 
 app.MapPost("/visits/{page}", (string page) => kv.IncrementAndGetAsync("visits", page));
 app.MapHealthChecks("/health");

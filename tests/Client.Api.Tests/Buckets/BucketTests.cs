@@ -180,7 +180,6 @@ public sealed class BucketTests : ApiTest
     }
 
     [Theory]
-    [InlineData("If-Match", "\"x\"")]
     [InlineData("If-None-Match", "*")]
     [InlineData("If-Unmodified-Since", "Fri, 02 Jan 2026 03:04:05 GMT")]
     [InlineData("X-Kv-Context", "abc")]

@@ -68,7 +68,7 @@ public sealed class EmbeddedApiTests : IAsyncLifetime
         }
         Assert.Equal("forbidden", (await SendAsync("PUT", Keys + "k", "Sec-Fetch-Site: cross-site")).Code);
         Assert.Equal("method-not-allowed", (await SendAsync("PUT", "/v1/cluster")).Code);
-        Assert.Equal("GET, HEAD, PUT", (await SendAsync("POST", "/v1/buckets/b")).Header("Allow"));
+        Assert.Equal("GET, HEAD, PATCH, PUT", (await SendAsync("POST", "/v1/buckets/b")).Header("Allow"));
     }
 
     [Fact]

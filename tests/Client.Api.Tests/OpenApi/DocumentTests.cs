@@ -201,6 +201,7 @@ public sealed partial class DocumentTests : ApiTest
             SlowAsync("POST", ObjectPath, Object("slow")),
             SlowAsync("POST", "/v1/buckets/{bucket}/keys", "/v1/buckets/slow/keys"),
             SlowAsync("PUT", BucketPath, "/v1/buckets/slow"),
+            SlowAsync("PATCH", BucketPath, "/v1/buckets/slow"),
             SlowAsync("POST", DeletionsPath, "/v1/buckets/slow/deletions"),
             SlowAsync("POST", TransactionsPath, TransactionsPath),
             SlowAsync("POST", PlansPath, PlansPath),
@@ -249,12 +250,17 @@ public sealed partial class DocumentTests : ApiTest
         }
         await Answers(200, "GET", BucketPath, "/v1/buckets/b");
         await Answers(400, "GET", BucketPath, "/v1/buckets/a%20b");
-        await FaultsAsync(status => Answers(status, "GET", BucketPath, "/v1/buckets/b"), codes);
-        await Answers(200, "PUT", BucketPath, "/v1/buckets/b", "{}");
-        await Answers(400, "PUT", BucketPath, "/v1/buckets/b", "[]");
-        await Answers(413, "PUT", BucketPath, "/v1/buckets/b", "{}".PadRight(20_000));
-        await Answers(415, "PUT", BucketPath, "/v1/buckets/b", "{}", "text/plain");
-        await FaultsAsync(status => Answers(status, "PUT", BucketPath, "/v1/buckets/b", "{}"), [.. codes, KvErrorCode.BucketInUse, KvErrorCode.StoreFull]);
+        await FaultsAsync(status => Answers(status, "GET", BucketPath, "/v1/buckets/b"), [.. codes, KvErrorCode.PreconditionFailed]);
+        foreach (var method in new[] { "PUT", "PATCH" })
+        {
+            await Answers(200, method, BucketPath, "/v1/buckets/b", "{}");
+            await Answers(400, method, BucketPath, "/v1/buckets/b", "[]");
+            await Answers(413, method, BucketPath, "/v1/buckets/b", "{}".PadRight(20_000));
+            await Answers(415, method, BucketPath, "/v1/buckets/b", "{}", "text/plain");
+            await FaultsAsync(
+                status => Answers(status, method, BucketPath, "/v1/buckets/b", "{}"),
+                [.. codes, KvErrorCode.BucketInUse, KvErrorCode.StoreFull, KvErrorCode.PreconditionFailed]);
+        }
         const string changes = "/v1/buckets/b/changes", changesPath = BucketPath + "/changes";
         await Answers(200, "GET", changesPath, changes);
         await Answers(400, "GET", changesPath, changes + "?x=1");

@@ -170,7 +170,7 @@ public sealed class RawTargetTests : ApiTest
     [InlineData("OPTIONS", "/v1/buckets/b/keys/..", "DELETE, GET, HEAD, POST, PUT")]
     [InlineData("BREW", "/v1/buckets/b/keys/k", "DELETE, GET, HEAD, POST, PUT")]
     [InlineData("get", "/v1/buckets/b/keys/k", "DELETE, GET, HEAD, POST, PUT")]
-    [InlineData("DELETE", "/v1/buckets/b", "GET, HEAD, PUT")]
+    [InlineData("DELETE", "/v1/buckets/b", "GET, HEAD, PATCH, PUT")]
     [InlineData("PUT", "/v1/cluster/locate/b/k", "GET, HEAD")]
     [InlineData("POST", "/v1/cluster", "GET, HEAD")]
     [InlineData("DELETE", "/health/live", "GET, HEAD")]

@@ -40,6 +40,29 @@ public sealed class BucketTests(ObjectTests.FiveNodes nodes) : IClassFixture<Obj
     }
 
     [Fact]
+    public async Task Concurrent_patches_through_different_nodes_all_take_effect()
+    {
+        var wanted = Strong with { W = 3, Ttl = TimeSpan.FromHours(1), Changes = true, QuotaBytes = 1000 };
+        BucketFields[] fields = [BucketFields.W, BucketFields.Ttl, BucketFields.Changes, BucketFields.Quota, BucketFields.Consistency];
+        var results = await Task.WhenAll(fields.Select((field, node) => ChangeAsync(node, "patched", new(wanted, field))));
+        Assert.All(results, static result => Assert.Null(result.Error));
+        Assert.Equal(wanted, (await Kv.Coordinator.GetBucketAsync("patched", default)).Properties);
+    }
+
+    [Theory]
+    [InlineData(3)]
+    [InlineData(4)]
+    public async Task Of_concurrent_changes_with_one_entity_tag_exactly_one_wins(int n)
+    {
+        var tag = BucketChange.TagOf((await PutAsync($"tagged-{n}", Strong)).Properties!);
+        var results = await Task.WhenAll(Enumerable.Range(0, 10).Select(i => ChangeAsync(
+            i % 5, $"tagged-{n}", new(Strong with { N = n, QuotaBytes = i + 1 }, BucketFields.All) { IfMatch = [tag] })));
+        var winner = Assert.Single(results, static result => result.Error is null);
+        Assert.Contains(results, static result => result.Error?.Code == KvErrorCode.PreconditionFailed);
+        Assert.Equal(winner.Properties, (await Kv.Coordinator.GetBucketAsync($"tagged-{n}", default)).Properties);
+    }
+
+    [Fact]
     public async Task N_cannot_change_under_keys_but_everything_else_can()
     {
         var key = new ObjectKey("used", "k");
@@ -96,6 +119,10 @@ public sealed class BucketTests(ObjectTests.FiveNodes nodes) : IClassFixture<Obj
         Assert.Equal(ring.Ranges.Length, (await Kv.Cluster.GetClusterAsync()).KeyRanges);
         Assert.Equal("Silo_1", (await Kv.Grains.GetGrain<IRingGrain>("Silo_1").GetTokensAsync()).Node);
     }
+
+    private async Task<BucketResult> ChangeAsync(int node, string bucket, BucketChange change) =>
+        (await Kv.ServiceOf<IGrainFactory>($"Silo_{node}").GetGrain<ICoordinatorGrain>(0)
+            .ChangeBucketAsync(bucket, change, default))!.Result;
 
     private Task<BucketResult> PutAsync(string bucket, BucketProperties properties) =>
         Kv.Coordinator.PutBucketAsync(bucket, properties, CancellationToken.None).AsTask();

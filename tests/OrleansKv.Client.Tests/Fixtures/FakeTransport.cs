@@ -87,6 +87,9 @@ internal sealed class FakeTransport(params string[] endpoints) : IKvTransport
     public Task<KvPage<KvBucketUsage>> ListUsageAsync(string address, string? after, CancellationToken cancellationToken) =>
         throw new NotSupportedException();
 
+    public Task<BucketProperties?> PatchBucketAsync(
+        string address, string bucket, BucketChange change, CancellationToken cancellationToken) => throw new NotSupportedException();
+
     public async Task<ListPage> ListBucketsAsync(string address, string? after, CancellationToken cancellationToken)
     {
         await TryAsync(address, cancellationToken);

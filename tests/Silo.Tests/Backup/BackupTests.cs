@@ -43,7 +43,7 @@ public sealed class BackupTests : IDisposable
             (await _http.DeleteAsync(UrlOf(up, "b/keys/gone"))).EnsureSuccessStatusCode();
             expiry = await ExpiryAsync(up);
             Assert.Equal(0, await RunAsync("backup", Backup("first"), "--data", _old.Info.FullName, "--port", PortOf(up)));
-            await PutBucketAsync(up, "wide", """{"n": 3}""");
+            await PutBucketAsync(up, "wide", """{"n": 3, "w": 3}""");
             Assert.Equal(0, await RunAsync("backup", Backup("second"), "--data", _old.Info.FullName, "--port", PortOf(up)));
             var manifest = BackupManifest.Read(new DirectoryInfo(Backup("first")));
             Assert.Equal(["node-1", "node-2", "node-3"], manifest.Nodes.Select(static node => node.Node));

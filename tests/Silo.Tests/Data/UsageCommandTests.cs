@@ -15,7 +15,7 @@ public sealed class UsageCommandTests
     [InlineData("9223372TB", 9_223_372_000_000_000_000)]
     [InlineData("none", null)]
     public void A_quota_is_a_number_of_bytes_or_a_size(string text, long? bytes) =>
-        Assert.Equal(bytes, BucketCommand.Change(Limited, [$"quota={text}"]).QuotaBytes);
+        Assert.Equal(bytes, BucketCommand.ChangeOf([$"quota={text}"]).ApplyTo(Limited, Limited).QuotaBytes);
 
     [Theory]
     [InlineData("")]
@@ -25,7 +25,7 @@ public sealed class UsageCommandTests
     [InlineData("-1GB")]
     [InlineData("9223373TB")]
     public void Any_other_quota_is_refused(string text) =>
-        Assert.Throws<CommandException>(() => BucketCommand.Change(Limited, [$"quota={text}"]));
+        Assert.Throws<CommandException>(() => BucketCommand.ChangeOf([$"quota={text}"]));
 
     [Fact]
     public async Task People_see_sizes_and_scripts_get_names_unless_they_ask()

@@ -67,6 +67,25 @@ public sealed class LivePageTests(PageBrowser browser) : IClassFixture<PageBrows
     }
 
     [Fact]
+    public async Task A_change_of_properties_keeps_what_somebody_else_has_changed()
+    {
+        await using var tab = await browser.OpenAsync("data/edited");
+        await tab.SeeAsync("Copies of each key");
+        await tab.ClickAsync("Change properties");
+        await tab.TypeAsync("Time to live, such as 30m", "7h");
+        await tab.ChooseAsync("Change feed", "true");
+        await browser.PutAsync("/v1/buckets/edited", """{"n":2,"quota":1000}"""u8.ToArray(), "application/json");
+        await tab.ClickAsync("Save");
+        await tab.SeeAsync("Somebody else has changed the properties");
+        await tab.ClickAsync("Save");
+        await tab.SeeAsync("Change properties");
+        Assert.EndsWith("""ttl":"7h","changes":true,"quota":1000}""", await browser.Http.GetStringAsync("/v1/buckets/edited"));
+        await tab.ClickAsync("Overview");
+        await tab.SeeAsync("edited (n=2)");
+        await browser.PutAsync("/v1/buckets/edited", "{}"u8.ToArray(), "application/json");
+    }
+
+    [Fact]
     public async Task Keys_come_and_go_by_themselves_in_a_bucket_with_a_change_feed()
     {
         await browser.PutAsync("/v1/buckets/live", """{"changes":true}"""u8.ToArray(), "application/json");

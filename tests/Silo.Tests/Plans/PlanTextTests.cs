@@ -26,6 +26,17 @@ public sealed class PlanTextTests
             """, output.ToString());
     }
 
+    [Theory]
+    [InlineData(100, "b100: n=2\n    More nodes")]
+    [InlineData(101, "b100: n=2\n    and 1 more")]
+    public async Task A_plan_names_the_buckets_with_fewer_copies(int count, string end)
+    {
+        var output = new StringWriter { NewLine = "\n" };
+        var buckets = Enumerable.Range(1, count).Select(static i => new Coordination.BucketCopies($"b{i}", 2));
+        await PlanText.WriteAsync(Plan with { FewerCopies = [.. buckets] }, output);
+        Assert.Contains(end, output.ToString());
+    }
+
     [Fact]
     public void What_a_plan_waits_for_is_more_than_that_ranges_have_their_turn()
     {

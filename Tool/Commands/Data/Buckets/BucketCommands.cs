@@ -37,13 +37,9 @@ internal static class BucketCommand
             var deadNodes = parsed.GetValue(dead);
             if (deadNodes is not null && (deadNodes.Length == 0 || parsed.GetValue(changes) is not { Length: > 0 }))
                 throw new CommandException("--dead needs node names and a property to change.", ExitCode.WrongCommandLine);
-            var properties = await cluster.Client.GetBucketAsync(name, cancellationToken);
-            if (parsed.GetValue(changes) is { Length: > 0 } wanted)
-            {
-                var changed = Change(properties, wanted) with { DeadNodes = deadNodes };
-                properties = await cluster.Client.PutBucketAsync(name, changed, cancellationToken);
-            }
-
+            var properties = parsed.GetValue(changes) is { Length: > 0 } wanted
+                ? await ChangeAsync(cluster.Client, name, ChangeOf(wanted, deadNodes), console, cancellationToken)
+                : await cluster.Client.GetBucketAsync(name, cancellationToken);
             var document = BucketDocument.Of(properties);
             if (parsed.GetValue(json))
                 await console.WriteJsonAsync(
@@ -53,9 +49,9 @@ internal static class BucketCommand
         });
     }
 
-    /// <summary>The properties with changes as they are typed: <c>n=3</c>.</summary>
+    /// <summary>Reads changes as they are typed: <c>n=3</c>.</summary>
     /// <exception cref="CommandException">One is not well-formed, or not known.</exception>
-    public static BucketProperties Change(BucketProperties properties, IEnumerable<string> changes)
+    public static BucketChange ChangeOf(IEnumerable<string> changes, string? deadNodes = null)
     {
         var document = new JsonObject();
         foreach (var change in changes)
@@ -67,8 +63,27 @@ internal static class BucketCommand
                 throw new CommandException($"'{name.Trim()}' is given twice.", ExitCode.WrongCommandLine);
         }
 
-        return BucketReader.TryRead(JsonSerializer.SerializeToUtf8Bytes(document), properties, out var changed, out var problem)
-            ? changed : throw new CommandException(problem, ExitCode.WrongCommandLine);
+        return BucketReader.TryRead(JsonSerializer.SerializeToUtf8Bytes(document), out var read, out var problem)
+            ? read with { Values = read.Values with { DeadNodes = deadNodes } }
+            : throw new CommandException(problem, ExitCode.WrongCommandLine);
+    }
+
+    private static async Task<BucketProperties> ChangeAsync(
+        KvClient client, string bucket, BucketChange change, DataConsole console, CancellationToken cancellationToken)
+    {
+        var implied = BucketFields.None;
+        var inForce = await client.PatchBucketAsync(bucket, PatchOf, cancellationToken);
+        if (implied != BucketFields.None)
+            await console.SayAsync($"kv: This also reset: {string.Join(", ", BucketChange.NamesOf(implied))}.");
+        if (change.Given.HasFlag(BucketFields.N) && inForce.N != change.Values.N)
+            await console.SayAsync($"kv: The bucket keeps n={inForce.N}, which is a replica on each node of this cluster too.");
+        return inForce;
+
+        BucketChange PatchOf(BucketProperties found)
+        {
+            implied = change.ResetBetween(found, change.ApplyTo(found, found));
+            return change;
+        }
     }
 
     private static Table TableOf(BucketProperties properties)

@@ -57,7 +57,16 @@ internal sealed class MigrateCommand(Cluster cluster, IKvClient lists, string fr
         if (target.Consistency == Consistency.Linearizable) return;
         if (!await lists.ListKeysAsync(from, null, cancellationToken).AnyAsync(cancellationToken))
             throw new CommandException($"{from} has no keys. Nothing was changed.", ExitCode.NotFound);
-        await lists.PutBucketAsync(to, BucketKinds.AsLinearizable(source), cancellationToken);
+        await lists.UpdateBucketAsync(to, Prepared, cancellationToken);
+
+        // The target keeps its feed and quota, and does not inherit the low n of a bucket from a small cluster.
+        BucketProperties Prepared(BucketProperties found) => BucketKinds.AsLinearizable(found) with
+        {
+            N = Math.Max(found.N, source.N),
+            Ttl = source.Ttl,
+            Changes = found.Changes || source.Changes,
+            QuotaBytes = found.QuotaBytes ?? source.QuotaBytes,
+        };
     }
 
     private async Task<(long Keys, long Copied, List<string> Conflicts)> PassAsync(string listed, CancellationToken cancellationToken)

@@ -207,8 +207,11 @@ internal static class BucketImporter
         IKvClient client, Entry entry, bool keepsExisting, CancellationToken cancellationToken)
     {
         var stored = await Patience.TryAsync(() => client.GetBucketAsync(entry.Bucket, cancellationToken), cancellationToken);
-        if (!BucketReader.TryRead(entry.Values[0].Bytes, stored, out var wanted, out var problem))
+        if (!BucketReader.TryRead(entry.Values[0].Bytes, out var change, out var problem))
             throw new KvException(KvCodes.InvalidArgument, problem);
+        if (BucketChange.NamesOf(change.Cleared).FirstOrDefault() is { } empty)
+            throw new KvException(KvCodes.InvalidArgument, $"{empty} must not be null.");
+        var wanted = change.ApplyTo(stored, stored);
         if (wanted == stored) return ImportOutcome.Unchanged;
         // The cluster itself refuses to make a bucket with keys linearizable.
         var mayHide = stored.Conflict != wanted.Conflict
@@ -221,8 +224,9 @@ internal static class BucketImporter
                 + $"Import into a new bucket, or change this one with '{TypedCommand.Name} bucket' first.");
         }
 
-        await Patience.TryAsync(() => client.PutBucketAsync(entry.Bucket, wanted, cancellationToken), cancellationToken);
-        return ImportOutcome.Configured;
+        var inForce = await Patience.TryAsync(
+            () => client.UpdateBucketAsync(entry.Bucket, found => change.ApplyTo(found, found), cancellationToken), cancellationToken);
+        return inForce == stored ? ImportOutcome.Unchanged : ImportOutcome.Configured;
 
         async Task<bool> HasKeysAsync() =>
             await client.ListKeysAsync(entry.Bucket, new KvListOptions { PageSize = 1 }, cancellationToken).AnyAsync(cancellationToken);

@@ -73,7 +73,7 @@ internal static class LockCommand
         if (found is not { Consistency: Consistency.Eventual, Type: null }) return;
         try
         {
-            await client.PutBucketAsync(UsualBucket, BucketKinds.AsLinearizable(found), cancellationToken);
+            await client.UpdateBucketAsync(UsualBucket, BucketKinds.AsLinearizable, cancellationToken);
         }
         catch (KvException failure)
         {

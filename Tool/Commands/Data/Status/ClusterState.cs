@@ -9,6 +9,9 @@ internal sealed record ClusterState(string Name, string AnsweredBy, string Versi
 {
     /// <summary>Null from a release without the catalog.</summary>
     public CatalogDocument? Catalog { get; init; }
+
+    /// <summary>The buckets whose N is below the default; null if there are none.</summary>
+    public ImmutableArray<Coordination.BucketCopies>? FewerCopies { get; init; }
 }
 
 /// <summary>Its nodes, with what they say of themselves.</summary>

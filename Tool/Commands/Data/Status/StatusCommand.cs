@@ -133,6 +133,7 @@ internal static class StatusText
         foreach (var plan in open)
             screen.WriteLine(TerminalText.OneLine(
                 $"  {plan.Id} {plan.Status}: {string.Join("; ", plan.Changes)}{(plan.Status == "staged" ? "" : PlanText.Progress(plan))}"));
+        foreach (var line in FewerCopiesText.LinesOf(cluster.FewerCopies)) screen.WriteLine(TerminalText.OneLine(line));
         if (!summary.Unanswered.IsEmpty)
             screen.WriteLine(TerminalText.OneLine(
                 $"These nodes did not answer, and are missing in the numbers: {string.Join(", ", summary.Unanswered)}"));

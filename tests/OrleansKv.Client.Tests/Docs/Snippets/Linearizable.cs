@@ -6,8 +6,7 @@ internal static class Linearizable
 {
     public static async Task CreateAsync(IKvClient client, CancellationToken cancellationToken)
     {
-        var bucket = await client.GetBucketAsync("accounts", cancellationToken);
-        await client.PutBucketAsync("accounts", bucket with { Consistency = KvConsistency.Linearizable }, cancellationToken);
+        await client.UpdateBucketAsync("accounts", b => b with { Consistency = KvConsistency.Linearizable }, cancellationToken);
     }
 
     public static async Task<long> UseAsync(IKvClient client, CancellationToken cancellationToken)

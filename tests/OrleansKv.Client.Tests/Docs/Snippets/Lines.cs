@@ -33,8 +33,7 @@ internal static class Lines
 
     public static async Task<long> CountAsync(IKvClient client, CancellationToken cancellationToken)
     {
-        var bucket = await client.GetBucketAsync("visits", cancellationToken);
-        await client.PutBucketAsync("visits", bucket with { Conflict = KvConflict.Merge, Type = KvDataType.Counter }, cancellationToken);
+        await client.UpdateBucketAsync("visits", b => b with { Conflict = KvConflict.Merge, Type = KvDataType.Counter }, cancellationToken);
 
         await client.IncrementAsync("visits", "home", 1, null, cancellationToken);
         var visits = await client.GetCounterAsync("visits", "home", null, cancellationToken);

@@ -1,0 +1,82 @@
+// Changes a bucket's properties. It sends only what was edited, and only if nobody else has changed the bucket meanwhile.
+
+import { Problem, ask, bodyOf, bucketPath } from './api.js';
+import { el } from './dom.js';
+import { problemText } from './parts.js';
+
+const FIELDS = { r: 'Reads wait for', w: 'Writes wait for', ttl: 'Time to live, such as 30m', quota: 'Quota, such as 10GB' };
+
+/** Returns what draws the section. `draw` is called when it has changed, and `reload` when the bucket has. */
+export function propertiesOf(bucket, signal, draw, reload) {
+  let found = null;
+  let tag = null;
+  let edits = {};
+  let problem = null;
+
+  async function run(work) {
+    problem = null;
+    try {
+      await work();
+    } catch (error) {
+      if (!(error instanceof Problem)) throw error;
+      problem = error;
+    }
+    draw();
+  }
+
+  async function read() {
+    const response = await ask(bucketPath(bucket), { signal });
+    // A proxy that compresses marks the tag as weak.
+    [found, tag] = [await bodyOf(response, 'json'), response.headers.get('ETag')?.replace(/^W\//, '')];
+  }
+
+  async function save() {
+    try {
+      await ask(bucketPath(bucket), {
+        method: 'PATCH',
+        headers: { 'Content-Type': 'application/merge-patch+json', 'If-Match': tag },
+        body: JSON.stringify(edits, (_, value) => (value === '' ? null : value)),
+      });
+    } catch (error) {
+      if (error.status !== 412) throw error;
+      await Promise.all([read(), reload()]);
+      throw new Problem(412, error.code, 'Somebody else has changed the properties', 'Check them, and save again.');
+    }
+    close();
+    await reload();
+  }
+
+  function close() {
+    [found, edits] = [null, {}];
+  }
+
+  function submit(event) {
+    event.preventDefault();
+    run(save);
+  }
+
+  const bound = (name, none) => ({ name, value: edits[name] ?? found[name] ?? none, oninput: event => (edits[name] = event.target.value) });
+
+  const form = () =>
+    el(
+      'form',
+      { onsubmit: submit },
+      Object.entries(FIELDS).map(([name, label]) => el('label', null, label, el('input', { ...bound(name, ''), autocomplete: 'off' }))),
+      el(
+        'label',
+        null,
+        'Change feed',
+        el('select', bound('changes', false), el('option', { value: 'false' }, 'off'), el('option', { value: 'true' }, 'on')),
+      ),
+      el('button', null, 'Save'),
+      el('button', { type: 'button', onclick: () => run(close) }, 'Cancel'),
+    );
+
+  return () =>
+    el(
+      'section',
+      { id: 'properties', 'aria-label': 'Properties' },
+      found ? form() : el('p', null, el('button', { type: 'button', onclick: () => run(read) }, 'Change properties')),
+      problemText(problem),
+    );
+}

@@ -1,0 +1,66 @@
+using OrleansKv.Access;
+
+namespace OrleansKv.Coordination;
+
+/// <summary>
+/// Changes a bucket's properties atomically. The same grain as <see cref="ICoordinatorGrain"/>. An earlier release lacks this interface,
+/// so it cannot ignore a condition.
+/// </summary>
+[Alias("kv.IBucketGrain")]
+internal interface IBucketGrain : IGrainWithIntegerKey
+{
+    /// <summary>Null for a patch or a condition at feature level 1. Nothing is changed then.</summary>
+    [Alias("Change"), AllowClients(AccessNeed.AdministerBucket)]
+    ValueTask<ChangedBucket?> ChangeAsync(string bucket, BucketChangeRequest request, CancellationToken cancellationToken);
+}
+
+/// <summary>A <see cref="BucketChange"/> as it is sent.</summary>
+[GenerateSerializer, Immutable, Alias("kv.BucketChangeRequest")]
+internal sealed record BucketChangeRequest(
+    [property: Id(0)] BucketProperties Values,
+    [property: Id(1)] int Given,
+    [property: Id(2)] int Cleared,
+    [property: Id(3)] bool Replaces,
+    [property: Id(4)] ImmutableArray<string> IfMatch)
+{
+    public static BucketChangeRequest Of(BucketChange change) =>
+        new(change.Values, (int)change.Given, (int)change.Cleared, change.Replaces, [.. change.IfMatch ?? []]);
+
+    public BucketChange ToChange() => new(Values, (BucketFields)Given, (BucketFields)Cleared)
+    {
+        Replaces = Replaces,
+        IfMatch = IfMatch.IsDefaultOrEmpty ? null : [.. IfMatch],
+    };
+}
+
+/// <summary>The result of a change, and the properties that it replaced.</summary>
+[GenerateSerializer, Immutable, Alias("kv.ChangedBucket")]
+internal sealed record ChangedBucket([property: Id(0)] BucketResult Result, [property: Id(1)] BucketProperties? Former = null);
+
+/// <summary>A bucket and its number of replicas.</summary>
+[GenerateSerializer, Immutable, Alias("kv.BucketCopies")]
+internal sealed record BucketCopies([property: Id(0)] string Bucket, [property: Id(1)] int N);
+
+/// <summary>Calls start from <see cref="ICoordinatorGrain"/>, which an Orleans client also knows from before an upgrade.</summary>
+internal static class BucketCalls
+{
+    /// <summary>Null if the coordinator cannot make the change before the upgrade has ended. Nothing is changed then.</summary>
+    public static async ValueTask<ChangedBucket?> ChangeBucketAsync(
+        this ICoordinatorGrain coordinator, string bucket, BucketChange change, CancellationToken cancellationToken)
+    {
+        // An earlier release logs an error for a call that it does not know.
+        var read = await coordinator.GetBucketAsync(bucket, cancellationToken);
+        if (read.Error is not null) return new(read);
+        if (!read.HasBucketGrain) return null;
+        try
+        {
+            var grain = coordinator as IBucketGrain ?? coordinator.AsReference<IBucketGrain>();
+            return await grain.ChangeAsync(bucket, BucketChangeRequest.Of(change), cancellationToken);
+        }
+        catch (TypeLoadException exception) when (exception.Message.Contains(nameof(IBucketGrain), StringComparison.Ordinal))
+        {
+            // The two calls went through different gateways.
+            return null;
+        }
+    }
+}
