@@ -30,7 +30,12 @@ public interface IGossipGrain : IGrainWithStringKey
 [GenerateSerializer, Immutable, Alias("kv.GossipDigest")]
 public sealed record GossipDigest(
     [property: Id(0)] ImmutableArray<MemberDigest> Members,
-    [property: Id(1)] bool IsWhole);
+    [property: Id(1)] bool IsWhole)
+{
+    /// <summary>Null from release d18e6e84 and earlier.</summary>
+    [Id(2)]
+    internal MarkNote? Marks { get; init; }
+}
 
 /// <summary>A record in short. Where the reader has the same incarnation and facts already, it is the whole news.</summary>
 /// <param name="Node">The node's name.</param>
@@ -59,6 +64,10 @@ public sealed record GossipReply(
     /// <summary>The answering node's clocks; null from release f102031 and earlier.</summary>
     [Id(3)]
     internal ClockReading? Clock { get; init; }
+
+    /// <summary>Null from release d18e6e84 and earlier.</summary>
+    [Id(4)]
+    internal MarkNote? Marks { get; init; }
 }
 
 /// <summary>Ends an exchange: the records that the other node wanted.</summary>

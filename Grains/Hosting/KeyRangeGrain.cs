@@ -53,6 +53,7 @@ public sealed partial class KeyRangeGrain(
             Catalog = Get<Peers>().Catalog,
             Journal = services.GetService<NodeJournals>(),
             Witness = services.GetService<IWitness>(),
+            Marks = services.GetService<Membership.NodeMarks>(),
         };
         var merging = new ReplicaMerging(
             Indexes, Get<DeletionJournal>().AwaitsSweep, Get<ValueMerges>(), Get<DataTypeOptions>(), time, logger);

@@ -146,6 +146,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<TransactionRecovery>().LogSparingly<TransactionSweep>().AddMeasured(SweepMetrics.Nodes);
         services.AddLifecycle<NodeReminders>();
         services.AddSingleton<ActiveNodes>();
+        services.AddSingleton<NodeMarks>().AddLifecycle<MarkExchange>();
         services.AddSingleton(static provider => MembershipMetrics.Beliefs.Add(NodeOf(provider), new MemberStates()));
         services.AddSingleton<IMemberStates>(static provider => provider.GetRequiredService<MemberStates>());
     }

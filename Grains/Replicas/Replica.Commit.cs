@@ -66,6 +66,8 @@ internal sealed partial class Replica
                 numbered?.End(isStored: digest is not null);
             }
 
+            // A mark costs a sync. A relaxed store needs none for its plain records: they are refilled after any unclean stop.
+            if (!node.Store.IsRelaxed || SyncedWrites.Include(key, set)) node.Marks?.NoteWrite();
             // The feed may have been switched on meanwhile, and a reader's listing have missed this write.
             if (!isFollowed) node.Journal?.Begin(id.Range, key, held, set, cause)?.End(isStored: true);
         }

@@ -258,6 +258,7 @@ internal sealed partial class Replica(
         foreach (var sibling in current.Siblings) node.Clock.Observe(sibling.Written);
         NoteKnown(current.Context);
         NoteKnown(context);
+        node.Marks?.RenewIfInDoubt(Counter);
         dot = Counter.Next();
         var (timestamp, content) = (NextAfter(cutoff), command.Content);
         if (command.Conflict == ConflictPolicy.Merge)

@@ -28,6 +28,8 @@ internal sealed class OpenedNodeStore(Func<ValueTask<INodeStore>> open) : INodeS
 
     KeyIndex? INodeStore.Index => Store.Index;
 
+    bool INodeStore.IsRelaxed => Store.IsRelaxed;
+
     DiskReserve? INodeStore.Disk => Store.Disk;
 
     void INodeStore.Shrink() => Store.Shrink();

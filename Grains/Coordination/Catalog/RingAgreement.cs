@@ -118,6 +118,7 @@ internal sealed class RingAgreement(
     /// </summary>
     public async Task<RingVote> VoteAsync(RingState state, RingBallot ballot, RingState? proposal)
     {
+        await completeness.Comparing;
         await LearnAsync(state);
         if (catalog.State.Version < state.CatalogVersion) await ExchangeAsync(ballot.Node);
         var hasAll = await catalog.SaveAsync() && catalog.StoredVersion >= state.CatalogVersion;
@@ -227,6 +228,7 @@ internal sealed class RingAgreement(
     /// <summary>Why the node may have voted in another data directory; null if that cannot matter.</summary>
     private string? DoubtOf(RingVersionMember member)
     {
+        if (completeness is { IsOld: true, HasDecided: false }) return "its store is older than its peers remember it";
         if (completeness.HasDecided || member.Identity == journal.Record.Identity) return null;
         if (member.Identity is not null) return "its data directory is new, and what was promised in the one before is not known";
         // Nobody has heard its identity yet: the nodes that remember it must know of no other one.

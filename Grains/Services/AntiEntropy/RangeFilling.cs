@@ -41,7 +41,7 @@ internal sealed class RangeFilling(
     public bool IsFilling => _since is not null;
 
     /// <summary>True when the node is known to lack nothing, and counts in strict reads.</summary>
-    public bool IsComplete => _isFilled && completeness is { IsRemembered: true, IsDoubted: false };
+    public bool IsComplete => _isFilled && completeness is { IsRemembered: true, IsDoubted: false, IsOld: false };
 
     /// <summary>Has what is still under way change nothing any more: another activation of the grain goes by the same replicas, and by its own exchanges.</summary>
     public void End() => _hasEnded = true;
@@ -55,6 +55,7 @@ internal sealed class RangeFilling(
     {
         if (!_hasRead) await KeepAsync();
         if (!_hasRead || _hasEnded) return;
+        if (completeness.TakeOld()) (_isFilled, _since, _ring) = (false, Now, null);
         // It is not known for a moment while what was kept of the ring is repaired.
         if (journal.DurableIdentity is { } identity) Meetings.Begin(identity);
         _hasAsked |= Meetings.HaveEnoughAnswered;
@@ -143,6 +144,7 @@ internal sealed class RangeFilling(
     {
         (_isFilled, _since) = (true, null);
         completeness.Set(ImmutableDictionary<int, (int, long)>.Empty);
+        completeness.EndRefill();
     }
 
     /// <summary>Has all ranges filled. Until that is done, nobody may rely on the suspect records.</summary>
@@ -171,6 +173,7 @@ internal sealed class RangeFilling(
         _hasRead = true;
         // Whatever an earlier activation of the grain knew: this one has none of the exchanges that it went by.
         completeness.Set(null);
+        if (completeness.IsOld) completeness.FoundOld();
         foreach (var (other, identities) in state.Nodes ?? [])
             foreach (var each in identities) _remembered.Note(other, each);
         _remembered.Note(node, identity, isMet: true);

@@ -240,6 +240,8 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
 
     KeyIndex INodeStore.Index => _recovered.Index;
 
+    bool INodeStore.IsRelaxed => _options.Fsync.IsRelaxed;
+
     DiskReserve INodeStore.Disk => _log.Disk;
 
     private async ValueTask CheckFilesAsync()

@@ -69,6 +69,8 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
     /// <summary>The name of the node's schema.</summary>
     public string Schema { get; }
 
+    bool INodeStore.IsRelaxed => !_options.SynchronousCommit;
+
     ListedIndex? INodeStore.Listed => _listed;
 
     internal RecordReader Reader { get; }

@@ -28,6 +28,9 @@ internal sealed class NodeStates(INodeStore store, HybridLogicalClock clock, Tim
 
     private readonly SemaphoreSlim[] _turns = [.. Enumerable.Range(0, Ranges).Select(static _ => new SemaphoreSlim(1))];
 
+    /// <summary>Called with the name of each state that has become durable.</summary>
+    public Action<string>? Written { get; set; }
+
     public static byte[] Serialize<T>(T state) => JsonSerializer.SerializeToUtf8Bytes(state, Json);
 
     /// <summary>Makes the keeper of a grain's state.</summary>
@@ -50,6 +53,7 @@ internal sealed class NodeStates(INodeStore store, HybridLogicalClock clock, Tim
         if (stateName == Catalog) await store.RaiseFormatAsync();
         grainState.ETag = EtagOf(await ReplaceAsync(stateName, grainId, grainState.ETag, Serialize(grainState.State)));
         grainState.RecordExists = true;
+        Written?.Invoke(stateName);
     }
 
     /// <exception cref="InconsistentStateException">The stored state is not the one that the grain has read.</exception>

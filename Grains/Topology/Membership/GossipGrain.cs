@@ -16,8 +16,9 @@ namespace OrleansKv.Membership;
 internal sealed class GossipGrain(
     GossipOptions options, CoordinationOptions coordination, OwnZone own,
     CurrentRing ring, ActiveNodes nodes, RangeCompleteness completeness, MemberStates beliefs, NodeCatalog catalog,
-    NodeStates states, ILocalSiloDetails silo, TimeProvider time, ClockSync clocks, Random random, ILogger<GossipGrain> logger)
-    : PinnedGrain, IGossipGrain
+    NodeStates states, ILocalSiloDetails silo, TimeProvider time, ClockSync clocks, NodeMarks marks, MarkExchange exchange,
+    Random random, ILogger<GossipGrain> logger)
+    : PinnedGrain, IGossipGrain, IDisposable
 {
     private readonly int _n = coordination.DefaultBucketAmong(ring.Snapshot.Ring.Members.Length).N;
 
@@ -27,6 +28,7 @@ internal sealed class GossipGrain(
         states.KeeperOf<MembershipHistory>("membership", GrainId.Create("gossip", silo.Name));
     private readonly HashSet<string> _inExchange = new(StringComparer.Ordinal);
     private readonly HashSet<string> _inProbe = new(StringComparer.Ordinal);
+    private readonly CancellationTokenSource _stopping = new();
     private MembershipHistory _history = new();
     private GossipState _state = null!;
     private RingSnapshot? _toldRing;
@@ -50,7 +52,16 @@ internal sealed class GossipGrain(
         Settle(isRound: true);
         _timer = this.RegisterGrainTimer(
             RoundAsync, new GrainTimerCreationOptions(options.Round * _random.NextDouble(), options.Round) { Interleave = true });
+        _ = exchange.RunAsync(_stopping.Token);
     }
+
+    public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken)
+    {
+        Stop();
+        return marks.SaveAsync().WaitAsync(cancellationToken);
+    }
+
+    public void Dispose() => _stopping.Dispose();
 
     public ValueTask StartAsync() => ValueTask.CompletedTask;
 
@@ -58,6 +69,12 @@ internal sealed class GossipGrain(
     {
         var reply = _state.Answer(digest, Now);
         Settle(isRound: false);
+        if (digest.Marks is { } note)
+        {
+            marks.Hear(note);
+            reply = reply with { Marks = marks.NoteFor(note.From) };
+        }
+
         return ValueTask.FromResult(reply with { Clock = clocks.Answer() });
     }
 
@@ -90,6 +107,9 @@ internal sealed class GossipGrain(
     /// </summary>
     private Task KeepAsync() => _keeper.SaveAsync(stored => _history = stored.Join(_history));
 
+    /// <summary>In this turn: <c>CancelAsync</c> would leave it.</summary>
+    private void Stop() => _stopping.Cancel();
+
     private bool IsCallable(string node) => nodes.IsActive(node) && !_inExchange.Contains(node);
 
     /// <summary>True when gossip and the last call disagree about a node. Its next exchange may be many rounds away.</summary>
@@ -116,8 +136,10 @@ internal sealed class GossipGrain(
         {
             var grain = GrainFactory.GetGrain<IGossipGrain>(peer);
             var askedAt = time.GetTimestamp();
-            var reply = await grain.ExchangeAsync(_state.Digest()).AsTask().WaitAsync(options.CallTimeout, time);
+            var digest = _state.Digest() with { Marks = marks.NoteFor(peer) };
+            var reply = await grain.ExchangeAsync(digest).AsTask().WaitAsync(options.CallTimeout, time);
             isAnswered = true;
+            if (reply.Marks is { } note) marks.Hear(note);
             clocks.Heard(peer, reply.Clock, askedAt);
             var delta = _state.Receive(reply, Now);
             Settle(isRound: false);

@@ -37,4 +37,13 @@ internal static partial class MembershipLog
 
     [LoggerMessage(1422, LogLevel.Warning, "This node has moved its time by {Seconds} s, to follow the members' clocks")]
     public static partial void TimeMoved(this ILogger logger, double seconds);
+
+    [LoggerMessage(
+        1627, LogLevel.Warning,
+        "The store of node {Node} is older than {Peer} remembers it, as after a snapshot or an old copy was put back. "
+        + "The node has no vote and counts in no strict read until the others have refilled it")]
+    public static partial void StoreIsOld(this ILogger logger, string node, string peer);
+
+    [LoggerMessage(1628, LogLevel.Debug, "The node could not store its marks, and tries again: {Reason}")]
+    public static partial void MarksNotSaved(this ILogger logger, string reason);
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
@@ -32,16 +33,28 @@ public sealed class PinnedPlacement : PlacementStrategy
     public static string NodeOf(string key) => key[(key.IndexOf('@', StringComparison.Ordinal) + 1)..];
 }
 
-/// <summary>Sends a pinned grain to the active silo of its node.</summary>
-internal sealed class PinnedPlacementDirector(ActiveNodes nodes) : IPlacementDirector
+/// <summary>Sends a pinned grain to the active silo of its node, once the two nodes have compared their marks.</summary>
+internal sealed class PinnedPlacementDirector(ActiveNodes nodes, IServiceProvider services) : IPlacementDirector
 {
+    /// <summary>The type of the grain that carries the marks.</summary>
+    private const string Gossip = "gossip";
+
     /// <exception cref="SiloUnavailableException">The node is not an active member.</exception>
-    public Task<SiloAddress> OnAddActivation(PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
+    /// <exception cref="IOException">The node does not answer. After one of its own exceptions Orleans would wait and retry.</exception>
+    public async Task<SiloAddress> OnAddActivation(PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
     {
         var node = PinnedPlacement.NodeOf(target.GrainIdentity.Key.ToString()!);
-        return nodes.AddressOf(node) is { } address
-            ? Task.FromResult(address)
-            : throw new SiloUnavailableException($"Node '{node}' is not an active member of the cluster, and {target.GrainIdentity} lives nowhere else.");
+        var exchange = $"{target.GrainIdentity.Type}" == Gossip ? null : services.GetService<MarkExchange>();
+        while (nodes.AddressOf(node) is { } address)
+        {
+            var failure = exchange is null ? null : await exchange.CompareAsync(node, address);
+            // The node may have restarted meanwhile.
+            if (!address.Equals(nodes.AddressOf(node))) continue;
+            return failure is null ? address : throw new IOException($"Node '{node}' cannot be called yet: {failure}");
+        }
+
+        throw new SiloUnavailableException(
+            $"Node '{node}' is not an active member of the cluster, and {target.GrainIdentity} lives nowhere else.");
     }
 }
 

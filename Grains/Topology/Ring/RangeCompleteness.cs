@@ -17,6 +17,9 @@ public sealed class RangeCompleteness
     private volatile RecordKinds _suspect = RecordKinds.All;
     private volatile int _lapses;
     private volatile int _caughtUpAt = -1;
+    private volatile Age _age;
+
+    private enum Age { Current, FoundOld, Refilling }
 
     /// <summary>The largest N for which the node's replica of a range has all that it acknowledged to buckets of that N and of smaller ones: 0 when nothing is known, or sure.</summary>
     /// <param name="range">The range.</param>
@@ -35,6 +38,7 @@ public sealed class RangeCompleteness
     internal int FilledUpTo(int range, long version, RecordKinds kinds)
     {
         if (!_doubted.IsEmpty && _doubted.Contains(range)) return 0;
+        if (_age == Age.FoundOld || !Comparing.IsCompleted) return 0;
         if ((Suspect & kinds) == 0) return int.MaxValue;
         if (_filling is not { } filling) return 0;
         if (filling.IsEmpty || !filling.TryGetValue(range, out var known)) return int.MaxValue;
@@ -87,13 +91,32 @@ public sealed class RangeCompleteness
     public int? Lacking => _filling?.Values.Count(static known => known.UpTo < int.MaxValue);
 
     /// <summary>True from when the node is found to lack something until all its ranges are filled.</summary>
-    internal bool IsRefilling => IsDoubted || (Lacking is { } lacking ? lacking > 0 : MayHaveLostVotes);
+    internal bool IsRefilling => IsOld || IsDoubted || (Lacking is { } lacking ? lacking > 0 : MayHaveLostVotes);
 
     /// <summary>The ranges that are being filled, or were since the filling under way began; null while nothing is known.</summary>
     internal IEnumerable<int>? Filling => _filling?.Keys;
 
     /// <summary>Says that damage took from a range what its node had acknowledged: what now takes its place may be older.</summary>
     public void Doubt(int range) => ImmutableInterlocked.Update(ref _doubted, static (doubted, range) => doubted.Add(range), range);
+
+    /// <summary>Completes when the starting node has compared its mark with the peers that answer.</summary>
+    internal Task Comparing { get; set; } = Task.CompletedTask;
+
+    /// <summary>True from when a peer shows that the store has gone back in time, until all ranges are refilled.</summary>
+    internal bool IsOld => _age != Age.Current;
+
+    /// <summary>From now on, nothing that the node holds or has voted for is known to be its latest.</summary>
+    internal void FoundOld() => (_age, MayHaveLostVotes, HasDecided) = (Age.FoundOld, true, false);
+
+    /// <summary>True once after <see cref="FoundOld"/>. All ranges then count as lacking something.</summary>
+    internal bool TakeOld()
+    {
+        if (_age != Age.FoundOld) return false;
+        (_filling, _suspect, _age) = (null, RecordKinds.All, Age.Refilling);
+        return true;
+    }
+
+    internal void EndRefill() => Interlocked.CompareExchange(ref _age, Age.Current, Age.Refilling);
 
     /// <summary>True while there are doubts that nobody has taken.</summary>
     internal bool IsDoubted => !_doubted.IsEmpty;

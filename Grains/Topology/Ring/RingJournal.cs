@@ -9,7 +9,9 @@ namespace OrleansKv.Ring;
 /// </summary>
 internal sealed class RingJournal(NodeStates states, CurrentRing ring, Random random, ILocalSiloDetails silo)
 {
-    private readonly StateKeeper<RingRecord> _keeper = states.KeeperOf<RingRecord>("agreement", GrainId.Create("ring", silo.Name));
+    public const string StateName = "agreement";
+
+    private readonly StateKeeper<RingRecord> _keeper = states.KeeperOf<RingRecord>(StateName, GrainId.Create("ring", silo.Name));
 
     /// <summary>The record with all that was changed, durable or not.</summary>
     public RingRecord Record { get; private set; } = new();

@@ -23,8 +23,9 @@ public sealed class RestoredDiskTests
         await up.SucceedAsync("PUT names/keys/k", "v1");
         await up.SucceedAsync("PUT strong", """{"consistency":"strong"}""");
         await up.SucceedAsync("PUT strong/keys/k?w=all", "plain");
-        await ShellAsync($"cp -a {C} copy");
+        // B hears nothing after the copy, so only C's store can tell.
         await up.Cluster.KillAsync(B);
+        await ShellAsync($"cp -a {C} copy");
         await AwaitAsync("PUT names/keys/k", "v2");
         await up.Cluster.KillAsync(C);
         if (isRestored) await ShellAsync($"rm -r {C} && mv copy {C}");

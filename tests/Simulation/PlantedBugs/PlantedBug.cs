@@ -184,6 +184,21 @@ internal static class PlantedBug
     /// <summary>A store does not notice that it is a copy.</summary>
     public const string RestoredDiskVotes = "restored-disk-votes";
 
+    /// <summary>Writes do not raise a node's mark.</summary>
+    public const string MarkStandsStill = "mark-stands-still";
+
+    /// <summary>A restart forgets the peers' marks.</summary>
+    public const string MarksNotStored = "marks-not-stored";
+
+    /// <summary>Nodes call each other before they have compared their marks.</summary>
+    public const string CallBeforeComparing = "call-before-comparing";
+
+    /// <summary>A store takes every mark of an earlier run for one that it has passed.</summary>
+    public const string LaterRunPasses = "later-run-passes";
+
+    /// <summary>A restarted node mints under its last epoch without asking its peers.</summary>
+    public const string EpochKeptAfterSnapshot = "epoch-kept-after-snapshot";
+
     /// <summary>A deletion counts as finished without the nodes that did not answer, and is never told to them.</summary>
     public const string DeletionSkipsAbsent = "deletion-skips-absent";
 

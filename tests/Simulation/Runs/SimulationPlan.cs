@@ -250,7 +250,12 @@ internal sealed record SimulationPlan
         var (share, losesNothing) = (random.Pick([0.15, 0.4, 0.67, 1]), random.Chance(0.2));
         var ofIndex = Randomness.Stream(options.Seed, "index faults");
         var chosen = FaultCatalog.All.Where(static fault => fault.Name != WrongClock.FaultName)
-            .Where(fault => (fault is WrongIndex or DamagedIndex ? ofIndex : random).Chance(share))
+            .Where(fault => (fault switch
+            {
+                WrongIndex or DamagedIndex => ofIndex,
+                Snapshot => Randomness.Stream(options.Seed, fault.Name),
+                _ => random,
+            }).Chance(share))
             .Where(fault => (fault.LosesNothing || !losesNothing) && !(options.FixedRing && fault.Name == ChangedRing.FaultName))
             .Select(static fault => fault.Name).ToImmutableSortedSet(StringComparer.Ordinal);
         if (options.WrongClock || Randomness.Stream(options.Seed, "wrong clock").Chance(0.5)) chosen = chosen.Add(WrongClock.FaultName);

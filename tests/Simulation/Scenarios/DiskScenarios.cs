@@ -27,8 +27,10 @@ internal static class DiskScenarios
         }
     });
 
+    /// <summary>C hears nothing after the copy, so only the store itself can tell.</summary>
     public static async Task RestoredAsync(Stage stage)
     {
+        stage.Isolate(stage.C);
         await stage.B.StopAsync();
         var copy = stage.B.Disk.Copy();
         await stage.B.EnsureRunningAsync();

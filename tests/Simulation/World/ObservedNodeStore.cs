@@ -50,6 +50,8 @@ internal sealed class ObservedNodeStore : INodeStore
 
     ListedIndex? INodeStore.Listed => _store.Listed;
 
+    bool INodeStore.IsRelaxed => _store.IsRelaxed;
+
     DiskReserve? INodeStore.Disk => _store.Disk;
 
     void INodeStore.Shrink() => _store.Shrink();

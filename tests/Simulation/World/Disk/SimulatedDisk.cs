@@ -248,15 +248,25 @@ internal sealed class SimulatedDisk(EventLoop loop, Random random, string machin
     }
 
     /// <summary>Copies what is durable of the log.</summary>
-    public Dictionary<string, DiskFile> Copy() => _durableNames.ToDictionary(static named => named.Key, named =>
+    public Dictionary<string, DiskFile> Copy(bool keepsStamps = false) => _durableNames.ToDictionary(static named => named.Key, named =>
     {
-        var (copy, bytes) = (NewFile(), new byte[named.Value.Durable.Written]);
+        var copy = keepsStamps ? new DiskFile { Stamp = named.Value.Stamp } : NewFile();
+        var bytes = new byte[named.Value.Durable.Written];
         named.Value.Durable.Read(0, bytes);
         copy.Apply(NewWrite(named.Value.Durable.Length, null));
         copy.Apply(NewWrite(0, bytes));
         copy.Sync(copy.Completed());
         return copy;
     });
+
+    public DiskSnapshot TakeSnapshot() => new(Copy(keepsStamps: true), Index.AfterCrash());
+
+    /// <summary>Puts the log and the index back, as the same files. No process may be running.</summary>
+    public void Revert(DiskSnapshot snapshot)
+    {
+        Restore(snapshot.Files);
+        Index = snapshot.Index;
+    }
 
     /// <summary>Replaces the log by a copy, and leaves the index, which is then ahead. No process may be running.</summary>
     public void Restore(Dictionary<string, DiskFile> copy)
