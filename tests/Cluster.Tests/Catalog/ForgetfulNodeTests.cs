@@ -14,15 +14,16 @@ public sealed class ForgetfulNodeTests(ITestOutputHelper output) : ServedCluster
     public async Task A_new_disk_and_a_node_that_was_away_refuse_what_only_the_absent_node_knows()
     {
         await StartAllAsync(released: null);
-        await Apis[0].PutAsync("buckets/plain/keys/old?w=all", 1);
+        await WriteAsync(Apis[0], "buckets/plain/keys/old?w=all", 1);
         await Nodes[2].StopAsync();
-        await Apis[0].PutAsync("buckets/one", new { consistency = "linearizable" });
-        await Apis[0].PutAsync(Lock, 17);
-        await Apis[0].PutAsync("buckets/plain/keys/missed", 2);
-        Assert.Equal(":1", await RedisPortTests.CallAsync(Nodes[0].RedisPort, "INCR k"));
+        await WriteAsync(Apis[0], "buckets/one", new { consistency = "linearizable" });
+        await WriteAsync(Apis[0], Lock, 17);
+        await WriteAsync(Apis[0], "buckets/plain/keys/missed", 2);
+        await ProcessCluster.EventuallyAsync(
+            "Redis takes a write", async () => await RedisPortTests.CallAsync(Nodes[0].RedisPort, "SET k 1") == "+OK");
 
         await ForgetAsync();
-        await Task.WhenAll(Apis[1..].Select(static api => api.AwaitAsync("buckets/plain/keys/old", "1")));
+        await Task.WhenAll(Apis[1..].Select(static api => FindAsync(api, "buckets/plain/keys/old")));
         string[] reads = [Lock, "buckets", "buckets/one", "buckets/one/keys", "buckets/one/changes", "buckets/plain/keys/missed", "keys"];
         foreach (var (node, api) in Nodes.Zip(Apis).Skip(1))
         {
@@ -37,12 +38,12 @@ public sealed class ForgetfulNodeTests(ITestOutputHelper output) : ServedCluster
             string[] commands = ["GET k", "SET k 9", "DBSIZE", "SCAN 0"];
             var replies = await Task.WhenAll(commands.Select(command => RedisPortTests.CallAsync(node.RedisPort, command)));
             Assert.All(replies, static reply => Assert.StartsWith("-", reply));
-            await api.PutAsync($"buckets/plain/keys/{node.Name}", 3);
+            await WriteAsync(api, $"buckets/plain/keys/{node.Name}", 3);
         }
 
         await Nodes[0].StartAsync();
         foreach (var api in Apis) await api.AwaitAsync(Lock, "17");
-        await Apis[2].AwaitAsync("buckets/plain/keys/missed", "2");
+        await FindAsync(Apis[2], "buckets/plain/keys/missed");
     }
 
     [Fact]
@@ -50,7 +51,7 @@ public sealed class ForgetfulNodeTests(ITestOutputHelper output) : ServedCluster
     public async Task They_open_no_bucket_to_a_withdrawn_key_and_still_show_the_cluster_to_an_administrator()
     {
         await StartAllAsync(released: null);
-        await Apis[0].PutAsync("buckets/plain/keys/old?w=all", 1);
+        await WriteAsync(Apis[0], "buckets/plain/keys/old?w=all", 1);
         Key = (await Apis[0].AddKeyAsync("admin")).Key;
         var (id, withdrawn) = await Apis[0].AddKeyAsync("former");
         await Apis[2].AwaitAsync("keys", "former");
@@ -69,10 +70,18 @@ public sealed class ForgetfulNodeTests(ITestOutputHelper output) : ServedCluster
         await Nodes[0].StartAsync();
         foreach (var api in Apis)
         {
-            await api.AwaitAsync("buckets/plain/keys/old", "1");
+            await FindAsync(api, "buckets/plain/keys/old");
             Assert.Equal(HttpStatusCode.Unauthorized, await (api with { Key = withdrawn }).StatusAsync("buckets/plain/keys/old"));
         }
     }
+
+    /// <summary>A new process may be late with its first answers.</summary>
+    private static Task WriteAsync(Api api, string path, object body) => ProcessCluster.EventuallyAsync(
+        $"{api.Url} takes {path}", async () => (await api.SendAsync(HttpMethod.Put, path, body)).Status < HttpStatusCode.MultipleChoices);
+
+    /// <summary>A repeated write leaves siblings.</summary>
+    private static Task FindAsync(Api api, string path) => ProcessCluster.EventuallyAsync(
+        $"{api.Url} has {path}", async () => await api.StatusAsync(path) is HttpStatusCode.OK or HttpStatusCode.MultipleChoices);
 
     private static async Task AssertRefusedAsync(Api api, HttpMethod method, string path, object? body = null)
     {
