@@ -72,7 +72,8 @@ public sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataGra
 
         var ttl = request.Ttl ?? target.Bucket.Ttl;
         // An operation merges with whatever its reads have missed.
-        var (error, value) = await _values.UpdateAsync(target with { NeedsWitnesses = false }, operation, request.Id, request.WithValue, ttl);
+        target = target with { NeedsWitnesses = false };
+        var (error, value) = await _values.UpdateAsync(target, operation, request.Id, request.WithValue, ttl);
         return Answer(error, value);
     }
 

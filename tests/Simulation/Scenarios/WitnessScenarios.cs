@@ -187,7 +187,7 @@ internal sealed class WitnessScenarios(Stage stage)
         return Task.WhenAll(
             AskAsync("a lock", async (ICoordinatorGrain it) => (await it.GetAsync(new(("locks", Keys[1]), null, null), default)).Error),
             AskAsync("a value", async (ICoordinatorGrain it) => (await it.GetAsync(new(("used", "missed"), null, null), default)).Error),
-            AskAsync("a counter", async (ICoordinatorGrain it) => (await it.GetAsync(new(("counters", "missed"), null, null), default)).Error),
+            AskAsync("a sum", async (ICoordinatorGrain it) => (await it.GetAsync(new(("counters", "missed"), null, null), default)).Error),
             AskAsync("a bucket", async (ICoordinatorGrain it) => (await it.GetBucketAsync("locks", default)).Error),
             AskAsync("the buckets", async (IListingGrain it) => (await it.ListBucketsAsync(null, null, default)).Error),
             AskAsync("the keys", async (IListingGrain it) => (await it.ListKeysAsync(new("used"), default)).Error),
