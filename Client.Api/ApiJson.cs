@@ -47,6 +47,7 @@ namespace OrleansKv.Client.Api;
 [JsonSerializable(typeof(PauseDocument))]
 [JsonSerializable(typeof(PlanDocument))]
 [JsonSerializable(typeof(PlansDocument))]
+[JsonSerializable(typeof(RecoveryView))]
 [JsonSerializable(typeof(ReplicationView))]
 [JsonSerializable(typeof(BatchReceipt))]
 [JsonSerializable(typeof(VerifiedPage))]

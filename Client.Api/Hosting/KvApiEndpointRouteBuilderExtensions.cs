@@ -66,6 +66,10 @@ public static class KvApiEndpointRouteBuilderExtensions
         MapAdmin("/v1/cluster/plans/{id}", Delete, plans.CancelAsync);
         MapAdmin("/v1/cluster/plans/{id}/commit", Post, plans.CommitAsync);
 
+        var recovery = routes.ServiceProvider.GetRequiredService<RecoveryEndpoints>();
+        MapAdmin("/v1/cluster/recovery", Get, recovery.ShowAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/recovery", Post, recovery.RecoverAsync);
+
         var links = routes.ServiceProvider.GetRequiredService<ReplicationEndpoints>();
         MapAdmin("/v1/replication/links", Get, links.Manage(LinkAction.List));
         MapAdmin("/v1/replication/links", Post, links.Manage(LinkAction.Add));

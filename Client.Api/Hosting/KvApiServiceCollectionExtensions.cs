@@ -101,6 +101,7 @@ public static class KvApiServiceCollectionExtensions
         services.AddSingleton<RestoreEndpoint>();
         services.AddSingleton<ReplicationEndpoints>();
         services.AddSingleton<PlanEndpoints>();
+        services.AddSingleton<RecoveryEndpoints>();
         services.AddSingleton<AccessAnswers>();
         services.AddSingleton<IAccessAnswers>(static provider => provider.GetRequiredService<AccessAnswers>());
         services.AddSingleton<HotKeys>().AddSingleton<HotKeysEndpoint>();

@@ -29,6 +29,19 @@ internal static class PlanPaths
             [Id()],
             [(202, operations.Json("The plan.", "Plan"))],
             [.. Always, ProblemKind.PlanNotFound, ProblemKind.PlanRefused])))),
+        ("/v1/cluster/recovery", Path(
+            (HttpMethod.Get, operations.Operation(
+                "getRecovery",
+                "What a recovery from the loss of a majority would give up. Nothing is changed.",
+                [],
+                [(200, operations.Json("What may be lost.", "Recovery"))],
+                [.. Always, ProblemKind.PlanRefused])),
+            (HttpMethod.Post, operations.Operation(
+                "recover",
+                "Gives up the absent members for good, and goes on with the others.",
+                [InQuery("dead", Text("Required: exactly the absent members, with commas between them."))],
+                [(202, operations.Json("What may be lost, and the plan that restores the copies.", "Recovery"))],
+                [.. Always, ProblemKind.PlanRefused])))),
     ];
 
     private static OpenApiOperation Stage(OperationBuilder operations, ApiOptions options)
@@ -59,6 +72,18 @@ internal static class PlanSchemas
         ("Plans", Object(
             ("ringVersion", Whole("The version of the ring.")),
             ("plans", Array(Reference("Plan", document))))),
+        ("Recovery", Object(
+            ("cluster", Text("The cluster's identity.")),
+            ("survivors", Array(Text("A member that answers."))),
+            ("refilling", Array(Text("A survivor whose store is new, damaged or copied."))),
+            ("dead", Array(Text("A member that is given up."))),
+            ("catalogVersion", Whole("The newest version that a survivor has.")),
+            ("keyRanges", Whole("The number of key ranges.")),
+            ("buckets", Array(Object(
+                ("bucket", Nullable(Text("The bucket; null for all with the default properties."))),
+                ("lostRanges", Whole("Key ranges that have no intact home replica left.")),
+                ("staleRanges", Whole("Other key ranges that may lack acknowledged writes."))))),
+            ("plan", Nullable(Text("The id of the plan; null if nothing was changed."))))),
     ];
 
     private static OpenApiSchema Change()

@@ -1,3 +1,5 @@
+using OrleansKv.Identity;
+using OrleansKv.Membership;
 using OrleansKv.Ring;
 
 namespace OrleansKv.Catalog;
@@ -51,6 +53,14 @@ internal sealed record CatalogNews(
     /// <summary>True if the sender may lack keys that it has acknowledged.</summary>
     [Id(5)]
     public bool IsRefilling { get; init; }
+
+    /// <summary>Makes the message a handshake. Null from release d18e6e84.</summary>
+    [Id(6)]
+    public NodeCard? Card { get; init; }
+
+    /// <summary>In a handshake: how far the two nodes' stores have come.</summary>
+    [Id(7)]
+    public MarkNote? Marks { get; init; }
 }
 
 /// <summary>What all nodes of a cluster can do. A feature is used only once the cluster has its level.</summary>

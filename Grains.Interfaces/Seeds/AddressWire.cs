@@ -7,6 +7,7 @@ using System.Security.Authentication;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Connections;
+using OrleansKv.Identity;
 using OrleansKv.Security;
 using OrleansKv.Time;
 
@@ -193,17 +194,24 @@ internal sealed record ClusterIdentity(string Id, string Founders = "", int Form
 /// <param name="Refusal">In a reply: why the caller is refused, as a sentence.</param>
 /// <param name="Clock">In a reply to a node: the sender's clocks.</param>
 /// <param name="Level">The highest feature level of a node's release; null from releases before the catalog.</param>
+/// <param name="Card">The card of a node; null from a client, and from release d18e6e84 and earlier ones.</param>
 internal sealed record AddressMessage(
     ClusterIdentity Cluster, NodeAddress? Sender = null, string? Digest = null, NodeAddress[]? Known = null, bool IsAlone = false,
-    string? Refusal = null, ClockReading? Clock = null, int? Level = null)
+    string? Refusal = null, ClockReading? Clock = null, int? Level = null, NodeCard? Card = null)
 {
+    public const int MaxTextLength = 512;
+
     /// <summary>The sender's address and those that it passes on.</summary>
     internal IEnumerable<NodeAddress> Addresses => Sender is null ? Known ?? [] : [Sender, .. Known ?? []];
 
-    internal bool IsValid => IsShortText(Cluster.Id) && IsShortText(Refusal) && Addresses.All(static each => each is { IsValid: true });
+    internal bool IsValid => IsShortText(Cluster.Id) && IsShortText(Refusal) && Addresses.All(static each => each is { IsValid: true })
+        && (Card is null || IsValidCard(Card));
 
     /// <summary>Texts of a message may go into the log.</summary>
-    internal static bool IsShortText(string? text) => text is null || (text.Length <= 512 && !text.Any(char.IsControl));
+    internal static bool IsShortText(string? text) => text is null || (text.Length <= MaxTextLength && !text.Any(char.IsControl));
+
+    private static bool IsValidCard(NodeCard card) => IsShortText(card.Node) && IsShortText(card.Cluster)
+        && card.Directories.All(IsShortText) && card.Settings.All(static each => each is not null && IsShortText(each.Value));
 }
 
 [JsonSourceGenerationOptions(

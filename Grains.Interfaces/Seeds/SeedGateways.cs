@@ -21,6 +21,7 @@ internal sealed class SeedGateways(Seed[] seeds, string clusterId, AddressWire w
 
     private readonly AddressMessage _request = new(new ClusterIdentity(clusterId));
     private volatile IPEndPoint[] _gateways = [];
+    private volatile string? _cluster;
 
     public TimeSpan MaxStaleness => RefreshPeriod;
 
@@ -39,6 +40,11 @@ internal sealed class SeedGateways(Seed[] seeds, string clusterId, AddressWire w
         var serving = asked.Where(static each => each.Value?.Sender is { State: ProcessState.Running } at && at.Gateway.Equals(each.Key))
             .OrderByDescending(each => known.Contains(each.Key)).Take(MaxGateways).ToList();
         if (serving.Count == 0) throw new SiloUnavailableException($"No node serves clients. {string.Join(' ', failures.Take(3))}");
+        // A seed may belong to another cluster. The client stays with the cluster that it has, or else takes the largest.
+        var cluster = serving.Where(static each => each.Value!.Card?.Cluster is not null).GroupBy(static each => each.Value!.Card!.Cluster)
+            .MaxBy(nodes => (nodes.Key == _cluster, nodes.Count()))?.Key;
+        serving.RemoveAll(each => (each.Value!.Card?.Cluster ?? cluster) != cluster);
+        _cluster = cluster ?? _cluster;
         _gateways = [.. serving.Select(static each => each.Key)];
         // A node that is cut off from all others meets no quorum.
         if (serving.Exists(static each => !each.Value!.IsAlone)) serving.RemoveAll(static each => each.Value!.IsAlone);

@@ -106,7 +106,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
             store, ring, hints, handoff, options, _peers, ConflictOfAsync, _pace,
             bytes => bandwidth.SpendAsync(bytes, CancellationToken.None), _logger);
         var (journal, completeness) = (services.GetRequiredService<RingJournal>(), services.GetRequiredService<RangeCompleteness>());
-        var kept = services.GetRequiredService<NodeStates>().KeeperOf<FillState>("filled", this.GetGrainId());
+        var kept = FillState.KeeperOf(services.GetRequiredService<NodeStates>(), Node);
         _filling = new RangeFilling(Node, store, kept, journal, completeness, _peers, options.CallTimeout, _logger);
         await _filling.ContinueAsync();
         // Properties of buckets are objects with up to three replicas; other buckets' numbers are learnt from the replicas that hold their keys.

@@ -67,6 +67,7 @@ public static class KvSiloBuilderExtensions
         silo.Services.AddSparingLogs();
         silo.Configure<SiloMessagingOptions>(static messaging => messaging.MaxMessageBodySize = MessageSize.Most);
         ClientCalls.AddTo(silo);
+        StoreCheck.AddTo(silo, options);
         // For an application's grains; those of the store have their own keepers.
         silo.AddNodeGrainStorage("node");
         silo.AddPlacementDirector<PinnedPlacement, PinnedPlacementDirector>();
@@ -137,14 +138,14 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton(new CurrentRing(new RingSnapshot(1, new HashRing(options.Members, options.Ring))));
         services.AddSingleton<RingJournal>();
         services.AddSingleton(WithRingLog<RingAgreement>);
-        services.AddSingleton(WithRingLog<RingChanges>);
+        services.AddSingleton(WithRingLog<RingChanges>).AddSingleton(WithRingLog<RingRecovery>);
         services.AddSingleton<PlanViews>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<TransferPace>(
             provider, options.AntiEntropy.MaxBatchKeys, options.AntiEntropy.MaxSlowdown, options.AntiEntropy.CallTimeout));
         services.AddMeasured(TransferMetrics.Nodes);
         services.AddSingleton<DeletionTable>().AddSingleton<DeletionJournal>().AddSingleton<StoreSweep>().AddSingleton<DeletionRequests>();
         services.AddSingleton<TransactionRecovery>().LogSparingly<TransactionSweep>().AddMeasured(SweepMetrics.Nodes);
-        services.AddLifecycle<NodeReminders>();
+        services.AddLifecycle<NodeReminders>().AddLifecycle<Handshakes>();
         services.AddSingleton<ActiveNodes>();
         services.AddSingleton<NodeMarks>().AddLifecycle<MarkExchange>();
         services.AddSingleton(static provider => MembershipMetrics.Beliefs.Add(NodeOf(provider), new MemberStates()));

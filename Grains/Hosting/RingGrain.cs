@@ -9,6 +9,7 @@ using OrleansKv.Configuration;
 using OrleansKv.Coordination;
 using OrleansKv.Handoff;
 using OrleansKv.Hosting;
+using OrleansKv.Identity;
 using OrleansKv.Membership;
 using OrleansKv.Pinning;
 using OrleansKv.Reaping;
@@ -24,14 +25,14 @@ internal sealed partial class RingGrain(
     CurrentRing ring, RingAgreement agreement, RingChanges changes, PlanViews plans, Peers peers, ClusterCatalog catalog,
     AccessLookup access, HintTable hints, IMemberStates members, INodeStore store, NodeStates states, KvNodeOptions options,
     BucketChanges buckets, StrayWrites strays, ReadRepair readRepair, WorkUnderWay requests, NodeJournals journals,
+    FoundingSettings settings, Handshakes handshakes,
     IOptions<ClusterOptions> cluster, ILogger<RingGrain> logger, IHostApplicationLifetime? lifetime = null)
     : PinnedGrain, IRingGrain, IRingAgreementGrain
 {
     private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly RingHistory _history =
-        new(states.KeeperOf<RingHistoryState>("ring", GrainId.Create("ring", peers.Node)), peers.Time);
+    private readonly RingHistory _history = new(RingHistory.KeeperOf(states, peers.Node), peers.Time);
     private readonly NamedJobs _jobs = new();
     private IGrainTimer? _asking;
     private bool _isEnding;
@@ -159,16 +160,17 @@ internal sealed partial class RingGrain(
         };
     }
 
-    /// <summary>A node whose store is new, because it lost its disk perhaps, asks until it has the catalog.</summary>
+    /// <summary>A node whose store is new asks until it has the catalog. Then it records its settings.</summary>
     private async Task JoinAsync()
     {
-        if (peers.Catalog.Known.IsCompleted) _asking!.Dispose();
-        else if (catalog.Starting.IsCompleted) await catalog.JoinAsync();
+        if (!peers.Catalog.Known.IsCompleted && catalog.Starting.IsCompleted) await catalog.JoinAsync();
+        if (peers.Catalog.Known.IsCompleted && await settings.RecordAsync()) _asking!.Dispose();
     }
 
     private Task LookAsync(CancellationToken stopping)
     {
         _ = _jobs.RunAsync("ring", FollowRingAsync, logger.ProgressFailed, stopping);
+        _ = _jobs.RunAsync("strangers", handshakes.ReviewAsync, logger.ProgressFailed, stopping);
         if (!peers.Catalog.Known.IsCompleted) return Task.CompletedTask;
         var deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
         _ = _jobs.RunAsync("follow", catalog.FollowAsync, logger.CatalogWorkFailed, stopping);

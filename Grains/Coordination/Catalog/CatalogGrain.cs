@@ -1,4 +1,5 @@
 using OrleansKv.Coordination;
+using OrleansKv.Membership;
 using OrleansKv.Pinning;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
@@ -7,14 +8,18 @@ namespace OrleansKv.Catalog;
 
 /// <summary>Serves other nodes' calls about the catalog.</summary>
 internal sealed class CatalogGrain(
-    ClusterCatalog catalog, RingAgreement agreement, CatalogJournal journal, Peers peers, INodeStore store, BucketsInUse inUse)
+    ClusterCatalog catalog, RingAgreement agreement, CatalogJournal journal, Peers peers, INodeStore store, BucketsInUse inUse,
+    Handshakes handshakes)
     : PinnedGrain, ICatalogGrain
 {
     public async ValueTask StartAsync() => await catalog.Starting;
 
     public async ValueTask<bool> IsInUseAsync(string bucket) => await inUse.HasAsync(bucket);
 
-    public async ValueTask<CatalogNews> SyncAsync(CatalogNews news) => await catalog.InTurnAsync(async () =>
+    public async ValueTask<CatalogNews> SyncAsync(CatalogNews news) =>
+        await (news.Card is { } card ? handshakes.AnswerAsync(card, news.Marks) : LearnAsync(news));
+
+    private Task<CatalogNews> LearnAsync(CatalogNews news) => catalog.InTurnAsync(async () =>
     {
         if (news.Forgetful is { } node) catalog.Doubt.Note(node, isWitness: false);
         await Waits.EndsWithinAsync(agreement.LearnAsync(news.Agreed, news.Records), peers.Options.RequestTimeout, peers.Time);

@@ -97,9 +97,14 @@ internal sealed class CatalogJournal(NodeStates states, NodeCatalog catalog, Rin
     /// <summary>The places behind the log's end hold records from before the snapshot. They do not continue the log.</summary>
     public async Task LoadAsync()
     {
+        var hasOldIdentity = false;
         for (var place = 0; place == _log.Count; place++)
-            Take((await KeeperOf(place, 0).ReadAsync()).Record, (await KeeperOf(place, 1).ReadAsync()).Record);
-        StoredVersion = State.Version;
+        {
+            CatalogRecord?[] copies = [(await KeeperOf(place, 0).ReadAsync()).Record, (await KeeperOf(place, 1).ReadAsync()).Record];
+            hasOldIdentity |= Take(copies.Select(WithOwnIdentity)).Except(copies).Any();
+        }
+
+        StoredVersion = hasOldIdentity ? 0 : State.Version;
         Take(agreed.Record.Catalog);
         // Only the last version: one from before a link would discard the link's stored checkpoints.
         Publish(_log);
@@ -108,6 +113,12 @@ internal sealed class CatalogJournal(NodeStates states, NodeCatalog catalog, Rin
         if (agreed.Record.Catalog is null && _log is [.., var last] && ring.Snapshot.MostMembers == 1)
             agreed.Change(agreed.Record with { Catalog = last });
     }
+
+    /// <summary>A <see cref="NewIdentity"/> takes effect with one write of the ring's record. The catalog is stored again later.</summary>
+    private CatalogRecord? WithOwnIdentity(CatalogRecord? record) =>
+        record is not null && agreed.Record.Catalog?.Cluster is { } own && NewIdentity.OriginOf(own) == NewIdentity.OriginOf(record.Cluster)
+            ? record with { Cluster = own }
+            : record;
 
     private StateKeeper<Kept> KeeperOf(int place, int copy) => states.KeeperOf<Kept>(Name, GrainId.Create("record", $"{place}.{copy}"));
 

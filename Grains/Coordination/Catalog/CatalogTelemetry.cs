@@ -8,11 +8,6 @@ internal static partial class CatalogLog
     [LoggerMessage(1900, LogLevel.Debug, "Node {Node} did not answer a call about the catalog: {Reason}")]
     public static partial void CatalogNotSynced(this ILogger logger, string node, string reason);
 
-    [LoggerMessage(
-        1901, LogLevel.Error,
-        "A node has the catalog of cluster {Other}, and this one of {Own}. Two clusters share a name: check data directories and seeds")]
-    public static partial void OtherCluster(this ILogger logger, string other, string own);
-
     [LoggerMessage(1902, LogLevel.Warning, "Background work on the catalog failed: {Reason}; the node tries again")]
     public static partial void CatalogWorkFailed(this ILogger logger, string reason);
 
@@ -23,7 +18,7 @@ internal static partial class CatalogLog
 
     [LoggerMessage(
         1905, LogLevel.Warning,
-        "This node began a new cluster on an empty disk, and has now found its old one. It discards the catalog that it began")]
+        "This node began a new cluster on an empty disk, and has now found its old one. It discards its unused catalog")]
     public static partial void FalseStart(this ILogger logger);
 
     [LoggerMessage(1920, LogLevel.Warning, "This node refuses requests that depend on the catalog. {Reason}")]

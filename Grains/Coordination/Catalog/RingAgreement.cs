@@ -1,6 +1,7 @@
 using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
+using OrleansKv.Identity;
 using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 
@@ -13,7 +14,7 @@ namespace OrleansKv.Ring;
 /// </summary>
 internal sealed class RingAgreement(
     RingJournal journal, CatalogJournal catalog, CurrentRing ring, Peers peers, RangeCompleteness completeness, Random random,
-    ILogger logger)
+    NodeIdentity identity, ILogger logger)
 {
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(200);
 
@@ -38,7 +39,7 @@ internal sealed class RingAgreement(
     public async Task<bool> LearnAsync(RingState state, params ImmutableArray<CatalogRecord> records)
     {
         if (IsFalseStart(state, State)) return true;
-        if (IsFalseStart(State, state))
+        if (IsFalseStart(State, state) && identity.HasUnusedCatalog)
         {
             logger.FalseStart();
             journal.Change(journal.Record with { Catalog = null, CatalogStored = 0 });
@@ -48,10 +49,7 @@ internal sealed class RingAgreement(
 
         var before = State;
         if (state.Catalog?.Cluster is { } other && before.Catalog?.Cluster is { } own && other != own)
-        {
-            logger.OtherCluster(other, own);
             throw new InvalidOperationException($"The catalog is of the cluster {other}, and this node's is of {own}.");
-        }
 
         if (state.IsAfter(before))
         {
@@ -125,6 +123,8 @@ internal sealed class RingAgreement(
         if (State.IsAfter(state)) return Vote(isGiven: false) with { Newer = State };
         if (State.FindMember(peers.Node) is not { } member) return Vote(isGiven: false) with { Refusal = "it is no member" };
         if (!hasAll) return Vote(isGiven: false) with { Refusal = "it has not stored the catalog yet" };
+        if (identity.Chosen is { } chosen && proposal?.Catalog is { } step && step.Cluster != chosen)
+            return Vote(isGiven: false) with { Refusal = "it has met its cluster, which has another catalog" };
         // A ballot is promised once: a proposer that has crashed may use it again, for another value.
         if (Compare(ballot, journal.Record.Promised) < (proposal is null ? 1 : 0)) return Vote(isGiven: false);
         var promised = journal.Record with { Promised = ballot };
@@ -148,15 +148,18 @@ internal sealed class RingAgreement(
             if (ReferenceEquals(proposal, ring.Snapshot.State)) return state;
             if (await ProposeAsync(proposal with { Catalog = state.Catalog }, deadline)) return proposal;
             if (peers.Time.GetUtcNow() >= deadline)
-                throw new RingChangeRefusedException($"A majority of the {state.Target().Members.Length} members did not agree in time. The change may still be made by another node: look before you try again.");
+                throw new RingChangeRefusedException(
+                    $"A majority of the {state.Target().Members.Length} members did not agree in time. The change may still be made by "
+                    + "another node: look before you try again. If half of them are dead for good or have new disks, use 'kv recover'.");
         }
     }
 
     /// <summary>One attempt to make a proposal the next state. If nothing is decided, it pauses so that a rival can finish.</summary>
-    public async Task<bool> ProposeAsync(RingState proposal, DateTimeOffset deadline)
+    /// <remarks><paramref name="withoutVotesOf"/>: in a recovery, the members that are given up. All others must vote.</remarks>
+    public async Task<bool> ProposeAsync(RingState proposal, DateTimeOffset deadline, params ImmutableArray<string> withoutVotesOf)
     {
         var state = State;
-        var isDecided = ReferenceEquals(await TryDecideAsync(state, proposal, deadline), proposal);
+        var isDecided = ReferenceEquals(await TryDecideAsync(state, proposal, deadline, withoutVotesOf), proposal);
         completeness.HasDecided |= isDecided && proposal.Version == state.Version;
         if (!State.IsAfter(state)) await Task.Delay(LongestPause * _random.NextDouble(), peers.Time);
         return isDecided;
@@ -171,14 +174,15 @@ internal sealed class RingAgreement(
         (other, exception) => logger.RingNotTold(other, exception.Reason()));
 
     /// <summary>One attempt; returns what was decided and all are told, the proposal or another, or null for nothing.</summary>
-    private async Task<RingState?> TryDecideAsync(RingState state, RingState proposal, DateTimeOffset deadline)
+    private async Task<RingState?> TryDecideAsync(
+        RingState state, RingState proposal, DateTimeOffset deadline, params ImmutableArray<string> dead)
     {
         var ballot = new RingBallot(_round = Math.Max(_round, journal.Record.Promised?.Round ?? 0) + 1, peers.Node);
         var isOfRing = proposal.Version > state.Version;
-        if (await AskAsync(state, isOfRing, voter => voter.PromiseAsync(state, ballot), deadline) is not { } given) return null;
+        if (await AskAsync(state, isOfRing, dead, voter => voter.PromiseAsync(state, ballot), deadline) is not { } given) return null;
         // What some may have accepted already must be decided before anything else can.
         if (given.Where(static vote => vote.Accepted is not null).MaxBy(static vote => vote.AcceptedBallot, Comparer<RingBallot?>.Create(Compare)) is { Accepted: { } accepted }) proposal = accepted;
-        if (await AskAsync(state, isOfRing, voter => voter.AcceptAsync(state, ballot, proposal), deadline) is null) return null;
+        if (await AskAsync(state, isOfRing, dead, voter => voter.AcceptAsync(state, ballot, proposal), deadline) is null) return null;
         var storing = LearnAsync(proposal);
         Spread(proposal);
         await Waits.EndsWithinAsync(storing, Waits.Replica(peers, deadline), peers.Time);
@@ -191,9 +195,10 @@ internal sealed class RingAgreement(
     /// for the ring, so that a restored cluster can remove a member that it lacks.
     /// </summary>
     private async Task<List<RingVote>?> AskAsync(
-        RingState state, bool isOfRing, Func<IRingAgreementGrain, ValueTask<RingVote>> ask, DateTimeOffset deadline)
+        RingState state, bool isOfRing, ImmutableArray<string> dead, Func<IRingAgreementGrain, ValueTask<RingVote>> ask,
+        DateTimeOffset deadline)
     {
-        var voters = state.Target().Members.Select(static member => member.Node).ToImmutableArray();
+        var voters = state.Target().Members.Select(static member => member.Node).Except(dead).ToImmutableArray();
         var votes = new List<RingVote>();
         var most = new TaskCompletionSource();
         await Task.WhenAny(most.Task, Task.WhenAll(voters.Where(voter => !peers.Nodes.IsDown(voter)).Select(async voter =>
@@ -219,8 +224,8 @@ internal sealed class RingAgreement(
         if (votes.Find(static vote => vote.Newer is not null) is { Newer: { } newer }) await LearnAsync(newer);
         return State.IsAfter(state) || !IsQuorum() ? null : votes.FindAll(IsCast);
 
-        bool IsQuorum() =>
-            votes.Count(vote => vote.IsGiven && (isOfRing || !vote.IsUnsure)) * 2 > voters.Length || votes.Count(IsCast) == voters.Length;
+        bool IsQuorum() => votes.Count(IsCast) == voters.Length
+            || votes.Count(vote => vote.IsGiven && (isOfRing || !vote.IsUnsure)) * 2 > state.Target().Members.Length;
 
         static bool IsCast(RingVote vote) => vote.IsGiven || vote.IsUnsure;
     }

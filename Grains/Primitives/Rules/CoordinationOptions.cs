@@ -89,6 +89,12 @@ public sealed record CoordinationOptions
     public int MaxFeatureLevel { get; init; } = FeatureLevel.Latest;
 
     /// <summary>
+    /// Lets a node start with a new value of a setting that its store has recorded: <c>NAME=VALUE,...</c>, such as
+    /// <c>Kv:Redis:BucketPrefix=db-</c>. Default none.
+    /// </summary>
+    public string ConfirmedChanges { get; init; } = "";
+
+    /// <summary>
     /// Properties of a bucket that has none. Set its parts, such as the replication factor <c>DefaultBucket:N=2</c> or
     /// <c>DefaultBucket:R:Kind=one</c>. N may exceed the number of nodes. Default N 3, R and W quorum, siblings, eventual.
     /// </summary>

@@ -206,7 +206,7 @@ internal sealed class RangeFilling(
         if (!_hasRead) Take(stored, identity);
         var suspect = completeness.IsDoubted ? RecordKinds.All : IsFilling ? completeness.Suspect : default;
         var isFilled = (_isFilled || IsFilling) && !suspect.HasFlag(RecordKinds.Plain);
-        return new FillState
+        var state = new FillState
         {
             IsFilled = isFilled,
             HasForgotten = suspect.HasFlag(RecordKinds.Plain),
@@ -215,6 +215,8 @@ internal sealed class RangeFilling(
             Losses = isFilled ? _losses : stored.Losses,
             Nodes = _remembered.All,
         };
+        completeness.Directories = state.SomeDirectories();
+        return state;
     }
 }
 
@@ -238,4 +240,11 @@ internal sealed class FillState
 
     /// <summary>The identities of the data directories of all nodes that were met, and of this one; null in a new state.</summary>
     public SortedDictionary<string, string[]>? Nodes { get; init; }
+
+    public static StateKeeper<FillState> KeeperOf(NodeStates states, string node) =>
+        states.KeeperOf<FillState>("filled", GrainId.Create("antientropy", node));
+
+    /// <inheritdoc cref="RangeCompleteness.Directories"/>
+    public ImmutableArray<string> SomeDirectories() =>
+        IsRemembered && Nodes is not null ? [.. Nodes.Values.Take(16).SelectMany(static each => each.TakeLast(2))] : [];
 }

@@ -1,10 +1,12 @@
 using OrleansKv.Access.Clients;
+using OrleansKv.Catalog;
 using OrleansKv.Pinning;
 
 namespace OrleansKv.Ring;
 
 /// <summary>Takes what clients want of plans to the ring grain of the silo that took the call.</summary>
-internal sealed class PlanGrain(ILocalSiloDetails silo) : WorkerGrain, IPlanGrain, IOpenToClients
+internal sealed class PlanGrain(ILocalSiloDetails silo, ClusterCatalog catalog, RingRecovery recovery)
+    : WorkerGrain, IPlanGrain, IRecoveryGrain, IOpenToClients
 {
     public ValueTask<RingPlanReply> StageAsync(ImmutableArray<RingChange> changes) => AskAsync(new RingPlanRequest(RingPlanAction.Stage, null, changes));
 
@@ -15,6 +17,8 @@ internal sealed class PlanGrain(ILocalSiloDetails silo) : WorkerGrain, IPlanGrai
     public ValueTask<RingPlanReply> CommitAsync(string id) => AskAsync(new RingPlanRequest(RingPlanAction.Commit, id));
 
     public ValueTask<RingPlanReply> CancelAsync(string id) => AskAsync(new RingPlanRequest(RingPlanAction.Cancel, id));
+
+    public ValueTask<RecoveryReply> RecoverAsync(ImmutableArray<string> dead) => new(catalog.InTurnAsync(() => recovery.RunAsync(dead)));
 
     private ValueTask<RingPlanReply> AskAsync(RingPlanRequest request) => GrainFactory.GetGrain<IRingGrain>(silo.Name).PlanAsync(request);
 }

@@ -38,6 +38,7 @@ internal sealed class RingChanges(
     public async Task<string> StageAsync(ImmutableArray<RingChange> changes)
     {
         var id = $"plan-{_random.NextInt64(0, 1L << 40):x10}";
+        CheckMajority();
         var candidates = await AskCandidatesAsync(changes);
         await agreement.ChangeAsync(present => RingPlanning.Stage(present.State, id, changes, candidates, Now), Deadline);
         return id;
@@ -67,6 +68,17 @@ internal sealed class RingChanges(
         if (reports.Count == 0 || !peers.IsFirstMember) return;
         await agreement.ChangeAsync(
             present => ReferenceEquals(present, snapshot) ? RingProgress.Advance(present, reports, Now) : present.State, Deadline);
+    }
+
+    /// <summary>Without a majority no node counts as down, so a plan would be refused for the wrong reason.</summary>
+    private void CheckMajority()
+    {
+        var voters = ring.Snapshot.Ring.Members;
+        var absent = voters.Select(static member => member.Node).Where(peers.Nodes.IsAway).ToList();
+        if (2 * absent.Count < voters.Length) return;
+        throw new RingChangeRefusedException(
+            $"A majority of the {voters.Length} members must agree, and these do not answer: {string.Join(", ", absent)}. "
+            + "Start them, or use 'kv recover' if they are gone for good.");
     }
 
     /// <summary>

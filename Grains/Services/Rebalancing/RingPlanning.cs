@@ -54,6 +54,8 @@ internal static class RingPlanning
         var state = snapshot.State;
         var plan = state.FindPlan(id) ?? throw new RingChangeRefusedException($"There is no plan '{id}'.");
         if (plan.Status == RingPlanStatus.Cancelled) return state;
+        if (id.StartsWith(RecoveryRules.PlanPrefix, StringComparison.Ordinal))
+            throw new RingChangeRefusedException("A recovery cannot be undone: the nodes that it gave up may have other data.");
         if (plan.Status == RingPlanStatus.Done) throw new RingChangeRefusedException($"Plan '{id}' is done: what it did can be undone by another plan only.");
         var version = state.Version + 1;
         var cancelled = state with { Version = version, Plans = state.Plans.Replace(plan, plan with { Status = RingPlanStatus.Cancelled, EndedAt = now }) };
@@ -101,7 +103,8 @@ internal static class RingPlanning
                     former.Add(Take(members, change.Node, wasRemoved: false, candidates));
                     break;
                 case RingChangeKind.Remove:
-                    if (candidates.IsUp(change.Node)) throw new RingChangeRefusedException($"Node '{change.Node}' is up: 'remove' is for nodes that are dead for good. Let it leave instead.");
+                    if (candidates.IsUp(change.Node))
+                        throw NotDead(change.Node, answers: candidates.IntroductionOf(change.Node) is not null);
                     former.Add(members.ContainsKey(change.Node) ? Take(members, change.Node, wasRemoved: true, candidates) : Leaving(state, change.Node));
                     break;
                 case RingChangeKind.Replace:
@@ -144,6 +147,10 @@ internal static class RingPlanning
         state.FindFormer(node) is { WasRemoved: false } former && state.Memberships.Any(membership => membership.Members.Any(member => member.Node == node))
             ? former with { WasRemoved = true }
             : throw NoMember(node);
+
+    private static RingChangeRefusedException NotDead(string node, bool answers) => new(answers
+        ? $"Node '{node}' is up: 'remove' is for nodes that are dead for good. Let it leave instead."
+        : $"Node '{node}' does not answer, but no majority has found it dead yet. Try again in a few seconds.");
 
     private static RingChangeRefusedException NoMember(string node) => new($"Node '{node}' is no member.");
 

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using OrleansKv.Catalog;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
 
@@ -9,7 +10,8 @@ namespace OrleansKv.Replication;
 /// Keeps the node's checkpoints in its store, with their links. They are read before the silo takes calls.
 /// </summary>
 internal sealed class ReplicationJournal(
-    NodeStates states, INodeStore store, ReplicationTable table, ILocalSiloDetails silo, IOptions<ClusterOptions> cluster)
+    NodeStates states, INodeStore store, ReplicationTable table, ILocalSiloDetails silo, IOptions<ClusterOptions> cluster,
+    NewIdentity? newIdentity = null)
 {
     private readonly StateKeeper<Kept> _keeper = states.KeeperOf<Kept>("replication", GrainId.Create("replicator", silo.Name));
     private bool _wasLinked;
@@ -28,7 +30,8 @@ internal sealed class ReplicationJournal(
     {
         // With the first link, because a store cannot tell that it is a block-level clone.
         if (!Interlocked.Exchange(ref _wasLinked, !table.IsEmpty) && _wasLinked) await RenewEpochAsync();
-        return await _keeper.SaveAsync(_ => new Kept { State = table.State, Origin = Origin, IsCopy = IsCopy });
+        return await _keeper.SaveAsync(
+            kept => new Kept { State = table.State, Origin = Origin, IsCopy = IsCopy, NewIdentity = newIdentity ?? kept.NewIdentity });
     }
 
     /// <summary>Begins a new epoch, because a node of another cluster may have the same name and a copy of this store.</summary>
@@ -41,7 +44,8 @@ internal sealed class ReplicationJournal(
     {
         var kept = await _keeper.ReadAsync();
         // A store from an earlier release has kept no origin, so it may be a copy.
-        var isCopy = kept.Origin != Origin && (await store.ListRangesAsync()).Count > 0;
+        var isCopy = (kept.Origin != Origin || (newIdentity ?? kept.NewIdentity) != kept.NewIdentity)
+            && (await store.ListRangesAsync()).Count > 0;
         if (isCopy) await RenewEpochAsync();
         IsCopy = kept.IsCopy || (isCopy && kept.Origin is not null);
         table.Load(kept.State);
@@ -55,5 +59,8 @@ internal sealed class ReplicationJournal(
         public string? Origin { get; init; }
 
         public bool IsCopy { get; init; }
+
+        /// <summary>The last one that the store took. A block-level clone shows in no other way.</summary>
+        public NewIdentity? NewIdentity { get; init; }
     }
 }

@@ -11,7 +11,8 @@ namespace OrleansKv.Membership;
 public sealed class ActiveNodes(IClusterMembershipService membership)
 {
     private readonly ConcurrentDictionary<string, (SiloAddress Silo, MemberStatus Belief)> _silent = new(StringComparer.Ordinal);
-    private volatile Table _table = new(null, FrozenDictionary<string, SiloAddress>.Empty);
+    private ImmutableHashSet<SiloAddress> _strangers = [];
+    private volatile Table _table = new(null, [], FrozenDictionary<string, SiloAddress>.Empty);
 
     /// <summary>The address of the node's active silo, the youngest if there are several; null when it has none.</summary>
     public SiloAddress? AddressOf(string node) => Current().GetValueOrDefault(node);
@@ -33,6 +34,13 @@ public sealed class ActiveNodes(IClusterMembershipService membership)
     /// <summary>True for a node without a silo, or a silent one that gossip has down or does not know.</summary>
     internal bool IsDown(string node) => !IsActive(node) || BeliefIfSilent(node) >= MemberStatus.Down;
 
+    /// <summary>The active silos that belong to another cluster, or have other fixed settings. They count as absent.</summary>
+    internal IEnumerable<ClusterMember> Strangers =>
+        _strangers.IsEmpty ? [] : ActiveIn(membership.CurrentSnapshot).Where(member => _strangers.Contains(member.SiloAddress));
+
+    internal void NoteHandshake(SiloAddress silo, bool isStranger) => ImmutableInterlocked.Update(
+        ref _strangers, known => isStranger ? known.Intersect(membership.CurrentSnapshot.Members.Keys).Add(silo) : known.Remove(silo));
+
     /// <summary>Notes how the gossip grain's call to a silo has ended.</summary>
     internal void NoteCall(string node, SiloAddress? silo, bool isAnswered, MemberSnapshot beliefs)
     {
@@ -53,16 +61,20 @@ public sealed class ActiveNodes(IClusterMembershipService membership)
     private FrozenDictionary<string, SiloAddress> Current()
     {
         var snapshot = membership.CurrentSnapshot;
-        var table = _table;
-        if (!ReferenceEquals(table.Snapshot, snapshot))
-            _table = table = new Table(snapshot, Read(snapshot));
+        var (table, strangers) = (_table, _strangers);
+        if (!ReferenceEquals(table.Snapshot, snapshot) || !ReferenceEquals(table.Strangers, strangers))
+            _table = table = new Table(snapshot, strangers, Read(ActiveIn(snapshot), strangers));
         return table.Addresses;
     }
 
-    private static FrozenDictionary<string, SiloAddress> Read(ClusterMembershipSnapshot snapshot) => snapshot.Members.Values
-        .Where(static member => member.Status == SiloStatus.Active)
+    private static IEnumerable<ClusterMember> ActiveIn(ClusterMembershipSnapshot snapshot) =>
+        snapshot.Members.Values.Where(static member => member.Status == SiloStatus.Active);
+
+    private static FrozenDictionary<string, SiloAddress> Read(IEnumerable<ClusterMember> active, ISet<SiloAddress> strangers) => active
+        .Where(member => !strangers.Contains(member.SiloAddress))
         .GroupBy(static member => member.Name, static member => member.SiloAddress)
         .ToFrozenDictionary(static node => node.Key, static node => node.MaxBy(static silo => silo.Generation)!, StringComparer.Ordinal);
 
-    private sealed record Table(ClusterMembershipSnapshot? Snapshot, FrozenDictionary<string, SiloAddress> Addresses);
+    private sealed record Table(
+        ClusterMembershipSnapshot? Snapshot, ImmutableHashSet<SiloAddress> Strangers, FrozenDictionary<string, SiloAddress> Addresses);
 }

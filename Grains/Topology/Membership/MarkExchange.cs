@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
 using OrleansKv.Telemetry;
@@ -6,12 +5,12 @@ using OrleansKv.Telemetry;
 namespace OrleansKv.Membership;
 
 /// <summary>
-/// Carries marks between nodes, in gossip messages, which every release takes. No other call goes to a peer's process before the two have
-/// compared their marks. So an old store never answers a node that knows better as if it lacked nothing. Safe on any thread.
+/// Carries marks between nodes, in gossip messages, which every release takes. The first ones travel with the
+/// <see cref="Handshakes"/>. Safe on any thread.
 /// </summary>
 internal sealed class MarkExchange(
     NodeMarks marks, ActiveNodes nodes, RangeCompleteness completeness, IGrainFactory grains, ILocalSiloDetails silo, GossipOptions options,
-    CoordinationOptions coordination, TimeProvider time, ILogger<GossipGrain> logger) : ILifecycleParticipant<ISiloLifecycle>
+    Handshakes handshakes, TimeProvider time, ILogger<GossipGrain> logger) : ILifecycleParticipant<ISiloLifecycle>
 {
     /// <summary>So many peers are told of a new position at once, in turn. The others hear of it by gossip.</summary>
     private const int Fanout = 4;
@@ -20,9 +19,7 @@ internal sealed class MarkExchange(
     private const int Burst = 4;
 
     private static readonly TimeSpan SaveInterval = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan RepeatInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly ConcurrentDictionary<string, Comparison> _comparisons = new(StringComparer.Ordinal);
     private readonly TaskCompletionSource _started = new();
     private int _nextPeer;
 
@@ -52,44 +49,13 @@ internal sealed class MarkExchange(
         }
     }
 
-    /// <summary>Completes when this node and a peer's process have compared their marks. Returns why they could not, or null.</summary>
-    public Task<string?> CompareAsync(string peer, SiloAddress address)
-    {
-        if (peer == silo.Name) return Task.FromResult<string?>(null);
-        var fresh = new Comparison(address);
-        var comparison = _comparisons.AddOrUpdate(peer, fresh, (_, known) => known.Address.Equals(address) ? known : fresh);
-        if (comparison == fresh) _ = RunAsync(peer, fresh);
-        return comparison.Task;
-    }
-
     /// <summary>For a request that a third node coordinates: that one may know less than the other replicas do.</summary>
     private async Task CompareWithAllAsync()
     {
         var all = Task.WhenAll(nodes.Names.Select(peer =>
-            nodes.AddressOf(peer) is { } address ? CompareAsync(peer, address) : Task.CompletedTask));
+            peer != silo.Name && nodes.AddressOf(peer) is { } address ? handshakes.WithAsync(peer, address) : Task.CompletedTask));
         await all.WaitAsync(options.CallTimeout, time).ConfigureAwait(Turns.InTurn);
         _started.TrySetResult();
-    }
-
-    /// <summary>Asks again and again, because all calls to the peer would otherwise wait for one lost message.</summary>
-    private async Task RunAsync(string peer, Comparison comparison)
-    {
-        var (first, began) = (new TaskCompletionSource<string?>(), Now);
-        var limit = coordination.RequestTimeout > options.CallTimeout ? coordination.RequestTimeout : options.CallTimeout;
-        while (!first.Task.IsCompleted && Now - began < limit && comparison.Address.Equals(nodes.AddressOf(peer)))
-        {
-            _ = AskAsync();
-            await ((Task)first.Task).WaitAsync(RepeatInterval, time).ConfigureAwait(Turns.InTurn);
-        }
-
-        first.TrySetResult("It did not answer in time.");
-        var failure = await first.Task;
-        // A request under way here may have counted the node's own answer. It must not complete its quorum with this peer.
-        if (marks.WasFoundLate(within: coordination.RequestTimeout)) failure = "This node has just found that its store is old.";
-        if (failure is not null) _comparisons.TryRemove(KeyValuePair.Create(peer, comparison));
-        comparison.SetResult(failure);
-
-        async Task AskAsync() => first.TrySetResult(await Fallible.FailureOfAsync(() => ExchangeAsync(peer)));
     }
 
     private void Spread(bool toAll)
@@ -118,10 +84,5 @@ internal sealed class MarkExchange(
         var reply = await grains.GetGrain<IGossipGrain>(peer).ExchangeAsync(digest);
         if (reply.Marks is { } note) marks.Hear(note);
         return reply.Marks;
-    }
-
-    private sealed class Comparison(SiloAddress address) : TaskCompletionSource<string?>
-    {
-        public SiloAddress Address => address;
     }
 }

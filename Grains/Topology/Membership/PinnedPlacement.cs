@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
-using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
 using Orleans.Runtime.Placement;
+using OrleansKv.Coordination;
 using OrleansKv.Membership;
 
 namespace OrleansKv.Pinning;
@@ -33,24 +33,23 @@ public sealed class PinnedPlacement : PlacementStrategy
     public static string NodeOf(string key) => key[(key.IndexOf('@', StringComparison.Ordinal) + 1)..];
 }
 
-/// <summary>Sends a pinned grain to the active silo of its node, once the two nodes have compared their marks.</summary>
-internal sealed class PinnedPlacementDirector(ActiveNodes nodes, IServiceProvider services) : IPlacementDirector
+/// <summary>Sends a pinned grain to the active silo of its node, after the handshake with that silo.</summary>
+internal sealed class PinnedPlacementDirector(ActiveNodes nodes, ILocalSiloDetails own, Handshakes? handshakes = null) : IPlacementDirector
 {
-    /// <summary>The type of the grain that carries the marks.</summary>
-    private const string Gossip = "gossip";
-
     /// <exception cref="SiloUnavailableException">The node is not an active member.</exception>
-    /// <exception cref="IOException">The node does not answer. After one of its own exceptions Orleans would wait and retry.</exception>
+    /// <exception cref="IOException">The node does not answer the handshake.</exception>
     public async Task<SiloAddress> OnAddActivation(PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
     {
-        var node = PinnedPlacement.NodeOf(target.GrainIdentity.Key.ToString()!);
-        var exchange = $"{target.GrainIdentity.Type}" == Gossip ? null : services.GetService<MarkExchange>();
+        var key = target.GrainIdentity.Key.ToString()!;
+        if (Handshakes.ProcessOf(key) is { } process) return process;
+        var node = PinnedPlacement.NodeOf(key);
         while (nodes.AddressOf(node) is { } address)
         {
-            var failure = exchange is null ? null : await exchange.CompareAsync(node, address);
-            // The node may have restarted meanwhile.
-            if (!address.Equals(nodes.AddressOf(node))) continue;
-            return failure is null ? address : throw new IOException($"Node '{node}' cannot be called yet: {failure}");
+            if (handshakes is null || address.Equals(own.SiloAddress)) return address;
+            var handshake = handshakes.WithAsync(node, address);
+            await ((Task)handshake).ConfigureAwait(Turns.InTurn);
+            // The node may have restarted meanwhile, or turned out to be a stranger.
+            if (address.Equals(nodes.AddressOf(node))) return await handshake is { } refusal ? throw new IOException(refusal) : address;
         }
 
         throw new SiloUnavailableException(

@@ -87,6 +87,9 @@ public sealed class RangeCompleteness
         internal set => Volatile.Write(ref field, value);
     }
 
+    /// <summary>The identities of some data directories of the cluster; none until the node is remembered.</summary>
+    internal ImmutableArray<string> Directories { get; set; } = [];
+
     /// <summary>The number of ranges that are known to lack something; null while nothing is known.</summary>
     public int? Lacking => _filling?.Values.Count(static known => known.UpTo < int.MaxValue);
 

@@ -11,6 +11,9 @@ internal sealed class RingHistory(StateKeeper<RingHistoryState> keeper, TimeProv
     private RingSnapshot? _last;
     private ImmutableArray<RingVersionView> _noted = [];
 
+    public static StateKeeper<RingHistoryState> KeeperOf(NodeStates states, string node) =>
+        states.KeeperOf<RingHistoryState>("ring", GrainId.Create("ring", node));
+
     /// <summary>Takes note of the ring that the node goes by.</summary>
     public void Note(RingSnapshot snapshot)
     {
@@ -45,7 +48,7 @@ internal sealed class RingHistory(StateKeeper<RingHistoryState> keeper, TimeProv
     }
 
     /// <summary>
-    /// Nodes whose configuration was changed while all were down begin with other members under the version that they had.
+    /// A new node whose members were corrected before it joined its cluster has other members under the same version.
     /// </summary>
     private static bool IsNewer(RingVersionView version, RingVersionView last) =>
         version.Version > last.Version || (version.Version == last.Version && !version.Members.SequenceEqual(last.Members));

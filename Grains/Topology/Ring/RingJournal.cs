@@ -7,7 +7,8 @@ namespace OrleansKv.Ring;
 /// Keeps the node's <see cref="RingRecord"/> in the node's store. It is read before the silo takes calls, so that no replica ever goes by an older ring than the node has said that it goes by.
 /// Changed in the turns of the ring grain alone.
 /// </summary>
-internal sealed class RingJournal(NodeStates states, CurrentRing ring, Random random, ILocalSiloDetails silo)
+internal sealed class RingJournal(
+    NodeStates states, CurrentRing ring, Random random, ILocalSiloDetails silo, NewIdentity? newIdentity = null)
 {
     public const string StateName = "agreement";
 
@@ -41,6 +42,14 @@ internal sealed class RingJournal(NodeStates states, CurrentRing ring, Random ra
     public async Task LoadAsync()
     {
         var stored = await _keeper.ReadAsync();
+        if (stored.State?.KeyRanges() is { } keyRanges && keyRanges != ring.Snapshot.KeyRanges)
+            throw ChangedSetting.Refusal(silo.Name, "Kv:Ring:KeyRanges", $"{keyRanges}", $"{ring.Snapshot.KeyRanges}");
+        if (newIdentity is not null)
+        {
+            var accepted = stored.Accepted is { } proposal ? proposal with { Catalog = newIdentity.ApplyTo(proposal.Catalog) } : null;
+            stored = stored with { Catalog = newIdentity.ApplyTo(stored.Catalog), Accepted = accepted };
+        }
+
         var identity = stored.Identity.Length > 0 ? stored.Identity : $"{random.NextInt64():x16}";
         Change(stored with { Identity = identity });
         ring.DurableVersion = ring.Snapshot.Version;

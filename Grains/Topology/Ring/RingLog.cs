@@ -20,4 +20,9 @@ internal static partial class RingLog
 
     [LoggerMessage(1459, LogLevel.Warning, "Node {Node} has been down for {After}: it is removed from the ring, as the options say")]
     public static partial void RemovingDead(this ILogger logger, string node, TimeSpan after);
+
+    [LoggerMessage(
+        1460, LogLevel.Warning,
+        "An operator has recovered the cluster: {Dead} are given up, and {Survivors} go on. Acknowledged writes may be lost")]
+    public static partial void Recovered(this ILogger logger, string dead, string survivors);
 }

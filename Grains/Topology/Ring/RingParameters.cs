@@ -1,6 +1,6 @@
 namespace OrleansKv.Ring;
 
-/// <summary>The consistent hashing ring. The same on every node. Never change these after the cluster's first start.</summary>
+/// <summary>The consistent hashing ring. The same on every node. A node refuses to start with changed ones.</summary>
 public sealed record RingParameters
 {
     /// <summary>The largest number of vnode tokens per unit of weight.</summary>

@@ -11,6 +11,8 @@ internal static class RingStates
         [],
         []);
 
+    public static int KeyRanges(this RingState state) => state.Ranges.Sum(static run => run.Count);
+
     /// <summary>The newest membership.</summary>
     public static RingMembership Target(this RingState state) => state.Memberships[^1];
 

@@ -1,6 +1,7 @@
 using OrleansKv.Access;
 using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Coordination;
+using OrleansKv.Identity;
 using OrleansKv.Redis;
 using OrleansKv.Ring;
 using OrleansKv.Silo.Up;
@@ -27,6 +28,7 @@ internal static class NodeRedis
     public static void Add(IServiceCollection services, RedisOptions redis, CoordinationOptions node, StoreKind store)
     {
         AddNames(services, redis);
+        services.AddSingleton(new NodeSetting("Kv:Redis:BucketPrefix", redis.BucketPrefix, IsFixed: true));
         var limits = new NodeLimits(
             RequestRules.MaxKeyBytes, node.MaxValueBytes, node.MaxConcurrentRequests, node.MaxRequestBytesInFlight, node.RequestTimeout,
             store != StoreKind.Memory);

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using OrleansKv.Catalog;
+using OrleansKv.Identity;
 using OrleansKv.Membership;
 using OrleansKv.Ring;
 using OrleansKv.Seeds;
@@ -10,10 +11,12 @@ namespace OrleansKv.Silo.Seeds;
 /// <summary>
 /// Both sides of an address exchange. The caller sends its own address and a digest of its book. The other node answers with its own
 /// address, and with its whole book if the digests differ. <see cref="NodeDiscovery"/> decides whom to ask, and when.
+/// Both compare their cards first, so no address passes between two clusters.
 /// </summary>
 internal sealed class AddressExchange(
     ClusterIdentity cluster, NodeMembershipTable table, AddressWire wire, CurrentRing ring, IMemberStates members,
-    RingJournal agreed, IClusterMembershipService orleans, TimeProvider time, ILogger<AddressExchange> logger)
+    RingJournal agreed, NodeIdentity identity, Handshakes handshakes, IClusterMembershipService orleans, TimeProvider time,
+    ILogger<AddressExchange> logger)
 {
     /// <summary>For each node, the process that was last met, and the own version that it was told.</summary>
     private readonly ConcurrentDictionary<string, (string Process, long Version)> _met = new(StringComparer.Ordinal);
@@ -21,6 +24,9 @@ internal sealed class AddressExchange(
 
     /// <summary>Why the last failed exchange failed.</summary>
     public string? LastFailure => _lastFailure;
+
+    /// <summary>Whether the node's first look for others has ended.</summary>
+    public bool HasAskedSeeds { get; set; }
 
     /// <summary>Whether that process runs, and has this node's present address from an exchange between the two.</summary>
     public bool HasMet(NodeAddress other) =>
@@ -46,20 +52,31 @@ internal sealed class AddressExchange(
     {
         var book = table.Book;
         if (target.Equals(book.Own.Silo)) return null;
+        // Release d18e6e84 takes any running node's address. So an unknown target first gets one that no node takes.
+        var isUnknown = book.Own.State != ProcessState.Starting && book.Others.Values.All(other => !other.Silo.Equals(target));
+        if (isUnknown && await ExchangeAsync(target, Unusable(book.Own), cancellationToken) is var first and not { Refusal: null })
+            return first;
+        return await ExchangeAsync(target, book.Own, cancellationToken);
+    }
+
+    private async Task<AddressMessage?> ExchangeAsync(IPEndPoint target, NodeAddress own, CancellationToken cancellationToken)
+    {
         try
         {
+            var request = await MessageAsync(own) with { Digest = table.Book.Digest() };
             var askedAt = time.GetTimestamp();
-            var request = new AddressMessage(cluster, book.Own, book.Digest(), Level: FeatureLevel.Latest);
             var reply = await wire.AskAsync(target, request, cancellationToken);
-            if (await RefuseIfBelowLevelAsync(reply, target.Address) is not null) return null;
+            if (await RefuseIfBelowLevelAsync(reply, target.Address) is not null || MustWaitFor(reply)) return null;
+            if (await RefuseIfStrangerAsync(reply) is { } refused) return refused;
             // So a node that starts has the cluster time before any call reaches it.
             if (time is ClusterClock clock && reply.Clock?.Trust > clock.Trust) clock.Follow(reply.Clock, askedAt);
             MembershipMetrics.AddressExchanges.Add(1, reply.Refusal is null ? "done" : "refused");
             if (reply.Refusal is { } refusal) logger.RefusedBy(target.ToString(), refusal);
             else await LearnAsync(reply.Addresses);
             // A gateway port takes no address.
-            if (reply.Sender is { } other && other.Silo.Equals(target)) Met(other, book.Own);
-            return reply.Sender?.Process == book.Own.Process ? null : reply;
+            var isTold = own.State != ProcessState.Starting && reply.Sender?.State != ProcessState.Starting;
+            if (isTold && reply.Sender is { } other && other.Silo.Equals(target)) Met(other, own);
+            return reply.Sender?.Process == own.Process ? null : reply;
         }
         catch (Exception exception) when (AddressWire.IsFailure(exception))
         {
@@ -79,13 +96,16 @@ internal sealed class AddressExchange(
             return new AddressMessage(cluster, Refusal: refusal);
         }
 
-        if (!isSiloPort || request.Sender is not { } sender) return AnswerClient();
-        if (await RefuseIfBelowLevelAsync(request, caller) is { } refused) return refused;
+        if (!isSiloPort || request.Sender is not { } sender) return await AnswerClientAsync();
+        // An empty store belongs to the cluster of its own seeds, and not to a stranger that happens to call first.
+        if (!HasAskedSeeds && (await identity.CardAsync()).Cluster is null) return await MessageAsync(table.Book.Own);
+        if ((await RefuseIfBelowLevelAsync(request, caller) ?? await RefuseIfStrangerAsync(request)) is { } refused) return refused;
+        if (MustWaitFor(request)) return await MessageAsync(Unusable(table.Book.Own));
         await LearnAsync([sender]);
         var book = table.Book;
         Met(sender, book.Own);
         NodeAddress[]? known = request.Digest == book.Digest() ? null : [.. book.Others.Values];
-        return new AddressMessage(cluster, book.Own, Known: known, Clock: (time as ClusterClock)?.Read(), Level: FeatureLevel.Latest);
+        return await MessageAsync(book.Own) with { Known = known, Clock = (time as ClusterClock)?.Read() };
     }
 
     /// <summary>Takes in addresses, and drops obsolete ones. Returns when Orleans uses the result.</summary>
@@ -127,14 +147,38 @@ internal sealed class AddressExchange(
         return new AddressMessage(cluster, Refusal: reason);
     }
 
-    private AddressMessage AnswerClient()
+    /// <summary>The refusal has this node's card, so that the stranger can log both clusters too.</summary>
+    /// <exception cref="IOException">A node without a card does not answer the handshake.</exception>
+    private async Task<AddressMessage?> RefuseIfStrangerAsync(AddressMessage message)
+    {
+        var reason = message.Card is { } card ? await identity.MeetAsync(card)
+            : UnknownWithoutCard(message) is { State: ProcessState.Running } sender
+                ? await handshakes.WithAsync(sender.Node, SiloAddress.New(sender.Silo, sender.Generation))
+                : null;
+        if (reason is null) return null;
+        MembershipMetrics.AddressExchanges.Add(1, "refused");
+        return await MessageAsync(null) with { Refusal = reason[..Math.Min(reason.Length, AddressMessage.MaxTextLength)] };
+    }
+
+    /// <summary>A process of release d18e6e84 tells its cluster only in a handshake, and only while it runs.</summary>
+    private bool MustWaitFor(AddressMessage message) => UnknownWithoutCard(message) is { State: not ProcessState.Running };
+
+    private NodeAddress? UnknownWithoutCard(AddressMessage message) => message is { Card: null, Level: not null, Sender: { } sender }
+        && table.Book.Others.GetValueOrDefault(sender.Node)?.Process != sender.Process ? sender : null;
+
+    private static NodeAddress Unusable(NodeAddress own) => own with { State = ProcessState.Starting };
+
+    private async Task<AddressMessage> MessageAsync(NodeAddress? own) =>
+        new(cluster, own, Level: FeatureLevel.Latest, Card: await identity.CardAsync());
+
+    private async Task<AddressMessage> AnswerClientAsync()
     {
         var book = table.Book;
         var running = book.Others.Values.Where(static other => other.State == ProcessState.Running).Shuffle().ToList();
         // A client may reach nodes that this one does not.
         var some = running.OrderByDescending(other => members.IsReachable(other.Node)).Take(SeedGateways.MaxGateways);
         var isAlone = !running.Exists(other => members.IsReachable(other.Node));
-        return new AddressMessage(cluster, book.Own, Known: [.. some], IsAlone: isAlone, Level: FeatureLevel.Latest);
+        return await MessageAsync(book.Own) with { Known = [.. some], IsAlone = isAlone };
     }
 
     private void Met(NodeAddress other, NodeAddress told)

@@ -1,3 +1,6 @@
+using OrleansKv.Hosting;
+using OrleansKv.Identity;
+using OrleansKv.Membership;
 using OrleansKv.Ring;
 using OrleansKv.Seeds;
 
@@ -9,6 +12,7 @@ namespace OrleansKv.Silo.Seeds;
 /// </summary>
 internal sealed class NodeDiscovery(
     ClusterIdentity cluster, ISeedSource source, AddressExchange exchange, NodeMembershipTable table, CurrentRing ring,
+    FoundingSettings settings, ActiveNodes nodes,
     Action<string> endDuplicate, TimeProvider time, ILogger<NodeDiscovery> logger) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>How many nodes are asked at once. With the time-out, it bounds the open connections.</summary>
@@ -32,10 +36,10 @@ internal sealed class NodeDiscovery(
 
     public void Participate(ISiloLifecycle lifecycle)
     {
-        // The store is open and the ring is read by then. The silo's start goes on while silent nodes use up their time.
+        // The store is read and checked by then. The silo's start goes on while silent nodes use up their time.
         var looking = Task.CompletedTask;
         lifecycle.Subscribe(
-            nameof(NodeDiscovery), ServiceLifecycleStage.RuntimeServices + 1,
+            nameof(NodeDiscovery), StoreCheck.Stage + 1,
             start =>
             {
                 looking = LookAroundAsync(start);
@@ -70,11 +74,15 @@ internal sealed class NodeDiscovery(
             if (replies.Exists(static reply => reply.Sender?.State == ProcessState.Running)) break;
         }
 
-        // A node that knows its cluster starts anyway: a stranger may have got the address of a seed.
-        var isUnknown = Book.Others.IsEmpty && replies.TrueForAll(static reply => reply.Sender is null);
-        if (isUnknown && replies is [var refused, ..])
-            throw new OrleansConfigurationException($"Node '{Book.Own.Node}' was refused by a node that it asked. {refused.Refusal}");
+        exchange.HasAskedSeeds = true;
         var answer = await (Book.Namesake?.Endpoint == recalled ? askingNamesake : AskNamesakeAsync());
+        // Others would find it in a shared directory. And it must not record settings that its cluster refuses.
+        var mustFit = source is DirectorySeeds || !settings.AreRecorded;
+        var misfit = mustFit ? replies.Append(answer).FirstOrDefault(static reply => reply is { Card: not null, Sender: null }) : null;
+        // Any other node that knows its cluster starts anyway: a stranger may have got the address of a seed.
+        var refused = misfit ?? (Book.Others.IsEmpty ? replies.FirstOrDefault() : null);
+        if (refused is not null && replies.TrueForAll(static reply => reply.Sender is null))
+            throw new OrleansConfigurationException($"Node '{Book.Own.Node}' was refused by a node that it asked. {refused.Refusal}");
         if (answer is { Sender: { State: ProcessState.Running } live } && live.Node == Book.Own.Node)
             throw new OrleansConfigurationException(NameInUse(live));
 
@@ -119,9 +127,11 @@ internal sealed class NodeDiscovery(
             }
 
             if (_syncing.IsCompleted) _syncing = SyncAsync();
-            var unmet = Unmet().Take(Fanout).ToList();
-            var lacksMember = ring.Snapshot.Nodes.Any(
-                node => node != Book.Own.Node && !(Book.Others.TryGetValue(node, out var other) && exchange.HasMet(other)));
+            // A killed member may be back with an empty disk, and know nobody.
+            var silent = Book.Others.Values.Where(other => ring.Snapshot.Contains(other.Node) && nodes.IsSilent(other.Node)).Shuffle();
+            var unmet = Unmet().Union(silent.Select(static other => other.Silo)).Take(Fanout).ToList();
+            var lacksMember = ring.Snapshot.Nodes.Any(node => node != Book.Own.Node
+                && (nodes.IsSilent(node) || !Book.Others.TryGetValue(node, out var other) || !exchange.HasMet(other)));
             if (!lacksMember && round % QuietRounds != 0) continue;
             var met = Book.Others.Values.Where(exchange.HasMet).Shuffle().Take(1).Select(static other => other.Silo).ToList();
             foreach (var target in unmet.Concat(met)) _ = exchange.AskAsync(target, _stopping.Token);

@@ -52,6 +52,7 @@ internal static class NodeProcess
             if (!hasParent) SettingSlips.Warn<ServeSettings>(builder.Configuration, error);
             settings = ServeConfiguration.Read(builder.Configuration);
             Add(builder, settings);
+            if (flags.ReadIdentity() is { } identity) builder.Services.AddSingleton(identity);
             ServeSilo.Add(builder, settings, network, run, (code, reason) => End(error, code, reason));
             if (settings.Redis.Port > 0) AddRedis(builder, settings);
             else NodeRedis.AddNames(builder.Services, settings.Redis);

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using OrleansKv.Catalog;
 using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Seeds;
 
@@ -31,15 +32,17 @@ internal static class ServeCommand
         var seeds = Flag("--seeds", "Kv:Clustering:Seeds: seed nodes, as host[:port],... The port is 11111 when left out.");
         var address = Flag("--address", "The advertised host[:silo-port]. By default the node also binds there, with HTTP at port 8080.");
         var data = Flag("--data", "Kv:Store:Directory: where the node keeps its data; data when left out.");
+        var identity = Flag("--new-identity", "Makes copied data a cluster of its own, for good. Give all copies the same name.");
         var command = new Command(Name, "Runs one node of a cluster of several processes, until it is told to stop.")
         {
-            settings, name, members, seeds, address, data, withParent, run,
+            settings, name, members, seeds, address, data, identity, withParent, run,
         };
         command.TreatUnmatchedTokensAsErrors = false;
         command.SetAction((parsed, cancellationToken) =>
         {
             var flags = new ServeFlags(
-                parsed.GetValue(name), parsed.GetValue(members), parsed.GetValue(seeds), parsed.GetValue(address), parsed.GetValue(data));
+                parsed.GetValue(name), parsed.GetValue(members), parsed.GetValue(seeds), parsed.GetValue(address), parsed.GetValue(data),
+                parsed.GetValue(identity));
             string[] args = [.. parsed.GetValue(settings) ?? [], .. parsed.UnmatchedTokens];
             return NodeProcess.RunAsync(args, flags, parsed.GetValue(withParent), parsed.GetValue(run), error, cancellationToken);
         });
@@ -59,7 +62,7 @@ internal static class ServeCommand
 }
 
 /// <summary>The short flags of <c>serve</c>; null for one that was not given. A flag wins over the setting that it stands for.</summary>
-internal sealed record ServeFlags(string? Name, string? Members, string? Seeds, string? Address, string? Data)
+internal sealed record ServeFlags(string? Name, string? Members, string? Seeds, string? Address, string? Data, string? Identity = null)
 {
     private const int HttpPort = 8080;
 
@@ -75,9 +78,14 @@ internal sealed record ServeFlags(string? Name, string? Members, string? Seeds, 
         ProgramArguments.Check([.. args.Select(static argument => argument == ProgramArguments.Verbose ? "" : argument)], warnings);
         if (warnings.ToString().Length == 0) return;
         throw new ArgumentException(
-            "An argument is neither a flag nor a known setting. The flags are --name, --members, --seeds, --address and --data. "
-            + "Write lists with commas and without spaces, and settings as --Kv:Section:Name=VALUE.");
+            "An argument is neither a flag nor a known setting. The flags are --name, --members, --seeds, --address, --data and "
+            + "--new-identity. Write lists with commas and without spaces, and settings as --Kv:Section:Name=VALUE.");
     }
+
+    /// <summary>It is no setting, so that a copied configuration cannot bring it into the original cluster.</summary>
+    /// <exception cref="ArgumentException">The name cannot be used.</exception>
+    public NewIdentity? ReadIdentity() => Identity is null ? null : new NewIdentity(Identity) is var named && named.IsValid() ? named
+        : throw new ArgumentException($"--new-identity needs a name of 1 to {NewIdentity.MaxLength} letters, digits and hyphens.");
 
     /// <exception cref="ArgumentException">The address cannot be used.</exception>
     public void ApplyTo(ConfigurationManager configuration)

@@ -1,10 +1,12 @@
 using OrleansKv.Client.Api.Clustering;
 using OrleansKv.Hosting;
+using OrleansKv.Identity;
 using OrleansKv.Membership;
 using OrleansKv.Ring;
 using OrleansKv.Security;
 using OrleansKv.Silo.Nodes;
 using OrleansKv.Silo.Seeds;
+using OrleansKv.Silo.Up;
 using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Silo.Serve;
@@ -37,6 +39,7 @@ internal static class ServeSilo
             if (settings.Clustering.Kind == SiloClustering.AdoNet) AddDatabase(silo, settings.Clustering);
             else AddSeeds(silo, settings, run, reason => end(NodeProcess.NotStarted, reason));
             silo.AddOrleansKv(ServeConfiguration.NodeOptions(settings));
+            UnusedStore.AddTo(silo, settings.Store, settings.Node.Name);
             ServeConfiguration.Store(settings.Store).Use(silo, new SystemStoreDirectory(settings.Store.Directory));
         });
     }
@@ -102,11 +105,12 @@ internal static class ServeSilo
 
 /// <summary>
 /// Ends the start of a node whose release cannot work together with that of the others, before they count on it. All nodes of a cluster
-/// have the same <see cref="NodeFormat"/>, so the first that answers speaks for the others.
+/// have the same <see cref="NodeFormat"/>, so the first that answers speaks for the others. It also keeps a stranger out of a shared
+/// membership table, where clients would take it for a gateway.
 /// </summary>
 internal sealed partial class NodeFormatCheck(
-    ILocalSiloDetails silo, ActiveNodes nodes, IGrainFactory grains, ILogger<NodeFormatCheck> logger, int own = NodeFormat.Version)
-    : ILifecycleParticipant<ISiloLifecycle>
+    ILocalSiloDetails silo, ActiveNodes nodes, Handshakes handshakes, IGrainFactory grains, ILogger<NodeFormatCheck> logger,
+    int own = NodeFormat.Version) : ILifecycleParticipant<ISiloLifecycle>
 {
     /// <summary>A node that does not answer is not to hold up the start for long.</summary>
     private static readonly TimeSpan AskTime = TimeSpan.FromSeconds(1);
@@ -116,15 +120,21 @@ internal sealed partial class NodeFormatCheck(
 
     private async Task CheckAsync(CancellationToken cancellationToken)
     {
-        foreach (var other in nodes.Names.Where(name => name != silo.Name))
+        foreach (var other in nodes.Names.OrderBy(name => name == silo.Name))
         {
-            if (await AskAsync(other, cancellationToken) is not { } format) continue;
+            if (await RefusalOfAsync(other) is { } refusal)
+                throw new OrleansConfigurationException($"Node '{silo.Name}' does not fit the nodes in its clustering database. {refusal}");
+            if (other == silo.Name || await AskAsync(other, cancellationToken) is not { } format) continue;
             if (format == own) return;
             throw new OrleansConfigurationException(
                 $"Node '{silo.Name}' stores and sends data in format {own}, and node '{other}' in format {format}. "
                 + $"Run a release with format {format}.");
         }
     }
+
+    private async Task<string?> RefusalOfAsync(string other) => nodes.AddressOf(other) is { } address
+        ? await Fallible.TryAsync(() => handshakes.WithAsync(other, address), reason => logger.NoHandshake(other, reason))
+        : null;
 
     /// <summary>The format of another node; null when it does not say.</summary>
     private async Task<int?> AskAsync(string other, CancellationToken cancellationToken)

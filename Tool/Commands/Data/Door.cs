@@ -72,6 +72,8 @@ internal sealed class Cluster(Door door) : IAsyncDisposable
     /// <summary>The cluster has a limit of its own, and says so.</summary>
     public const int MostValueMiB = 64;
 
+    public Door Door => door;
+
     public Uri Url => door.Url;
 
     /// <summary>For buckets and keys. Whoever types a command would rather hear soon that nobody answers.</summary>

@@ -83,6 +83,13 @@ internal sealed class PlanSession(PlanClient client, Door door, TextWriter outpu
             .LastOrDefault(plan => plan.Status == Committed && plan.Changes.Any(known => known.Node == change.Node));
         if (plan?.Changes.Contains(change) != true)
             plan = await client.CommitAsync((await client.StageAsync(new NewPlan([change]), cancellationToken)).Id, cancellationToken);
+        await FollowAsync(plan, $"{change}", cancellationToken);
+    }
+
+    /// <summary>Says how far a committed plan is until it is done.</summary>
+    /// <exception cref="CommandException">Somebody cancelled it.</exception>
+    public async Task FollowAsync(Plan plan, string change, CancellationToken cancellationToken)
+    {
         await output.WriteLineAsync($"{plan.Id}: {change}. It goes on if this command is ended: '{Command("status")}' shows how far it is.");
         for (var look = 0; plan.Status == Committed; plan = await client.GetAsync(plan.Id, cancellationToken))
         {

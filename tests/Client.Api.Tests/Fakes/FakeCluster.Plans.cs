@@ -4,7 +4,7 @@ using OrleansKv.Ring;
 namespace OrleansKv.Client.Api.Fakes;
 
 /// <summary>Plans: one that is known, <c>plan-1</c>; changes of <c>n9</c>, and steps of <c>plan-2</c>, are refused.</summary>
-public sealed partial class FakeCluster : IPlanGrain
+public sealed partial class FakeCluster : IPlanGrain, IRecoveryGrain
 {
     /// <summary>What was staged, in order.</summary>
     public List<ImmutableArray<RingChange>> Staged { get; } = [];
@@ -34,6 +34,16 @@ public sealed partial class FakeCluster : IPlanGrain
     public ValueTask<RingPlanReply> CommitAsync(string id) => StepAsync("commit", id, RingPlanStatus.Committed);
 
     public ValueTask<RingPlanReply> CancelAsync(string id) => StepAsync("cancel", id, RingPlanStatus.Cancelled);
+
+    /// <summary>Null: there is nothing to recover.</summary>
+    public string? DeadMember { get; set; }
+
+    async ValueTask<RecoveryReply> IRecoveryGrain.RecoverAsync(ImmutableArray<string> dead)
+    {
+        if (Fault is not null) await Fault(CancellationToken.None);
+        return DeadMember is null ? new("All members answer.")
+            : new(null, new("c", ["n1"], [], [DeadMember], 7, 8, [new(null, 0, 8), new("b", 4, 0)], dead.IsEmpty ? null : "recovery-1"));
+    }
 
     private async ValueTask<RingPlanReply> StepAsync(string step, string id, RingPlanStatus status)
     {

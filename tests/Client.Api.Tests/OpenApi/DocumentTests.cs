@@ -106,6 +106,7 @@ public sealed partial class DocumentTests : ApiTest
         await ProvokeBackupAsync(provoked);
         await ProvokeTransactionsAsync(provoked);
         await ProvokeImportAsync(provoked);
+        await ProvokeRecoveryAsync(provoked);
         await ProvokeRestoreAsync(provoked);
         await ProvokeReplicationAsync(provoked);
         await ProvokeAccessAsync(provoked);

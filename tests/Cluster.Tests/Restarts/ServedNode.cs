@@ -21,6 +21,9 @@ internal sealed class ServedNode(int index, int firstPort, string data) : IAsync
     /// <summary>More variables for the next start.</summary>
     public Dictionary<string, string> Settings { get; } = [];
 
+    /// <summary>Flags for the next start.</summary>
+    public string[] Arguments { get; set; } = [];
+
     public string Store => Path.Combine(data, Name);
 
     public int RedisPort => Http.BaseAddress!.Port + 1;
@@ -98,9 +101,9 @@ internal sealed class ServedNode(int index, int firstPort, string data) : IAsync
         return program.With(Settings);
     }
 
-    private ChildProgram Node() => new(
+    private ChildProgram Node() => new([
         "dotnet", Released is null ? ProcessCluster.Program("Tool", "kv") : ProcessCluster.Program("Silo", "OrleansKv.Silo", Released),
-        "serve")
+        "serve", .. Arguments])
     {
         Timeout = Eventually.Patience,
         Environment =

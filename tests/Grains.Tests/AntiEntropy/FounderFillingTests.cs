@@ -51,7 +51,7 @@ public sealed class FounderFillingTests
         _stores["Silo_0"] = new FaultyNodeStore(new Actor("Silo_0", 2));
         await kv.StartUnseenAsync("Silo_0");
         await Eventually.TrueAsync(() => Task.FromResult(kv.ServiceOf<RangeCompleteness>("Silo_0").LostDisk is false), "it takes itself for the founder of a new cluster");
-        Assert.Null((await kv.Coordinator.PutBucketAsync("alone", BucketLookup.Linearizable with { N = 1 }, default)).Error);
+        await Eventually.TrueAsync(() => Task.FromResult(kv.ServiceOf<NodeCatalog>("Silo_0").State.Version > 0), "it begins a catalog");
 
         foreach (var node in all[1..]) await kv.StartUnseenAsync(node);
         await Eventually.TrueAsync(() => Task.FromResult(kv.ServiceOf<RangeCompleteness>("Silo_0").LostDisk is true), "it knows what it lost");

@@ -32,6 +32,13 @@ internal sealed class FaultContext(SimulatedWorld world, IFault fault)
         return true;
     }
 
+    /// <summary>Waits until something has been true of each node, or the safety phase is over.</summary>
+    public async Task AwaitEachNodeAsync(Func<SimulatedNode, bool> holds)
+    {
+        for (var open = world.Nodes.ToList(); open.Count > 0 && !IsOver; await HoldAsync(TimeSpan.FromMilliseconds(200)))
+            open.RemoveAll(node => node.IsUp && holds(node));
+    }
+
     /// <summary>Waits for a time, or until the safety phase is over.</summary>
     public async Task HoldAsync(TimeSpan time)
     {

@@ -16,6 +16,9 @@ namespace OrleansKv.Simulation.Histories;
 /// <summary>The record of a run, in the order of events: all that checks judge by.</summary>
 internal sealed class History(SimulationPlan plan)
 {
+    /// <summary>The history of another cluster that this one has met.</summary>
+    public History? OfStranger { get; set; }
+
     /// <summary>In which the product keeps the properties of buckets.</summary>
     private const string ReservedBucket = "$buckets";
 

@@ -10,6 +10,18 @@ internal static class PlantedBug
     /// <summary>A store that was lost comes back with the epoch it had: its dots begin again.</summary>
     public const string NoEpochAfterWipedDisk = "no-epoch-after-wiped-disk";
 
+    /// <summary>Nodes do not compare their clusters.</summary>
+    public const string StrangerAccepted = "stranger-accepted";
+
+    /// <summary>A node does not compare its settings with those in its store.</summary>
+    public const string ChangedSettingAccepted = "changed-setting-accepted";
+
+    /// <summary>Nodes do not compare their settings with each other's.</summary>
+    public const string SettingsNotCompared = "settings-not-compared";
+
+    /// <summary>A recovery takes the next versions, which the lost majority may have used.</summary>
+    public const string RecoveryFencesNobody = "recovery-fences-nobody";
+
     /// <summary>A store acknowledges what it has written before it has synced it.</summary>
     public const string AckBeforeSync = "ack-before-sync";
 

@@ -253,7 +253,7 @@ internal sealed record SimulationPlan
             .Where(fault => (fault switch
             {
                 WrongIndex or DamagedIndex => ofIndex,
-                Snapshot => Randomness.Stream(options.Seed, fault.Name),
+                Snapshot or Stranger or WrongSetting => Randomness.Stream(options.Seed, fault.Name),
                 _ => random,
             }).Chance(share))
             .Where(fault => (fault.LosesNothing || !losesNothing) && !(options.FixedRing && fault.Name == ChangedRing.FaultName))

@@ -32,6 +32,8 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
     private LogNodeStore? _store;
     private Task _change = Task.CompletedTask;
     private int _lives;
+    private SimulatedCluster _cluster = world.Cluster;
+    private SimulatedNode? _stranger;
 
     public string Name => name;
 
@@ -60,14 +62,46 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
     public RingSnapshot? OlderRing { get; set; }
 
     /// <summary>Starts a new life of the node; completes when it is up, or was killed on the way.</summary>
-    public Task StartAsync()
+    public Task StartAsync() => StartAsync(slip: null);
+
+    /// <summary>Kills the node, and starts it once with other settings. False if it does not come up.</summary>
+    public async Task<bool> TryRestartAsync(Func<KvNodeOptions, KvNodeOptions> slip)
+    {
+        Kill();
+        await StartAsync(slip);
+        return IsUp;
+    }
+
+    /// <summary>Kills the node. Until its next start, a node of another cluster runs at its address.</summary>
+    public Task GiveWayToAsync(SimulatedNode stranger)
+    {
+        Kill();
+        (_stranger, stranger._cluster) = (stranger, _cluster);
+        return stranger.StartAsync();
+    }
+
+    private Task StartAsync(Func<KvNodeOptions, KvNodeOptions>? slip)
     {
         if (IsRunning) throw new InvalidOperationException($"{name} runs already.");
+        Interlocked.Exchange(ref _stranger, null)?.Kill();
         _lives++;
         var process = new SimulatedProcess(world.Loop, name);
         Process = process;
         world.Trace.Add(world.Now, "start", name, number: _lives);
-        return _change = EndAsync(process, process.Run(() => StartAsync(process)));
+        var start = EndAsync(process, process.Run(() => StartAsync(process, slip)));
+        return _change = slip is null ? start : AllowRefusalAsync();
+
+        async Task AllowRefusalAsync()
+        {
+            try
+            {
+                await start;
+            }
+            catch (Exception exception) when (exception is OrleansConfigurationException or IOException)
+            {
+                world.Trace.Add(world.Now, "no start", name, exception.GetType().Name);
+            }
+        }
     }
 
     /// <summary>Ends the present life at once. What the machine's operating system has taken from it is kept: that goes with the machine's power.</summary>
@@ -80,7 +114,8 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
             Process!.Kill();
         }
 
-        world.Cluster.Kill(name, isHostGone);
+        Interlocked.Exchange(ref _stranger, null)?.Kill();
+        _cluster.Kill(name, isHostGone);
         Ended();
     }
 
@@ -147,7 +182,7 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
 
     private IGrainFactory Grains => Service<IGrainFactory>();
 
-    private async Task StartAsync(SimulatedProcess process)
+    private async Task StartAsync(SimulatedProcess process, Func<KvNodeOptions, KvNodeOptions>? slip)
     {
         var life = _lives;
         var clock = new ProcessClock(world.Loop, process, Clock);
@@ -158,7 +193,7 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
         builder.Services.AddSingleton<IHostLifetime, NoSignals>();
         builder.UseOrleans(silo =>
         {
-            silo.UseSimulatedCluster(world.Cluster);
+            silo.UseSimulatedCluster(_cluster);
             silo.Configure<ClusterOptions>(static options => options.ClusterId = SimulatedWorld.ClusterName);
             silo.Configure<SiloOptions>(options => options.SiloName = name);
             silo.Services.AddSingleton<TimeProvider>(world.Plan.HasOwnClocks ? clock : new ObservedClusterClock(world, this, clock));
@@ -171,8 +206,10 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
             // By the wall clock: the supervisor has a limit by the world's.
             silo.Services.Configure<HostOptions>(static options => options.ShutdownTimeout = Timeout.InfiniteTimeSpan);
             silo.Services.AddSingleton(store);
-            silo.AddOrleansKv(world.NodeOptions with { Joining = world.Plan.Spares.FirstOrDefault(spare => spare.Node == name) });
-            silo.Services.AddSingleton(new CurrentRing(OlderRing ?? new RingSnapshot(1, world.Plan.Ring)) { Became = OnRing });
+            var options = slip?.Invoke(world.NodeOptions) ?? world.NodeOptions;
+            var first = slip is null ? world.Plan.Ring : new HashRing(options.Members, options.Ring);
+            silo.AddOrleansKv(options with { Joining = world.Plan.Spares.FirstOrDefault(spare => spare.Node == name) });
+            silo.Services.AddSingleton(new CurrentRing(OlderRing ?? new RingSnapshot(1, first)) { Became = OnRing });
         });
         var host = _host = builder.Build();
         Service<CatalogJournal>().Applied = OnCatalog;

@@ -36,7 +36,8 @@ internal static class DeletionCommands
             if (!parsed.GetValue(yes))
             {
                 var others = await NameOtherClustersAsync(cluster, target, cancellationToken);
-                await ConfirmAsync($"{Subject(target, scope, start)} at {cluster.Url}{others}", console, cancellationToken);
+                if (!await console.ConfirmAsync($"delete {Subject(target, scope, start)} at {cluster.Url}{others}", cancellationToken))
+                    throw new CommandException("Nothing was deleted.");
             }
 
             var deletion = await cluster.Client.StartDeletionAsync(target, scope, start, cancellationToken);
@@ -83,17 +84,6 @@ internal static class DeletionCommands
             // Only the cluster's administrators may list its links.
             return ", and in any cluster that a link sends it to";
         }
-    }
-
-    private static async Task ConfirmAsync(string subject, DataConsole console, CancellationToken cancellationToken)
-    {
-        if (!console.IsInputTerminal)
-            throw new CommandException($"This would delete {subject}. Add --yes to do it.", ExitCode.WrongCommandLine);
-        await console.Error.WriteAsync($"Delete {subject}? This cannot be undone. [y/N] ");
-        using var input = new StreamReader(console.Input, leaveOpen: true);
-        // A read of the terminal ignores the token.
-        var answer = await input.ReadLineAsync(cancellationToken).AsTask().WaitAsync(cancellationToken);
-        if (answer?.Trim().ToLowerInvariant() is not ("y" or "yes")) throw new CommandException("Nothing was deleted.");
     }
 
     private static Task WriteAsync(string bucket, KvDeletion deletion, bool isJson, DataConsole console, CancellationToken token)

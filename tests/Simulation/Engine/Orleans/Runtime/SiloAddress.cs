@@ -8,6 +8,11 @@ public sealed class SiloAddress(int port, int generation) : IEquatable<SiloAddre
     /// <summary>Which life this is.</summary>
     public int Generation => generation;
 
+    /// <summary>Reads what <see cref="ToParsableString"/> wrote.</summary>
+    public static SiloAddress FromParsableString(string text) => text.Split(':', '@') is [_, var at, var life]
+        ? new(int.Parse(at, CultureInfo.InvariantCulture), int.Parse(life, CultureInfo.InvariantCulture))
+        : throw new FormatException($"'{text}' is no address of a silo.");
+
     /// <summary>The address as text.</summary>
     public string ToParsableString() => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{port}@{generation}");
 

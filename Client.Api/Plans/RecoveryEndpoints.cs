@@ -1,0 +1,44 @@
+using System.Collections.Immutable;
+using OrleansKv.Client.Api.Cluster;
+using OrleansKv.Client.Api.Problems;
+using OrleansKv.Client.Api.Routing;
+using OrleansKv.Ring;
+
+namespace OrleansKv.Client.Api.Plans;
+
+/// <summary>Recovers a cluster whose majority is gone for good.</summary>
+internal sealed class RecoveryEndpoints(ClusterGrains grains, ProblemWriter problems)
+{
+    /// <summary>Shows what a recovery would give up.</summary>
+    public Task ShowAsync(HttpContext context) => AskAsync(context, [], StatusCodes.Status200OK);
+
+    /// <summary>The caller names the dead, so that no node is given up which has failed since the caller looked.</summary>
+    public Task RecoverAsync(HttpContext context)
+    {
+        string[] dead = [];
+        for (var reader = new QueryReader(context.Request.QueryString.Value); reader.Read(["dead"]);)
+            dead = reader.DecodeValue().Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        if (dead.Length == 0) throw new BadInputException("dead must name the absent members, with commas between them.");
+        return AskAsync(context, [.. dead], StatusCodes.Status202Accepted);
+    }
+
+    private async Task AskAsync(HttpContext context, ImmutableArray<string> dead, int status)
+    {
+        var (refusal, view) = await CallAsync(grains.Plans, dead).WaitAsync(context.RequestAborted);
+        context.Response.StatusCode = status;
+        if (view is null) await problems.WriteAsync(context, ProblemKind.PlanRefused, refusal!);
+        else await JsonText.WriteAsync(context, view, ApiJson.Default.RecoveryView);
+    }
+
+    private static async Task<RecoveryReply> CallAsync(IPlanGrain plans, ImmutableArray<string> dead)
+    {
+        try
+        {
+            return await (plans as IRecoveryGrain ?? plans.AsReference<IRecoveryGrain>()).RecoverAsync(dead);
+        }
+        catch (TypeLoadException exception) when (exception.Message.Contains(nameof(IRecoveryGrain), StringComparison.Ordinal))
+        {
+            return new("A surviving node runs a release without recovery. Upgrade it first.");
+        }
+    }
+}

@@ -1,0 +1,88 @@
+using OrleansKv.AntiEntropy;
+using OrleansKv.Catalog;
+using OrleansKv.Ring;
+using OrleansKv.Storage;
+
+namespace OrleansKv.Identity;
+
+/// <summary>Which cluster this node belongs to. Safe on any thread.</summary>
+/// <remarks><paramref name="configuredKey"/>: the id of the access key in the node's settings, or empty.</remarks>
+internal sealed class NodeIdentity(
+    string configuredKey, RingJournal journal, CurrentRing ring, NodeCatalog catalog, FoundingSettings settings,
+    RangeCompleteness completeness, INodeStore store, ILocalSiloDetails silo, ILogger<NodeIdentity> logger)
+{
+    private readonly TaskCompletionSource _loaded = new();
+    private readonly Lock _lock = new();
+    private volatile bool _hasHeldKeys;
+
+    /// <summary>
+    /// The first cluster that a node without one has met. It belongs to that one before it has the catalog, so that seeds of two clusters
+    /// cannot make it a bridge between them.
+    /// </summary>
+    public string? Chosen { get; private set; }
+
+    /// <summary>Null for a new store, and at feature level 1.</summary>
+    public string? Cluster => Chosen ?? journal.Record.Catalog?.Cluster ?? (catalog.State.Version > 0 ? catalog.State.Cluster : null);
+
+    /// <summary>True if no user has changed the catalog. The configured access key stays in force without it.</summary>
+    public bool HasUnusedCatalog =>
+        catalog.State is var state && state.Count == (state.Keys.GetValueOrDefault(configuredKey) is { WithdrawnAt: null } ? 1 : 0);
+
+    /// <summary>Called when the node has read and checked its store. It meets nobody before.</summary>
+    public void SetLoaded() => _loaded.TrySetResult();
+
+    /// <exception cref="IOException">The store cannot be read.</exception>
+    public async Task<NodeCard> CardAsync()
+    {
+        await _loaded.Task;
+        var isUnused = ring.Snapshot is { Version: 1, MostMembers: 1 } && HasUnusedCatalog && !await HasHeldKeysAsync();
+        return new(silo.Name, ring.Snapshot.Version, isUnused && Chosen is null, completeness.Directories, settings.Shared, Cluster);
+    }
+
+    /// <summary>Compares another node's card with this one's. Returns why the two must exchange nothing, or null.</summary>
+    public async Task<string?> MeetAsync(NodeCard other)
+    {
+        var own = await CardAsync();
+        lock (_lock)
+        {
+            if (Chosen is not null) own = own with { Cluster = Chosen, IsUnused = false };
+            if (NodeCards.Refusal(own, other) is { } refusal)
+            {
+                logger.Stranger(other.Node, refusal);
+                return refusal;
+            }
+
+            if (own.Cluster is null ? !other.IsUnused : NodeCards.GivesWay(own, other)) Chosen = other.Cluster;
+            // The ring of release d18e6e84 tells only some settings.
+            settings.AreAgreed |= other.Node != own.Node && other.Settings.Any(static each => each.Name == FoundingSettings.LoadBound);
+        }
+
+        if (NodeCards.Differences(own, other, areFixed: false).FirstOrDefault() is { } difference) logger.SettingDiffers(difference);
+        return null;
+    }
+
+    /// <exception cref="IOException">The store cannot be read.</exception>
+    public async Task<bool> HasHeldKeysAsync() =>
+        _hasHeldKeys = _hasHeldKeys || (await store.ListRangesAsync()).Any(static range => range < KeySpace.MaxKeyRanges);
+}
+
+/// <summary>Log messages about a node's cluster and its recorded settings: event ids 1901 and 1910 to 1919.</summary>
+internal static partial class IdentityLog
+{
+    [LoggerMessage(1901, LogLevel.Error, "This node exchanges nothing with node {Node}. {Reason}")]
+    public static partial void Stranger(this ILogger logger, string node, string reason);
+
+    [LoggerMessage(1910, LogLevel.Warning, "Two nodes differ in a setting: {Difference}")]
+    public static partial void SettingDiffers(this ILogger logger, string difference);
+
+    [LoggerMessage(
+        1911, LogLevel.Warning,
+        "{Setting} was '{Before}' at the last start, and is '{Now}' now. See docs/operate/changing-settings.md for the effect")]
+    public static partial void SettingChanged(this ILogger logger, string setting, string before, string now);
+
+    [LoggerMessage(1912, LogLevel.Information, "This node belongs to cluster {Cluster}. The cluster that it was copied from refuses it")]
+    public static partial void HasNewIdentity(this ILogger logger, string cluster);
+
+    [LoggerMessage(1913, LogLevel.Debug, "Node {Node} did not answer the handshake: {Reason}")]
+    public static partial void NoHandshake(this ILogger logger, string node, string reason);
+}
