@@ -10,9 +10,10 @@ namespace OrleansKv.Client.Api.Cluster;
 /// <param name="LatestFeatureLevel">The highest level of the answering node's release.</param>
 /// <param name="HeldBackBy">The nodes whose settings forbid a higher level.</param>
 /// <param name="NotUpgraded">The nodes whose release lacks the latest level.</param>
+/// <param name="Doubt">Why the node refuses requests that depend on its catalog; null if it serves them.</param>
 internal sealed record CatalogDocument(
     string? Identity, long Version, int FeatureLevel, int LatestFeatureLevel, ImmutableArray<string> HeldBackBy,
-    ImmutableArray<string> NotUpgraded)
+    ImmutableArray<string> NotUpgraded, string? Doubt = null)
 {
     /// <summary>Null if the answering node runs a release without the catalog.</summary>
     public static CatalogDocument? Of(ClusterView view)
@@ -20,7 +21,7 @@ internal sealed record CatalogDocument(
         return view.ReleaseLevel == 0 ? null : new CatalogDocument(
             view.CatalogVersion == 0 ? null : view.Identity, view.CatalogVersion, view.ClusterLevel, view.ReleaseLevel,
             Nodes(report => view.ClusterLevel < report.ReleaseLevel && report.AllowedLevel <= view.ClusterLevel),
-            Nodes(report => report.ReleaseLevel < view.ReleaseLevel));
+            Nodes(report => report.ReleaseLevel < view.ReleaseLevel), view.CatalogDoubt);
 
         ImmutableArray<string> Nodes(Func<NodeReport, bool> matches) =>
             [.. view.Nodes.Where(node => node.Report is { } own && matches(own)).Select(static node => node.Node)];

@@ -21,7 +21,8 @@ internal static class SettingSlips
             if (configuration[name] is not { } text)
             {
                 foreach (var slip in SlipsOf(name, unread))
-                    warnings.WriteLine($"Warning: {slip} has no effect. Write {name}, or {name.Replace(":", "__")} in the environment.");
+                    warnings.WriteLine(
+                        $"Warning: {slip} has no effect. If it is meant for OrleansKv, write {name}, or {name.Replace(":", "__")}.");
             }
             else if (type == typeof(TimeSpan) && DurationText.DoubtOf(name, text) is { } doubt)
             {

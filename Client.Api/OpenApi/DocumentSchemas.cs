@@ -127,6 +127,7 @@ internal static class DocumentSchemas
                 ("version", Whole("The version of the answering node's catalog.")),
                 ("featureLevel", Whole("The level in force; 0 while the node does not know it.")),
                 ("latestFeatureLevel", Whole("The highest level of the answering node's release.")),
+                ("doubt", Nullable(Text("Why the node refuses requests that depend on its catalog."))),
                 ("heldBackBy", Array(Text("A node whose settings forbid a higher level."))),
                 ("notUpgraded", Array(Text("A node whose release lacks the latest level."))))));
         // A node of an earlier release has none.

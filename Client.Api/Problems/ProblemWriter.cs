@@ -27,6 +27,10 @@ internal sealed class ProblemWriter(ApiOptions options)
     public Task WriteAsync(HttpContext context, RequestError error, Action<Utf8JsonWriter>? addFields = null) =>
         WriteAsync(context, error.IsOverQuota ? ProblemKind.OverQuota : ProblemKind.Of(error.Code), error.Detail, error, addFields);
 
+    /// <summary>Answers 503 to a request that has not begun.</summary>
+    public Task RefuseForNowAsync(HttpContext context, string detail) =>
+        WriteAsync(context, ProblemKind.ClusterUnavailable, detail, new RequestError(KvErrorCode.Overloaded, detail).NotDone());
+
     /// <summary>Answers 405, and names the allowed methods.</summary>
     public Task RefuseMethodAsync(HttpContext context, string allowed)
     {

@@ -106,7 +106,7 @@ internal sealed class FrontDoor(
                 context.Response.Headers.RetryAfter = Math.Ceiling(denial.RetryAfter.TotalSeconds).ToString(CultureInfo.InvariantCulture);
                 return problems.WriteAsync(context, ProblemKind.TooManyRequests, denial.Detail);
             default:
-                return problems.WriteAsync(context, ProblemKind.ClusterUnavailable, denial.Detail);
+                return problems.RefuseForNowAsync(context, denial.Detail);
         }
     }
 

@@ -68,6 +68,10 @@ public sealed record ClusterView(
     /// <summary>The buckets whose N is below the default; null if there are none.</summary>
     [Id(12)]
     internal ImmutableArray<BucketCopies>? FewerCopies { get; init; }
+
+    /// <summary>Why the node refuses requests that depend on its catalog; null if it serves them.</summary>
+    [Id(13)]
+    internal string? CatalogDoubt { get; init; }
 }
 
 /// <summary>A configured node as the answering node sees it.</summary>

@@ -22,7 +22,7 @@ namespace OrleansKv.Membership;
 internal sealed class ClusterGrain(
     CurrentRing currentRing, IOptions<ClusterOptions> cluster, IMemberStates states, Peers peers, BucketLookup buckets,
     DeletionRequests deletions, AccessLookup access, RequestRunner runner, RangeCompleteness completeness, BucketCounter counter,
-    FewerCopies fewerCopies)
+    FewerCopies fewerCopies, CatalogDoubt doubt)
     : WorkerGrain, IClusterGrain, IDeletionGrain, IHealthGrain, IUsageGrain, IOpenToClients
 {
     private static readonly string Release =
@@ -86,6 +86,7 @@ internal sealed class ClusterGrain(
             ClusterLevel = catalog.Level,
             ReleaseLevel = FeatureLevel.Latest,
             FewerCopies = await fewer,
+            CatalogDoubt = doubt.Reason,
         };
     }
 
@@ -103,7 +104,7 @@ internal sealed class ClusterGrain(
             return takers.Where(node => reached.Contains(node) && needed.Counts(node, table)).Skip(needed.Count - 1).Any();
         });
         // A new node has no vote until it has met most of the others, so two nodes of three cannot begin alone.
-        var hasVote = completeness.IsRemembered || !table.Ring.Contains(peers.Node);
+        var hasVote = (completeness.IsRemembered || !table.Ring.Contains(peers.Node)) && doubt.Reason is null;
         return new(new NodeHealth(isWritable, hasVote && reached.Count > table.Ring.Nodes.Count() / 2, runner.WasFull));
     }
 

@@ -29,6 +29,9 @@ internal sealed class CatalogDoubt(Peers peers, RangeCompleteness completeness, 
     /// <summary>True if such an attempt has failed, and none of the nodes that it lacked has come back.</summary>
     public bool IsLasting => _finding?.Absent.Any(peers.IsReachable) == false;
 
+    /// <summary>Why the doubt lasts; null unless an attempt to end it has failed.</summary>
+    public string? Reason => IsInDoubt ? _finding?.Error.Detail : null;
+
     /// <summary>The error for a request that depends on the catalog; null without doubt. The first one is logged.</summary>
     public RequestError? Refuse()
     {

@@ -249,7 +249,8 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
             if (!isOpen)
             {
                 Epochs = new DotEpochs(_node, meta?.Epoch ?? 0, reason is null ? meta!.Mark : null, _time, _random);
-                MayHaveForgotten = reason is not null;
+                // The peers tell a new node from one that has lost its store.
+                MayHaveForgotten = meta is not null && reason is not null;
                 Origin = await session.ReadOriginAsync();
                 _tables = await session.ReadTablesAsync();
                 _hasVoted = await session.HasVotesAsync();

@@ -17,7 +17,7 @@ public sealed class SnapshotTests(ITestOutputHelper output) : ServedClusterTest(
         await StartAllAsync(released: null);
         foreach (var bucket in Buckets) await Apis[0].PutAsync($"buckets/{bucket}", new { consistency = bucket });
         await WriteAsync("first");
-        var snapshot = Directory.GetFiles(b.Store, "*.log").ToDictionary(static path => path, File.ReadAllBytes);
+        var snapshot = TakeSnapshot(b.Store);
         for (var i = 0; i < 20; i++) await WriteAsync($"key-{i}");
         await c.StopAsync();
         await WriteAsync("last");
@@ -43,4 +43,17 @@ public sealed class SnapshotTests(ITestOutputHelper output) : ServedClusterTest(
     private Task WriteAsync(string key) => Task.WhenAll(Buckets.Select(bucket => ProcessCluster.EventuallyAsync(
         $"{bucket}/{key} is written",
         async () => (await Apis[0].SendAsync(HttpMethod.Put, $"buckets/{bucket}/keys/{key}", "value")).Status < HttpStatusCode.Ambiguous)));
+
+    private static Dictionary<string, byte[]> TakeSnapshot(string store)
+    {
+        try
+        {
+            return Directory.GetFiles(store, "*.log").ToDictionary(static path => path, File.ReadAllBytes);
+        }
+        catch (FileNotFoundException)
+        {
+            // Compaction has just removed a segment.
+            return TakeSnapshot(store);
+        }
+    }
 }

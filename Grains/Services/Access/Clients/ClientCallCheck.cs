@@ -102,7 +102,8 @@ internal sealed class ClientCallCheck(AccessLookup access) : IAccessCheck
         var answer = await access.CheckAsync(text);
         var (state, key) = answer;
         // These name no bucket, and yet read or write values.
-        if (answer.Doubt is { } doubt && request is TransactionRequest or BackupCursor) throw new SiloUnavailableException(doubt);
+        if (answer.Doubt is { } doubt && request is TransactionRequest or BackupCursor or BackupRecords or RestoreStep)
+            throw new SiloUnavailableException(doubt);
         var denial = new Permission(need, bucket).Check(answer);
         if (denial?.Kind == DenialKind.NotReady) throw new SiloUnavailableException(denial.Detail);
         if (denial is not null) throw new AccessRefusedException(denial.Kind == DenialKind.NoRight, denial.Detail);

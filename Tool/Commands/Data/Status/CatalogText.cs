@@ -14,6 +14,7 @@ internal static class CatalogText
         yield return catalog.Identity is null
             ? "catalog: none yet"
             : Invariant($"catalog: version {catalog.Version}, cluster identity {catalog.Identity}");
+        if (catalog.Doubt is { } doubt) yield return $"  in doubt, so requests are refused. {doubt}";
         if (catalog.FeatureLevel == 0) yield break;
         var level = Invariant($"level:   feature level {catalog.FeatureLevel}");
         if (catalog.FeatureLevel >= catalog.LatestFeatureLevel)
