@@ -3,7 +3,7 @@ namespace OrleansKv.Identity;
 /// <summary>What a node shows another before the two exchange anything else.</summary>
 /// <param name="Node">The node's name.</param>
 /// <param name="RingVersion">The version of its ring.</param>
-/// <param name="IsUnused">True if its cluster has one founder, and no user has changed the ring, the catalog or a key.</param>
+/// <param name="IsUnused">It started empty, its cluster has one founder, and no user has changed the ring, the catalog or a key.</param>
 /// <param name="Directories">Some of its cluster's data directories. They identify a cluster that has no catalog.</param>
 /// <param name="Settings">The settings that all nodes should share.</param>
 /// <param name="Cluster">The identity of its cluster; null for a new store, and at feature level 1.</param>

@@ -65,7 +65,7 @@ internal sealed class StoreCheck(
         if (!isEmpty && !settings.AreRecorded) settings.Compare(await inferred.ReadAsync());
         completeness.Directories = (await FillState.KeeperOf(states, silo.Name).ReadAsync()).SomeDirectories();
         if (newIdentity is not null) await SaveNewIdentityAsync();
-        identity.SetLoaded();
+        identity.SetLoaded(isEmpty);
     }
 
     private async Task SaveNewIdentityAsync()

@@ -244,7 +244,6 @@ internal sealed class FillState
     public static StateKeeper<FillState> KeeperOf(NodeStates states, string node) =>
         states.KeeperOf<FillState>("filled", GrainId.Create("antientropy", node));
 
-    /// <inheritdoc cref="RangeCompleteness.Directories"/>
-    public ImmutableArray<string> SomeDirectories() =>
-        IsRemembered && Nodes is not null ? [.. Nodes.Values.Take(16).SelectMany(static each => each.TakeLast(2))] : [];
+    public KnownDirectories SomeDirectories() => new(
+        Nodes?.Count > (IsRemembered ? 0 : 1) ? [.. Nodes.Values.Take(16).SelectMany(static each => each.TakeLast(2))] : [], IsRemembered);
 }

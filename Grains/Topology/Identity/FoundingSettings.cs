@@ -24,6 +24,9 @@ internal sealed class FoundingSettings(
     /// <summary>False for a new store, and for one of an earlier release.</summary>
     public bool AreRecorded => _keeper.Stored?.Values.IsEmpty == false;
 
+    /// <summary>True while a fixed setting has a value that the store has not recorded.</summary>
+    public bool HaveNewValue => All.Any(each => each.IsFixed && _keeper.Stored?.Values.GetValueOrDefault(each.Name) != each.Value);
+
     /// <summary>Whether another node has shown the same fixed settings.</summary>
     public bool AreAgreed { get; set; }
 
@@ -71,7 +74,7 @@ internal sealed class FoundingSettings(
     /// <summary>False if it is too early, or the store did not take them. For the turns of the ring grain.</summary>
     public async Task<bool> RecordAsync()
     {
-        if (!AreRecorded && !AreAgreed && ring.Snapshot.Nodes.Any(node => node != silo.Name)) return false;
+        if (!AreAgreed && HaveNewValue && ring.Snapshot.Nodes.Any(node => node != silo.Name)) return false;
         var values = configured.Select(static each => KeyValuePair.Create(each.Name, each.Value));
         return await _keeper.SaveAsync(stored => new Kept { Values = stored.Values.SetItems(values) });
     }

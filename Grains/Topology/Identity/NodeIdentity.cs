@@ -11,7 +11,7 @@ internal sealed class NodeIdentity(
     string configuredKey, RingJournal journal, CurrentRing ring, NodeCatalog catalog, FoundingSettings settings,
     RangeCompleteness completeness, INodeStore store, ILocalSiloDetails silo, ILogger<NodeIdentity> logger)
 {
-    private readonly TaskCompletionSource _loaded = new();
+    private readonly TaskCompletionSource<bool> _loaded = new();
     private readonly Lock _lock = new();
     private volatile bool _hasHeldKeys;
 
@@ -29,14 +29,18 @@ internal sealed class NodeIdentity(
         catalog.State is var state && state.Count == (state.Keys.GetValueOrDefault(configuredKey) is { WithdrawnAt: null } ? 1 : 0);
 
     /// <summary>Called when the node has read and checked its store. It meets nobody before.</summary>
-    public void SetLoaded() => _loaded.TrySetResult();
+    public void SetLoaded(bool isEmpty) => _loaded.TrySetResult(isEmpty);
 
     /// <exception cref="IOException">The store cannot be read.</exception>
     public async Task<NodeCard> CardAsync()
     {
-        await _loaded.Task;
-        var isUnused = ring.Snapshot is { Version: 1, MostMembers: 1 } && HasUnusedCatalog && !await HasHeldKeysAsync();
-        return new(silo.Name, ring.Snapshot.Version, isUnused && Chosen is null, completeness.Directories, settings.Shared, Cluster);
+        // After a restart it may have other seeds, and so meet a cluster that was never its own.
+        var beganEmpty = await _loaded.Task;
+        var isUnused = beganEmpty && ring.Snapshot is { Version: 1, MostMembers: 1 } && HasUnusedCatalog && !await HasHeldKeysAsync();
+        // A majority of the founders takes sloppy writes before all have met, and so before there is a catalog.
+        var known = completeness.Directories;
+        var isBound = known.IsRemembered || (Cluster is null && !known.Identities.IsEmpty && await HasHeldKeysAsync());
+        return new(silo.Name, ring.Snapshot.Version, isUnused && Chosen is null, isBound ? known.Identities : [], settings.Shared, Cluster);
     }
 
     /// <summary>Compares another node's card with this one's. Returns why the two must exchange nothing, or null.</summary>

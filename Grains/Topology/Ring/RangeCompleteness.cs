@@ -87,8 +87,7 @@ public sealed class RangeCompleteness
         internal set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>The identities of some data directories of the cluster; none until the node is remembered.</summary>
-    internal ImmutableArray<string> Directories { get; set; } = [];
+    internal KnownDirectories Directories { get; set; } = new([], IsRemembered: false);
 
     /// <summary>The number of ranges that are known to lack something; null while nothing is known.</summary>
     public int? Lacking => _filling?.Values.Count(static known => known.UpTo < int.MaxValue);
@@ -143,6 +142,9 @@ public sealed class RangeCompleteness
         if (_filling is { } filling) _filling = filling.SetItem(range, (upTo, version));
     }
 }
+
+/// <summary>The identities of some data directories of the node's cluster; none while a new node has met nobody.</summary>
+internal sealed record KnownDirectories(ImmutableArray<string> Identities, bool IsRemembered);
 
 /// <summary>The kinds of records that a node may have to rebuild.</summary>
 [Flags]

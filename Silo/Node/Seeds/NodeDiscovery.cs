@@ -77,7 +77,7 @@ internal sealed class NodeDiscovery(
         exchange.HasAskedSeeds = true;
         var answer = await (Book.Namesake?.Endpoint == recalled ? askingNamesake : AskNamesakeAsync());
         // Others would find it in a shared directory. And it must not record settings that its cluster refuses.
-        var mustFit = source is DirectorySeeds || !settings.AreRecorded;
+        var mustFit = source is DirectorySeeds || settings.HaveNewValue;
         var misfit = mustFit ? replies.Append(answer).FirstOrDefault(static reply => reply is { Card: not null, Sender: null }) : null;
         // Any other node that knows its cluster starts anyway: a stranger may have got the address of a seed.
         var refused = misfit ?? (Book.Others.IsEmpty ? replies.FirstOrDefault() : null);

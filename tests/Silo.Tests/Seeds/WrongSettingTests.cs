@@ -4,6 +4,7 @@ using OrleansKv.Coordination;
 using OrleansKv.Identity;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Seeds;
 using OrleansKv.Silo.Released;
 
 namespace OrleansKv.Silo.Seeds;
@@ -46,6 +47,12 @@ public sealed class WrongSettingTests : IAsyncLifetime
         Assert.Contains("Kv:Ring:KeyRanges is '128' on 'a', and '64' on 'b'", await RefusalAsync(1, "b", Alone, "--Kv:Ring:KeyRanges=64"));
         await _nodes.StartAsync(1, "b", _nodes.SeedAt(0), Alone);
         await BelongsToAsync(1, cluster);
+        await _nodes.StopAsync(1, isInOrder: true);
+
+        // A confirmation on one node records nothing.
+        const string change = "Kv:Coordination:DefaultBucket:N=2";
+        Assert.Contains("Set it alike", await RefusalAsync(1, "b", Alone, $"--{change}", $"--Kv:Coordination:ConfirmedChanges={change}"));
+        await _nodes.StartAsync(1, "b", _nodes.SeedAt(0), Alone);
     }
 
     [Theory]
@@ -64,6 +71,7 @@ public sealed class WrongSettingTests : IAsyncLifetime
     [InlineData("key")]
     [InlineData("bucket")]
     [InlineData("nothing")]
+    [InlineData("nothing, but restarted")]
     public async Task A_cluster_of_one_joins_a_grown_one_of_its_name_only_if_nobody_has_used_it(string written)
     {
         var grown = await FoundAsync(1);
@@ -82,16 +90,40 @@ public sealed class WrongSettingTests : IAsyncLifetime
             Assert.Null((await coordinator.PutBucketAsync("b", BucketLookup.Linearizable with { N = 1 }, default)).Error);
         if (written == "key")
             Assert.Null((await coordinator.PutAsync(new(new ObjectKey("b", "k"), [1], null, null, null, null, null), default)).Error);
-        await _nodes.StopAsync(2, isInOrder: true);
-
-        if (written != "nothing")
+        if (written == "nothing, but restarted")
         {
+            await _nodes.StopAsync(2, isInOrder: true);
             Assert.Contains($"'b' has the data of cluster {grown}, and 'a' of cluster {own}", await RefusalAsync(2, "a", Alone));
-            Assert.Equal(_nodes.Ports[1].Silo, _nodes.Service<NodeMembershipTable>(0).Book.Others["a"].Silo.Port);
+            await _nodes.StartAsync(2, "a", _nodes.SeedAt(2), Alone);
         }
 
-        await _nodes.StartAsync(2, "a", _nodes.SeedAt(written == "nothing" ? 0 : 2), Alone);
-        await BelongsToAsync(2, written == "nothing" ? grown : own);
+        AddressMessage? reply = null;
+        var (exchange, target) = (_nodes.Service<AddressExchange>(0), _nodes.Service<NodeMembershipTable>(2).Book.Own.Silo);
+        await Eventually.TrueAsync(async () => (reply = await exchange.AskAsync(target, default)) is not null, "b calls the new a");
+        var joins = written == "nothing";
+        Assert.Equal(joins, reply!.Refusal is null);
+        if (!joins) Assert.Equal(_nodes.Ports[1].Silo, _nodes.Service<NodeMembershipTable>(0).Book.Others["a"].Silo.Port);
+        await BelongsToAsync(2, joins ? grown : own);
+    }
+
+    [Fact]
+    public async Task Founders_that_took_writes_before_they_had_a_catalog_join_no_other_cluster()
+    {
+        foreach (var place in new[] { 0, 2 })
+        {
+            await _nodes.StartAsync(place, "a", _nodes.SeedAt(place));
+            await _nodes.StartAsync(place + 1, "b", _nodes.SeedAt(place));
+            var put = new PutRequest(new ObjectKey("b", "k"), [1], null, null, null, null, null);
+            await Eventually.TrueAsync(
+                async () => (await _nodes.Service<ICoordinatorGrain>(place).PutAsync(put, default)).Error is null
+                    && await HasMetAsync(place) && await HasMetAsync(place + 1),
+                "two of three take a write");
+        }
+
+        var refusal = await _nodes.Service<NodeIdentity>(0).MeetAsync(await _nodes.Service<NodeIdentity>(3).CardAsync());
+        Assert.Contains("'b' has the data of a cluster without a catalog", refusal);
+
+        async Task<bool> HasMetAsync(int place) => !(await _nodes.Service<NodeIdentity>(place).CardAsync()).Directories.IsEmpty;
     }
 
     [Fact]
