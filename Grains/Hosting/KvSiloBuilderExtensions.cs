@@ -73,7 +73,7 @@ public static class KvSiloBuilderExtensions
         silo.AddPlacementDirector<PinnedPlacement, PinnedPlacementDirector>();
         silo.AddGrainDirectory(PinnedPlacement.Directory, static (_, _) => new PinnedGrainDirectory());
         silo.AddStartupTask((provider, _) => CheckName(NodeOf(provider), options), ServiceLifecycleStage.First);
-        // Each journal is read in a stage of its own: two reads may share a lock, and a wait for it leaves the simulator's thread.
+        // The catalog comes last, because it builds on the other three.
         silo.AddStartupTask((sp, _) => sp.GetRequiredService<ReplicationJournal>().LoadAsync(), ServiceLifecycleStage.RuntimeServices - 3);
         silo.AddStartupTask((sp, _) => sp.GetRequiredService<DeletionJournal>().LoadAsync(), ServiceLifecycleStage.RuntimeServices - 1);
         silo.AddStartupTask((sp, _) => sp.GetRequiredService<RingJournal>().LoadAsync(), ServiceLifecycleStage.RuntimeServices);

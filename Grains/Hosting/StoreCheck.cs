@@ -6,6 +6,7 @@ using OrleansKv.Catalog;
 using OrleansKv.Identity;
 using OrleansKv.Logging;
 using OrleansKv.Ring;
+using OrleansKv.Storage;
 using OrleansKv.Storage.States;
 using static System.FormattableString;
 
@@ -63,7 +64,16 @@ internal sealed class StoreCheck(
         var isEmpty = identity.Cluster is null && journal.Record.State is null && !await identity.HasHeldKeysAsync();
         await settings.LoadAsync(isEmpty);
         if (!isEmpty && !settings.AreRecorded) settings.Compare(await inferred.ReadAsync());
-        completeness.Directories = (await FillState.KeeperOf(states, silo.Name).ReadAsync()).SomeDirectories();
+        try
+        {
+            completeness.Directories = (await FillState.KeeperOf(states, silo.Name).ReadAsync()).SomeDirectories();
+        }
+        catch (IOException exception) when (isEmpty || identity.Cluster is not null)
+        {
+            // Only data without a catalog depends on them. Anti-entropy reads them again.
+            logger.StateNotKept(FillState.Name, exception.Message);
+        }
+
         if (newIdentity is not null) await SaveNewIdentityAsync();
         identity.SetLoaded(isEmpty);
     }

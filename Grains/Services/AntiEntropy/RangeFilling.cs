@@ -223,6 +223,8 @@ internal sealed class RangeFilling(
 /// <summary>What a node keeps of who holds all that it acknowledged.</summary>
 internal sealed class FillState
 {
+    public const string Name = "filled";
+
     /// <summary>True when this node does.</summary>
     public bool IsFilled { get; init; }
 
@@ -242,7 +244,7 @@ internal sealed class FillState
     public SortedDictionary<string, string[]>? Nodes { get; init; }
 
     public static StateKeeper<FillState> KeeperOf(NodeStates states, string node) =>
-        states.KeeperOf<FillState>("filled", GrainId.Create("antientropy", node));
+        states.KeeperOf<FillState>(Name, GrainId.Create("antientropy", node));
 
     public KnownDirectories SomeDirectories() => new(
         Nodes?.Count > (IsRemembered ? 0 : 1) ? [.. Nodes.Values.Take(16).SelectMany(static each => each.TakeLast(2))] : [], IsRemembered);

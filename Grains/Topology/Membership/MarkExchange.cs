@@ -28,7 +28,7 @@ internal sealed class MarkExchange(
     public void Participate(ISiloLifecycle lifecycle)
     {
         completeness.Comparing = _started.Task;
-        // After the ring, and in a stage of its own like the other journals.
+        // After the ring, and before the first handshake.
         lifecycle.Subscribe(nameof(NodeMarks), ServiceLifecycleStage.RuntimeServices + 7, _ => marks.LoadAsync());
         lifecycle.Subscribe(nameof(MarkExchange), ServiceLifecycleStage.Active + 1, _ => _started.Task);
     }

@@ -19,7 +19,7 @@ internal sealed class SiloHostedService(SiloRuntime silo, IEnumerable<ILifecycle
         foreach (var participant in participants) participant.Participate(_lifecycle);
         try
         {
-            await _lifecycle.OnStart(cancellationToken);
+            await InTurnsAsync(() => _lifecycle.OnStart(cancellationToken));
         }
         catch
         {
@@ -45,6 +45,17 @@ internal sealed class SiloHostedService(SiloRuntime silo, IEnumerable<ILifecycle
         }
 
         silo.Membership.Stop();
+    }
+
+    /// <summary>
+    /// Orleans starts a silo's parts on a scheduler too. The host must go on outside of it, or .NET would send it to the thread pool.
+    /// </summary>
+    private Task InTurnsAsync(Func<Task> work)
+    {
+        var ended = new TaskCompletionSource();
+        _ = Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.None, silo.Scheduler).Unwrap().ContinueWith(
+            task => silo.Executor.Execute(new ActionWorkItem(() => ended.SetFromTask(task))), silo.Scheduler);
+        return ended.Task;
     }
 
     private Task ShutDownAsync()
