@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Text.Json.Serialization;
 using OrleansKv.Membership;
 
 namespace OrleansKv.Client.Api.Cluster;
@@ -13,7 +14,7 @@ namespace OrleansKv.Client.Api.Cluster;
 /// <param name="Doubt">Why the node refuses requests that depend on its catalog; null if it serves them.</param>
 internal sealed record CatalogDocument(
     string? Identity, long Version, int FeatureLevel, int LatestFeatureLevel, ImmutableArray<string> HeldBackBy,
-    ImmutableArray<string> NotUpgraded, string? Doubt = null)
+    ImmutableArray<string> NotUpgraded, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Doubt = null)
 {
     /// <summary>Null if the answering node runs a release without the catalog.</summary>
     public static CatalogDocument? Of(ClusterView view)

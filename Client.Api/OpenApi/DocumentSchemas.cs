@@ -127,11 +127,12 @@ internal static class DocumentSchemas
                 ("version", Whole("The version of the answering node's catalog.")),
                 ("featureLevel", Whole("The level in force; 0 while the node does not know it.")),
                 ("latestFeatureLevel", Whole("The highest level of the answering node's release.")),
-                ("doubt", Nullable(Text("Why the node refuses requests that depend on its catalog."))),
+                ("doubt", Text("Why the node refuses requests that depend on its catalog; left out if it serves them.")),
                 ("heldBackBy", Array(Text("A node whose settings forbid a higher level."))),
                 ("notUpgraded", Array(Text("A node whose release lacks the latest level."))))));
         // A node of an earlier release has none.
         schema.Required!.Remove("catalog");
+        schema.Properties!["catalog"].Required!.Remove("doubt");
         return schema;
     }
 

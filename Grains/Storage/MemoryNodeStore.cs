@@ -26,7 +26,8 @@ public sealed class MemoryNodeStore(Actor actor) : INodeStore
         ValueTask.FromResult<IRangeStore>(_ranges.GetOrAdd(range, static (range, actor) => new MemoryRangeStore(range, actor), Actor));
 
     /// <inheritdoc/>
-    public ValueTask<IReadOnlyList<int>> ListRangesAsync() => ValueTask.FromResult<IReadOnlyList<int>>([.. _ranges.Keys]);
+    public ValueTask<IReadOnlyList<int>> ListRangesAsync() =>
+        new([.. _ranges.Where(static range => range.Value.HasKeys).Select(static range => range.Key)]);
 }
 
 /// <summary>A key range in memory. It has a lock because the node's states and its change journals share one range.</summary>
@@ -35,6 +36,8 @@ internal sealed class MemoryRangeStore(int range, Actor actor) : IRangeStore, IL
     private readonly Dictionary<ObjectKey, (VersionSet Set, uint Digest)> _sets = [];
 
     public IDotCounter Counter { get; } = new InMemoryDotCounter(actor);
+
+    public bool HasKeys { get { lock (_sets) return _sets.Count > 0; } }
 
     public ValueTask<VersionSet?> ReadAsync(ObjectKey key)
     {

@@ -14,7 +14,7 @@ internal sealed class Snapshot : IFault
 
     public string Name => "snapshot";
 
-    public string Description => "the victim returns from a snapshot of its disk, which was taken while it ran or was stopped; once in a run";
+    public string Description => "the victim returns from a snapshot of its disk, taken while it ran or was stopped; once in a run";
 
     public bool IsDestructive => true;
 
