@@ -36,7 +36,7 @@ public sealed class ForgetfulNodeTests(ITestOutputHelper output) : ServedCluster
                 AssertRefusedAsync(api, HttpMethod.Post, Lock, new { increment = 1 }),
             ]);
             Assert.Equal(HttpStatusCode.ServiceUnavailable, await api.StatusAsync("/health/majority"));
-            await api.AwaitAsync("cluster/nodes", "may have forgotten");
+            await api.AwaitAsync("cluster", "may have forgotten");
             string[] commands = ["GET k", "SET k 9", "DBSIZE", "SCAN 0"];
             var replies = await Task.WhenAll(commands.Select(command => RedisPortTests.CallAsync(node.RedisPort, command)));
             Assert.All(replies, static reply => Assert.StartsWith("-", reply));

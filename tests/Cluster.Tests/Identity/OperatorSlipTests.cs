@@ -33,6 +33,8 @@ public sealed class OperatorSlipTests(ITestOutputHelper output) : ServedClusterT
         await WriteAllAsync(new Api(copy.Http.BaseAddress!), "rehearsal");
         await copy.KillAsync();
         copy.Arguments = [];
+        // The recovered copy remembers no other node, so a seed that refuses it would end its start.
+        copy.Settings.Clear();
         await copy.StartAsync();
         await ReadAllAsync(new Api(copy.Http.BaseAddress!), "rehearsal");
         await copy.KillAsync();

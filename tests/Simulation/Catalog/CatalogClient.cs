@@ -105,10 +105,7 @@ internal sealed class CatalogClient(SimulatedWorld world)
             History.FinalNodes.Add((world.Now, node.Name, node.Service<NodeCatalog>().State, accepted));
         }
 
-        // The ring may have shrunk below the default N.
-        var members = world.Nodes.Where(static node => node.IsUp).Select(static node => node.Service<Peers>().Ring.Snapshot)
-            .MaxBy(static ring => ring.Version)!.MostMembers;
-        var defaults = History.FinalDefaults = world.Plan.NodeOptions.Coordination.DefaultBucketAmong(members);
+        var defaults = History.FinalDefaults = world.Plan.NodeOptions.Coordination.DefaultBucket;
         var keys = History.Writes.Select(static write => write.Key).Distinct().ToList();
         foreach (var bucket in History.Changes.Select(static call => call.Bucket).Union(keys.Select(static key => key.Bucket)))
         {

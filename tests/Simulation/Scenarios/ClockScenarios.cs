@@ -1,4 +1,5 @@
 using OrleansKv.Coordination;
+using OrleansKv.Membership;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.World;
@@ -43,16 +44,28 @@ internal static class ClockScenarios
     {
         await BeginAsync(stage);
         stage.World.History.TimeMayBeUnknown = true;
-        for (var i = 0; i < 8; i++)
+        for (var i = 0; i < 16; i++)
         {
             stage.Isolate(stage.A);
             await RebootAsync(stage.A, TimeSpan.FromDays(365));
             await stage.PassAsync(1.5 + (0.13 * i));
+            if (i >= 8) await LetOnlyHandshakeThroughAsync(stage);
             stage.Isolate();
             stage.Expect((await stage.DoAsync(stage.A, Read)).Value == "lease", "a value expired early");
             await stage.PassAsync(3);
             await ExpectNoHarmAsync(stage);
         }
+    }
+
+    /// <summary>A vote on the time waits for the handshake, and would come before any request. So the link fails again at once.</summary>
+    private static async Task LetOnlyHandshakeThroughAsync(Stage stage)
+    {
+        stage.Isolate();
+        stage.Cut(stage.A, stage.C);
+        var address = stage.B.Service<ILocalSiloDetails>().SiloAddress;
+        await stage.A.Process!.Run(() => stage.A.Service<Handshakes>().WithAsync(stage.B.Name, address));
+        stage.Isolate(stage.A);
+        await stage.PassAsync(0.05);
     }
 
     private static Task RebootAsync(SimulatedNode node, TimeSpan error)
