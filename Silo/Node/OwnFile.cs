@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Silo;
 
@@ -10,8 +11,7 @@ internal static class OwnFile
     public static FileStream Open(string path, FileMode mode, FileShare share = FileShare.None)
     {
         var options = new FileStreamOptions { Mode = mode, Access = FileAccess.ReadWrite, Share = share };
-        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        return new FileStream(path, options);
+        return new FileStream(path, options.ForOwnerOnly());
     }
 
     /// <summary>

@@ -153,8 +153,7 @@ internal sealed class OutputFile : IDisposable
     {
         const FileShare Share = FileShare.ReadWrite | FileShare.Delete;
         var options = new FileStreamOptions { Mode = mode, Access = FileAccess.Write, Share = Share, BufferSize = 0 };
-        if (isPrivate && !OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        return new FileStream(path, options);
+        return new FileStream(path, isPrivate ? options.ForOwnerOnly() : options);
     }
 }
 
@@ -168,7 +167,7 @@ internal sealed record FileStatus(bool IsRegular, uint Links, uint Owner, uint G
     public static FileStatus? Of(string path, bool followLinks)
     {
         if (Posix.StatusOf(path, followLinks) is not { } status) return null;
-        var name = Encoding.UTF8.GetBytes(path + '\0');
+        var name = Posix.TextOf(path);
         return new FileStatus(
             (BitConverter.ToUInt16(status, 28) & TypeBits) == Regular, BitConverter.ToUInt32(status, 16), BitConverter.ToUInt32(status, 20),
             BitConverter.ToUInt32(status, 24), BitConverter.ToUInt64(status, 144), ListAttributes(name, 0, 0));

@@ -92,11 +92,14 @@ internal static class Posix
 
     private static volatile bool _hasStatx = OperatingSystem.IsLinux();
 
+    /// <summary>A path as the C library takes it.</summary>
+    internal static byte[] TextOf(string path) => Encoding.UTF8.GetBytes(path + '\0');
+
     internal static void SyncDirectory(string directoryPath)
     {
         // Windows has no such call: its file system keeps names in a journal of their own.
         if (OperatingSystem.IsWindows()) return;
-        var text = Encoding.UTF8.GetBytes(directoryPath + '\0');
+        var text = TextOf(directoryPath);
         var directory = Call(static path => Open(path, ReadOnly), text, $"Cannot open the directory {directoryPath} to sync it");
         try
         {
@@ -114,7 +117,7 @@ internal static class Posix
 
     /// <summary>Gives a file a second name; false where that cannot be, as between two file systems, or where there is no file.</summary>
     internal static bool TryLink(string path, string newPath) =>
-        Link(Encoding.UTF8.GetBytes(path + '\0'), Encoding.UTF8.GetBytes(newPath + '\0')) == 0;
+        Link(TextOf(path), TextOf(newPath)) == 0;
 
     /// <summary>Reads what the system's cache has of a part of a file, from its start on, without waiting for the disk; 0 where that is nothing.</summary>
     internal static int ReadCached(SafeFileHandle file, ArraySegment<byte> buffer, long offset)
@@ -139,7 +142,7 @@ internal static class Posix
     /// <summary>A file's <c>struct statx</c>, which has one layout on all processors. Null if the system does not tell.</summary>
     internal static byte[]? StatusOf(string path, bool followLinks)
     {
-        var (name, status) = (Encoding.UTF8.GetBytes(path + '\0'), new byte[StatusBytes]);
+        var (name, status) = (TextOf(path), new byte[StatusBytes]);
         return TryGetStatus(name, BasicsBirthAndMount, status, followLinks) ? status : null;
     }
 

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Text;
 
 namespace OrleansKv.Storage.Files;
 
@@ -12,7 +11,7 @@ internal sealed class HeldFiles(string directory)
     /// <summary>A store with more files spreads them over several checks, so that no batch waits long.</summary>
     internal const int FilesPerCheck = 256;
 
-    private readonly byte[] _directory = TextOf(directory);
+    private readonly byte[] _directory = Posix.TextOf(directory);
     private readonly Dictionary<string, Held> _files = [];
     private readonly Queue<string> _due = [];
     private readonly Lock _lock = new();
@@ -23,7 +22,7 @@ internal sealed class HeldFiles(string directory)
     /// <summary>Notes a file that is open. As long as it is, no other file gets its inode.</summary>
     public void Add(string name)
     {
-        var path = TextOf(Path.Combine(directory, name));
+        var path = Posix.TextOf(Path.Combine(directory, name));
         var held = new Held(path, IdentityOf(name, path) ?? throw Lost(name));
         lock (_lock) _files[_newest = name] = held;
     }
@@ -62,8 +61,6 @@ internal sealed class HeldFiles(string directory)
             for (var i = 0; i < FilesPerCheck && _due.TryPeek(out var name); i++, _due.Dequeue()) Check(name);
         }
     }
-
-    private static byte[] TextOf(string path) => Encoding.UTF8.GetBytes(path + '\0');
 
     private void Check(string name)
     {

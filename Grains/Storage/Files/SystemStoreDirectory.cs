@@ -120,8 +120,7 @@ public sealed class SystemStoreDirectory : IStoreDirectory
     private static FileStream OpenPrivate(string path, FileShare share)
     {
         var options = new FileStreamOptions { Mode = FileMode.OpenOrCreate, Access = FileAccess.ReadWrite, Share = share, BufferSize = 0 };
-        if (!OperatingSystem.IsWindows()) options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        return new FileStream(path, options);
+        return new FileStream(path, options.ForOwnerOnly());
     }
 
     private static SafeFileHandle Preallocate(string path, long length)
