@@ -44,7 +44,7 @@ internal sealed class CatalogSync(
         var error = HasMajority() ? unconfirmed : new RequestError(
             KvErrorCode.QuorumNotMet,
             $"This needs a majority of the nodes. No answer came from: {string.Join(", ", Members().Except(reached))}.").NotDone();
-        return new CatalogReach(error, [.. calls.Keys.Where(reached.Contains)]) { Refilling = [.. refilling] };
+        return new CatalogReach(error, [.. calls.Keys.Where(reached.Contains)]) { HasMajority = HasMajority(), Refilling = [.. refilling] };
 
         bool HasMajority() => 2 * Members().Count(reached.Contains) > Members().Count();
 
@@ -87,6 +87,9 @@ internal sealed class CatalogSync(
 /// <summary>The nodes that have answered, and an error if they are too few.</summary>
 internal sealed record CatalogReach(RequestError? Error, ImmutableArray<string> Nodes)
 {
+    /// <summary>Whether they are a majority of the members. They may still be too few witnesses.</summary>
+    public bool HasMajority { get; init; }
+
     /// <summary>Those of them that may lack keys which they have acknowledged.</summary>
     public ImmutableArray<string> Refilling { get; init; } = [];
 }

@@ -97,10 +97,8 @@ internal class ClusterCatalog(
     public virtual async Task JoinAsync()
     {
         var reach = await sync.RunAsync(Now + peers.Options.ReplicaTimeout, waitsForAll: !journal.WasWhole);
-        var members = peers.Ring.Snapshot.Ring.Members;
-        var hasMajority = 2 * members.Count(member => reach.Nodes.Contains(member.Node)) > members.Length;
         var isCurrent = journal.State.Version >= agreement.State.CatalogVersion;
-        if (peers.Catalog.State.Version > 0 ? journal.WasWhole || isCurrent : agreement.State.Catalog is null && hasMajority)
+        if (peers.Catalog.State.Version > 0 ? journal.WasWhole || isCurrent : agreement.State.Catalog is null && reach.HasMajority)
             peers.Catalog.SetKnown();
         BeginConfirming();
     }

@@ -153,7 +153,7 @@ internal sealed class RangeFilling(
         (_isFilled, _since, _ring) = (false, Now, null);
         completeness.Set(null);
         completeness.Suspect = suspect;
-        completeness.MayHaveLostVotes |= suspect.HasFlag(RecordKinds.Votes);
+        if (completeness.MayHaveLostVotes || suspect.HasFlag(RecordKinds.Votes)) completeness.NoteLapse();
         if (suspect == RecordKinds.Votes) logger.StoreIsCopy(node);
         else logger.FillingBegan(node);
     }

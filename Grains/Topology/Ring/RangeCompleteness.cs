@@ -49,22 +49,20 @@ public sealed class RangeCompleteness
     public bool? LostDisk { get; internal set; }
 
     /// <summary>Whether the store was found to be new, damaged or a copy since the node started.</summary>
-    internal bool MayHaveLostVotes
-    {
-        get => _lapses > 0;
-        set
-        {
-            if (!value) return;
-            _lapses++;
-            Lapsed?.Invoke();
-        }
-    }
+    internal bool MayHaveLostVotes => _lapses > 0;
 
     /// <summary>Raised each time that this is found.</summary>
     internal event Action? Lapsed;
 
     /// <summary>How often it was found.</summary>
     internal int Lapses => _lapses;
+
+    /// <summary>The node is no witness until it has fetched the catalog again.</summary>
+    internal void NoteLapse()
+    {
+        _lapses++;
+        Lapsed?.Invoke();
+    }
 
     /// <summary>True if the node's catalog has every change that the node ever stored. A crash takes only plain records.</summary>
     internal bool IsWitness => _caughtUpAt == _lapses || (_lapses == 0 && (LostDisk == false || Suspect == RecordKinds.Plain));
@@ -108,7 +106,12 @@ public sealed class RangeCompleteness
     internal bool IsOld => _age != Age.Current;
 
     /// <summary>From now on, nothing that the node holds or has voted for is known to be its latest.</summary>
-    internal void FoundOld() => (_age, MayHaveLostVotes, HasDecided) = (Age.FoundOld, true, false);
+    internal void FoundOld()
+    {
+        _age = Age.FoundOld;
+        NoteLapse();
+        HasDecided = false;
+    }
 
     /// <summary>True once after <see cref="FoundOld"/>. All ranges then count as lacking something.</summary>
     internal bool TakeOld()
