@@ -4,8 +4,6 @@ using OrleansKv.Drill.Linearizability;
 using OrleansKv.Replication;
 using OrleansKv.Ring;
 using OrleansKv.Simulation.Catalog;
-using OrleansKv.Simulation.Faults;
-using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.World;
 using static OrleansKv.Simulation.Catalog.CatalogClient;
 
@@ -127,7 +125,7 @@ internal sealed class CatalogScenarios(Stage stage)
         await SetAsync(stage.A, "locks", Locks);
         await PutAllAsync(stage.A, "locks", WriteMode.IfAbsent);
         stage.Isolate(stage.A);
-        Wipe(stage.B);
+        stage.Wipe(stage.B);
         if (isRestored) stage.B.Disk.Restore(copy);
         await stage.B.EnsureRunningAsync();
         await stage.PassAsync(15);
@@ -153,7 +151,7 @@ internal sealed class CatalogScenarios(Stage stage)
         await SetAsync(stage.A, "counters", Counters);
         var (survivor, lost) = (stage.World.Nodes[2], stage.World.Nodes[..2]);
         stage.Isolate(survivor);
-        foreach (var node in lost) Wipe(node);
+        foreach (var node in lost) stage.Wipe(node);
         await Task.WhenAll(lost.Select(static node => node.EnsureRunningAsync()));
         await stage.PassAsync(15);
         await _client.SetAsync(lost[0], "other", Locks);
@@ -175,7 +173,7 @@ internal sealed class CatalogScenarios(Stage stage)
         await CrashAsync(stage.C);
         stage.Isolate();
         await stage.PassAsync(5);
-        Wipe(stage.B);
+        stage.Wipe(stage.B);
         await stage.B.EnsureRunningAsync();
     }
 
@@ -224,13 +222,6 @@ internal sealed class CatalogScenarios(Stage stage)
     {
         node.Kill();
         return node.EnsureRunningAsync();
-    }
-
-    private void Wipe(SimulatedNode node)
-    {
-        node.Kill();
-        node.Wipe();
-        stage.World.History.Add(new InjectedFault(stage.World.Now, new WipedDisk().Name, node.Name, "forgets the catalog"));
     }
 
     /// <summary>The last administrator's key cannot be withdrawn.</summary>

@@ -55,9 +55,7 @@ internal static class OperatorScenarios
     private static async Task NewDiskSlipsAsync(Stage stage)
     {
         await DoAllAsync(stage, stage.A, Put("kept"));
-        stage.B.Kill();
-        stage.B.Wipe();
-        stage.World.History.Add(new Histories.InjectedFault(stage.World.Now, "wiped-disk", stage.B.Name, ""));
+        stage.Wipe(stage.B);
         foreach (var slip in WrongSetting.Slips)
         {
             var isUp = await stage.B.TryRestartAsync(slip);
@@ -99,9 +97,7 @@ internal static class OperatorScenarios
         await DoAllAsync(stage, stage.A, Put("kept"));
         await stage.PassAsync(1);
         stage.C.Kill();
-        stage.B.Kill();
-        stage.B.Wipe();
-        stage.World.History.Add(new Histories.InjectedFault(stage.World.Now, "wiped-disk", stage.B.Name, ""));
+        stage.Wipe(stage.B);
         await stage.B.EnsureRunningAsync();
         await RecoverFromAsync(stage, [stage.C]);
         await DoAllAsync(stage, stage.B, Read);

@@ -3,6 +3,8 @@ using OrleansKv.Drill.Linearizability;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Simulation.Checks;
+using OrleansKv.Simulation.Faults;
+using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.World;
 
@@ -76,6 +78,14 @@ internal sealed class Stage(SimulatedWorld world, DirectedScenario scenario)
     {
         world.Network.Link(one.Name, other.Name).Cut();
         world.Network.Link(other.Name, one.Name).Cut();
+    }
+
+    /// <summary>Kills a node and empties its disk. The checks learn of the loss.</summary>
+    public void Wipe(SimulatedNode node)
+    {
+        node.Kill();
+        node.Wipe();
+        world.History.Add(new InjectedFault(world.Now, new WipedDisk().Name, node.Name, "forgets all"));
     }
 
     public async Task CommitAsync(params RingChange[] changes)

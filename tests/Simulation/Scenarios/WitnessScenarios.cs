@@ -4,8 +4,6 @@ using OrleansKv.DataTypes;
 using OrleansKv.Listing;
 using OrleansKv.Replicas;
 using OrleansKv.Simulation.Catalog;
-using OrleansKv.Simulation.Faults;
-using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Replication;
 using OrleansKv.Simulation.World;
 using static OrleansKv.Simulation.Catalog.CatalogClient;
@@ -57,7 +55,7 @@ internal sealed class WitnessScenarios(Stage stage)
         await DoAsync(_client.WithdrawAsync(stage.A, withdrawn), PutAsync(stage.A, "used", "missed"), IncrementAsync(stage.A, "missed"));
         await DoAsync(_client.PutAsync(stage.C, ("locks", "stray"), WriteMode.One));
         stage.Isolate(stage.A);
-        WipeB();
+        stage.Wipe(stage.B);
         if (isCopy) stage.B.Disk.Restore(copy);
         for (var start = 0; start < 2; start++)
         {
@@ -91,7 +89,7 @@ internal sealed class WitnessScenarios(Stage stage)
     {
         await CreateLocksWithoutCAsync();
         stage.Cut(stage.A, stage.B);
-        WipeB();
+        stage.Wipe(stage.B);
         await stage.B.EnsureRunningAsync();
         await stage.PassAsync(3);
         stage.Isolate(stage.A);
@@ -111,7 +109,7 @@ internal sealed class WitnessScenarios(Stage stage)
         await DoAsync([.. Keys.Select(key => PutAsync(stage.A, "used", $"old-{key}"))]);
         await CreateLocksWithoutCAsync();
         await DoAsync([.. Keys.Select(key => PutAsync(stage.A, "used", key))]);
-        WipeB();
+        stage.Wipe(stage.B);
         stage.Isolate(stage.B, stage.C);
         await stage.B.EnsureRunningAsync();
         await stage.PassAsync(15);
@@ -130,7 +128,7 @@ internal sealed class WitnessScenarios(Stage stage)
         stage.Isolate(stage.B, stage.C);
         await stage.PassAsync(15);
         await DoAsync(PutAsync(stage.C, "used", "only"));
-        WipeB();
+        stage.Wipe(stage.B);
         stage.Isolate(stage.C);
         await stage.B.EnsureRunningAsync();
         await stage.PassAsync(15);
@@ -143,7 +141,7 @@ internal sealed class WitnessScenarios(Stage stage)
     {
         var (key, nodes) = (_client.NewKey(), stage.World.Nodes);
         await DoAsync(_client.AddAsync(stage.A, key));
-        WipeB();
+        stage.Wipe(stage.B);
         await stage.B.EnsureRunningAsync();
         await Task.WhenAll(nodes.Select(node => UseAsync(node, "replaced")));
         await stage.PassAsync(15);
@@ -220,11 +218,4 @@ internal sealed class WitnessScenarios(Stage stage)
 
     private async Task DoAsync(params Task<bool>[] calls) =>
         stage.Expect(!(await Task.WhenAll(calls)).Contains(false), "a request failed that needs no absent node");
-
-    private void WipeB()
-    {
-        stage.B.Kill();
-        stage.B.Wipe();
-        stage.World.History.Add(new InjectedFault(stage.World.Now, new WipedDisk().Name, stage.B.Name, "forgets all"));
-    }
 }
