@@ -58,6 +58,9 @@ internal sealed class BucketRequests(Peers peers, ClusterCatalog catalog, Bucket
         var mayKeep = (former.N < wanted.N ? omitsN : former.N > wanted.N && wanted.N == peers.Ring.Snapshot.MostMembers)
             && Check(kept) is null;
         if (mayKeep && (former.Kind().IsLinearizable || Check(wanted) is not null)) return await WriteAsync(kept);
+        // Strong quorums that intersect only among the present nodes ask for the lowered default.
+        var lowered = wanted with { N = Math.Min(wanted.N, peers.Ring.Snapshot.MostMembers) };
+        if (omitsN && wanted.Consistency == Consistency.Strong && Check(wanted) is not null && Check(lowered) is null) wanted = lowered;
         if (Check(wanted) is { } reason) return new(RequestRules.Invalid(reason), null);
         var result = await WriteAsync(wanted);
         return !mayKeep ? result : result.Error switch

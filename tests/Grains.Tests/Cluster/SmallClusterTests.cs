@@ -57,6 +57,16 @@ public sealed class SmallClusterTests
     }
 
     [Fact]
+    public async Task Strong_quorums_that_fit_only_one_node_get_one_copy_and_are_named()
+    {
+        await using var kv = await StartAsync();
+        var wanted = Defaults with { Consistency = Consistency.Strong, R = 1, W = 1 };
+        Assert.Equal(KvErrorCode.InvalidArgument, (await PutAsync(kv, "b", wanted)).Error?.Code);
+        Assert.Equal(1, (await PutAsync(kv, "b", wanted, BucketFields.Consistency | BucketFields.R | BucketFields.W)).Properties?.N);
+        Assert.Equal(new("b", 1), Assert.Single((await kv.Cluster.GetNodesAsync()).FewerCopies!.Value));
+    }
+
+    [Fact]
     public async Task One_node_promises_no_second_copy()
     {
         await using var kv = await StartAsync();
