@@ -32,7 +32,7 @@ internal sealed partial class RingGrain(
     private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly RingHistory _history = new(RingHistory.KeeperOf(states, peers.Node), peers.Time);
+    private readonly RingHistory _history = new(RingHistory.KeeperOf(states, peers.Node), () => settings.AreRecorded, peers.Time);
     private readonly NamedJobs _jobs = new();
     private IGrainTimer? _asking;
     private bool _isEnding;

@@ -34,15 +34,17 @@ internal sealed class FoundingSettings(
     public ImmutableArray<NodeSetting> Shared =>
         [.. All.Where(static each => !each.Name.StartsWith(OfNode, StringComparison.Ordinal)).Select(NodeCards.Shorten)];
 
-    /// <summary>The founders decide nothing once all key ranges have moved on to a later membership.</summary>
     private IEnumerable<NodeSetting> All =>
-        configured.Select(each => each.Name == Members && FoundersOf(ring.Snapshot.State) is null ? each with { IsFixed = false } : each);
+        configured.Select(each => each.Name == Members && HasOutgrownFounders ? each with { IsFixed = false } : each);
+
+    /// <summary>The founders decide nothing once all key ranges have moved on to a later membership.</summary>
+    private bool HasOutgrownFounders => ring.Snapshot.State.Memberships.All(static each => each.Id > 1);
 
     /// <summary>The settings that a ring was made with, as far as it tells.</summary>
     public static IEnumerable<NodeSetting> Of(RingState state)
     {
         yield return new(KeyRanges, Invariant($"{state.KeyRanges()}"), IsFixed: true);
-        if (FoundersOf(state) is { } founders) yield return Of(founders.Members);
+        if (state.Memberships.FirstOrDefault(static each => each.Id == 1) is { } founders) yield return Of(founders.Members);
     }
 
     public static NodeSetting Of(IEnumerable<RingVersionMember> founders) => new(
@@ -81,8 +83,6 @@ internal sealed class FoundingSettings(
 
     private List<NodeSetting> ChangedSince(IReadOnlyDictionary<string, string> stored) =>
         [.. All.Where(each => stored.GetValueOrDefault(each.Name, each.Value) != each.Value)];
-
-    private static RingMembership? FoundersOf(RingState state) => state.Memberships.FirstOrDefault(static each => each.Id == 1);
 
     /// <summary>A confirmation names the new value, so one that stays in the configuration excuses no later slip.</summary>
     private bool IsConfirmed(NodeSetting setting) => setting.Name is not (Members or KeyRanges) && options.ConfirmedChanges

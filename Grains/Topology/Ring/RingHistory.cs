@@ -3,7 +3,7 @@ using OrleansKv.Storage.States;
 namespace OrleansKv.Ring;
 
 /// <summary>The rings that a node has gone by, kept as the state of its ring grain. Used from that grain's turns.</summary>
-internal sealed class RingHistory(StateKeeper<RingHistoryState> keeper, TimeProvider clock)
+internal sealed class RingHistory(StateKeeper<RingHistoryState> keeper, Func<bool> areFoundersAgreed, TimeProvider clock)
 {
     /// <summary>So many versions are kept.</summary>
     public const int MaxVersions = 32;
@@ -26,6 +26,8 @@ internal sealed class RingHistory(StateKeeper<RingHistoryState> keeper, TimeProv
     /// <summary>Keeps what was noted and is not kept yet.</summary>
     public Task KeepAsync() => keeper.SaveAsync(stored =>
     {
+        // A later start infers the founders from the history. They may still be a slip, which that start must be able to correct.
+        if (!areFoundersAgreed() && _last?.Version <= 1) return stored;
         var versions = Append(stored.Versions, _noted);
         return versions == stored.Versions ? stored : new RingHistoryState { Versions = versions };
     });

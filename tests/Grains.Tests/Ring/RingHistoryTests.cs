@@ -89,10 +89,19 @@ public sealed class RingHistoryTests
         Assert.Equal([1, 2], (await history.ReadAsync()).Versions.Select(static version => version.Version));
     }
 
-    private RingHistory Create()
+    [Fact]
+    public async Task Founders_that_no_other_node_has_confirmed_are_shown_but_not_kept()
+    {
+        var history = Create(areFoundersAgreed: false);
+        history.Note(Snapshot(1, "n1", "slip"));
+        Assert.Single((await history.ReadAsync()).Versions);
+        Assert.Empty((await Create().ReadAsync()).Versions);
+    }
+
+    private RingHistory Create(bool areFoundersAgreed = true)
     {
         var states = new NodeStates(_store, new HybridLogicalClock(_time, TimeSpan.FromMinutes(1)), _time, NullLogger<NodeStates>.Instance);
-        return new RingHistory(states.KeeperOf<RingHistoryState>("ring", GrainId.Create("ring", "n1")), _time);
+        return new RingHistory(states.KeeperOf<RingHistoryState>("ring", GrainId.Create("ring", "n1")), () => areFoundersAgreed, _time);
     }
 
     /// <summary>What the next life of the node, which goes by that ring, finds.</summary>
