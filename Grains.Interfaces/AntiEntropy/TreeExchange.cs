@@ -9,6 +9,7 @@ namespace OrleansKv.AntiEntropy;
 /// made at any time, in any order and again: an exchange leaves nothing behind on the replica but what it repaired.
 /// </summary>
 [Alias("kv.IReplicaExchangeGrain")]
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public interface IReplicaExchangeGrain : IGrainWithStringKey
 {
     /// <summary>Returns the root of the replica's tree.</summary>
@@ -45,12 +46,14 @@ public interface IReplicaExchangeGrain : IGrainWithStringKey
 /// <param name="RingVersion">The version of the ring by which both are; a replica that goes by another one refuses.</param>
 /// <param name="SharedBy">The least number of home replicas that a bucket must have so that both are among them: 2 to 7.</param>
 [GenerateSerializer, Immutable, Alias("kv.ExchangeScope")]
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record ExchangeScope(
     [property: Id(0)] long RingVersion,
     [property: Id(1)] int SharedBy);
 
 /// <summary>How a replica answered a step of an exchange.</summary>
 [GenerateSerializer, Alias("kv.ExchangeStatus")]
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public enum ExchangeStatus
 {
     /// <summary>It did what was asked.</summary>
@@ -71,6 +74,7 @@ public enum ExchangeStatus
 /// <param name="Hashes">Its hashes of the children of the nodes that differ, or of the differing leaves; empty when nothing differs.</param>
 /// <param name="WidestBucket">The largest number of home replicas among the buckets of which it holds keys.</param>
 [GenerateSerializer, Immutable, Alias("kv.TreeReply")]
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record TreeReply(
     [property: Id(0)] ExchangeStatus Status,
     [property: Id(1)] ImmutableArray<TreeHash> Hashes,
@@ -89,6 +93,7 @@ public sealed record TreeReply(
 /// <param name="Index">The node's place in its level.</param>
 /// <param name="Hash">Its hash; 0 where there is nothing below.</param>
 [GenerateSerializer, Immutable, Alias("kv.TreeHash")]
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public readonly record struct TreeHash(
     [property: Id(0)] int Index,
     [property: Id(1)] ulong Hash);
@@ -98,6 +103,7 @@ public readonly record struct TreeHash(
 /// <param name="Leaves">How many of the leaves that were asked for, from the first one on, are listed.</param>
 /// <param name="Keys">Their keys, in no order.</param>
 [GenerateSerializer, Immutable, Alias("kv.LeafReply")]
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record LeafReply(
     [property: Id(0)] ExchangeStatus Status,
     [property: Id(1)] int Leaves,
@@ -107,6 +113,7 @@ public sealed record LeafReply(
 /// <param name="Key">The key's hash.</param>
 /// <param name="Digest">The digest of its version set.</param>
 [GenerateSerializer, Immutable, Alias("kv.KeyDigest")]
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public readonly record struct KeyDigest(
     [property: Id(0)] ulong Key,
     [property: Id(1)] uint Digest);
@@ -116,6 +123,7 @@ public readonly record struct KeyDigest(
 /// <param name="Handled">How many of the keys that were asked for, from the first one on, this is about.</param>
 /// <param name="Versions">Their version sets, without those that are gone or damaged.</param>
 [GenerateSerializer, Immutable, Alias("kv.FetchReply")]
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record FetchReply(
     [property: Id(0)] ExchangeStatus Status,
     [property: Id(1)] int Handled,
@@ -138,6 +146,7 @@ public sealed record FetchReply(
 /// <param name="Key">The key.</param>
 /// <param name="Set">Its version set.</param>
 [GenerateSerializer, Immutable, Alias("kv.KeyVersions")]
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record KeyVersions(
     [property: Id(0)] ObjectKey Key,
     [property: Id(1)] VersionSet Set);
@@ -146,6 +155,7 @@ public sealed record KeyVersions(
 /// <param name="Stored">How many are durable, or were known already.</param>
 /// <param name="Refusal">Why one that is not was refused; <see cref="WriteStatus.Stored"/> when all are.</param>
 [GenerateSerializer, Immutable, Alias("kv.RepairReply")]
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record RepairReply(
     [property: Id(0)] int Stored,
     [property: Id(1)] WriteStatus Refusal)
@@ -168,6 +178,7 @@ public sealed record RepairReply(
 /// <param name="Keys">Keys that the replica holds.</param>
 /// <param name="Differing">Keys of which the tree did not say what the store has; the tree was made anew when there are any.</param>
 [GenerateSerializer, Immutable, Alias("kv.VerifyReply")]
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record VerifyReply(
     [property: Id(0)] ExchangeStatus Status,
     [property: Id(1)] int Keys,

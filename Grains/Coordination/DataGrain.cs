@@ -10,6 +10,7 @@ using OrleansKv.Usage;
 namespace OrleansKv.DataTypes;
 
 /// <summary>Runs requests for values that merge by themselves, as <see cref="CoordinatorGrain"/> does all others.</summary>
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataGrain, IExtendedDataGrain, IOpenToClients
 {
     private readonly Peers _peers = services.GetRequiredService<Peers>();

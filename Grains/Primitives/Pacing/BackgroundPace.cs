@@ -64,6 +64,7 @@ internal sealed class BackgroundPace(long bytesPerSecond, double maxSlowdown, Fo
 /// requests get faster and in minutes when they get slower: otherwise the work that slows them down would itself become what is usual. Recorded by coordinators on many threads without a lock.
 /// </summary>
 /// <param name="time">The clock.</param>
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed class ForegroundLatency(TimeProvider time)
 {
     /// <summary>So long requests are taken together.</summary>

@@ -4,6 +4,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Coordination;
 
 /// <summary>What bucket properties must satisfy.</summary>
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public static class BucketRules
 {
     /// <summary>The most home replicas that a bucket may ask for.</summary>
@@ -62,6 +63,7 @@ public static class BucketRules
 }
 
 /// <summary>What quorum sizes come to (DeCandia et al., "Dynamo", section 4.5).</summary>
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public static class QuorumArithmetic
 {
     /// <summary>

@@ -1,6 +1,7 @@
 namespace OrleansKv.Versioning;
 
 /// <summary>The values of a version set, apart from its causality.</summary>
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public static class LiveValues
 {
     /// <summary>

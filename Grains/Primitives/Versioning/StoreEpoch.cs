@@ -1,6 +1,7 @@
 namespace OrleansKv.Versioning;
 
 /// <summary>Makes the epochs of stores.</summary>
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public static class StoreEpoch
 {
     /// <summary>

@@ -7,6 +7,7 @@ namespace OrleansKv.Versioning;
 /// Version Vectors"), with one context for all siblings (Almeida et al., "Scalable and Accurate Causality Tracking for
 /// Eventually Consistent Stores"). A set is never changed; each operation returns another, or the same when nothing changes.
 /// </summary>
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public static class VersionSets
 {
     /// <summary>

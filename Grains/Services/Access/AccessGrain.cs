@@ -6,6 +6,7 @@ using OrleansKv.Time;
 namespace OrleansKv.Access;
 
 /// <summary>Answers questions about access keys, and changes them, on the silo that took the call.</summary>
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed class AccessGrain(IServiceProvider services) : WorkerGrain, IAccessGrain, IOpenToClients
 {
     private readonly AccessLookup _lookup = services.GetRequiredService<AccessLookup>();

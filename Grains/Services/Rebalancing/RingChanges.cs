@@ -189,6 +189,7 @@ internal static class NodeAdmission
 }
 
 /// <summary>What nodes of one cluster must have in common to work together.</summary>
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public static class NodeFormat
 {
     /// <summary>

@@ -4,6 +4,7 @@ namespace OrleansKv.AntiEntropy;
 /// Of which key ranges this node holds all that it ever acknowledged. A node that lost its disk, or part of what was on it, lacks that until it has exchanged each range with the other home
 /// replicas: with few of them for buckets of few replicas, with more for others. Read by all replicas of the silo without a lock.
 /// </summary>
+[System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed class RangeCompleteness
 {
     /// <summary>
