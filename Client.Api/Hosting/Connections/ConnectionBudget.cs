@@ -6,7 +6,7 @@ namespace OrleansKv.Client.Api.Hosting;
 
 /// <summary>
 /// Keeps the incoming connections of all ports from taking the file handles that the store, the runtime and calls to other nodes need.
-/// The rules are in <c>docs/operate/capacity.md</c>.
+/// The rules are in <c>docs/reference/resource-limits.md</c>.
 /// </summary>
 /// <param name="readLimit">Returns the limit of open files.</param>
 /// <param name="countOpen">Counts the open files, given the number of connections. It takes time in proportion to them.</param>

@@ -19,7 +19,8 @@ public sealed partial class LinkTests
     private static readonly string[] Folders =
         ["Client.Api", "Grains", "Grains.Interfaces", "Libraries", "Redis", "Silo", "Tool", "docs", "infra", "samples", "tests"];
 
-    private static readonly string[] Files = ["README.md", "kv", .. Folders.SelectMany(static folder => RepositoryFiles.Find(folder, "*"))];
+    private static readonly string[] Files =
+        ["README.md", "CHANGELOG.md", "kv", .. Folders.SelectMany(static folder => RepositoryFiles.Find(folder, "*"))];
 
     [Fact]
     public void Every_link_leads_to_a_file_and_a_heading() =>

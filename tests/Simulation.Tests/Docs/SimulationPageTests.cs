@@ -29,7 +29,8 @@ public sealed class SimulationPageTests
     [Fact]
     public void Every_exemption_quotes_the_guarantees()
     {
-        var guarantees = File.ReadAllText(Path.Combine(RepositoryRoot(), "docs/develop/guarantees.md"));
+        var guarantees = File.ReadAllText(Path.Combine(RepositoryRoot(), "docs/develop/guarantees.md"))
+            + File.ReadAllText(Path.Combine(RepositoryRoot(), "docs/reference/failure-cases.md"));
         var text = Regex.Replace(guarantees, @"\]\([^)]*\)|\[|\*\*", "");
         text = Regex.Replace(text, @"\s+", " ");
         var section = Page.Split("\n### Exemptions\n")[1].Split("\n#")[0];

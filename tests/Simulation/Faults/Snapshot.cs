@@ -5,7 +5,7 @@ using OrleansKv.Simulation.World;
 namespace OrleansKv.Simulation.Faults;
 
 /// <summary>
-/// The victim's disk goes back in time, and its files are the same ones. It stays within what <c>guarantees.md</c> promises: the peers know
+/// The victim's disk goes back in time, and its files are the same ones. It stays within what the manual promises: the peers know
 /// better, and no plain key that the snapshot holds can have been reaped.
 /// </summary>
 internal sealed class Snapshot : IFault
