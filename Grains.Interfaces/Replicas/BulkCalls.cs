@@ -2,21 +2,6 @@ using OrleansKv.Versioning;
 
 namespace OrleansKv.Replicas;
 
-/// <summary>How the previous release sends a <see cref="BulkCall"/>. Key: the node's name; pinned to it.</summary>
-[Alias("kv.IBulkReplicaGrain")]
-internal interface IBulkReplicaGrain : IGrainWithStringKey
-{
-    [Alias("Probe"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
-    ValueTask<ImmutableArray<Probed>> ProbeAsync(string bucket, int completeUpTo, ImmutableArray<BulkKey> keys);
-
-    [Alias("Mint"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
-    ValueTask<ImmutableArray<BulkMinted>> MintAsync(
-        string bucket, ConflictPolicy conflict, DateTimeOffset deadline, ImmutableArray<BulkMint> writes);
-
-    [Alias("Merge"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
-    ValueTask<ImmutableArray<WriteStatus>> MergeAsync(string bucket, ConflictPolicy conflict, ImmutableArray<BulkMerge> sets);
-}
-
 /// <summary>A node's part in one round of a bulk write. The reply has an answer for each item, in their order.</summary>
 [GenerateSerializer, Immutable, Alias("kv.BulkCall")]
 internal abstract record BulkCall : LinkMessage

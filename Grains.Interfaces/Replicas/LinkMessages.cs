@@ -12,7 +12,7 @@ internal interface ILinkGrain : IGrainWithStringKey
     [Alias("Deliver"), OneWay]
     ValueTask DeliverAsync(LinkBatch batch);
 
-    /// <summary>The same, once all nodes can read this form.</summary>
+    /// <summary>The same in the usual form. Only a message that is larger than a batch travels unpacked.</summary>
     [Alias("DeliverPacked"), OneWay]
     ValueTask DeliverPackedAsync(PackedBatch packed);
 
@@ -75,18 +75,6 @@ internal sealed record ReadDone([property: Id(0)] ReadReply Reply) : LinkMessage
 internal sealed record StoreCall([property: Id(0)] int Range, [property: Id(1)] MergeCommand Command) : LinkMessage
 {
     public override long Bytes() => BytesOf(Command.Set);
-}
-
-/// <summary>The same at feature level 1, where batches are not packed. Its set is encoded as in the log.</summary>
-[GenerateSerializer, Immutable, Alias("kv.MergeCall")]
-internal sealed record MergeCall(
-    [property: Id(0)] string Bucket, [property: Id(1)] ConflictPolicy Conflict, [property: Id(2)] BulkMerge Merge) : LinkMessage
-{
-    /// <inheritdoc cref="MergeCommand.KindVersion"/>
-    [Id(3)]
-    public long? KindVersion { get; init; }
-
-    public override long Bytes() => Merge.Set.Value.Length;
 }
 
 [GenerateSerializer, Immutable, Alias("kv.MergeDone")]

@@ -62,7 +62,7 @@ public sealed partial class KeyRangeGrain(
         acceptor.Replica = _replica = new Replica(id, range, node, merging, buckets.HasType, observers: [Indexes, hints, acceptor], logger)
         {
             Keys = Indexes,
-            MintLock = new MintLock(id.Range, Get<Peers>(), Get<NodeLinks>()),
+            MintLock = new MintLock(id.Range, Get<Peers>()),
         };
         _check = new(_replica, Indexes, ring, buckets, Get<QuorumReader>(), Get<AntiEntropyOptions>().CallTimeout, time, logger);
         var reaped = new ReapedRegisters(_replica, completeness, buckets, Get<Peers>(), logger);
@@ -95,11 +95,11 @@ public sealed partial class KeyRangeGrain(
     public ValueTask<ReadReply> ReadAsync(ObjectKey key, long ringVersion) => _replica.Reads.ReadAsync(key, ringVersion);
 
     /// <inheritdoc/>
-    public ValueTask<ReadReply> ReadDigestAsync(ObjectKey key, long ringVersion) => _replica.Reads.ReadDigestAsync(key, ringVersion);
+    public ValueTask<ReadReply> ReadDigestAsync(ObjectKey key, long ringVersion) => _replica.ReadDigestAsync(key, ringVersion);
 
     /// <inheritdoc/>
     public ValueTask<ReadReply> ReadUnlessAsync(ObjectKey key, long ringVersion, uint digest) =>
-        _replica.Reads.TryAnswerSame(key, ringVersion, digest) is { } same ? new(same) : ReadAsync(key, ringVersion);
+        _replica.ReadAsync(key, ringVersion, digest);
 
     /// <inheritdoc/>
     public ValueTask<TreeReply> GetRootAsync(ExchangeScope scope) => _exchange.GetRootAsync(scope);

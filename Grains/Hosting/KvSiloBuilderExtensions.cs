@@ -163,7 +163,8 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<ReadRepair>();
         services.AddSingleton(provider => new OwnZone(options.MemberOf(NodeOf(provider))));
         services.TryAddSingleton(new ReadyWork(IdleQueue.Shared.ForMessages()));
-        services.AddSingleton<Peers>().AddSingleton<NodeLinks>().AddSingleton<ReplicaCalls>().AddSingleton<SiblingPace>();
+        services.AddSingleton<Peers>().AddSingleton<NodeLinks>().AddSingleton<CallDispatcher>().AddSingleton<SiblingPace>();
+        services.AddSingleton(static provider => new Lazy<ICallDispatcher>(provider.GetRequiredService<CallDispatcher>));
         services.AddSingleton<QuorumReader>().AddSingleton<QuorumWriter>();
         services.AddSingleton<ReadTokens>();
         services.AddSingleton<OwnCoordinators>();

@@ -12,12 +12,21 @@ internal sealed partial class Replica
     /// </summary>
     public long Lookups { get; set; } = node.Time.GetUtcNow().UtcTicks;
 
-    /// <summary>Reads a key. It may be called on any thread.</summary>
-    public async ValueTask<ReadReply> ReadAsync(ObjectKey key, long ringVersion)
+    /// <summary>Reads a key, on any thread. With a digest, a replica that holds that version set only says so.</summary>
+    public async ValueTask<ReadReply> ReadAsync(ObjectKey key, long ringVersion, uint? digest = null)
     {
+        if (digest is { } known && Reads.TryAnswerSame(key, ringVersion, known) is { } same) return same;
         if (Reads.TryRead(key, ringVersion) is { } reply) return reply;
         await _turns;
         return await Reads.ReadAsync(key, ringVersion);
+    }
+
+    /// <summary>Reads and checks a key, on any thread, and leaves its values out.</summary>
+    public async ValueTask<ReadReply> ReadDigestAsync(ObjectKey key, long ringVersion)
+    {
+        await _turns;
+        var reply = await Reads.ReadAsync(key, ringVersion);
+        return reply.Set is { } set ? reply with { Set = set.WithoutValues() } : reply;
     }
 
     /// <summary>Numbers expired values before they are reaped. A journal knows only the expiries of its own entries.</summary>

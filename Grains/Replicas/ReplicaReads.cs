@@ -83,12 +83,6 @@ internal sealed class ReplicaReads(
     /// <summary>The digest of what the replica holds of a key, on any thread; null where that takes more than a look.</summary>
     public uint? FindDigest(ObjectKey key) => store.FindDigest(key);
 
-    public async ValueTask<ReadReply> ReadDigestAsync(ObjectKey key, long ringVersion)
-    {
-        var reply = await ReadAsync(key, ringVersion);
-        return reply.Set is { } set ? reply with { Set = set.WithoutValues() } : reply;
-    }
-
     /// <summary>What the store has of a key; null when it has nothing, or nothing that may be passed on.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
     public async ValueTask<VersionSet?> ReadSoundAsync(ObjectKey key)

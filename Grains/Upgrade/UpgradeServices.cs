@@ -16,7 +16,6 @@ internal static class UpgradeServices
         .AddSingleton<BucketCache>().AddSingleton<BucketObjects>().AddSingleton<BucketDecisions>().AddSingleton<AccessObject>()
         .AddSingleton<LevelOne>()
         .AddSingleton<ClusterCatalog, UpgradingCatalog>()
-        .AddSingleton<ReplicaCalls, LevelOneReplicaCalls>()
         .AddSingleton<BucketLookup, UpgradingLookup>()
         .AddSingleton<BucketChanges, UpgradingChanges>()
         .AddSingleton<ReplicationTable, UpgradingLinks>()

@@ -1,3 +1,4 @@
+using System.Buffers;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;
@@ -25,8 +26,7 @@ internal sealed class BulkReplicas(Peers peers)
         var (answers, reads) = (new Probed[keys.Length], new List<Task>());
         for (var i = 0; i < keys.Length; i++)
         {
-            if (Own(keys[i])?.Reads.TryRead(new(bucket, keys[i].Key), keys[i].RingVersion) is { } reply) Note(i, reply);
-            else reads.Add(ReadAsync(i));
+            if (ReadAsync(i) is { IsCompletedSuccessfully: false } read) reads.Add(read);
             if (reads.Count < MaxPendingReads) continue;
             await Task.WhenAll(reads);
             reads.Clear();
@@ -35,11 +35,7 @@ internal sealed class BulkReplicas(Peers peers)
         await Task.WhenAll(reads);
         return new BulkProbeDone([.. answers]);
 
-        async Task ReadAsync(int i)
-        {
-            var (key, version) = (new ObjectKey(bucket, keys[i].Key), keys[i].RingVersion);
-            Note(i, await (Own(keys[i])?.ReadAsync(key, version) ?? GrainOf(keys[i]).ReadAsync(key, version)));
-        }
+        async Task ReadAsync(int i) => Note(i, await peers.Own(keys[i].Range).ReadAsync(new(bucket, keys[i].Key), keys[i].RingVersion));
 
         void Note(int i, ReadReply reply) => answers[i] = peers.Deletions.Apply(new(bucket, keys[i].Key), reply) switch
         {
@@ -62,7 +58,7 @@ internal sealed class BulkReplicas(Peers peers)
             {
                 KindVersion = call.KindVersion,
             };
-            return Own(write.Key)?.MintAsync(command, isOperation: false, early: null) ?? GrainOf(write.Key).WriteAsync(command).AsTask();
+            return peers.Own(write.Key.Range).MintAsync(command, isOperation: false, early: null);
         }));
         return new BulkMintDone([.. replies.Select(Encode)]);
     }
@@ -71,13 +67,17 @@ internal sealed class BulkReplicas(Peers peers)
     {
         var statuses = await Task.WhenAll(call.Sets.Select(merge =>
         {
-            var command = EncodedSets.CommandOf(call.Bucket, call.Conflict, merge, call.KindVersion);
-            return Own(merge.Key)?.MergeAsync(command) ?? GrainOf(merge.Key).MergeAsync(command).AsTask();
+            var command = new MergeCommand(new(call.Bucket, merge.Key.Key), Decode(merge.Set), call.Conflict, merge.Key.RingVersion)
+            {
+                IsNewWrite = true,
+                KindVersion = call.KindVersion,
+            };
+            return peers.Own(merge.Key.Range).MergeAsync(command);
         }));
         return new BulkMergeDone([.. statuses]);
     }
 
-    internal static WriteReply Decode(BulkMinted minted) => minted.Set is { } bytes && EncodedSets.Decode(bytes) is var set
+    internal static WriteReply Decode(BulkMinted minted) => minted.Set is { } bytes && Decode(bytes) is var set
         ? new(minted.Status, set, set.Siblings[minted.Sibling].Dot)
         : new(minted.Status, null, default);
 
@@ -86,10 +86,19 @@ internal sealed class BulkReplicas(Peers peers)
         if (reply.Set is not { } set) return new(reply.Status, null, 0);
         var sibling = 0;
         while (set.Siblings[sibling].Dot != reply.Dot) sibling++;
-        return new(reply.Status, EncodedSets.Encode(set), sibling);
+        return new(reply.Status, Encode(set), sibling);
     }
 
-    private Replica? Own(BulkKey key) => peers.OwnReplicas.Find(key.Range);
+    /// <summary>Encodes a version set as the log does.</summary>
+    internal static CallBatch Encode(VersionSet set)
+    {
+        var buffer = ArrayPool<byte>.Shared.Rent((int)VersionSetCodec.MaxLengthOf(set));
+        var bytes = ImmutableArray.Create(buffer, 0, VersionSetCodec.Write(set, buffer));
+        ArrayPool<byte>.Shared.Return(buffer);
+        return new CallBatch(bytes);
+    }
 
-    private IKeyRangeGrain GrainOf(BulkKey key) => peers.Grains.Replica<IKeyRangeGrain>(key.Range, peers.Node);
+    /// <exception cref="FormatException">The bytes are no version set.</exception>
+    private static VersionSet Decode(CallBatch bytes) =>
+        VersionSetCodec.TryRead(bytes.Value.AsSpan(), out var set) ? set : throw new FormatException("A version set arrived damaged.");
 }

@@ -73,7 +73,7 @@ internal sealed class BulkWrite(QuorumWriter writer, DataTarget target, ILogger 
         if (_table.Ring.Moves(range) || _peers.HasResigned(homes[0].Node)) return null;
         // As in a read: fallbacks may keep writes for home replicas that were away.
         var probed = target.IsSloppy && homes.Count(_peers.MayLag) > 0 ? homes.AddRange(FallbacksOf(range, homes).Keepers()) : homes;
-        return probed.All(each => _peers.IsReachable(each.Node) && writer.Calls.TakesBulk(each)) ? new Route(homes, probed) : null;
+        return probed.All(each => _peers.IsReachable(each.Node)) ? new Route(homes, probed) : null;
     }
 
     private FallbackList FallbacksOf(int range, ImmutableArray<ReplicaReference> homes) =>
@@ -153,8 +153,7 @@ internal sealed class BulkWrite(QuorumWriter writer, DataTarget target, ILogger 
         call = call with { KindVersion = target.KindVersion };
         try
         {
-            var reply = node.Node == _peers.Node ? new BulkReplicas(_peers).ServeAsync(call) : writer.Calls.SendAsync(node, call);
-            return await node.Calls.Unanswered.CountAsync(new ValueTask<LinkMessage>(reply), call.Bytes());
+            return await node.Calls.Unanswered.CountAsync(new ValueTask<LinkMessage>(node.SendAsync(call)), call.Bytes());
         }
         catch (Exception exception)
         {

@@ -20,7 +20,7 @@ internal sealed class ConsensusCalls(Peers peers, NodeLinks links, ILogger<Conse
 
     public long NextRandom() => links.NextRandom();
 
-    public bool IsUp(string node) => node == peers.Node || links.To(node).IsUp();
+    public bool IsUp(string node) => links.To(node).IsUp();
 
     /// <summary>Never fails: trouble is a status.</summary>
     public Task<ConsensusReply> CallAsync(string node, ConsensusRequest request, TimeSpan wait)
@@ -36,12 +36,11 @@ internal sealed class ConsensusCalls(Peers peers, NodeLinks links, ILogger<Conse
         return done.Task;
     }
 
-    /// <summary>The same with a callback, as in <see cref="NodeLink.Expect"/>. An await would take a turn for each reply.</summary>
+    /// <summary>The same with a callback, as in <see cref="NodeLink.Call"/>. An await would take a turn for each reply.</summary>
     public void Call(string node, ConsensusRequest request, TimeSpan wait, Action<LinkMessage> onReply)
     {
         var link = links.To(node);
-        if (link.IsOwn) _ = ServeAsync(link, link.Expect(wait, onReply), request);
-        else if (link.IsUp()) link.Post(link.Expect(wait, onReply), request);
+        if (link.IsUp()) link.Call(request, wait, onReply);
         else onReply(Down);
     }
 
@@ -71,8 +70,7 @@ internal sealed class ConsensusCalls(Peers peers, NodeLinks links, ILogger<Conse
             // Only a proposer may have done something that its caller must allow for.
             reply = isProposal ? Silent : new ConsensusReply(ConsensusStatus.StoreFailed);
         }
-        if (caller.IsOwn) caller.Complete(id, reply);
-        else caller.Post(id, reply);
+        caller.Post(id, reply);
         if (isProposal) Proposals.End();
     }
 }

@@ -1,15 +1,16 @@
-using OrleansKv.Catalog;
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
-using OrleansKv.Ring;
 using OrleansKv.Telemetry;
 
 namespace OrleansKv.Coordination;
 
 /// <summary>
-/// The way to one other node. Messages that are ready together share a batch. If replies stop, a ping decides whether the node is down.
+/// The way to one node. Messages that are ready together share a batch. If replies stop, a ping decides whether the node is down.
 /// That takes about a second, where gossip takes several. Safe on any thread.
 /// </summary>
-internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork work, ILogger logger)
+internal sealed class NodeLink(
+    string self, string node, long firstId, ActiveNodes nodes, IGrainFactory grains, Lazy<ICallDispatcher> dispatcher,
+    CoordinationOptions options, TimeProvider time, ReadyWork work, ILogger logger)
 {
     internal const int MaxBatchBytes = 256 * 1024;
     internal const int BytesPerMessage = 256;
@@ -21,7 +22,7 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
     private static readonly TimeSpan FirstLook = TimeSpan.FromMilliseconds(20);
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<long, Call> _calls = [];
+    private readonly Dictionary<long, OpenCall> _calls = [];
     private long _lastId = firstId;
     private List<Envelope>? _open;
     private long _openBytes;
@@ -31,79 +32,73 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
     /// <summary>Why the node counts as down; null while it does not.</summary>
     private CallFailed? _failure;
 
-    /// <summary>The silo that has said whether its release has links, and what it said.</summary>
-    private (SiloAddress? Silo, bool HasLinks, bool KnowsRoles) _release;
-    private TimeSpan _askAgainAt;
-    private volatile TaskCompletionSource? _asking;
+    /// <summary>The node's last process that has answered a ping.</summary>
+    private SiloAddress? _proven;
+    private TimeSpan _proveAgainAt;
+    private Task _proof = Task.CompletedTask;
 
     /// <summary>When the last reply came, or the last ping ended.</summary>
     private TimeSpan? _knownAt;
 
-    /// <summary>The link of a node to itself sends nothing. It only times calls out, which saves each a timer.</summary>
-    public bool IsOwn { get; } = node == peers.Node;
+    /// <summary>The link of a node to itself needs no batches or pings. It hands each message over in the caller's turn.</summary>
+    public bool IsOwn { get; } = node == self;
 
     public bool IsGathering => Volatile.Read(ref _open) is not null;
 
-    /// <summary>Whether the node has ever said that it has links.</summary>
-    public bool HasAnswered => _release.HasLinks;
-
-    /// <summary>Of a proven link: whether the node takes a <see cref="YieldCall"/> and a <see cref="ReturnCall"/>.</summary>
-    public bool KnowsRoles => _release.KnowsRoles;
-
-    /// <summary>Whether the node's present process has said which release it runs.</summary>
-    public bool IsReleaseKnown
-    {
-        get
-        {
-            lock (_lock) return _release.Silo?.Equals(peers.Nodes.AddressOf(node)) == true;
-        }
-    }
+    /// <summary>Whether the node has ever answered a ping.</summary>
+    public bool HasAnswered => _proven is not null;
 
     /// <summary>Whether a call had waited long at the last look.</summary>
     public bool IsSlow { get; private set; }
 
-    public bool Packs => peers.Catalog.State.Level >= FeatureLevel.Catalog;
+    public LinkSender Self => new(self, nodes.AddressOf(self)?.Generation ?? 0);
 
-    public LinkSender Self => new(peers.Node, peers.Nodes.AddressOf(peers.Node)?.Generation ?? 0);
+    private ILinkGrain Grain => field ??= grains.GetGrain<ILinkGrain>(node);
 
-    private ILinkGrain Grain => field ??= peers.Grains.GetGrain<ILinkGrain>(node);
-
-    private TimeSpan Now => peers.Time.GetElapsedTime(0);
+    private TimeSpan Now => time.GetElapsedTime(0);
 
     public bool IsUp()
     {
-        if (!peers.Nodes.IsActive(node)) return false;
+        if (IsOwn) return true;
+        if (!nodes.IsActive(node)) return false;
         lock (_lock)
         {
             // After an idle time, gossip knows better. Calls under way get a ping first: to end them leaves their outcome unknown.
-            if (!_isPinging && _calls.Count == 0 && !(Now - _knownAt < 2 * peers.Options.ReplicaTimeout))
-                _failure = peers.Nodes.IsSilent(node) ? CallFailed.TimedOut : null;
+            if (!_isPinging && _calls.Count == 0 && !(Now - _knownAt < 2 * options.ReplicaTimeout))
+                _failure = nodes.IsSilent(node) ? CallFailed.TimedOut : null;
             if (_failure is null) return true;
         }
         _ = PingAsync(PingInterval);
         return false;
     }
 
-    /// <summary>True if the node is up, and its present process has said that it has links. It is asked on first use.</summary>
+    /// <summary>
+    /// True if the node is up, and its present process has answered a ping. Until then its replies may not find this node. It is pinged on
+    /// first use.
+    /// </summary>
     public bool IsProven()
     {
-        if (peers.Nodes.AddressOf(node) is not { } silo || !peers.Nodes.IsActive(peers.Node)) return false;
-        TaskCompletionSource? asking = null;
+        if (IsOwn) return true;
+        if (nodes.AddressOf(node) is not { } silo || !nodes.IsActive(self)) return false;
+        if (silo.Equals(Volatile.Read(ref _proven))) return IsUp();
+        TaskCompletionSource<CallFailed?> answer;
         lock (_lock)
         {
-            var isKnown = silo.Equals(_release.Silo);
-            if (isKnown ? !_release.HasLinks : Now < _askAgainAt) return false;
-            if (!isKnown) (_askAgainAt, _asking) = (Now + peers.Options.ReplicaTimeout, asking = new());
+            if (Now < _proveAgainAt || nodes.IsAway(node)) return false;
+            (_proveAgainAt, _proof) = (Now + options.ReplicaTimeout, (answer = new()).Task);
         }
-        if (asking is not null) _ = AskReleaseAsync(silo, asking);
-        return asking is null && IsUp();
+        _ = PingOnceAsync(answer);
+        return false;
     }
 
     /// <summary>The same, but it waits for the answer, unless gossip has found the node silent.</summary>
     public async ValueTask<bool> ProveAsync()
     {
         if (IsProven()) return true;
-        if (_asking is { } asking && !peers.Nodes.IsSilent(node)) await asking.Task;
+        Task proof;
+        TimeSpan left;
+        lock (_lock) (proof, left) = (_proof, _proveAgainAt - Now);
+        if (!nodes.IsSilent(node)) await Waits.EndsWithinAsync(proof, Waits.Whole(left), time);
         return IsProven();
     }
 
@@ -111,14 +106,14 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
     public Task<LinkMessage> CallAsync(LinkMessage request, TimeSpan wait)
     {
         var reply = new TaskCompletionSource<LinkMessage>();
-        Post(Expect(wait, reply.SetResult), request);
+        Call(request, wait, reply.SetResult);
         return reply.Task;
     }
 
-    /// <summary>Returns the id for a call. The action runs once, in the turn of any grain, and must not throw.</summary>
-    public long Expect(TimeSpan wait, Action<LinkMessage> onReply, Action<MintDone>? onEarly = null)
+    /// <summary>The same with a callback. It runs once, in the turn of any grain, and must not throw.</summary>
+    public void Call(LinkMessage request, TimeSpan wait, Action<LinkMessage> onReply, Action<MintDone>? onEarly = null)
     {
-        var call = new Call(Interlocked.Increment(ref _lastId), Now, wait, onReply, onEarly);
+        var call = new OpenCall(Interlocked.Increment(ref _lastId), Now, wait, onReply, onEarly);
         bool wasWatching;
         lock (_lock)
         {
@@ -126,13 +121,13 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
             (wasWatching, _isWatching) = (_isWatching, true);
         }
         if (!wasWatching) _ = WatchAsync();
-        return call.Id;
+        Post(call.Id, request);
     }
 
     public void Complete(long id, LinkMessage reply)
     {
         var early = reply is MintDone { IsEarly: true } minted ? minted : null;
-        Call call;
+        OpenCall call;
         lock (_lock)
         {
             if (!(early is null ? _calls.Remove(id, out call) : _calls.TryGetValue(id, out call))) return;
@@ -143,6 +138,12 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
     }
 
     public void Post(long id, LinkMessage message)
+    {
+        if (IsOwn) dispatcher.Value.Dispatch(this, id, message);
+        else AddToBatch(id, message);
+    }
+
+    private void AddToBatch(long id, LinkMessage message)
     {
         var bytes = BytesPerMessage + message.Bytes();
         List<Envelope>? begun = null;
@@ -165,9 +166,9 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
         try
         {
             // Packing copies each value once more, which does not pay for a large one.
-            var packs = Packs && batch[0].Message.Bytes() <= MaxBatchBytes;
+            var packs = batch[0].Message.Bytes() <= MaxBatchBytes;
             var whole = new LinkBatch(Self, [.. batch]);
-            if (peers.Nodes.IsActive(node)) await (packs ? Grain.DeliverPackedAsync(new(whole)) : Grain.DeliverAsync(whole));
+            if (nodes.IsActive(node)) await (packs ? Grain.DeliverPackedAsync(new(whole)) : Grain.DeliverAsync(whole));
         }
         catch (Exception exception)
         {
@@ -181,11 +182,11 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
     /// </summary>
     private async Task WatchAsync()
     {
-        for (var (isWatching, silo) = (true, peers.Nodes.AddressOf(node)); isWatching;)
+        for (var (isWatching, silo) = (true, nodes.AddressOf(node)); isWatching;)
         {
-            await Task.Delay(IsOwn || IsSlow ? Tick : FirstLook, peers.Time);
+            await Task.Delay(IsOwn || IsSlow ? Tick : FirstLook, time);
             var (now, before) = (Now, silo);
-            var isReplaced = !IsOwn && !Equals(silo = peers.Nodes.AddressOf(node), before);
+            var isReplaced = !IsOwn && !Equals(silo = nodes.AddressOf(node), before);
             EndCalls(isReplaced ? new CallFailed("The node's process has ended.") : null);
             TimeSpan oldest;
             lock (_lock)
@@ -202,7 +203,7 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
     private void EndCalls(CallFailed? failure = null)
     {
         var now = Now;
-        List<Call> ended;
+        List<OpenCall> ended;
         lock (_lock)
         {
             failure ??= _failure;
@@ -222,13 +223,13 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
             (_isPinging, wasUp) = (true, _failure is null);
         }
         // An early ping gives a slow node no less time.
-        var (first, limit) = (new TaskCompletionSource<CallFailed?>(), peers.Options.ReplicaTimeout + PingInterval - silence);
+        var (first, limit) = (new TaskCompletionSource<CallFailed?>(), options.ReplicaTimeout + PingInterval - silence);
         // A killed process keeps its sockets until its memory is freed. A ping in that time is lost, and only a later one is refused.
         for (var waited = TimeSpan.Zero; waited < limit && !first.Task.IsCompleted; waited = Now - began)
         {
             _ = PingOnceAsync(first);
             var pause = FirstLook + (waited / 8);
-            await Waits.EndsWithinAsync(first.Task, Waits.Whole(wasUp && waited + pause < limit ? pause : limit - waited), peers.Time);
+            await Waits.EndsWithinAsync(first.Task, Waits.Whole(wasUp && waited + pause < limit ? pause : limit - waited), time);
         }
         first.TrySetResult(CallFailed.TimedOut);
         var failure = await first.Task;
@@ -243,7 +244,13 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
     {
         try
         {
+            var silo = nodes.AddressOf(node);
             await Grain.PingAsync(Self);
+            lock (_lock)
+            {
+                // A new process does not inherit the failure of the last one.
+                if (!Equals(silo, _proven)) (_proven, _knownAt, _failure) = (silo, Now, null);
+            }
             first.TrySetResult(null);
         }
         catch (Exception exception)
@@ -252,20 +259,7 @@ internal sealed class NodeLink(string node, long firstId, Peers peers, ReadyWork
         }
     }
 
-    private async Task AskReleaseAsync(SiloAddress silo, TaskCompletionSource asking)
-    {
-        var answers = await peers.AskAllAsync(
-            [node], static (IRingAgreementGrain other) => other.IntroduceAsync(), peers.Options.ReplicaTimeout,
-            (_, exception) => logger.NodeNotReached(node, exception.Reason()));
-        if (answers.TryGetValue(node, out var introduction))
-        {
-            if (introduction.KnowsConsensus) await PingAsync(PingInterval);
-            lock (_lock) _release = (silo, introduction.KnowsConsensus, introduction.ReleaseLevel >= FeatureLevel.Catalog);
-        }
-        asking.SetResult();
-    }
-
-    private readonly record struct Call(long Id, TimeSpan Sent, TimeSpan Wait, Action<LinkMessage> OnReply, Action<MintDone>? OnEarly)
+    private readonly record struct OpenCall(long Id, TimeSpan Sent, TimeSpan Wait, Action<LinkMessage> OnReply, Action<MintDone>? OnEarly)
     {
         /// <summary>A mint outlasts mere silence: its late reply names the duplicate that must be removed.</summary>
         public bool EndsWith(CallFailed? failure) => failure is not null && (OnEarly is null || failure != CallFailed.TimedOut);

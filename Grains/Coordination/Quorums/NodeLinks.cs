@@ -1,13 +1,23 @@
 using System.Collections.Concurrent;
+using OrleansKv.Configuration;
+using OrleansKv.Membership;
+using OrleansKv.Pacing;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
 
 namespace OrleansKv.Coordination;
 
-/// <summary>This node's links to the others. Safe on any thread.</summary>
-internal sealed class NodeLinks(Peers peers, ReadyWork work, Random random, ILogger<NodeLinks> logger)
+/// <summary>This node's links, one to each node. The dispatcher is lazy because it uses them too. Safe on any thread.</summary>
+internal sealed class NodeLinks(
+    OwnZone own, ActiveNodes nodes, IGrainFactory grains, Lazy<ICallDispatcher> dispatcher, CoordinationOptions options, TimeProvider time,
+    ReadyWork work, WorkUnderWay requests, Random random, ILogger<NodeLinks> logger, ProcessLoad? process = null)
 {
     private readonly ConcurrentDictionary<string, NodeLink> _links = new(StringComparer.Ordinal);
     private readonly Lock _lock = new();
     private readonly Random _random = new(random.Next());
+
+    /// <summary>How many client requests run on this node; in its whole process where that has several nodes.</summary>
+    public int RunningRequests => Math.Max(requests.Pieces, process?.Requests ?? 0);
 
     public long NextRandom()
     {
@@ -15,12 +25,20 @@ internal sealed class NodeLinks(Peers peers, ReadyWork work, Random random, ILog
     }
 
     /// <summary>Ids start at random, so that a reply to an earlier process of this node matches no call.</summary>
-    public NodeLink To(string node) =>
-        _links.TryGetValue(node, out var link) ? link : _links.GetOrAdd(node, new NodeLink(node, NextRandom(), peers, work, logger));
+    public NodeLink To(string node) => _links.TryGetValue(node, out var link)
+        ? link
+        : _links.GetOrAdd(node, new NodeLink(own.Node, node, NextRandom(), nodes, grains, dispatcher, options, time, work, logger));
+}
+
+/// <summary>Takes what arrives over this node's links.</summary>
+internal interface ICallDispatcher
+{
+    /// <summary>Begins to serve a call, or hands a reply to its caller.</summary>
+    void Dispatch(NodeLink link, long id, LinkMessage message);
 }
 
 /// <summary>The work of the process that waits for a processor.</summary>
-/// <param name="scheduler">Runs a task after that work: the <see cref="Pacing.IdleQueue"/>, unless the simulator gives its own.</param>
+/// <param name="scheduler">Runs a task after that work: the <see cref="IdleQueue"/>, unless the simulator gives its own.</param>
 internal sealed class ReadyWork(TaskScheduler scheduler)
 {
     /// <summary>Lets all work that is ready go first. <see cref="Task.Yield"/> would do that for the turns of one grain only.</summary>

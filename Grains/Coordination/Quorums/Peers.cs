@@ -13,12 +13,13 @@ namespace OrleansKv.Coordination;
 /// <summary>The cluster as this node calls it: where the replicas are, which nodes are worth a call, and how long to wait.</summary>
 internal sealed record Peers(
     CurrentRing Ring, ActiveNodes Nodes, IMemberStates Members, OwnZone Zone, OwnReplicas OwnReplicas, IGrainFactory Grains,
-    CoordinationOptions Options, TimeProvider Time, RingSync? Sync = null, DeletionTable? Deletions = null,
+    NodeLinks Links, CoordinationOptions Options, TimeProvider Time, RingSync? Sync = null, DeletionTable? Deletions = null,
     ReplicationTable? Replication = null, ClockSync? Clocks = null, NodeCatalog? Catalog = null)
 {
     /// <summary>Until now the others took the place of the node itself.</summary>
     private readonly ConcurrentDictionary<string, NodeCalls> _calls =
         new(StringComparer.Ordinal) { [Zone.Node] = new NodeCalls(Options, stoodInForAt: Time.GetTimestamp()) };
+    private readonly ConcurrentDictionary<int, ReplicaReference> _own = new();
     private volatile ReplicaTable? _replicas;
 
     public DeletionTable Deletions { get; } = Deletions ?? new();
@@ -65,9 +66,10 @@ internal sealed record Peers(
         }
     }
 
-    private ReplicaReference ReplicaOf(int range, string node) =>
-        new(node, Grains.GetGrain<IKeyRangeGrain>(new KeyRangeId(range, node).ToString()), CallsTo(node), range,
-            node == Node ? OwnReplicas : null);
+    /// <summary>This node's replica of a range.</summary>
+    public ReplicaReference Own(int range) => _own.GetOrAdd(range, static (range, peers) => peers.ReplicaOf(range, peers.Node), this);
+
+    private ReplicaReference ReplicaOf(int range, string node) => new(range, node, this);
 
     public NodeCalls CallsTo(string node) => _calls.GetOrAdd(node, static (_, options) => new NodeCalls(options), Options);
 }

@@ -40,7 +40,8 @@ internal sealed class ReadRepair(CoordinationOptions options, WorkUnderWay reque
     {
         try
         {
-            var status = await replica.Calls.Unanswered.CountAsync(replica.Grain.MergeAsync(repair), repair.Set.ValueBytes()).WaitAsync(options.ReplicaTimeout, time);
+            var call = new ValueTask<WriteStatus>(replica.MergeAsync(repair));
+            var status = await replica.Calls.Unanswered.CountAsync(call, repair.Set.ValueBytes()).WaitAsync(options.ReplicaTimeout, time);
             if (status == WriteStatus.Stored) Count(ref _done, "done");
             else Count(ref _failed, "failed");
             if (status != WriteStatus.Stored) logger.ReadRepairRefused(replica.Node, status);

@@ -1,43 +1,10 @@
 using System.Collections.Concurrent;
-using OrleansKv.Replicas;
 using OrleansKv.Ring;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
 
-/// <summary>A replica of a key range, how to call it, and the calls to its node, which all replicas there share.</summary>
-internal sealed record ReplicaReference(string Node, IKeyRangeGrain Grain, NodeCalls Calls, int Range = 0, OwnReplicas? OfThisNode = null)
-{
-    /// <summary>The replica itself, where it is active on this node.</summary>
-    public Replica? Own => OfThisNode?.Find(Range);
-
-    /// <summary>Reads a key. This node's own replica answers without a message.</summary>
-    public ValueTask<ReadReply> ReadAsync(ObjectKey key, long ringVersion) =>
-        Own?.ReadAsync(key, ringVersion) ?? Grain.ReadAsync(key, ringVersion);
-
-    /// <summary>
-    /// What the replica has of a key, beside what others answer: nothing where it fails, is late or is damaged. If it refuses because it
-    /// has another ring, <paramref name="refusedBy"/> is called with its node.
-    /// </summary>
-    public async Task<VersionSet> ReadBesideAsync(
-        ObjectKey key, long ringVersion, TimeSpan wait, TimeProvider time, Action<string>? refusedBy = null)
-    {
-        try
-        {
-            var reply = await Calls.Unanswered.CountAsync(ReadAsync(key, ringVersion)).WaitAsync(wait, time);
-            if (reply.Status == ReadStatus.StaleRing) refusedBy?.Invoke(Node);
-            return reply is { Status: ReadStatus.Found, Set: { } set } && set.Verify() ? set : VersionSet.Empty;
-        }
-        catch (Exception)
-        {
-            // Who asked has others to go by, and says what is missing where they do not do.
-            return VersionSet.Empty;
-        }
-    }
-}
-
 /// <summary>
-/// The grain references of a ring's replicas, made when first asked for. Making one costs a string
+/// The references to a ring's replicas, made when first asked for. Making one costs a string
 /// and a look-up, which is too much for every request.
 /// </summary>
 internal sealed class ReplicaTable(RingSnapshot ring, Func<int, string, ReplicaReference> replicaOf, string zone)
@@ -78,7 +45,7 @@ internal sealed class ReplicaTable(RingSnapshot ring, Func<int, string, ReplicaR
         return ring.Moves(range) && ring.LayoutOf(range).OtherWriteList is { } other ? Make(range, other, n) : [];
     }
 
-    /// <summary>A fallback of a range. Few of those on the preference lists are ever asked.</summary>
+    /// <summary>Any node's replica of a range, such as a fallback. Few of those on the preference lists are ever asked.</summary>
     public ReplicaReference Fallback(int range, string node) =>
         _fallbacks.GetOrAdd((range, node), static (at, make) => make(at.Range, at.Node), replicaOf);
 

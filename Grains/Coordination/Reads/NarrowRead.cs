@@ -30,7 +30,7 @@ internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
     {
         var needed = target.R;
         var turn = reader.NextRead();
-        var allBelow = reader.Calls.RunningRequests >= BusyFrom ? AllBelowWhenBusy : AllBelow;
+        var allBelow = _peers.Links.RunningRequests >= BusyFrom ? AllBelowWhenBusy : AllBelow;
         // Spread by the golden ratio, so that it is not always the same keys of a client that reads some in turn.
         if (needed.IsLocal || turn * 2_654_435_769 < allBelow) return null;
         var table = _peers.Replicas;
@@ -127,7 +127,7 @@ internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
         var others = homes.Length - chosen.Count;
         // A read that joins a batch costs no message.
         for (var i = 0; i < homes.Length; i++)
-            if (i != own && reader.Calls.IsGathering(homes[i])) turn = (uint)(own >= 0 && i > own ? i - 1 : i);
+            if (i != own && homes[i].IsGathering) turn = (uint)(own >= 0 && i > own ? i - 1 : i);
         foreach (var isSlow in (ReadOnlySpan<bool>)[false, true])
         {
             for (var i = 0; i < others && chosen.Count < count; i++)
@@ -148,7 +148,7 @@ internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
         home.Calls.Unanswered.Begin(0);
         try
         {
-            var reply = await reader.Calls.ReadAsync(home, target.Key, ringVersion, known);
+            var reply = await home.ReadAsync(target.Key, ringVersion, known);
             home.Calls.Latency(reply.Set?.ValueBytes() >= _peers.Options.DigestReadFromBytes).Record(_peers.Time.GetElapsedTime(started));
             return target.Fits(reply) ? _peers.Deletions.Apply(target.Key, reply) : null;
         }

@@ -251,9 +251,7 @@ internal sealed partial class QuorumRead
         var asked = isLate ? _peers.Time.GetTimestamp() : _started;
         try
         {
-            var call = forDigest
-                ? target.Grain.ReadDigestAsync(_target.Key, _ringVersion)
-                : _reader.Calls.ReadAsync(target, _target.Key, _ringVersion);
+            var call = forDigest ? target.ReadDigestAsync(_target.Key, _ringVersion) : target.ReadAsync(_target.Key, _ringVersion);
             // The time of those that are asked first is kept for all of them together.
             var counted = target.Calls.Unanswered.CountAsync(call);
             var reply = isLate ? await counted.WaitAsync(Waits.Replica(_peers, _target.Deadline), _peers.Time) : await counted;

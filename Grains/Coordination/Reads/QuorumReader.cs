@@ -3,7 +3,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Coordination;
 
 /// <summary>Runs a node's quorum reads, and keeps what one read learns for the next.</summary>
-internal sealed record QuorumReader(Peers Peers, ReadRepair Repair, ReplicaCalls Calls)
+internal sealed record QuorumReader(Peers Peers, ReadRepair Repair)
 {
     private uint _reads;
 

@@ -9,7 +9,7 @@ namespace OrleansKv.Coordination;
 /// one mints, whichever the coordinators choose. A replica that does not answer is passed over, so the range stays writable.
 /// To be made in one of the replica's turns.
 /// </summary>
-internal sealed class MintLock(int range, Peers peers, NodeLinks links) : IMintLock
+internal sealed class MintLock(int range, Peers peers) : IMintLock
 {
     /// <summary>The third home replica mints while one node is dead and another restarts.</summary>
     private const int Candidates = 3;
@@ -82,7 +82,7 @@ internal sealed class MintLock(int range, Peers peers, NodeLinks links) : IMintL
     }
 
     /// <summary>A node that still catches up is slow to answer. It has minted nothing, unless it has asked for the lock.</summary>
-    private bool MayMint(string node) => links.To(node).IsUp()
+    private bool MayMint(string node) => peers.Links.To(node).IsUp()
         && (!peers.HasResigned(node) || peers.Nodes.Resigned.IsStopping(node)
             || Equals(_askers.GetValueOrDefault(node), peers.Nodes.AddressOf(node)));
 
@@ -100,8 +100,8 @@ internal sealed class MintLock(int range, Peers peers, NodeLinks links) : IMintL
     private async Task AskAsync(string node)
     {
         var permission = _permissions[node] = new Permission { Until = Now + peers.Options.ReplicaTimeout + Patience };
-        var link = links.To(node);
-        if (!await link.ProveAsync() || !link.KnowsRoles) return;
+        var link = peers.Links.To(node);
+        if (!await link.ProveAsync()) return;
         if (await link.CallAsync(new YieldCall(peers.Node, range, _ticket), peers.Options.RequestTimeout) is not RoleReply reply) return;
         if (reply.IsAhead) _ahead.Add(node);
         else _ahead.Remove(node);

@@ -120,7 +120,6 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
                 return true;
             if (!await link.ProveAsync()) return peers.Nodes.IsAway(node);
             _answeredAt ??= peers.Time.GetTimestamp();
-            if (call is ReturnCall && !link.KnowsRoles) return true;
             if (await link.CallAsync(call, LongestStep) is not RoleReply reply) return false;
             _hadResigned = reply.HadResigned || _hadResigned == true;
             return !reply.IsAhead;

@@ -1,4 +1,3 @@
-using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Telemetry;
 
@@ -8,7 +7,7 @@ namespace OrleansKv.Usage;
 /// Counts buckets over the cluster. One home replica answers for each key range, so copies, hints and ranges that are still being filled
 /// do not count. For the turns of a grain.
 /// </summary>
-internal sealed class BucketCounter(Peers peers, BucketLookup lookup, NodeLinks links, ILogger<BucketCounter> logger)
+internal sealed class BucketCounter(Peers peers, BucketLookup lookup, ILogger<BucketCounter> logger)
 {
     public async ValueTask<UsageResult> CountAsync(IEnumerable<string> buckets)
     {
@@ -20,16 +19,12 @@ internal sealed class BucketCounter(Peers peers, BucketLookup lookup, NodeLinks 
         var deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
         foreach (var name in names)
             if ((await lookup.FindTrustedAsync(name, deadline)).Error is { } doubt) return new(doubt, []);
-        if (peers.Catalog.State.Level == FeatureLevel.Oldest)
-            await Task.WhenAll(peers.Ring.Snapshot.Nodes.Except([peers.Node]).Select(async node => await links.To(node).ProveAsync()));
         var counted = await Task.WhenAll(names.GroupBy(name => lookup.PropertiesOf(name).N, (n, same) => CountAsync([.. same], n)));
         return new(null, [.. counted.SelectMany(static some => some).OrderBy(static each => each.Bucket, StringComparer.Ordinal)]);
     }
 
-    /// <summary>The nodes that are worth asking. Those of the release before the catalog have no totals.</summary>
-    public HashSet<string> FindNodes() => [.. peers.Ring.Snapshot.Nodes.Where(node => node == peers.Node
-        || (peers.IsReachable(node)
-            && (peers.Catalog.State.Level != FeatureLevel.Oldest || !links.To(node).IsProven() || links.To(node).KnowsRoles)))];
+    /// <summary>The nodes that are worth asking.</summary>
+    public HashSet<string> FindNodes() => [.. peers.Ring.Snapshot.Nodes.Where(node => node == peers.Node || peers.IsReachable(node))];
 
     private async Task<IEnumerable<BucketUsage>> CountAsync(ImmutableArray<string> buckets, int n)
     {

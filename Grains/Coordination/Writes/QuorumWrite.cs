@@ -239,7 +239,7 @@ internal sealed class QuorumWrite
         try
         {
             var early = storesFirst ? null : new TaskCompletionSource<WriteReply>();
-            call = _writer.Calls.MintAsync(target, command, _policy.IsOperation, early);
+            call = target.MintAsync(command, _policy.IsOperation, early);
             await (early is null ? (Task)call : Task.WhenAny(early.Task, call)).WaitAsync(wait, _peers.Time);
             isStoring = !call.IsCompleted;
             if (isStoring) return (await early!.Task, call);
@@ -324,7 +324,7 @@ internal sealed class QuorumWrite
         target.Calls.Unanswered.Begin(_bytes);
         try
         {
-            call = _writer.Calls.MergeAsync(target, standIn is null ? _merge! : _merge! with { StandIn = standIn });
+            call = target.MergeAsync(standIn is null ? _merge! : _merge! with { StandIn = standIn });
             status = await (isLate ? call.WaitAsync(Waits.Replica(_peers, _target.Deadline), _peers.Time) : call);
         }
         catch (Exception exception)

@@ -22,7 +22,7 @@ internal readonly record struct WriteOutcome(
 }
 
 /// <summary>Runs a node's quorum writes.</summary>
-internal sealed record QuorumWriter(Peers Peers, ReadRepair Repair, ReplicaCalls Calls, VersioningOptions Versioning)
+internal sealed record QuorumWriter(Peers Peers, ReadRepair Repair, VersioningOptions Versioning)
 {
     /// <summary>Writes by the given policy, or by that of the bucket's conflict rule, and waits for the quorum.</summary>
     public Task<WriteOutcome> WriteAsync(DataTarget target, WriteIntent intent, WritePolicy? policy = null) =>

@@ -44,7 +44,7 @@ internal sealed class ReapedRegisters(Replica replica, RangeCompleteness complet
     private async Task<bool?> HasForgottenAsync(string node, ObjectKey key, long ballot, int n, long version)
     {
         if (!peers.IsReachable(node)) return null;
-        var other = peers.Grains.Replica<IKeyRangeGrain>(Range, node);
+        var other = peers.Replicas.Fallback(Range, node);
         var floorKey = RegisterRecords.FloorOf(key.Bucket, Range);
         var reads = await Fallible.TryAsync(
             () => Task.WhenAll(other.ReadDigestAsync(key, version).AsTask(), other.ReadDigestAsync(floorKey, version).AsTask())

@@ -131,7 +131,7 @@ internal sealed class LatestStates(Peers peers, JournalCalls calls, VersioningOp
         key.Set = query.Detail == FeedDetail.Names && !query.HasCells ? whole.Set.WithoutValues() : whole.Set;
 
         async ValueTask<bool> MergeAsync(string node) =>
-            await peers.Replicas.Fallback(key.Wanted.Range, node).Grain.MergeAsync(merge) == WriteStatus.Stored;
+            await peers.Replicas.Fallback(key.Wanted.Range, node).MergeAsync(merge) == WriteStatus.Stored;
     }
 
     /// <summary>Asks the keys' home replicas and sources. Returns how many of the keys fit into the answers.</summary>

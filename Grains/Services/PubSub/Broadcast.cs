@@ -5,7 +5,7 @@ namespace OrleansKv.Redis;
 
 /// <summary>
 /// Sends each command to every node, so that no node has to know another's subscriptions. The links batch the messages and leave out
-/// nodes that are down, or run a release without links. Safe on any thread.
+/// nodes that are down. Safe on any thread.
 /// </summary>
 internal sealed class Broadcast(Peers peers, NodeLinks links) : IBroadcast
 {

@@ -62,7 +62,7 @@ internal sealed class ReplicatorGrain(
         var byRange = keys.ToLookup(key => KeySpace.RangeOf(key.Bucket, key.Key, ring.KeyRanges));
         foreach (var range in await peers.ListOwnRangesAsync(store))
         {
-            var replica = GrainFactory.Replica<IKeyRangeGrain>(range, peers.Node);
+            var replica = peers.Own(range);
             foreach (var key in byRange[range])
                 if ((await replica.ReadDigestAsync(key, ring.VersionOf(range))).Status != ReadStatus.Missing) held.Add(key);
         }

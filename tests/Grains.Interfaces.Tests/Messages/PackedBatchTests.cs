@@ -45,7 +45,7 @@ public sealed class PackedBatchTests
     public void A_batch_may_outgrow_the_first_buffer()
     {
         var value = new CallBatch([.. Enumerable.Range(0, 100_000).Select(static i => (byte)i)]);
-        var call = new MergeCall("b", ConflictPolicy.Siblings, new(new("k", 1, 1), value));
+        var call = new BulkMergeCall("b", ConflictPolicy.Siblings, [new(new("k", 1, 1), value)]);
         Assert.Equal(TextOf(BatchOf(call, call)), TextOf(Carry(BatchOf(call, call))));
     }
 

@@ -15,7 +15,6 @@ public sealed class BulkWriteTests : IAsyncLifetime
     private readonly ConcurrentQueue<(string Node, string Round)> _calls = [];
     private KvTestCluster _kv = null!;
     private volatile string? _failing;
-    private bool _isOtherOlder;
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -52,32 +51,8 @@ public sealed class BulkWriteTests : IAsyncLifetime
         var key = new ObjectKey("held", "k0");
         var table = _kv.ServiceOf<Peers>(Entry).Replicas;
         foreach (var home in table.HomeReplicas(KeySpace.RangeOf(key.Bucket, key.Key, table.Ring.KeyRanges), 3).Skip(1))
-            await home.Grain.MergeAsync(new MergeCommand(key, FakeReplicas.Minted("elsewhere", 1, "old"), ConflictPolicy.Siblings, 1));
+            await home.MergeAsync(new MergeCommand(key, FakeReplicas.Minted("elsewhere", 1, "old"), ConflictPolicy.Siblings, 1));
         Assert.Equal(KvErrorCode.PreconditionFailed, (await PutAsync(key.Bucket))[0].Error?.Code);
-    }
-
-    [Fact]
-    public async Task A_node_of_the_previous_release_gets_its_keys_one_by_one()
-    {
-        _isOtherOlder = true;
-        await StartAsync();
-        Assert.All(await PutAsync("mixed", isSloppy: false), static result => Assert.Null(result.Error));
-        Assert.NotEmpty(_calls);
-        Assert.DoesNotContain(_calls, static call => call.Node == Other);
-    }
-
-    [Fact]
-    public async Task The_rounds_of_the_previous_release_are_served()
-    {
-        await StartAsync();
-        var table = _kv.ServiceOf<Peers>(Entry).Replicas;
-        var key = new BulkKey("k", KeySpace.RangeOf("old", "k", table.Ring.KeyRanges), 1);
-        var homes = table.HomeReplicas(key.Range, 3).Select(home => _kv.Service<IGrainFactory>().GetGrain<IBulkReplicaGrain>(home.Node));
-        var (minter, other) = (homes.First(), homes.Last());
-        var minted = await minter.MintAsync(
-            "old", ConflictPolicy.Siblings, DateTimeOffset.MaxValue, [new(key, FakeReplicas.Content("v"), null, IfAbsent: true)]);
-        Assert.Equal(WriteStatus.Stored, Assert.Single(await other.MergeAsync("old", ConflictPolicy.Siblings, [new(key, minted[0].Set!)])));
-        Assert.Equal(Holding.Value, Assert.Single(await other.ProbeAsync("old", 0, [key])).Holding);
     }
 
     [Fact]
@@ -85,7 +60,7 @@ public sealed class BulkWriteTests : IAsyncLifetime
     {
         await StartAsync();
         var (link, key) = (_kv.ServiceOf<NodeLinks>(Entry).To(Other), new BulkKey("k", 0, 1));
-        var set = EncodedSets.Encode(FakeReplicas.Minted("elsewhere", 1, "v"));
+        var set = BulkReplicas.Encode(FakeReplicas.Minted("elsewhere", 1, "v"));
         var mint = new BulkMintCall(
             "b", ConflictPolicy.Siblings, DateTimeOffset.MaxValue, [new(key, FakeReplicas.Content("v"), null, false)]);
         Assert.Equal(Holding.Unusual, ((BulkProbeDone)await SendAsync(new BulkProbeCall("b", 0, [key]))).Answers[0].Holding);
@@ -121,8 +96,6 @@ public sealed class BulkWriteTests : IAsyncLifetime
         if (context.Request.GetArgumentCount() > 0 && context.Request.GetArgument(0) is PackedBatch(var batch))
             context.Request.SetArgument(0, new PackedBatch(new(batch.From, [.. batch.Messages.Where(each => Passes(node, each))])));
         await context.Invoke();
-        if (_isOtherOlder && node == Other && context.MethodName == nameof(IRingAgreementGrain.IntroduceAsync))
-            context.Result = (NodeIntroduction)context.Result! with { ReleaseLevel = Catalog.FeatureLevel.Oldest };
     }
 
     private bool Passes(string node, Envelope envelope)

@@ -21,7 +21,6 @@ public sealed class CallsBetweenNodesTests : IAsyncLifetime
     private readonly DirectoryInfo _data = Directory.CreateTempSubdirectory("calls-");
     private readonly ConcurrentQueue<string> _calls = [];
     private KvTestCluster _kv = null!;
-    private volatile bool _areOlder;
     private volatile bool _hasUsedLinks;
 
     public async Task InitializeAsync()
@@ -58,19 +57,9 @@ public sealed class CallsBetweenNodesTests : IAsyncLifetime
         await TakesAsync(2, () => _kv.DeleteAsync(key, context), "a delete with a context");
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_busy_node_sends_batches_and_does_without_where_the_others_run_an_earlier_release(bool areOlder)
+    [Fact]
+    public async Task A_busy_node_sends_batches()
     {
-        if (areOlder)
-        {
-            // Nodes ask for each other's release when they start.
-            await DisposeAsync();
-            (_areOlder, _hasUsedLinks) = (true, false);
-            await InitializeAsync();
-        }
-
         _kv.ServiceOf<WorkUnderWay>(Entry).Begin(0);
         var written = await Task.WhenAll(Keys.Select(key => _kv.PutAsync(key, key.Key, w: 3)));
         Assert.All(written, static result => Assert.Null(result.Error));
@@ -78,9 +67,9 @@ public sealed class CallsBetweenNodesTests : IAsyncLifetime
             async () =>
             {
                 foreach (var key in Keys) Assert.Equal([key.Key], await _kv.ValuesAsync(key));
-                return _hasUsedLinks != areOlder;
+                return _hasUsedLinks;
             },
-            "links are used just where the others have them");
+            "links are used");
     }
 
     [Fact]
@@ -132,6 +121,5 @@ public sealed class CallsBetweenNodesTests : IAsyncLifetime
             && context.Request.GetArgument(0) is ObjectKey { Bucket: "b" } or MergeCommand { Key.Bucket: "b" } or WriteCommand;
         if (isOfRequest && KeyRangeId.Parse(context.TargetId.Key.ToString()!).Node != Entry) _calls.Enqueue(context.MethodName);
         await context.Invoke();
-        if (_areOlder && context.Result is NodeIntroduction said) context.Result = said with { KnowsConsensus = false };
     }
 }

@@ -39,10 +39,13 @@ internal sealed class FakeReplicas
         var order = ring.Snapshot.Ring.PreferenceList(KeySpace.RangeOf(Key.Bucket, Key.Key, ring.Snapshot.Ring.KeyRanges));
         Homes = [.. order.Select(name => _replicas[name])];
         var own = new OwnZone(new RingMember(coordinator < 0 ? "elsewhere" : order[coordinator]));
-        Services = new Peers(ring, new ActiveNodes(Membership), new FakeMemberStates(Suspected), own, new(), grains, Options, Time);
-        Links = new NodeLinks(Services, new ReadyWork(Work), new Random(1), NullLogger<NodeLinks>.Instance);
-        Reader = new QuorumReader(Services, ReadRepairs(), new ReplicaCalls(Requests, Links, Process));
-        Writer = new QuorumWriter(Services, Reader.Repair, Reader.Calls, new VersioningOptions());
+        var active = new ActiveNodes(Membership);
+        Links = new NodeLinks(
+            own, active, grains, new(() => Dispatcher!), Options, Time, new(Work), Requests, new(1),
+            NullLogger<NodeLinks>.Instance, Process);
+        Services = new Peers(ring, active, new FakeMemberStates(Suspected), own, new(), grains, Links, Options, Time);
+        Reader = new QuorumReader(Services, ReadRepairs());
+        Writer = new QuorumWriter(Services, Reader.Repair, new VersioningOptions());
         Catalog = new BucketCache(Options, Time);
         if (justStarted) return;
         foreach (var home in Homes) _ = Services.MayLag(Services.Replicas.Fallback(0, home.Node));
@@ -67,6 +70,9 @@ internal sealed class FakeReplicas
     public Peers Services { get; }
 
     public NodeLinks Links { get; }
+
+    /// <summary>Takes what the node sends over its link to itself.</summary>
+    public ICallDispatcher? Dispatcher { get; set; }
 
     public QuorumReader Reader { get; }
 

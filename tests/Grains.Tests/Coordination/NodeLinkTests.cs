@@ -117,27 +117,77 @@ public sealed class NodeLinkTests
     }
 
     [Fact]
-    public void A_call_to_the_own_node_times_out_once_and_needs_no_ping()
+    public void A_call_to_the_own_node_times_out_once_and_needs_no_batch_or_ping()
     {
         _other.Ping.SetException(new IOException("refused"));
         var (own, replies) = (_nodes.Links.To(_nodes.Services.Node), new List<LinkMessage>());
-        var id = _nodes.Work.BeginAsync(() => Task.FromResult(own.Expect(TimeSpan.FromSeconds(1), replies.Add)));
+        _nodes.Dispatcher = _other;
+        _ = _nodes.Work.BeginAsync(() =>
+        {
+            own.Call(Merge(0), TimeSpan.FromSeconds(1), replies.Add);
+            return Task.FromResult(0);
+        });
         Pass(900);
         Assert.Empty(replies);
 
         Pass(200);
-        own.Complete(id.Finished(), Stored);
+        own.Complete(Assert.Single(_other.Received), Stored);
 
         Assert.Equal(CallFailed.TimedOut, Assert.Single(replies));
+        Assert.Empty(_other.Batches);
     }
+
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(1, 0)]
+    public void Only_a_message_that_is_larger_than_a_batch_travels_unpacked(int bytesTooMany, int packed)
+    {
+        _ = Call(NodeLink.MaxBatchBytes + bytesTooMany);
+        _nodes.Work.Run();
+        Assert.Equal((1, packed), (_other.Batches.Count, _other.Packed));
+    }
+
+    [Fact]
+    public void One_ping_proves_a_link_for_all_who_wait()
+    {
+        var (first, second) = (Prove(), Prove());
+        Pass(900);
+        Assert.False(first.IsCompleted || second.IsCompleted);
+
+        _other.Ping.SetResult();
+        Pass(10);
+
+        Assert.True(first.Finished() && second.Finished());
+        Assert.Equal(1, _other.Pings);
+    }
+
+    [Fact]
+    public void Nobody_waits_for_a_proof_beyond_the_time_out_but_a_late_one_counts()
+    {
+        var (proof, late) = (Prove(), _other.Ping);
+        Pass(10);
+        _other.Ping = new();
+        Pass(1_100);
+        Assert.False(proof.Finished());
+
+        late.SetResult();
+        Pass(10);
+
+        Assert.True(_link.IsProven());
+    }
+
+    private static StoreCall Merge(int bytes) =>
+        new(0, new(FakeReplicas.Key, FakeReplicas.Minted("elsewhere", 1, new string('v', bytes)), ConflictPolicy.Siblings, 1));
+
+    private Task<bool> Prove() => _nodes.Work.BeginAsync(() => _link.ProveAsync().AsTask());
 
     private Task<LinkMessage> Call(int bytes = 0, Action<MintDone>? onEarly = null)
     {
-        var merge = new MergeCall("b", ConflictPolicy.Siblings, new BulkMerge(default, new CallBatch([.. new byte[bytes]])));
+        var merge = Merge(bytes);
         return _nodes.Work.BeginAsync(() =>
         {
             var reply = new TaskCompletionSource<LinkMessage>();
-            _link.Post(_link.Expect(TimeSpan.FromSeconds(5), reply.SetResult, onEarly), merge);
+            _link.Call(merge, TimeSpan.FromSeconds(5), reply.SetResult, onEarly);
             return reply.Task;
         });
     }
@@ -151,7 +201,7 @@ public sealed class NodeLinkTests
         }
     }
 
-    private sealed class OtherEnd : ILinkGrain
+    private sealed class OtherEnd : ILinkGrain, ICallDispatcher
     {
         public List<LinkBatch> Batches { get; } = [];
 
@@ -159,13 +209,23 @@ public sealed class NodeLinkTests
 
         public int Pings { get; private set; }
 
+        public int Packed { get; private set; }
+
+        public List<long> Received { get; } = [];
+
+        public void Dispatch(NodeLink link, long id, LinkMessage message) => Received.Add(id);
+
         public ValueTask DeliverAsync(LinkBatch batch)
         {
             Batches.Add(batch);
             return ValueTask.CompletedTask;
         }
 
-        public ValueTask DeliverPackedAsync(PackedBatch packed) => throw new NotSupportedException("The feature level is too low.");
+        public ValueTask DeliverPackedAsync(PackedBatch packed)
+        {
+            Packed++;
+            return DeliverAsync(packed.Batch);
+        }
 
         public ValueTask ResignAsync() => throw new NotSupportedException();
 

@@ -142,5 +142,6 @@ public sealed class QuorumTests
     private static Quorum Of(int n, int needed) =>
         new(null!, new NeededReplicas(needed), Replicas([.. Enumerable.Range(0, n)]), []);
 
-    private static ImmutableArray<ReplicaReference> Replicas(params int[] nodes) => [.. nodes.Select(static node => new ReplicaReference($"node-{node}", null!, null!))];
+    private static ImmutableArray<ReplicaReference> Replicas(params int[] nodes) =>
+        [.. nodes.Select(static node => new ReplicaReference(0, $"node-{node}", null!))];
 }

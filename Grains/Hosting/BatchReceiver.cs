@@ -7,7 +7,7 @@ using static OrleansKv.Replicas.IKeyRangeGrain;
 namespace OrleansKv.Coordination;
 
 /// <summary>Serves the public batch calls of earlier releases. No node sends them. Each call gets one byte of the answer.</summary>
-internal sealed class BatchReceiver(OwnReplicas replicas, Peers peers)
+internal sealed class BatchReceiver(Peers peers)
 {
     public async ValueTask<CallBatch> MergeBatchAsync(CallBatch batch)
     {
@@ -19,8 +19,7 @@ internal sealed class BatchReceiver(OwnReplicas replicas, Peers peers)
                 throw new FormatException("A version set in a batch is damaged.");
             // Coordinators send only new writes in batches, so the bytes need not say it.
             var command = new MergeCommand(key, set, (ConflictPolicy)conflict, ringVersion) { IsNewWrite = true };
-            if (replicas.Find(range) is { } replica) merges.Add(replica.MergeAsync(command));
-            else merges.Add(peers.Grains.Replica<IKeyRangeGrain>(range, peers.Node).MergeAsync(command).AsTask());
+            merges.Add(peers.Own(range).MergeAsync(command));
         }
 
         // A slow key must not make the others late. Where all are slow, the store is, and to send them again would only add to its load.
@@ -38,7 +37,7 @@ internal sealed class BatchReceiver(OwnReplicas replicas, Peers peers)
         for (var rest = batch.Value.AsSpan(); !rest.IsEmpty;)
         {
             var (range, ringVersion, digest, key) = ReadHead(ref rest);
-            answers.Add((byte?)replicas.Find(range)?.Reads.TryAnswerSame(key, ringVersion, digest)?.Status ?? SendAlone);
+            answers.Add((byte?)peers.OwnReplicas.Find(range)?.Reads.TryAnswerSame(key, ringVersion, digest)?.Status ?? SendAlone);
         }
 
         return new(new CallBatch([.. answers]));

@@ -5,12 +5,12 @@ using OrleansKv.Reaping;
 
 namespace OrleansKv.Replicas;
 
-/// <summary>The calls that only earlier releases make.</summary>
+/// <summary>Public methods of earlier releases, which programs may still call.</summary>
 public sealed partial class KeyRangeGrain
 {
     private ReapingByName _reapingByName = null!;
 
-    private BatchReceiver Batches => new(replicas, ServiceProvider.GetRequiredService<Peers>());
+    private BatchReceiver Batches => new(ServiceProvider.GetRequiredService<Peers>());
 
     /// <inheritdoc/>
     public ValueTask<ForeignKeysReply> ListForeignAsync(long ringVersion, int replicas, ImmutableArray<string> away, bool getHints) =>
