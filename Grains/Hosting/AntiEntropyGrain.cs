@@ -41,7 +41,6 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
 
     private readonly Peers _peers = services.GetRequiredService<Peers>();
     private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
-    private readonly ForegroundLatency _foreground = services.GetRequiredService<ForegroundLatency>();
     private readonly NodeMemory _memory = services.GetRequiredService<NodeMemory>();
     private readonly FirstCopies _firstCopies = services.GetRequiredService<FirstCopies>();
     private readonly TransferPace _pace = services.GetRequiredService<TransferPace>();
@@ -50,7 +49,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
     private readonly List<ExchangeResult> _running = [];
     private readonly ILogger _logger = services.GetRequiredService<ILogger<AntiEntropyGrain>>();
     private readonly Dictionary<string, (TimeSpan Since, TimeSpan Until, bool IsTold)> _failing = new(StringComparer.Ordinal);
-    private BackgroundPace _bandwidth = null!;
+    private BandwidthLimit _bandwidth = null!;
     private ExchangeSchedule _schedule = null!;
     private RangeFilling _filling = null!;
     private HandOver _handOver = null!;
@@ -101,8 +100,8 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         // Not always the same ranges first, where a node is often started anew; and none while it is busy with its start.
         (_verified, _verifyAt) = (random.Next(ring.Snapshot.KeyRanges), _started + (options.VerifyInterval / ring.Snapshot.KeyRanges));
         var (handoff, hints) = (services.GetRequiredService<HandoffOptions>(), services.GetRequiredService<HintTable>());
-        _bandwidth = new BackgroundPace(options.BytesPerSecond, options.MaxSlowdown, _foreground, _peers.Time);
-        var bandwidth = new BackgroundPace(handoff.BytesPerSecond, handoff.MaxSlowdown, _foreground, _peers.Time);
+        _bandwidth = _pace.Limit(options.BytesPerSecond, options.MaxSlowdown);
+        var bandwidth = _pace.Limit(handoff.BytesPerSecond, handoff.MaxSlowdown);
         _handOver = new HandOver(
             store, ring, hints, handoff, options, _peers, ConflictOfAsync, _pace,
             bytes => bandwidth.SpendAsync(bytes, CancellationToken.None), _logger);
@@ -114,7 +113,7 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         _widest = Math.Max(_buckets.Defaults.N, _buckets.Reserved.N);
         Follow();
         var tick = options.Interval / 4 is var quarter && quarter < LongestTick ? quarter : LongestTick;
-        _hintSender = new HintSender(hints, handoff, _peers, ConflictOfAsync, _pace, _foreground, _logger);
+        _hintSender = new HintSender(hints, handoff, _peers, ConflictOfAsync, _pace, _logger);
         _meeting = this.RegisterGrainTimer(
             MeetOthersAsync, new GrainTimerCreationOptions(MeetInterval, MeetInterval) { Interleave = true });
         // Not the silo's reminder service, which may be an application's and depend on other silos.

@@ -17,13 +17,12 @@ internal sealed class HintSender(
     Peers peers,
     Func<string, ValueTask<ConflictPolicy?>> conflictOf,
     TransferPace pace,
-    ForegroundLatency foreground,
     ILogger logger)
 {
     /// <summary>A large batch gets the time that it takes at this rate, beyond the usual timeout.</summary>
     private const double SlowBytesPerSecond = 8 << 20;
 
-    private readonly Dictionary<string, BackgroundPace> _bandwidths = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, BandwidthLimit> _bandwidths = new(StringComparer.Ordinal);
 
     /// <summary>One job for each target, and under this node's name one for old rows.</summary>
     private readonly NamedJobs _sending = new();
@@ -53,7 +52,7 @@ internal sealed class HintSender(
     private async Task SendAllAsync(string target, HintQueue queue)
     {
         if (!_bandwidths.TryGetValue(target, out var bandwidth))
-            _bandwidths.Add(target, bandwidth = new BackgroundPace(options.BytesPerSecond, options.MaxSlowdown, foreground, peers.Time));
+            _bandwidths.Add(target, bandwidth = pace.Limit(options.BytesPerSecond, options.MaxSlowdown));
         while (peers.IsReachable(target) && await queue.DueAsync() is { Count: > 0 } some)
         {
             // Before they go, so that the time that they take counts.

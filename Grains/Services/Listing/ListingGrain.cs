@@ -22,12 +22,6 @@ public sealed class ListingGrain(IServiceProvider services) : Grain, IListingGra
 {
     private const int MaxPagesAtOnce = 4;
 
-    /// <summary>What a key counts for beside its bytes.</summary>
-    private const int BytesOfKey = 100;
-
-    /// <summary>Of each activation, while clients wait no longer than usual.</summary>
-    private const long BytesPerSecond = 32 << 20;
-
     /// <summary>The most by which other clients slow listings down.</summary>
     private const double MaxSlowdown = 16;
 
@@ -36,6 +30,9 @@ public sealed class ListingGrain(IServiceProvider services) : Grain, IListingGra
 
     /// <summary>Nodes are asked for so many names of buckets, however few the client wants: it may not see most of them.</summary>
     private const int MostNames = ListLimits.MaxPage;
+
+    /// <summary>A page that took longer has waited for a replica, and earns no longer rest.</summary>
+    private static readonly TimeSpan LongestPage = TimeSpan.FromMilliseconds(50);
 
     private static readonly RequestError BadToken =
         RequestRules.Invalid("after must be the token 'next' of the page before, of the same list with the same prefix.");
@@ -46,8 +43,7 @@ public sealed class ListingGrain(IServiceProvider services) : Grain, IListingGra
     private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
     private readonly Registers _registers = services.GetRequiredService<Registers>();
     private readonly DataValues _values = services.GetRequiredService<DataValues>();
-    private readonly BackgroundPace _pace = new(
-        BytesPerSecond, MaxSlowdown, services.GetRequiredService<ForegroundLatency>(), services.GetRequiredService<TimeProvider>());
+    private readonly ForegroundLatency _foreground = services.GetRequiredService<ForegroundLatency>();
 
     /// <summary>Completes when the next page may be made: the one before has its client already.</summary>
     private Task _next = Task.CompletedTask;
@@ -74,9 +70,11 @@ public sealed class ListingGrain(IServiceProvider services) : Grain, IListingGra
     private async ValueTask<ValuePage> ListAsync(KeyListRequest request, bool withValues, CancellationToken cancellationToken)
     {
         await _next.WaitAsync(cancellationToken);
+        var began = _peers.Time.GetTimestamp();
         var page = await MakePageAsync(request, withValues, cancellationToken);
         ListMetrics.Listed(withValues ? "values" : "keys", page.Keys.Length, page.Error is not null);
-        _next = _pace.SpendAsync(page.Keys.Sum(static listed => BytesOfKey + listed.Key.Length + listed.ValueBytes()), CancellationToken.None);
+        var worked = TimeSpan.FromTicks(Math.Min(_peers.Time.GetElapsedTime(began).Ticks, LongestPage.Ticks));
+        _next = Task.Delay((worked / _foreground.BackgroundShare(MaxSlowdown)) - worked, _peers.Time, CancellationToken.None);
         return page;
     }
 

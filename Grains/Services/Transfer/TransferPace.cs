@@ -14,12 +14,6 @@ internal sealed class TransferPace(int maxKeys, double maxSlowdown, TimeSpan cal
     /// <summary>A longer slice was held up, and must not cause a rest of many times its length.</summary>
     internal static readonly TimeSpan LongestSlice = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>The largest share while there are clients.</summary>
-    internal const double ShareWithClients = 0.75;
-
-    /// <summary>Beyond this many times their usual latency, the share falls in proportion.</summary>
-    internal const double Tolerated = 2;
-
     internal const int LeastKeys = 16;
 
     /// <summary>Timers fire late by about this much. The next slices make up for it.</summary>
@@ -52,8 +46,11 @@ internal sealed class TransferPace(int maxKeys, double maxSlowdown, TimeSpan cal
         }
     }
 
-    private double OwnShare => _fixedPercent is > 0 and var percent ? percent / 100.0
-        : foreground.HasClients ? Math.Max(ShareWithClients * Math.Min(1, Tolerated / foreground.Slowdown), 1 / maxSlowdown) : 1;
+    private double OwnShare => _fixedPercent is > 0 and var percent ? percent / 100.0 : foreground.BackgroundShare(maxSlowdown);
+
+    /// <summary>A limit that falls for this node's clients as the share does, by at most the given factor.</summary>
+    public BandwidthLimit Limit(long bytesPerSecond, double largestFall) =>
+        new(() => bytesPerSecond * foreground.BackgroundShare(largestFall), time);
 
     /// <summary>Fixes the share, or with null lets it follow the clients.</summary>
     public void Fix(int? percent)

@@ -20,7 +20,7 @@ internal sealed class Compaction(
     DotEpochs epochs,
     RecoveredLog state,
     LogStoreOptions options,
-    BackgroundPace pace,
+    BandwidthLimit pace,
     ILogger logger)
 {
     /// <summary>What writers wait for at most: a batch with copies.</summary>

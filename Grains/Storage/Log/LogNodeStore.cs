@@ -58,7 +58,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
         _log = new SegmentLog(directory, node, storeId, options, _epochs, time, logger);
         foreach (var segment in segments) _log.Add(segment);
         _commits = new GroupCommit<PendingRecord>(directory.RunAsync, WriteAsync, options);
-        var pace = new BackgroundPace(options.CompactionBytesPerSecond, maxSlowdown: 1, foreground: null, time);
+        var pace = new BandwidthLimit(() => options.CompactionBytesPerSecond, time);
         _upkeep = new IndexUpkeep(directory, _log, _commits, recovered, options, logger);
         _compaction = new Compaction(directory, _log, _commits, RangeOf, _upkeep, _epochs, recovered, options, pace, logger);
     }

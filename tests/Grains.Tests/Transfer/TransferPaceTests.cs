@@ -38,9 +38,9 @@ public sealed class TransferPaceTests
     public void The_share_falls_as_clients_wait_longer_but_not_below_the_floor()
     {
         Foreground.Run(_clients, _time, Slice, TimeSpan.FromSeconds(5));
-        Assert.Equal(TransferPace.ShareWithClients, _pace.Share, 0.01);
-        Foreground.Run(_clients, _time, 1.5 * TransferPace.Tolerated * Slice, ForegroundLatency.Window);
-        Assert.Equal(TransferPace.ShareWithClients / 1.5, _pace.Share, 0.01);
+        Assert.Equal(ForegroundLatency.ShareWithClients, _pace.Share, 0.01);
+        Foreground.Run(_clients, _time, 1.5 * ForegroundLatency.Tolerated * Slice, ForegroundLatency.Window);
+        Assert.Equal(ForegroundLatency.ShareWithClients / 1.5, _pace.Share, 0.01);
         Foreground.Run(_clients, _time, 100 * Slice, ForegroundLatency.Window);
         Assert.Equal(1 / Options.MaxSlowdown, _pace.Share);
         _pace.Fix(90);

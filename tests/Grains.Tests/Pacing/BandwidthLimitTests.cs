@@ -1,17 +1,17 @@
 namespace OrleansKv.Pacing;
 
-public sealed class BackgroundPaceTests
+public sealed class BandwidthLimitTests
 {
     private readonly ManualTime _time = new();
     private readonly ForegroundLatency _foreground;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly BackgroundPace _pace;
+    private readonly BandwidthLimit _pace;
 
-    public BackgroundPaceTests()
+    public BandwidthLimitTests()
     {
         SynchronizationContext.SetSynchronizationContext(null);
         _foreground = new ForegroundLatency(_time);
-        _pace = new BackgroundPace(bytesPerSecond: 1024, maxSlowdown: 4, _foreground, _time);
+        _pace = new BandwidthLimit(() => 1024 * _foreground.BackgroundShare(maxSlowdown: 4), _time);
     }
 
     [Fact]
@@ -41,10 +41,10 @@ public sealed class BackgroundPaceTests
     }
 
     [Theory]
-    [InlineData(1, 1)]
-    [InlineData(2, 2)]
+    [InlineData(1, 1.33)]
+    [InlineData(3, 2)]
     [InlineData(1_000, 4)]
-    public void Slow_requests_of_clients_slow_the_work_down_up_to_a_limit(int timesSlower, int slowdown)
+    public void Slow_requests_of_clients_slow_the_work_down_up_to_a_limit(int timesSlower, double slowdown)
     {
         WorkOn(TimeSpan.FromMilliseconds(1));
         Foreground.Run(_foreground, _time, TimeSpan.FromMilliseconds(timesSlower), ForegroundLatency.Window);
@@ -56,37 +56,12 @@ public sealed class BackgroundPaceTests
     }
 
     [Fact]
-    public void Work_gets_slower_step_by_step_while_clients_wait_and_faster_when_they_do_not()
-    {
-        WorkOn(TimeSpan.FromMilliseconds(10));
-        Foreground.Run(_foreground, _time, TimeSpan.FromMilliseconds(15), TimeSpan.FromSeconds(1));
-        Assert.InRange(CostOf(100), 1.9, 2.1);
-        Foreground.Run(_foreground, _time, TimeSpan.FromMilliseconds(15), TimeSpan.FromSeconds(1));
-        Assert.InRange(CostOf(100), 3.9, 4.1);
-        WorkOn(TimeSpan.FromMilliseconds(10));
-        Assert.InRange(CostOf(100), 0.95, 1.1);
-    }
-
-    [Fact]
     public async Task Stopping_ends_work_that_waits_and_that_comes_by()
     {
         var waiting = SpendAsync(1024);
         await _stopping.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => SpendAsync(1));
-    }
-
-    [Fact]
-    public void Work_that_begins_while_there_are_clients_begins_slowly()
-    {
-        Foreground.Run(_foreground, _time, TimeSpan.FromMilliseconds(10), TimeSpan.FromSeconds(5));
-        Assert.InRange(CostOf(100), 3.9, 4.1);
-        Foreground.Run(_foreground, _time, TimeSpan.FromMilliseconds(10), TimeSpan.FromSeconds(1));
-        Assert.InRange(CostOf(100), 1, 2);
-        Foreground.Run(_foreground, _time, TimeSpan.FromMilliseconds(10), TimeSpan.FromSeconds(1));
-        Assert.InRange(CostOf(100), 0.95, 1.1);
-        Foreground.Run(_foreground, _time, TimeSpan.FromMilliseconds(10), TimeSpan.FromSeconds(3));
-        Assert.InRange(CostOf(100), 3.9, 4.1);
     }
 
     [Fact]
@@ -101,7 +76,7 @@ public sealed class BackgroundPaceTests
     public void A_first_request_is_a_client_though_nobody_knows_yet_what_is_usual()
     {
         _foreground.Record(TimeSpan.FromMilliseconds(1));
-        Assert.InRange(CostOf(100), 3.9, 4.1);
+        Assert.InRange(CostOf(100), 1.3, 1.4);
     }
 
     /// <summary>Clients and work that go on for a while.</summary>

@@ -1,65 +1,6 @@
 namespace OrleansKv.Pacing;
 
 /// <summary>
-/// A bandwidth that work in the background keeps to, so that it yields to clients: each byte takes its time, longer while they wait longer than usual, and longer still while that does not help. Work
-/// that begins while there are clients begins slowly: how much they can bear is only known afterwards. Used from the turns of one activation only.
-/// </summary>
-/// <param name="bytesPerSecond">What may be moved in a second while clients wait no longer than usual.</param>
-/// <param name="maxSlowdown">The most by which the work is slowed down while they do; 1: never.</param>
-/// <param name="foreground">How long clients of this node wait; null where the work yields to nobody.</param>
-/// <param name="time">The clock.</param>
-internal sealed class BackgroundPace(long bytesPerSecond, double maxSlowdown, ForegroundLatency? foreground, TimeProvider time)
-{
-    /// <summary>How much longer than usual clients may wait before the work gets slower step by step.</summary>
-    private const double Tolerated = 1.2;
-
-    /// <summary>After so long without any, work begins anew.</summary>
-    private static readonly TimeSpan Break = TimeSpan.FromSeconds(2);
-
-    private const double StepUp = 2;
-    private const double StepDown = 0.8;
-
-    private TimeSpan? _paidUntil;
-    private TimeSpan _stepped;
-    private double _factor = 1;
-
-    /// <summary>What is moved within so long may come in one go.</summary>
-    public TimeSpan Burst { get; init; } = TimeSpan.FromMilliseconds(50);
-
-    /// <summary>Takes note of bytes that are moved, and completes when more may be.</summary>
-    /// <exception cref="OperationCanceledException">The work is to end here.</exception>
-    public Task SpendAsync(long bytes, CancellationToken stopping)
-    {
-        if (stopping.IsCancellationRequested) return Task.FromCanceled(stopping);
-        var now = time.GetElapsedTime(0);
-        var cost = TimeSpan.FromSeconds(bytes / (double)bytesPerSecond) * Math.Min(FactorAt(now), maxSlowdown);
-        var paidUntil = (_paidUntil > now ? _paidUntil.Value : now) + cost;
-        _paidUntil = paidUntil;
-        return paidUntil - now > Burst ? Task.Delay(paidUntil - now, time, stopping) : Task.CompletedTask;
-    }
-
-    private double FactorAt(TimeSpan now)
-    {
-        if (foreground is null) return 1;
-        var slowdown = foreground.Slowdown;
-        if (_paidUntil is not { } paidUntil || now - paidUntil > Break)
-        {
-            _stepped = now;
-            _factor = foreground.HasClients ? maxSlowdown : 1;
-        }
-
-        var steps = (now - _stepped) / ForegroundLatency.Window;
-        if (steps >= 1)
-        {
-            _stepped = now;
-            _factor = slowdown > Tolerated ? Math.Min(maxSlowdown, _factor * StepUp) : Math.Max(1, _factor * Math.Pow(StepDown, steps));
-        }
-
-        return Math.Max(_factor, slowdown);
-    }
-}
-
-/// <summary>
 /// Whether clients of this node wait longer than usual. Times are taken together a short while at a time, by their quadratic mean, in which the slow ones weigh most. What is usual follows quickly when
 /// requests get faster and in minutes when they get slower: otherwise the work that slows them down would itself become what is usual. Recorded by coordinators on many threads without a lock.
 /// </summary>
@@ -67,6 +8,12 @@ internal sealed class BackgroundPace(long bytesPerSecond, double maxSlowdown, Fo
 [System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed class ForegroundLatency(TimeProvider time)
 {
+    /// <summary>The largest share while there are clients.</summary>
+    internal const double ShareWithClients = 0.75;
+
+    /// <summary>Beyond this many times their usual latency, the share falls in proportion.</summary>
+    internal const double Tolerated = 2;
+
     /// <summary>So long requests are taken together.</summary>
     internal static readonly TimeSpan Window = TimeSpan.FromMilliseconds(250);
 
@@ -113,6 +60,10 @@ public sealed class ForegroundLatency(TimeProvider time)
             return usual != 0 && HasClients ? Math.Max(1, Volatile.Read(ref _recent) / usual) : 1;
         }
     }
+
+    /// <summary>The share of its full speed at which background work may run now.</summary>
+    internal double BackgroundShare(double maxSlowdown) =>
+        HasClients ? Math.Max(ShareWithClients * Math.Min(1, Tolerated / Slowdown), 1 / maxSlowdown) : 1;
 
     /// <summary>One thread closes a window; what others record in the same moment counts for this one or the next.</summary>
     private void CloseWindow(long now)
