@@ -23,6 +23,24 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
     public Task<RegisterResult> RunAsync(ObjectKey key, int n, RegisterOperation operation, DateTimeOffset deadline) =>
         new Attempts(peers, links, key, n, operation, deadline).RunAsync();
 
+    /// <summary>
+    /// Reads the keys that a listing or a scan is unsure of. Where replicas differ, one may hold a write that is never chosen, and only
+    /// consensus can tell. False if a read failed.
+    /// </summary>
+    public async Task<bool> TryReadEachAsync(
+        string bucket, IEnumerable<string> keys, int n, Func<DateTimeOffset> deadline, Action<string, RegisterAnswer> take)
+    {
+        const int ReadsAtOnce = 32;
+        foreach (var some in keys.Chunk(ReadsAtOnce))
+        {
+            var results = await Task.WhenAll(some.Select(key => RunAsync((bucket, key), n, RegisterOperation.Read, deadline())));
+            if (Array.Exists(results, static result => result.Error is not null)) return false;
+            foreach (var (key, result) in some.Zip(results)) take(key, result.Answer!);
+        }
+
+        return true;
+    }
+
     /// <summary>Changes a transaction's entry. The answer's number is its <see cref="TransactionState"/>.</summary>
     public Task<RegisterResult> DecideAsync(TransactionId id, TableAction action, DateTimeOffset deadline) =>
         DecideAsync(peers, links, id, action, deadline);

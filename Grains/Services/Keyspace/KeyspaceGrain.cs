@@ -145,16 +145,13 @@ internal sealed class KeyspaceGrain(
     private async Task<(List<FoundKey> Keys, long Next)?> ListLiveAsync(QuorumScan scan, long from, long to, int maxKeys)
     {
         if (await scan.ListAsync(from, to, maxKeys) is not var (keys, next)) return null;
-        // Fewer than deletes, because each answer has a value in it.
-        foreach (var some in Enumerable.Range(0, keys.Count).Where(i => keys[i].State == Liveness.Unsure).Chunk(KeysAtOnce / 8))
-        {
-            var reads = some.Select(i => registers.RunAsync((scan.Bucket, keys[i].Name), scan.N, RegisterOperation.Read, Deadline));
-            foreach (var (i, (error, read, _)) in some.Zip(await Task.WhenAll(reads)))
-            {
-                if (error is not null) return null;
-                if (read!.Content is { } content) keys[i] = keys[i] with { State = ReplicaScan.StateOfLive(content) };
-            }
-        }
+        var unsure = Enumerable.Range(0, keys.Count).Where(i => keys[i].State == Liveness.Unsure).ToDictionary(i => keys[i].Name);
+        if (!await registers.TryReadEachAsync(scan.Bucket, unsure.Keys, scan.N, () => Deadline, Take)) return null;
         return (keys.FindAll(static key => key.State is Liveness.Live or Liveness.Expiring), next);
+
+        void Take(string key, RegisterAnswer read)
+        {
+            if (read.Content is { } content) keys[unsure[key]] = keys[unsure[key]] with { State = ReplicaScan.StateOfLive(content) };
+        }
     }
 }

@@ -86,17 +86,9 @@ internal sealed class RangeListing(
             if (read < unread.Count) end = unread[read];
         }
 
-        // Where replicas of a linearizable key differ, one may hold a write that is never chosen. Only consensus can tell.
         var unsure = names.Take(properties.Consistency == Consistency.Linearizable ? end : 0).Where(name => !name.IsSame || IsUnread(name));
-        foreach (var some in unsure.Chunk(4 * ReadsAtOnce))
-        {
-            var reads = some.Select(name => registers.RunAsync((bucket, name.Name), properties.N, RegisterOperation.Read, deadline));
-            foreach (var (name, (error, read, _)) in some.Zip(await Task.WhenAll(reads)))
-            {
-                if (error is not null) return null;
-                sets[name.Name] = VersionSet.Empty with { Siblings = read!.Content is null ? [] : [RegisterRecords.VersionOf(read)] };
-            }
-        }
+        if (!await registers.TryReadEachAsync(bucket, unsure.Select(static name => name.Name), properties.N, () => deadline, Take))
+            return null;
 
         // A key that those who listed it no longer have is damaged there, or was forgotten since. An ordinary read tells which.
         for (var i = 0; i < end; i++)
@@ -128,6 +120,9 @@ internal sealed class RangeListing(
         return new RangePage(keys, end == 0 ? null : names[end - 1].Name, isLast && end == names.Count);
 
         bool IsUnread(FoundName name) => (withValues || !name.HasValue) && !sets.ContainsKey(name.Name);
+
+        void Take(string key, RegisterAnswer read) =>
+            sets[key] = VersionSet.Empty with { Siblings = read.Content is null ? [] : [RegisterRecords.VersionOf(read)] };
     }
 
     /// <summary>
