@@ -32,6 +32,10 @@ public sealed record RequestError(
     [Id(7)]
     internal bool IsLocked { get; init; }
 
+    /// <summary>A read found all copies damaged, so no retry helps. Only the coordinator's node knows this.</summary>
+    [field: NonSerialized]
+    internal bool IsLost { get; init; }
+
     internal RequestError NotDone() => this with { Outcome = FailureOutcome.NotDone };
 
     /// <summary>True for a read that fails until somebody changes the value: replicas are not the reason.</summary>

@@ -13,8 +13,6 @@ namespace OrleansKv.Coordination;
 /// </summary>
 internal sealed partial class QuorumRead
 {
-    public const string DamagedCopy = "The replica's value does not match its checksum.";
-
     /// <summary>Longer pauses would give up much of the request's time.</summary>
     internal static readonly Backoff Retry = Backoff.FromMilliseconds(50, 400);
 
@@ -32,6 +30,7 @@ internal sealed partial class QuorumRead
     private RingRefusals? _refusals;
     private List<Task>? _awaited;
     private int _damaged = -1;
+    private int _damagedCopies;
 
     /// <summary>
     /// The one fallback that is asked because a home replica is slow (Dean and Barroso, "The Tail at Scale"); -1 for none. The home replica
@@ -123,6 +122,7 @@ internal sealed partial class QuorumRead
                 read.MetIncomplete = read.Quorum.Outcomes()[..read._homes.Length].Any(static home => home.Status is ReplicaStatus.Pending or ReplicaStatus.TimedOut or ReplicaStatus.Failed);
             }
 
+            if (read._damagedCopies >= read._homes.Length) error = error with { IsLost = true };
             // What the attempt before met says more than that the deadline cut this one off.
             if (error.Code == KvErrorCode.DeadlineExceeded) return (missed is null || read.Quorum.IsMet ? error : missed with { Code = error.Code, Detail = error.Detail }, null);
             if (read._refusals is { } refusals && await refusals.IsRingLearnedAsync() && peers.Time.GetUtcNow() < deadline)
@@ -304,8 +304,9 @@ internal sealed partial class QuorumRead
                 // Damaged there or on the way: it counts as missing, and gets back what the others hold.
                 _answers.Keep(replica, VersionSet.Empty);
                 if (replica < _homes.Length) _damaged = replica;
+                _damagedCopies++;
                 AskInstead(replica);
-                Quorum.Close(replica, ReplicaStatus.Refused, DamagedCopy);
+                Quorum.Close(replica, ReplicaStatus.Refused, "The replica's value does not match its checksum.");
                 break;
         }
 

@@ -97,7 +97,7 @@ internal sealed class RangeListing(
             if (!IsUnread(name)) continue;
             var (error, set) = await reader.ReadAsync(new DataTarget((bucket, name.Name), properties, IsSloppy: true, deadline));
             if (error is null) sets[name.Name] = set!;
-            else if (!IsLost(error)) return null;
+            else if (!error.IsLost) return null;
             else if (!withValues) names[i] = name with { HasValue = true };
             else if (i > 0) end = i;
             else return new RangePage([new ListedKey(name.Name, [])], name.Name, IsLast: false, Lost);
@@ -178,16 +178,12 @@ internal sealed class RangeListing(
         if (isThere) return (null, new ListedKey(name, []));
         var target = new DataTarget(new ObjectKey(bucket, name), properties, IsSloppy: true, deadline);
         var (error, value) = await values.ReadAsync(target);
-        if (error is not null && IsLost(error)) error = Lost;
+        if (error is { IsLost: true }) error = Lost;
         // What cannot be read is there.
         if (error is not null) return !withValues && error.IsOfValue() ? (null, new ListedKey(name, [])) : (error, null);
         if (value is null) return (null, null);
         return (null, new ListedKey(name, withValues ? [DataValues.ContentOf(value)] : []));
     }
-
-    /// <summary>Whether all copies are damaged. No retry helps then, so the listing names the key and goes on.</summary>
-    private bool IsLost(RequestError error) =>
-        error.Replicas.Count(static each => each.Detail == QuorumRead.DamagedCopy) >= reader.Peers.Ring.Snapshot.ReplicasOf(properties.N);
 
     /// <summary>Reads keys: all of them, or as many as a page may have values of; null when a replica does not answer.</summary>
     private async Task<int?> ReadAsync(RangeReplicas replicas, ImmutableArray<string> keys, bool isOne, Dictionary<string, VersionSet> sets)
