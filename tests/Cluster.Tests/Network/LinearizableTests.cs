@@ -7,11 +7,18 @@ namespace OrleansKv.Cluster.Network;
 
 public sealed class LinearizableTests(ITestOutputHelper output) : NetworkTest(output)
 {
+    internal static DrillSettings OneOfEachFault { get; } = SettingsOf(seconds: 0) with { StepTime = TimeSpan.FromSeconds(4) };
+
+    [NetworkFact]
+    [Trait("Part", "slow"), Trait("Part", "real")]
+    public Task Calls_are_linearizable_under_one_fault_of_each_kind() => CheckAsync(OneOfEachFault with { Connections = 10, Names = 20 });
+
     [NetworkFact]
     [Trait("Part", "slow")]
-    public async Task Calls_are_linearizable_under_splits_one_way_cuts_kills_and_freezes()
+    public Task Calls_are_linearizable_under_splits_one_way_cuts_kills_and_freezes() => CheckAsync(SettingsOf(seconds: 100));
+
+    private async Task CheckAsync(DrillSettings settings)
     {
-        var settings = SettingsOf(seconds: 100);
         await using var history = Environment.GetEnvironmentVariable("KV_TEST_HISTORY") is { Length: > 0 } path ? File.Create(path) : null;
         await StartNodesAsync();
 

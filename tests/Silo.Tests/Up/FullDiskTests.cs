@@ -9,6 +9,7 @@ public sealed class FullDiskTests
     private const int ValueBytes = 200_000;
 
     [MountFact]
+    [Trait("Part", "real")]
     public async Task A_full_disk_refuses_writes_loses_nothing_and_takes_writes_again_after_deletes()
     {
         using var data = new DataDirectory();

@@ -25,13 +25,23 @@ public sealed partial class KillTests(PostgresServer postgres) : IClassFixture<P
     public Task Twenty_kills_under_load_lose_nothing() => KillAgainAndAgainAsync(() => Start("--data", _data.Info.FullName), kills: 20);
 
     [Fact]
+    [Trait("Part", "slow"), Trait("Part", "real")]
+    public Task Three_kills_of_a_single_node_under_puts_and_deletes_change_no_read_and_no_listing() => KillLoneNodeAsync(kills: 3);
+
+    [Fact]
     [Trait("Part", "slow")]
     public async Task Fifty_kills_of_a_single_node_under_puts_deletes_and_compaction_change_no_read_and_no_listing()
+    {
+        await KillLoneNodeAsync(kills: 50);
+        Assert.Empty(_data.Info.GetFiles("0000000001.log"));
+    }
+
+    private async Task KillLoneNodeAsync(int kills)
     {
         await using var node = new LoneNode(_data.Info.FullName);
         var (keys, random) = (new KnownKeys(node), new Random(1));
         await node.CreateAsync();
-        for (var kill = 0; kill < 50; kill++)
+        for (var kill = 0; kill < kills; kill++)
         {
             await keys.ChangeAsync(random.Next(100, 4_000), node.KillAsync);
             await node.StartAsync();
@@ -39,8 +49,6 @@ public sealed partial class KillTests(PostgresServer postgres) : IClassFixture<P
             // A kill must cost a replay, and no rebuild.
             Assert.DoesNotContain("The index cannot be used", node.Log);
         }
-
-        Assert.Empty(_data.Info.GetFiles("0000000001.log"));
     }
 
     [Fact]

@@ -12,15 +12,21 @@ public sealed class BankTests(ITestOutputHelper output) : NetworkTest(output)
     private int? _leftovers;
 
     [NetworkFact]
-    public async Task Transfers_keep_the_sum_and_leave_no_record_under_splits_kills_and_freezes()
+    [Trait("Part", "real")]
+    public Task Transfers_keep_the_sum_under_one_fault_of_each_kind() => TransferAsync(LinearizableTests.OneOfEachFault, count: 10);
+
+    [NetworkFact]
+    public Task Transfers_keep_the_sum_and_leave_no_record_under_splits_kills_and_freezes() =>
+        TransferAsync(LinearizableTests.SettingsOf(seconds: 600), count: 50);
+
+    private async Task TransferAsync(DrillSettings faults, int count)
     {
-        const int Clients = 50;
         // The drill brings the faults. Its own few clients check requests for one key beside the transactions.
-        var settings = LinearizableTests.SettingsOf(seconds: 600) with { Connections = 5, Names = 0 };
+        var settings = faults with { Connections = 5, Names = 0 };
         var (bank, seeds) = (await OpenBankAsync(), new Random(settings.Seed));
         var drill = new ConsensusDrill(new Hosts(Nodes, Router), settings, line => Say($"{line}; transactions: {bank.TakeOutcomes()}"));
         using var stop = new CancellationTokenSource();
-        var clients = Task.WhenAll(Enumerable.Range(0, Clients)
+        var clients = Task.WhenAll(Enumerable.Range(0, count)
             .Select(client => bank.RunClientAsync(client, client % Nodes.Length, new Random(seeds.Next()), stop.Token)));
         ConsensusReport report;
         try
