@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the tests that `./kv test` has built, several processes at once, and ends with one line for all.
-# Usage: run.sh [core|rest|quick|real|slow|FILTER]. KV_TEST_JOBS is the number of test processes that run clusters at the same time.
+# Usage: run.sh [core|rest|quick|real|slow|in-turn|FILTER]. KV_TEST_JOBS is the number of test processes that run clusters at the same time.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -23,6 +23,8 @@ core_words() {
   esac
 }
 
+assembly_of() { echo "artifacts/bin/$1.Tests/release/OrleansKv.${1#OrleansKv.}.Tests.dll"; }
+
 # A job is PROJECT, or PROJECT:FILTER for a part of it. Prints its log in one piece when it has ended.
 run_job() {
   local project=${1%%:*} chosen=$KV_TEST_FILTER words log
@@ -37,12 +39,37 @@ run_job() {
   [ "$project" != Simulation ] || export DOTNET_gcServer=0 DOTNET_gcConcurrent=0 DOTNET_GCgen0size=0x10000000
   log=$(mktemp "$KV_TEST_LOGS/running/$project.XXXXXX")
   # A crash of the test process counts as a failure, although no test reports one.
-  dotnet test "artifacts/bin/$project.Tests/release/OrleansKv.${project#OrleansKv.}.Tests.dll" --nologo \
+  dotnet test "$(assembly_of "$project")" --nologo \
     ${chosen:+--filter "$chosen"} >"$log" 2>&1 || grep -q '^Failed! ' "$log" || echo "Failed! $1 was aborted. Failed: 1" >>"$log"
   sed -E '/^(VSTest version|Starting test execution|Test run for|A total of|No test matches|$)/d' "$log"
+  if [ "$KV_TEST_SUITE" = in-turn ] && grep -q '^Passed! ' "$log" && ! grep -q '^Failed! ' "$log"; then
+    cp "$log" "$KV_TEST_PASSED/$1.passed"
+  fi
   mv "$log" "$KV_TEST_LOGS/ended"
 }
-export -f any_of none_of core_words run_job
+export -f any_of none_of core_words assembly_of run_job
+
+# A job for each class with slow tests. Those of Tool stay together, because they share the packages that the first one builds.
+slow_jobs() {
+  local project
+  for project in tests/*.Tests; do
+    project=$(basename "$project" .Tests)
+    [ "$project" != Tool ] || { echo Tool; continue; }
+    dotnet test "$(assembly_of "$project")" --nologo --list-tests --filter Part=slow \
+      | sed -nE "s/^    ([[:alnum:]_.+]+\.)\w+(\(.*)?$/$project:FullyQualifiedName~\1/p" | sort -u || return
+  done
+}
+
+# Queues the slow jobs that no earlier run has passed. The logs of the others count as if they had just ended.
+resume() {
+  local all job
+  mkdir -p "$KV_TEST_PASSED"
+  all=$(slow_jobs)
+  for job in $all; do
+    if [ -f "$KV_TEST_PASSED/$job.passed" ]; then cp "$KV_TEST_PASSED/$job.passed" "$KV_TEST_LOGS/ended"; else alone+=("$job"); fi
+  done
+  echo "kv: ${#alone[@]} of $(wc -l <<<"$all") jobs are left. Remove $KV_TEST_PASSED to run all again."
+}
 
 # NICENESS COUNT JOBS: runs so many jobs at once, in the background. They get a process group of their own, since `dotnet test` does
 # not pass a signal on to the tests.
@@ -62,7 +89,7 @@ finish() {
 }
 
 show_progress() {
-  local all=$((${#alone[@]} + ${#clusters[@]} + ${#computing[@]})) ended running
+  local all=$(($1 + ${#alone[@]} + ${#clusters[@]} + ${#computing[@]})) ended running
   while sleep 30 && kill -0 $$ 2>/dev/null; do
     ended=$(ls "$KV_TEST_LOGS/ended" | wc -l)
     running=$(ls "$KV_TEST_LOGS/running" | sed 's/\.[^.]*$//' | sort -u | xargs)
@@ -102,16 +129,20 @@ case "$KV_TEST_SUITE" in
   real) KV_TEST_FILTER='Part=real' at_once=1 alone=(Cluster Tool Silo) clusters=() computing=() ;;
   # Slow tests put their clusters under load.
   slow) KV_TEST_FILTER='' at_once=2 ;;
+  in-turn) KV_TEST_FILTER='Part=slow' at_once=1 alone=() clusters=() computing=() ;;
   *) KV_TEST_FILTER=$1 at_once=2 ;;
 esac
 KV_TEST_LOGS=$(mktemp -d)
 mkdir "$KV_TEST_LOGS"/{running,ended}
-export KV_TEST_SUITE KV_TEST_FILTER KV_TEST_LOGS DOTNET_CLI_UI_LANGUAGE=en
+export KV_TEST_SUITE KV_TEST_FILTER KV_TEST_LOGS KV_TEST_PASSED=${KV_TEST_PASSED:-artifacts/passed-tests} DOTNET_CLI_UI_LANGUAGE=en
 trap 'for group in $(jobs -p); do kill -- "-$group" 2>/dev/null || true; done; rm -rf "$KV_TEST_LOGS"' EXIT
 trap 'exit 130' INT
 
+[ "$KV_TEST_SUITE" != in-turn ] || resume
+resumed=$(ls "$KV_TEST_LOGS/ended" | wc -l)
+
 set -m
-show_progress >&2 &
+show_progress "$resumed" >&2 &
 progress=$!
 set +m
 
@@ -134,3 +165,5 @@ awk '
   }
   END { if (skipped) printf "%d left out\n", skipped; printf "%d passed, %d failed\n", passed, failed; exit (failed > 0 || passed == 0) }
 ' "$KV_TEST_LOGS"/ended/*
+# All have passed, so the next run starts anew.
+[ "$KV_TEST_SUITE" != in-turn ] || rm -f "$KV_TEST_PASSED"/*.passed

@@ -74,6 +74,29 @@ public sealed partial class TestSuiteTests : IDisposable
         Assert.Equal((expected, lastLine), (code, output.Trim().Split('\n')[^1]));
     }
 
+    [Fact]
+    public async Task Slow_tests_in_turn_resume_with_those_that_have_not_passed_and_then_start_anew()
+    {
+        Assert.Equal((1, 3, "6 passed, 1 failed"), await RunAsync($"{Passes}; exit 134"));
+        Assert.Equal((0, 1, "6 passed, 0 failed"), await RunAsync(Passes));
+        Assert.Equal((0, 3, "6 passed, 0 failed"), await RunAsync(Passes));
+
+        async Task<(int Code, int Jobs, string LastLine)> RunAsync(string second)
+        {
+            var suite = Suite("in-turn", $"""
+                case "$*" in
+                  */Redis.Tests/*--list-tests*) printf '    %s\n' Kv.First.One Kv.First.Two 'Kv.Second.Three(text: "a.b")' ;;
+                  *--list-tests*) ;;
+                  *'~Kv.Second.)') echo "$*"; {second} ;;
+                  *) echo "$*"; {Passes} ;;
+                esac
+                """);
+            suite.Environment["KV_TEST_PASSED"] = Path.Combine(_directory.FullName, "passed");
+            var (code, output, _) = await suite.RunAsync();
+            return (code, Call().Count(output), output.Trim().Split('\n')[^1]);
+        }
+    }
+
     private async Task<Job[]> JobsAsync(string suite)
     {
         var output = await Suite(suite, $"echo \"$*\"; {Passes}").SucceedAsync();
