@@ -22,7 +22,8 @@ internal sealed class ConsensusReport
         var slowest = failovers.DefaultIfEmpty().Max();
 
         // Two winners, or a number given twice, are violations too. They are counted only for the reader.
-        IsWell = violations.Count == 0 && problems.Count == 0 && slowest <= FailoverLimit;
+        IsCorrect = violations.Count == 0 && problems.Count == 0;
+        IsWell = IsCorrect && slowest <= FailoverLimit;
         Lines =
         [
             .. violations.Take(Shown),
@@ -38,6 +39,9 @@ internal sealed class ConsensusReport
             IsWell ? "Passed." : "FAILED.",
         ];
     }
+
+    /// <summary>All was linearizable, and the cluster recovered from each fault, however long a failover took.</summary>
+    public bool IsCorrect { get; }
 
     public bool IsWell { get; }
 

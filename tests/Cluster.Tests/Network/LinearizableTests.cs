@@ -7,17 +7,19 @@ namespace OrleansKv.Cluster.Network;
 
 public sealed class LinearizableTests(ITestOutputHelper output) : NetworkTest(output)
 {
+    /// <summary>For CI, whose machine may be slow. Only the long runs also judge how fast a failover is.</summary>
     internal static DrillSettings OneOfEachFault { get; } = SettingsOf(seconds: 0) with { StepTime = TimeSpan.FromSeconds(4) };
 
     [NetworkFact]
     [Trait("Part", "slow"), Trait("Part", "real")]
-    public Task Calls_are_linearizable_under_one_fault_of_each_kind() => CheckAsync(OneOfEachFault with { Connections = 10, Names = 20 });
+    public Task Calls_are_linearizable_under_one_fault_of_each_kind() =>
+        CheckAsync(OneOfEachFault with { Connections = 10, Names = 20 }, isTimed: false);
 
     [NetworkFact]
     [Trait("Part", "slow")]
-    public Task Calls_are_linearizable_under_splits_one_way_cuts_kills_and_freezes() => CheckAsync(SettingsOf(seconds: 100));
+    public Task Calls_are_linearizable_under_splits_one_way_cuts_kills_and_freezes() => CheckAsync(SettingsOf(seconds: 100), isTimed: true);
 
-    private async Task CheckAsync(DrillSettings settings)
+    private async Task CheckAsync(DrillSettings settings, bool isTimed)
     {
         await using var history = Environment.GetEnvironmentVariable("KV_TEST_HISTORY") is { Length: > 0 } path ? File.Create(path) : null;
         await StartNodesAsync();
@@ -26,7 +28,7 @@ public sealed class LinearizableTests(ITestOutputHelper output) : NetworkTest(ou
 
         foreach (var line in report.Lines) Say(line);
         foreach (var node in Nodes) node.AssertNotEnded();
-        Assert.True(report.IsWell, string.Join('\n', report.Lines));
+        Assert.True(isTimed ? report.IsWell : report.IsCorrect, string.Join('\n', report.Lines));
     }
 
     [NetworkFact]

@@ -13,13 +13,14 @@ public sealed class BankTests(ITestOutputHelper output) : NetworkTest(output)
 
     [NetworkFact]
     [Trait("Part", "real")]
-    public Task Transfers_keep_the_sum_under_one_fault_of_each_kind() => TransferAsync(LinearizableTests.OneOfEachFault, count: 10);
+    public Task Transfers_keep_the_sum_under_one_fault_of_each_kind() =>
+        TransferAsync(LinearizableTests.OneOfEachFault, count: 10, isTimed: false);
 
     [NetworkFact]
     public Task Transfers_keep_the_sum_and_leave_no_record_under_splits_kills_and_freezes() =>
-        TransferAsync(LinearizableTests.SettingsOf(seconds: 600), count: 50);
+        TransferAsync(LinearizableTests.SettingsOf(seconds: 600), count: 50, isTimed: true);
 
-    private async Task TransferAsync(DrillSettings faults, int count)
+    private async Task TransferAsync(DrillSettings faults, int count, bool isTimed)
     {
         // The drill brings the faults. Its own few clients check requests for one key beside the transactions.
         var settings = faults with { Connections = 5, Names = 0 };
@@ -43,7 +44,7 @@ public sealed class BankTests(ITestOutputHelper output) : NetworkTest(output)
         await CloseAsync(bank);
         // About two cycles of faults. Most faults keep some clients from some accounts.
         bank.AssertProgress(TimeSpan.FromMinutes(4));
-        Assert.True(report.IsWell, string.Join('\n', report.Lines));
+        Assert.True(isTimed ? report.IsWell : report.IsCorrect, string.Join('\n', report.Lines));
     }
 
     [NetworkFact]
