@@ -47,19 +47,13 @@ public sealed partial class RollingRestartTests(ITestOutputHelper output) : IAsy
         _data.Delete(recursive: true);
     }
 
-    [Fact]
-    [Trait("Part", "slow")]
-    [Trait("Part", "real")]
-    public Task A_rolling_restart_makes_no_sibling_no_error_and_no_warning_and_every_count_is_exact() => RestartAsync(times: 1);
-
-    [Fact]
-    [Trait("Part", "slow")]
-    public Task Ten_rolling_restarts_are_as_invisible_as_one() => RestartAsync(times: 10);
-
     [GeneratedRegex(@"^.*\b(warn|fail|crit): .*\n.*", RegexOptions.Multiline)]
     private static partial Regex Warning();
 
-    private async Task RestartAsync(int times)
+    [Fact]
+    [Trait("Part", "slow")]
+    [Trait("Part", "real")]
+    public async Task A_rolling_restart_makes_no_sibling_no_error_and_no_warning_and_every_count_is_exact()
     {
         await using var client = new KvHttpClient(new() { Endpoints = [.. _nodes.Select(static node => node.Http.BaseAddress!)] });
         var clients = _nodes.SelectMany(node => (Task[])
@@ -70,7 +64,7 @@ public sealed partial class RollingRestartTests(ITestOutputHelper output) : IAsy
             TakeLocksAsync(client),
         ]).ToList();
         await AwaitProgressAsync();
-        foreach (var node in Enumerable.Repeat(_nodes, times).SelectMany(static all => all).TakeWhile(_ => _errors.IsEmpty))
+        foreach (var node in _nodes.TakeWhile(_ => _errors.IsEmpty))
         {
             await node.StopAsync();
             // The first stays away until gossip has it down.

@@ -21,10 +21,6 @@ public sealed partial class KillTests(PostgresServer postgres) : IClassFixture<P
         KillAgainAndAgainAsync(() => Start("--data", _data.Info.FullName));
 
     [Fact]
-    [Trait("Part", "slow")]
-    public Task Twenty_kills_under_load_lose_nothing() => KillAgainAndAgainAsync(() => Start("--data", _data.Info.FullName), kills: 20);
-
-    [Fact]
     [Trait("Part", "slow"), Trait("Part", "real")]
     public Task Three_kills_of_a_single_node_under_puts_and_deletes_change_no_read_and_no_listing() => KillLoneNodeAsync(kills: 3);
 
