@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.InteropServices;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Log;
 using OrleansKv.Versioning;
@@ -33,7 +34,7 @@ internal sealed class BulkReplicas(Peers peers)
         }
 
         await Task.WhenAll(reads);
-        return new BulkProbeDone([.. answers]);
+        return new BulkProbeDone(ImmutableCollectionsMarshal.AsImmutableArray(answers));
 
         async Task ReadAsync(int i) => Note(i, await peers.Own(keys[i].Range).ReadAsync(new(bucket, keys[i].Key), keys[i].RingVersion));
 
@@ -74,7 +75,7 @@ internal sealed class BulkReplicas(Peers peers)
             };
             return peers.Own(merge.Key.Range).MergeAsync(command);
         }));
-        return new BulkMergeDone([.. statuses]);
+        return new BulkMergeDone(ImmutableCollectionsMarshal.AsImmutableArray(statuses));
     }
 
     internal static WriteReply Decode(BulkMinted minted) => minted.Set is { } bytes && Decode(bytes) is var set

@@ -82,9 +82,15 @@ internal sealed class ReplicaReference(int range, string node, Peers peers)
     /// <summary>
     /// Calls many replicas of this one's node. A late ping neither prevents nor ends the call: single writes would load a busy node more.
     /// </summary>
-    public async Task<LinkMessage> SendAsync(BulkCall call) => await Link.ProveAsync() || Link.HasAnswered
-        ? await CallAsync(call, static reply => reply, onEarly: static _ => { })
-        : throw new IOException("The node is down.");
+    public Task<LinkMessage> SendAsync(BulkCall call)
+    {
+        return Link.IsProven() ? SendNowAsync(call) : SendOnceProvenAsync(call);
+
+        Task<LinkMessage> SendNowAsync(BulkCall bulk) => CallAsync(bulk, static reply => reply, onEarly: static _ => { });
+
+        async Task<LinkMessage> SendOnceProvenAsync(BulkCall bulk) =>
+            await Link.ProveAsync() || Link.HasAnswered ? await SendNowAsync(bulk) : throw new IOException("The node is down.");
+    }
 
     /// <summary>A minter's reply, without the value that its caller has.</summary>
     public static MintDone Shorten(WriteReply reply, ValueContent sent, bool isEarly) =>
