@@ -11,7 +11,7 @@ namespace OrleansKv.Redis;
 /// <summary>Creates, scans, counts and flushes Redis databases, on the node that took the command.</summary>
 [StatelessWorker(1), Reentrant, GrainDirectory(PinnedPlacement.Directory), KeepAlive]
 internal sealed class KeyspaceGrain(
-    Peers peers, NodeLinks links, NodeScan own, Registers registers, BucketLookup buckets, NodeCatalog catalog, BucketChanges changes)
+    Peers peers, NodeLinks links, Registers registers, BucketLookup buckets, NodeCatalog catalog, BucketChanges changes)
     : Grain, IKeyspaceGrain
 {
     private const int KeysAtOnce = 256;
@@ -139,7 +139,7 @@ internal sealed class KeyspaceGrain(
     }
 
     private QuorumScan? ScanOf(string bucket) => catalog.FindWritten(bucket)?.Properties is { Consistency: Consistency.Linearizable } known
-        ? new QuorumScan(peers, links, own, bucket, known.N)
+        ? new QuorumScan(peers, links, bucket, known.N)
         : null;
 
     private async Task<(List<FoundKey> Keys, long Next)?> ListLiveAsync(QuorumScan scan, long from, long to, int maxKeys)

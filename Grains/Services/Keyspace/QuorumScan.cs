@@ -8,7 +8,7 @@ namespace OrleansKv.Redis;
 internal readonly record struct FoundKey(long Position, string Name, Liveness State);
 
 /// <summary>Scans a linearizable bucket at a majority of each range's replicas. Null means that some range had none in time.</summary>
-internal sealed class QuorumScan(Peers peers, NodeLinks links, NodeScan own, string bucket, int n)
+internal sealed class QuorumScan(Peers peers, NodeLinks links, string bucket, int n)
 {
     /// <summary>The most keys of one answer.</summary>
     public const int MaxKeys = 1_024;
@@ -70,11 +70,6 @@ internal sealed class QuorumScan(Peers peers, NodeLinks links, NodeScan own, str
         return null;
     }
 
-    private async Task<LinkMessage?> CallAsync(string node, ScanCall call)
-    {
-        var wait = peers.Options.ReplicaTimeout;
-        if (node != peers.Node) return links.To(node).IsUp() ? await links.To(node).CallAsync(call, wait) : null;
-        var serving = own.ServeAsync(call);
-        return await Waits.EndsWithinAsync(serving, wait, peers.Time) ? await serving : null;
-    }
+    private async Task<LinkMessage?> CallAsync(string node, ScanCall call) =>
+        links.To(node).IsUp() ? await links.To(node).CallAsync(call, peers.Options.ReplicaTimeout) : null;
 }
