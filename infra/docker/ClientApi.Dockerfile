@@ -4,7 +4,7 @@ ARG REGISTRY=
 FROM ${REGISTRY}dotnet/sdk:10.0 AS build
 WORKDIR /source
 COPY . .
-# The build has no Git history to take the version from.
+# Optional: another version than the release's.
 ARG KV_VERSION=
 RUN --mount=type=cache,target=/root/.nuget/packages,sharing=locked \
     dotnet publish Client.Api/Client.Api.csproj -c Release -p:UseAppHost=false -o /app

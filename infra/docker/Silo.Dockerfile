@@ -4,7 +4,7 @@ ARG REGISTRY=
 FROM ${REGISTRY}dotnet/sdk:10.0 AS build
 WORKDIR /source
 COPY . .
-# The build has no Git history to take the version from.
+# Optional: another version than the release's.
 ARG KV_VERSION=
 # Leaves out RocksDB for other platforms.
 ARG KvThisPlatformOnly=true

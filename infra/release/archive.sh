@@ -33,7 +33,7 @@ fill() {
   local unused=librocksdb-musl.so
   mkdir "$1"
   cp -R "$tool" "$1/lib"
-  cp -R LICENSE docs infra/release/{README.txt,THIRD-PARTY-NOTICES.txt,licenses} "$1"
+  cp -R LICENSE CHANGELOG.md docs infra/release/{README.txt,THIRD-PARTY-NOTICES.txt,licenses} "$1"
   # RocksDB keeps its builds for glibc and musl in one folder.
   [[ "$2" != *-musl-* ]] || unused=librocksdb.so
   find "$1/lib/runtimes" -path '*/runtimes/*/native/*' \( ! -path "*/${2/-musl/}/native/*" -o -name "$unused" \) -delete

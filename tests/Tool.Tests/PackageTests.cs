@@ -94,7 +94,8 @@ public sealed class PackageTests(BuiltPackages packages)
         Assert.Contains((await packages.RunAsync(RepositoryFiles.Root, "git", "rev-parse", "HEAD")).Trim(), await packages.RunAsync(packages.Directory, tool, "--version"), StringComparison.Ordinal);
 
         Assert.NotEqual("0.2.0", packages.Version);
-        Assert.Contains(packages.Version, await packages.RunAsync(packages.Directory, tool, "--version"), StringComparison.Ordinal);
+        var release = (await packages.RunAsync(packages.Directory, tool, "--version")).Split('+')[0];
+        Assert.StartsWith($"{release}.", $"{packages.Version}.", StringComparison.Ordinal);
 
         // `kv cluster` starts the tool's other programs, and Orleans reads their deps.json.
         Assert.All(
