@@ -13,8 +13,8 @@ internal static partial class NodeCommand
     [
         ("kill", "Ends a node as a crash would."),
         ("restart", "Starts a node again."),
-        ("pause", "Lets a node stand still. Needs `up --faults`."),
-        ("resume", "Lets it go on."),
+        ("pause", "Pauses a node. Needs `up --faults`."),
+        ("resume", "Ends a pause."),
         ("cut", "Cuts a node off from all others. Needs `up --faults`."),
         ("heal", "Ends a cut."),
         ("wipe", "Empties the disk of a node that was killed. Needs `up --faults`."),
@@ -23,7 +23,7 @@ internal static partial class NodeCommand
 
     public static Command Create(TextWriter output)
     {
-        var command = new Command("node", "Ends, starts and disturbs nodes of a cluster that `up` runs, and changes which nodes are members.");
+        var command = new Command("node", "Adds, removes and replaces nodes; see docs/operate/scaling.md. Also injects faults under `up`.");
         var door = PlanCommand.AddSteps(command, "plan", output);
         var name = new Argument<string>("NAME") { Description = "The node." };
         name.Validators.Add(static result =>

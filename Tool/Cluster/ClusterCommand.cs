@@ -36,17 +36,17 @@ internal static class ClusterCommand
             new Option<bool>("--no-postgres") { Description = "Moves a cluster that has used PostgreSQL to seeds, with its data." },
             new Option<bool>("--detach") { Description = "Returns when the cluster is ready, and leaves it running." },
         ];
-        return new Command("cluster", "Runs nodes as processes of their own, on this machine.")
+        return new Command("cluster", "Runs a local cluster as separate processes. Linux only.")
         {
             Step("up", "Starts a cluster. Also called `start`.", start, "start"),
-            Step("stop", "Ends all of it, or one process in order. The data stays. Also called `down`.", [name, data], "down"),
-            Step("status", "Shows how its processes are.", [data]),
+            Step("stop", "Stops the cluster or one process gracefully. The data stays. Also called `down`.", [name, data], "down"),
+            Step("status", "Shows each process's state.", [data]),
             Step("add", "Starts one more node, which takes over its share of the data.", [name, weight, zone, port, data]),
-            Step("remove", "Lets a node hand over what it holds, and ends it; a dead one is given up.", [name, new Option<bool>("--yes") { Description = "Gives a dead node up without asking." }, port, data]),
+            Step("remove", "Decommissions a node, or removes a dead one.", [name, new Option<bool>("--yes") { Description = "Removes a dead node without asking." }, port, data]),
             Step("kill", "Ends a process as kill -9 does.", [name, data]),
             Step("restart", "Ends a process if it runs, and starts it.", [name, data]),
-            Step("freeze", "Lets a process stand still.", [name, data]),
-            Step("thaw", "Lets it go on.", [name, data]),
+            Step("freeze", "Pauses a process.", [name, data]),
+            Step("thaw", "Ends a pause.", [name, data]),
             Step("supervise", "Restarts processes that end. `up --detach` runs it.", [data]),
         };
 

@@ -68,7 +68,22 @@ public sealed class WrapperTests : IDisposable
 
         Assert.Equal(0, code);
         Assert.StartsWith("Usage: ./kv COMMAND", output, StringComparison.Ordinal);
-        Assert.All(new[] { "up", "node", "sim", "bench", "test", "pack" }, command => Assert.Contains($"\n{command} ", output, StringComparison.Ordinal));
+        Assert.All(
+            ["up", "node", "sim", "bench", "test", "pack"],
+            command => Assert.Contains($"\n  {command} ", output, StringComparison.Ordinal));
+        Assert.InRange(output.Split('\n').Length, 1, 50);
+    }
+
+    [Theory]
+    [InlineData("test --help", "test real")]
+    [InlineData("help bench", "against COMMIT")]
+    [InlineData("pack -h", "--archive")]
+    public async Task A_command_for_developers_has_a_help_of_its_own(string line, string expected)
+    {
+        var (code, output, _) = await RunAsync(line.Split(' '));
+
+        Assert.Equal(0, code);
+        Assert.Contains(expected, output, StringComparison.Ordinal);
     }
 
     public void Dispose() => _directory.Delete(recursive: true);

@@ -23,7 +23,7 @@ internal static partial class CertsCommand
         var days = Symbols.Number("--days", "Validity in days, 1 to 3650. The authority lasts ten years.", 365, 1, 3650);
         var newAuthority = new Option<bool>("--new-authority")
         {
-            Description = "Makes another authority in the place of the one that is there. Nodes go on trusting both.",
+            Description = "Replaces the certificate authority. Nodes go on trusting both.",
         };
 
         var command = new Command("certs", "Makes an authority and certificates for a cluster. Run it again to renew them.")

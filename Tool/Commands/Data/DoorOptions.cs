@@ -33,7 +33,7 @@ internal sealed class DoorOptions
         port.Recursive = true;
         var url = new Option<Uri?>("--url")
         {
-            Description = $"The front door's address. Goes before --port. Without either, that of the variable {ClusterUrl.Variable}.",
+            Description = $"The front door's address. Overrides --port. Without either, that of the variable {ClusterUrl.Variable}.",
             HelpName = "URL",
             CustomParser = static result => ClusterUrl.Read(result.Tokens[0].Value, "--url", result.AddError),
             Recursive = true,

@@ -17,23 +17,23 @@ internal static class PlanCommand
     public static DoorOptions AddSteps(Command command, string show, TextWriter output)
     {
         var door = DoorOptions.OfMachine(command);
-        var node = new Argument<string>("NAME") { Description = "The node that the change is about." };
+        var node = new Argument<string>("NAME") { Description = "The node." };
         var weight = new Option<int?>("--weight") { Description = "Its weight; the one that it was started with when left out." };
         var zone = new Option<string?>("--zone") { Description = "Its zone; the one that it was started with when left out." };
-        var by = new Option<string>("--by") { Description = "The node that comes in its place.", Required = true };
+        var by = new Option<string>("--by") { Description = "The new node.", Required = true };
         var newWeight = new Argument<int>("W") { Description = "Its new weight." };
         var now = new Option<bool>("--now") { Description = "Carries the change out at once, and returns when that is done." };
         var id = Symbols.Optional("ID", "The plan; the newest that fits when left out.");
 
-        AddChange("join", "Plans that a node becomes a member.", [node, weight, zone], parsed => new NodeChange("join", parsed.GetValue(node)!) { Weight = parsed.GetValue(weight), Zone = parsed.GetValue(zone) });
-        AddChange("leave", "Plans that a node hands over all that it holds, and is a member no more.", [node], parsed => new NodeChange("leave", parsed.GetValue(node)!));
-        AddChange("remove", "Plans that a node which is dead for good is a member no more.", [node], parsed => new NodeChange("remove", parsed.GetValue(node)!));
-        AddChange("replace", "Plans that another node takes a node's place.", [node, by], parsed => new NodeChange("replace", parsed.GetValue(node)!) { By = parsed.GetValue(by) });
-        AddChange("weight", "Plans that a node's share of the data changes.", [node, newWeight], parsed => new NodeChange("weight", parsed.GetValue(node)!) { Weight = parsed.GetValue(newWeight) });
+        AddChange("join", "Plans to add a node.", [node, weight, zone], parsed => new NodeChange("join", parsed.GetValue(node)!) { Weight = parsed.GetValue(weight), Zone = parsed.GetValue(zone) });
+        AddChange("leave", "Plans to decommission a running node.", [node], parsed => new NodeChange("leave", parsed.GetValue(node)!));
+        AddChange("remove", "Plans to remove a dead node for good.", [node], parsed => new NodeChange("remove", parsed.GetValue(node)!));
+        AddChange("replace", "Plans to replace a node.", [node, by], parsed => new NodeChange("replace", parsed.GetValue(node)!) { By = parsed.GetValue(by) });
+        AddChange("weight", "Plans to change a node's share of the data.", [node, newWeight], parsed => new NodeChange("weight", parsed.GetValue(node)!) { Weight = parsed.GetValue(newWeight) });
         Add(show, "Shows a plan.", [id], (parsed, session, cancellation) => session.ShowAsync(parsed.GetValue(id), cancellation));
         Add("commit", "Begins to carry a plan out.", [id], (parsed, session, cancellation) => session.CommitAsync(parsed.GetValue(id), cancellation));
-        Add("cancel", "Throws a plan away, or undoes what was done of it.", [id], (parsed, session, cancellation) => session.CancelAsync(parsed.GetValue(id), cancellation));
-        Add("status", "Shows how far the plans under way are.", [], (_, session, cancellation) => session.StatusAsync(cancellation));
+        Add("cancel", "Discards a plan, or undoes an unfinished one.", [id], (parsed, session, cancellation) => session.CancelAsync(parsed.GetValue(id), cancellation));
+        Add("status", "Shows the progress of plans.", [], (_, session, cancellation) => session.StatusAsync(cancellation));
         return door;
 
         void AddChange(string name, string description, Symbol[] symbols, Func<ParseResult, NodeChange> read) => Add(name, description, [.. symbols, now], (parsed, session, cancellation) =>

@@ -11,7 +11,7 @@ namespace OrleansKv.Silo.Store;
 internal static class StoreCommand
 {
     public static Command Create(TextWriter output, TextWriter error) =>
-        new("store", "Looks into the log stores of nodes that are not running; nothing is changed.")
+        new("store", "Inspects the log stores of stopped nodes, read-only.")
         {
             Create("check", "Verifies every record. Ends with 0 when all are whole, with 1 when something is damaged or cannot be read.",
                 output, error),

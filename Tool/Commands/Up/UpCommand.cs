@@ -12,7 +12,7 @@ internal static class UpCommand
         var nodes = Symbols.Number("--nodes", $"How many nodes, 1 to {UpSettings.MaxNodes}.", 5, 1, UpSettings.MaxNodes);
         var port = Symbols.Number("--port", "The front door's port on loopback; 0 takes any free one.", 8080, 0, 65535);
         var redis = Symbols.Number("--redis", "The first node's port for Redis clients; the others follow it. 0 is none.", 0, 0, 65535);
-        var data = new Option<DirectoryInfo>("--data") { Description = "The directory for the nodes' data, each in one of its own; it is made when it is not there.", DefaultValueFactory = _ => new DirectoryInfo("data") };
+        var data = new Option<DirectoryInfo>("--data") { Description = "The data directory, with a subdirectory for each node. Created if missing.", DefaultValueFactory = _ => new DirectoryInfo("data") };
         var store = new Option<StoreKind>("--store") { Description = "Where nodes keep their data: log, postgres (needs the connection string in KV_POSTGRES), or memory.", DefaultValueFactory = _ => StoreKind.Log };
         var fsync = new Option<string>("--fsync") { Description = $"When the log store syncs: {FsyncText.Forms}.", DefaultValueFactory = _ => "always" };
         fsync.Refusing(static text => FsyncText.Parse(text) is null, FsyncText.Forms);

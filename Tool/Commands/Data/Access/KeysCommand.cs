@@ -29,7 +29,7 @@ internal static class KeysCommand
         var name = new Argument<string>("NAME") { Description = "What the key is called." };
         var grants = Rights.Select(static right => new Option<string[]>(right.Option)
         {
-            Description = $"{right.Description} Such as orders, 'orders-*' or '*'; also several times.",
+            Description = $"{right.Description} A name, 'prefix*' or '*'; repeatable.",
             HelpName = "BUCKETS",
         }).ToArray();
         var admin = new Option<bool>("--admin") { Description = "Lets it administer the cluster: nodes, plans, metrics, and access keys." };
@@ -80,7 +80,7 @@ internal static class KeysCommand
     private static Command List(DataConsole console)
     {
         var json = DataCommand.Json();
-        const string description = "Lists the keys, without what is secret.";
+        const string description = "Lists the keys, without their secrets.";
         return DataCommand.Create("list", description, [json], console, async (parsed, cluster, cancellationToken) =>
         {
             var body = await SendAsync(cluster.Http, HttpMethod.Get, Path, null, cancellationToken);

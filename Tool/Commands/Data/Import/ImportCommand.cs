@@ -54,7 +54,7 @@ internal static class ImportCommand
         var key = Symbols.Value<string?>("--redis-key", "FILE", "The private key of that certificate, if its file does not have it.");
         Symbol[] symbols =
             [files, bucket, format, keyColumn, valueColumn, table, encoding, absent, keepGoing, dryRun, scan, authority, certificate, key];
-        const string description = "Brings files of keys, or a Redis, into the cluster. A second time it changes nothing.";
+        const string description = "Imports files or a Redis server. Safe to repeat; see docs/reference/import.md.";
         return DataCommand.Create("import", description, symbols, console, async (parsed, cluster, cancellationToken) =>
         {
             var how = new EntryFile(

@@ -15,7 +15,7 @@ internal static class OperationCommands
     {
         var amount = new Argument<long>("AMOUNT")
         {
-            Description = "By how much; below 0 it falls.",
+            Description = "The amount; may be negative.",
             Arity = ArgumentArity.ZeroOrOne,
             DefaultValueFactory = static _ => 1,
             CustomParser = static result =>
@@ -27,15 +27,15 @@ internal static class OperationCommands
             },
         };
         yield return Create(
-            "increment", "Raises a counter, and writes what it is now. Atomic in a linearizable bucket.", amount, console, isShown: true,
+            "increment", "Adds to a counter, and prints the result. Atomic in a linearizable bucket.", amount, console, isShown: true,
             (parsed, _) => Task.FromResult(KvOperation.Increment(parsed.GetValue(amount))));
         var added = Elements();
         yield return Create(
-            "add", "Puts texts into a set.", added, console, isShown: false,
+            "add", "Adds elements to a set.", added, console, isShown: false,
             (parsed, _) => Task.FromResult(KvOperation.Add(parsed.GetValue(added)!)));
         var removed = Elements();
         yield return Create(
-            "remove", "Takes texts out of a set.", removed, console, isShown: false,
+            "remove", "Removes elements from a set.", removed, console, isShown: false,
             (parsed, _) => Task.FromResult(KvOperation.Remove(parsed.GetValue(removed)!)));
         var operation = Symbols.Optional(
             "OPERATION", "What to do, as JSON: docs/develop/data-types.md has all operations. Standard input when - or left out.");
@@ -60,7 +60,7 @@ internal static class OperationCommands
         }).Retyping(operation.Remove.Intersect(operation.Fields.Select(static field => field.Name))),
     };
 
-    private static Argument<string[]> Elements() => new("ELEMENT") { Description = "The texts.", Arity = ArgumentArity.OneOrMore };
+    private static Argument<string[]> Elements() => new("ELEMENT") { Description = "The elements.", Arity = ArgumentArity.OneOrMore };
 
     private static KvOperation Read(ReadOnlyMemory<byte> json) => OperationReader.TryRead(json, out var operation, out var problem)
         ? Of(operation)

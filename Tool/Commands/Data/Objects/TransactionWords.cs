@@ -11,7 +11,8 @@ internal static class TransactionWords
     public const string Syntax =
         "get BUCKET KEY, put BUCKET KEY VALUE, delete BUCKET KEY, increment BUCKET KEY AMOUNT or check BUCKET KEY. "
         + "Conditions follow their operation: if-absent, if-present, if-revision=N, if-at-least=N, if-at-most=N. "
-        + "A put also takes type=TYPE, and a put or an increment ttl=TIME.";
+        + "A put also takes type=TYPE, and a put or an increment ttl=TIME. "
+        + "Example: txn increment bank ada -5 if-at-least=5 increment bank bob 5";
 
     public static TransactionStep[] Read(ReadOnlySpan<string> words)
     {

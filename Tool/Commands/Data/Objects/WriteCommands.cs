@@ -21,7 +21,7 @@ internal static class PutCommand
         var ttl = TtlOption("How long the value lives, such as 90s or 30d; none: for ever. When left out as the bucket says.");
         var write = new WriteOptions();
         var command = DataCommand.Create(
-            "put", "Writes a value in the place of the one that the key has.",
+            "put", "Writes a value, replacing the current one.",
             [bucket, key, value, file, choose, context, absent, write.Revision, write.Id, type, ttl, json], console,
             async (parsed, cluster, cancellationToken) =>
             {
@@ -130,7 +130,7 @@ internal static class DeleteCommand
     {
         var (bucket, key, context, json) = (DataCommand.Bucket(), DataCommand.Key(), PutCommand.ContextOption(), DataCommand.Json());
         var write = new WriteOptions();
-        const string description = "Deletes a key's value, or all of its values; nothing when it has none.";
+        const string description = "Deletes a key with all its siblings. A missing key is no error.";
         return DataCommand.Create(
             "delete", description, [bucket, key, context, write.Revision, write.Id, json], console,
             async (parsed, cluster, cancellationToken) =>
