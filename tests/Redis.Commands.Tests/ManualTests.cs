@@ -23,12 +23,16 @@ public sealed class ManualTests
         {
             // A command such as CLIENT does nothing without a subcommand.
             var rows = group.SelectMany(each => each).Where(row => row.Accepts(1) || !CommandTable.SubcommandsOf(row.Name).Any()).ToArray();
-            var hasKeys = rows.Any(row => row.Run is not null);
             yield return $"\n## {Title(group.Key)}\n";
-            yield return hasKeys ? "| Command | Arguments | Keys | Rights |\n|---|---|---|---|" : "| Command | Arguments |\n|---|---|";
-            foreach (var row in rows)
-                yield return $"| {Name(row)} | {(row.Syntax == "" ? "" : $"`{row.Syntax.Replace("|", "\\|")}` ")}|"
-                    + (hasKeys ? $" {Keys(row)} | {Rights(row)} |" : "");
+            if (rows.All(row => row.Run is null))
+            {
+                yield return string.Join(",\n", rows.Select(Name).Chunk(6).Select(names => string.Join(", ", names)));
+                continue;
+            }
+
+            yield return "| Commands | Keys | Rights |\n|---|---|---|";
+            foreach (var alike in rows.GroupBy(row => $"{Keys(row)} | {Rights(row)}"))
+                yield return $"| {string.Join(", ", alike.Select(Name))} | {alike.Key} |";
         }
         yield return "\n## Refused\n\n| Commands | Reason |\n|---|---|";
         foreach (var rows in RefusedRows.All.GroupBy(row => row.Refusal))

@@ -18,9 +18,10 @@ internal static class CommandsPage
     private static readonly (string Title, string[] Commands)[] Sections =
     [
         ("Run a cluster", ["up", "serve", "cluster", "node"]),
-        ("Read and write", ["get", "put", "delete", "touch", "increment", "add", "remove", "update", "txn", "ls", "bucket"]),
-        ("Export, import and backup", ["export", "import", "backup", "restore", "store"]),
-        ("Monitor and test", ["status", "pace", "hot", "health", "drill"]),
+        ("Read and write", ["get", "put", "delete", "touch", "increment", "add", "remove", "update", "txn", "lock", "ls", "watch"]),
+        ("Manage buckets", ["bucket", "empty", "drop", "delete-prefix", "deletions"]),
+        ("Copy data", ["export", "import", "backup", "restore", "replicate", "migrate-grain-state"]),
+        ("Operate", ["status", "health", "hot", "pace", "store", "recover", "drill"]),
         ("Security", ["keys", "certs"]),
     ];
 

@@ -21,12 +21,13 @@ internal static class LogEventsPage
         var page = new Page("Log events");
         page.Add("""
             Search and alert by event id. A name in braces is a field of the structured log entry. Keys and values are never logged,
-            and a healthy cluster logs no warning. To see debug events, set `Logging__LogLevel__OrleansKv=Debug`.
+            and a healthy cluster logs no warning. Debug events are not listed; `Logging__LogLevel__OrleansKv=Debug` shows them.
 
             A problem that keeps repeating is logged once, then as one line a minute with a count. Other ids come from Orleans or .NET.
             """);
         var events = Product.Types.SelectMany(static type => type.GetMethods(Product.Declared))
             .SelectMany(static method => method.GetCustomAttributes<LoggerMessageAttribute>())
+            .Where(static entry => entry.Level > LogLevel.Debug)
             .OrderBy(static entry => entry.EventId).ThenBy(static entry => entry.Message, StringComparer.Ordinal);
         foreach (var section in events.GroupBy(static entry => Sections.Last(section => section.FirstId <= entry.EventId).Title))
         {

@@ -8,12 +8,14 @@ internal static class MetricsPage
 {
     private static readonly (string Title, string Names)[] Sections =
     [
-        ("Requests", "^kv_(request|read|replica|hedges|digest|merges|list)"),
+        ("Requests", "^kv_(request|read|replica_|hedges|digest|merges|list)"),
         ("Front door and TLS", "^kv_(http|certificate)"),
         ("Redis listener", "^kv_redis"),
         ("Membership and discovery", "^kv_(member|gossip|address|connections|clustering)"),
         ("Handoff, anti-entropy and tombstones", "^kv_(hints|handoff|antientropy|transfer|reminder|tombstones|reaped|deletions)"),
         ("Buckets", "^kv_bucket"),
+        ("Consensus and transactions", "^kv_(consensus|transactions)"),
+        ("Change feeds and links", "^kv_(changes|replication)"),
         ("Log store", "^kv_disk|^kv_store"),
         ("Process", "^(kestrel|dotnet)"),
         ("Client library", "^kv_client"),

@@ -22,6 +22,30 @@ internal static class SettingsPage
         `Node`, `Clustering`, `Tls`, `Store`, `Access`, `Redis:Address` and `Redis:Tls`.
         """;
 
+    private static readonly (string Name, string Use)[] Common =
+    [
+        ("Kv:Members", "always: the first nodes, as `name/zone,...`. Never change it"),
+        ("Kv:Node:Name", "always: this node's name, the same after every restart"),
+        ("Kv:ClusterId", "to keep the nodes and clients of different clusters apart"),
+        ("Kv:Node:AdvertisedAddress", "to the address at which other machines reach this one"),
+        ("Kv:Node:BindAddress", "to the address to listen on, or `0.0.0.0`"),
+        ("Kv:Clustering:Seeds", "to the addresses of two or three nodes"),
+        ("Kv:Node:Zone", "on a node that joins later: its rack or availability zone"),
+        ("Kv:Ring:KeyRanges", "[for more than four nodes](../operate/capacity.md#key-ranges). It cannot change later"),
+        ("Kv:Store:Directory", "to the node's data directory"),
+        ("Kv:Store:Fsync", "only to trade [durability](../operate/capacity.md#durability-and-fsync) for speed"),
+        ("Kv:Store:IndexMemoryBytes", "for over [50 million keys on a node](resource-limits.md#the-memory-budget)"),
+        ("Kv:Access:AdminKeyFile", "to require [access keys](../operate/security.md#in-production)"),
+        ("Kv:Tls:Certificate", "for [mTLS](../operate/tls.md): the node's certificate file"),
+        ("Kv:Tls:Key", "for mTLS: its private key"),
+        ("Kv:Tls:Authority", "for mTLS: the certificate of the cluster's authority"),
+        ("Kv:Redis:Port", "to serve [Redis clients](../operate/redis.md)"),
+        ("Kv:Redis:Address", "to serve Redis clients on other machines"),
+        ("Kv:Redis:Tls", "to encrypt the Redis port"),
+        ("Kv:Coordination:MaxValueBytes", "for [larger values](errors.md#larger-values)"),
+        ("Kv:Api:MaxValueBytes", "to the same size, for HTTP"),
+    ];
+
     private static readonly string[] Libraries =
     [
         "KvClientOptions", "KvOrleansOptions", "KvCacheOptions", "KvGrainStorageOptions", "KvClusteringOptions", "KvReminderOptions",
@@ -70,7 +94,8 @@ internal static class SettingsPage
     public static Page Generate()
     {
         var page = new Page("Settings");
-        page.Add(Introduction, "## Node");
+        AddCommon(page);
+        page.Add("## How to set them", Introduction, "## Node");
         AddSections(page, Node);
         var shared = Page.Code(FrontDoor.Intersect(Node).Select(static section => section.Name));
         page.Add("## Standalone front door", $"It also takes these sections of a node: {shared}.");
@@ -83,6 +108,19 @@ internal static class SettingsPage
             """);
         AddSections(page, InCode);
         return page;
+    }
+
+    private static void AddCommon(Page page)
+    {
+        var defaults = Node.SelectMany(SettingsOf, static (section, row) => ($"{section.Name}:{row.Property.Name}", row.Default))
+            .ToDictionary();
+        page.Add("## Common settings", """
+            Most clusters need only some of these twenty, and [`ASPNETCORE_URLS`](#environment-variables) for the HTTP address.
+            [Deployment](../operate/deploy.md) has a complete example.
+            """);
+        page.AddTable(
+            ["setting", "default", "set it"],
+            Common.Select(row => new[] { $"`{row.Name}`", defaults[row.Name].Replace("required", "none"), row.Use }));
     }
 
     private static void AddSections(Page page, IEnumerable<Section> sections)
