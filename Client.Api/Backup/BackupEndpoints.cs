@@ -14,7 +14,7 @@ internal sealed class BackupEndpoints(ClusterGrains grains, ProblemWriter proble
 {
     public async Task DescribeAsync(HttpContext context)
     {
-        var (error, source) = await grains.BackUpAsync(static grain => grain.DescribeAsync()).WaitAsync(context.RequestAborted);
+        var (error, source) = await grains.Backup.DescribeAsync().AsTask().WaitAsync(context.RequestAborted);
         context.Response.Headers.CacheControl = "no-store";
         if (error is not null) await problems.WriteAsync(context, error);
         else await JsonText.WriteAsync(context, source!, BackupApiJson.Default.BackupSource);
@@ -27,7 +27,7 @@ internal sealed class BackupEndpoints(ClusterGrains grains, ProblemWriter proble
         var cursor = new BackupCursor(
             Text(query, "cluster"), Number<long>(query, "catalog"), Number<int>(query, "range"), Number<ulong>(query, "from"),
             query.GetValueOrDefault("bucket"));
-        var (error, head, records) = await grains.BackUpAsync(grain => grain.ReadAsync(cursor)).WaitAsync(context.RequestAborted);
+        var (error, head, records) = await grains.Backup.ReadAsync(cursor).AsTask().WaitAsync(context.RequestAborted);
         if (error is not null)
         {
             await problems.WriteAsync(context, error);
@@ -47,7 +47,7 @@ internal sealed class BackupEndpoints(ClusterGrains grains, ProblemWriter proble
     {
         var query = Parse(context, "cluster", "began");
         var (cluster, began) = (Text(query, "cluster"), Number<long>(query, "began"));
-        if (await grains.BackUpAsync(grain => grain.CompleteAsync(cluster, began)).WaitAsync(context.RequestAborted) is { } error)
+        if (await grains.Backup.CompleteAsync(cluster, began).AsTask().WaitAsync(context.RequestAborted) is { } error)
             await problems.WriteAsync(context, error);
         else
             context.Response.StatusCode = StatusCodes.Status204NoContent;

@@ -11,7 +11,7 @@ namespace OrleansKv.Client.Api.Buckets;
 /// <summary>Reads and changes a bucket's properties.</summary>
 internal sealed class BucketEndpoints(ICoordinators coordinators, JsonBody json, ProblemWriter problems)
 {
-    private const string NeedsUpgrade = "needs this release on all nodes, and feature level 2. Finish the upgrade first.";
+    private const string NeedsUpgrade = "needs this release on all nodes. Finish the upgrade first.";
 
     private static readonly string[] PutParameters = ["dead"];
 
@@ -66,10 +66,7 @@ internal sealed class BucketEndpoints(ICoordinators coordinators, JsonBody json,
         if (read.Properties is not { } former) return new(read);
         var cluster = await coordinators.AskAsync((IClusterGrain cluster, CancellationToken _) => cluster.GetClusterAsync(), token);
         var wanted = change.ApplyTo(former, cluster.Defaults);
-        var result = await coordinators.PutBucketAsync(bucket, wanted, token);
-        return wanted.QuotaBytes is not null && result.Properties is { QuotaBytes: null }
-            ? throw new BadInputException("The coordinator runs an earlier release, and has set all properties but the quota.")
-            : new(result, former);
+        return new(await coordinators.PutBucketAsync(bucket, wanted, token), former);
     }
 
     private Task AnswerAsync(HttpContext context, BucketResult result, BucketFields reset = BucketFields.None)

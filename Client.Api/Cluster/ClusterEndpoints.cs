@@ -1,7 +1,6 @@
 using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
-using OrleansKv.Changes;
 using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
@@ -9,7 +8,6 @@ using OrleansKv.Coordination;
 using OrleansKv.Membership;
 using OrleansKv.Replication;
 using OrleansKv.Ring;
-using OrleansKv.Transactions;
 
 namespace OrleansKv.Client.Api.Cluster;
 
@@ -78,57 +76,11 @@ internal sealed class ClusterGrains(IGrainFactory grains, Lanes lanes)
     /// <exception cref="ClusterUnavailableException">No silo of the cluster hosts it yet.</exception>
     public IAccessGrain Access => At<IAccessGrain>(lanes.First());
 
-    /// <exception cref="ClusterUnavailableException">No silo of the cluster is known yet.</exception>
-    public ValueTask<ChangePage> ReadChangesAsync(int lane, string bucket, ChangesRequest request, CancellationToken cancellationToken)
-    {
-        _ = Coordinator(lane);
-        return grains.ReadChangesAsync(lane, bucket, request, cancellationToken);
-    }
+    public IReplicationGrain Replication => At<IReplicationGrain>(lanes.Next());
 
-    public Task<T> ReplicateAsync<T>(Func<IReplicationGrain, ValueTask<T>> call) => CallNewAsync("replication", call);
+    public IBackupGrain Backup => At<IBackupGrain>(lanes.Next());
 
-    public Task<T> BackUpAsync<T>(Func<IBackupGrain, ValueTask<T>> call) => CallNewAsync("backup", call);
-
-    public Task<T> ImportAsync<T>(Func<Redis.IImportGrain, ValueTask<T>> call) => CallNewAsync("import", call);
-
-    /// <summary>An old node's refusal is that of feature level 1, so it says that nothing was done.</summary>
-    public ValueTask<TransactionResult> TransactAsync(int lane, TransactionRequest request, CancellationToken cancellationToken) => new(
-        CallNewAsync(
-            lane, "coordinator", "transactions", ProblemKind.InvalidArgument,
-            (ITransactionGrain grain) => grain.TransactAsync(request, cancellationToken)));
-
-    /// <summary>For a grain whose type is also the feature's name.</summary>
-    private Task<T> CallNewAsync<TGrain, T>(string type, Func<TGrain, ValueTask<T>> call) where TGrain : IGrainWithIntegerKey =>
-        CallNewAsync(lanes.Next(), type, type, ProblemKind.QuorumNotMet, call);
-
-    /// <summary>Calls a grain that the nodes may lack during an upgrade.</summary>
-    private async Task<T> CallNewAsync<TGrain, T>(int lane, string type, string feature, ProblemKind kind, Func<TGrain, ValueTask<T>> call)
-        where TGrain : IGrainWithIntegerKey
-    {
-        _ = Coordinator(lane);
-        try
-        {
-            return await call(Find());
-        }
-        catch (TypeLoadException exception) when (exception.Message.Contains(typeof(TGrain).Name, StringComparison.Ordinal))
-        {
-            throw new BadInputException($"A node runs a release without {feature}. Upgrade all nodes first.", kind);
-        }
-
-        TGrain Find()
-        {
-            try
-            {
-                return grains.GetGrain<TGrain>(lane);
-            }
-            catch (ArgumentException)
-            {
-                // An Orleans client that connected before an upgrade may not know which grain has the interface.
-                var id = GrainId.Create(GrainType.Create(type), GrainIdKeyExtensions.CreateIntegerKey(lane));
-                return grains.GetGrain<TGrain>(id);
-            }
-        }
-    }
+    public Redis.IImportGrain Import => At<Redis.IImportGrain>(lanes.Next());
 
     /// <summary>One that a call by this lane reaches.</summary>
     /// <exception cref="ClusterUnavailableException">No silo of the cluster hosts it yet.</exception>

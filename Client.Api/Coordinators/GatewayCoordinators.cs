@@ -47,7 +47,7 @@ internal sealed class GatewayCoordinators(ClusterGrains grains, Lanes lanes, Fai
         request with { NotAfter = time.GetUtcNow() + (request.Timeout ?? options.CallTimeout) + Way }, request.Timeout,
         isWrite: !request.MayRepeat(), request.MayRepeat(),
         static (grains, lane, request, bounds, cancellation) =>
-            grains.TransactAsync(lane, request with { Timeout = bounds.Timeout }, cancellation),
+            grains.At<ITransactionGrain>(lane).TransactAsync(request with { Timeout = bounds.Timeout }, cancellation),
         static result => result.Error, cancellationToken);
 
     public ValueTask<PutResult> DeleteAsync(DeleteRequest request, CancellationToken cancellationToken) => RunAsync(
@@ -92,7 +92,7 @@ internal sealed class GatewayCoordinators(ClusterGrains grains, Lanes lanes, Fai
         var wait = request.Wait < 2 * options.AttemptTimeout ? request.Wait : 2 * options.AttemptTimeout;
         return RunAsync(
             request with { Wait = wait }, null, isWrite: false, mayRepeat: true,
-            (grains, lane, request, _, cancellation) => grains.ReadChangesAsync(lane, bucket, request, cancellation),
+            (grains, lane, request, _, cancellation) => grains.At<IChangesGrain>(lane).ReadAsync(bucket, request, cancellation),
             static page => page.Error, cancellationToken, wait);
     }
 

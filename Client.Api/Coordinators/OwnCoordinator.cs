@@ -35,11 +35,11 @@ internal sealed class OwnCoordinator(ClusterGrains grains, ICoordinatorGrain? ow
     public ValueTask<BucketResult> PutBucketAsync(string bucket, BucketProperties properties, CancellationToken cancellationToken) =>
         Coordinator.PutBucketAsync(bucket, properties, cancellationToken);
 
-    public ValueTask<ChangedBucket?> ChangeBucketAsync(string bucket, BucketChange change, CancellationToken cancellationToken) =>
-        grains.At<IBucketGrain>(0).ChangeAsync(bucket, BucketChangeRequest.Of(change), cancellationToken);
+    public async ValueTask<ChangedBucket?> ChangeBucketAsync(string bucket, BucketChange change, CancellationToken cancellationToken) =>
+        await grains.At<IBucketGrain>(0).ChangeAsync(bucket, BucketChangeRequest.Of(change), cancellationToken);
 
     public ValueTask<ChangePage> ReadChangesAsync(string bucket, ChangesRequest request, CancellationToken cancellationToken) =>
-        grains.ReadChangesAsync(0, bucket, request, cancellationToken);
+        grains.At<IChangesGrain>(0).ReadAsync(bucket, request, cancellationToken);
 
     public ValueTask<TResult> AskAsync<TGrain, TResult>(Func<TGrain, CancellationToken, ValueTask<TResult>> question, CancellationToken cancellationToken) where TGrain : IGrainWithIntegerKey =>
         question(grains.At<TGrain>(0), cancellationToken);

@@ -67,11 +67,6 @@ internal sealed class HealthEndpoints(
                 await PassAsync(context, node.IsFull ? "Writes are refused because disks or memory are full." : null);
                 return;
             }
-            catch (TypeLoadException exception) when (exception.Message.Contains(nameof(IHealthGrain), StringComparison.Ordinal))
-            {
-                await PassAsync(context, "A node runs an earlier release, which only tells that it is ready.");
-                return;
-            }
             catch (Exception exception) when (exception is TimeoutException or ClusterUnavailableException or OrleansException)
             {
                 lanes.Suspect(lane);

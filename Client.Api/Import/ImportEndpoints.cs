@@ -22,7 +22,7 @@ internal sealed class ImportEndpoints(
         $$"""The body must be {"bucket":"…","keys":[{"key":"…","value":"BASE64"},…]}, with up to {{BulkLimits.MaxPuts}} keys.""";
 
     public async Task DescribeAsync(HttpContext context) => await JsonText.WriteAsync(
-        context, await grains.ImportAsync(static grain => grain.DescribeAsync()), ImportJson.Default.ImportLimits);
+        context, await grains.Import.DescribeAsync(), ImportJson.Default.ImportLimits);
 
     public async Task StoreAsync(HttpContext context)
     {
@@ -36,7 +36,7 @@ internal sealed class ImportEndpoints(
         var keys = document.Keys.TakeWhile((_, i) => i == 0 || budget is null || limits.WaitOf(budget) is null).Select(static key =>
             new ImportedKey(key.Key, ImmutableCollectionsMarshal.AsImmutableArray(key.Value), key.ContentType, key.ExpiresAt));
         var batch = new ImportBatch([.. keys], document.IfAbsent);
-        var (error, statuses) = await grains.ImportAsync(grain => grain.StoreAsync(document.Bucket, batch));
+        var (error, statuses) = await grains.Import.StoreAsync(document.Bucket, batch);
         var results = document.Keys.Select((_, i) => EnumText.Of(statuses.ElementAtOrDefault(i)));
         await (error is null
             ? JsonText.WriteAsync(context, new ImportAnswer([.. results]), ImportJson.Default.ImportAnswer)

@@ -38,7 +38,7 @@ internal static class RepairPaths
         var operation = operations.Operation(
             "restore",
             "Takes records of a backup, as `kv restore` sends them, and joins them with what the replicas hold.",
-            [InQuery("step", DocumentSchemas.Choice("What to do with the body. Needs feature level 2.", "check", "store", "access"))],
+            [InQuery("step", DocumentSchemas.Choice("What to do with the body.", "check", "store", "access"))],
             [(200, operations.Json("What the step found or did.", "RestoreReceipt")), (204, Bare("Without a step: they are stored."))],
             [
                 .. Always, ProblemKind.RequestTimeout, ProblemKind.UnsupportedMediaType, ProblemKind.ValueTooLarge,
@@ -74,7 +74,7 @@ internal static class RepairSchemas
         ("Repair", Object(("rounds", Array(Reference("RepairRound", document))), ("nodes", Array(Node())))),
         ("Pace", Object(
             ("percent", Nullable(Whole("What the nodes were told; null for the automatic pace."))),
-            ("unreached", Array(Text("A node that did not answer, or runs an earlier release."))))),
+            ("unreached", Array(Text("A node that did not answer."))))),
         ("Pause", Object(
             ("paused", Truth("What the nodes were told.")),
             ("unreached", Array(Text("A node that did not answer."))))),

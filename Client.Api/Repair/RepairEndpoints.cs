@@ -48,16 +48,9 @@ internal sealed class RepairEndpoints(ClusterGrains grains, ICoordinators coordi
     public async Task SetPaceAsync(HttpContext context)
     {
         var (percent, repair) = (ReadPercent(context.Request.QueryString.Value), grains.Repair);
-        try
-        {
-            var setting = (repair as IPaceGrain ?? repair.AsReference<IPaceGrain>()).SetPaceAsync(percent).AsTask();
-            var unreached = await setting.WaitAsync(context.RequestAborted);
-            await JsonText.WriteAsync(context, new PaceDocument(percent, unreached), ApiJson.Default.PaceDocument);
-        }
-        catch (TypeLoadException exception) when (exception.Message.Contains(nameof(IPaceGrain), StringComparison.Ordinal))
-        {
-            await problems.WriteAsync(context, ProblemKind.ClusterUnavailable, "A node runs a release without a pace. Upgrade it first.");
-        }
+        var setting = (repair as IPaceGrain ?? repair.AsReference<IPaceGrain>()).SetPaceAsync(percent).AsTask();
+        var unreached = await setting.WaitAsync(context.RequestAborted);
+        await JsonText.WriteAsync(context, new PaceDocument(percent, unreached), ApiJson.Default.PaceDocument);
     }
 
     private static int? ReadPercent(string? query)

@@ -22,7 +22,7 @@ internal sealed class ReplicationEndpoints(ClusterGrains grains, RestoreEndpoint
         var request = new LinkRequest(action, context.Request.RouteValues["name"] as string ?? "");
         if (action is LinkAction.Add or LinkAction.Update)
             request = JsonInput.ReadObject(await json.ReadAsync(context, MaxLinkBytes)).EnumerateObject().Aggregate(request, With);
-        var (error, view) = await grains.ReplicateAsync(grain => grain.ManageAsync(request)).WaitAsync(context.RequestAborted);
+        var (error, view) = await grains.Replication.ManageAsync(request).AsTask().WaitAsync(context.RequestAborted);
         await (error is null ? JsonText.WriteAsync(context, view!, ApiJson.Default.ReplicationView) : problems.WriteAsync(context, error));
     };
 
@@ -30,7 +30,7 @@ internal sealed class ReplicationEndpoints(ClusterGrains grains, RestoreEndpoint
     {
         var request = JsonInput.ReadObject(await json.ReadAsync(context, MaxLinkBytes)).EnumerateObject()
             .Aggregate(new LinkRequest(LinkAction.Verify, (string)context.Request.RouteValues["name"]!), WithCheck);
-        var reply = await grains.ReplicateAsync(grain => grain.ManageAsync(request)).WaitAsync(context.RequestAborted);
+        var reply = await grains.Replication.ManageAsync(request).AsTask().WaitAsync(context.RequestAborted);
         await (reply.Error is { } error
             ? problems.WriteAsync(context, error)
             : JsonText.WriteAsync(context, reply.Page!, ApiJson.Default.VerifiedPage));
@@ -44,7 +44,7 @@ internal sealed class ReplicationEndpoints(ClusterGrains grains, RestoreEndpoint
         if (bucket is null) throw new BadInputException("The query parameter 'bucket' is missing.");
         return records.ReadAsync(context, "a batch of a link", async batch =>
         {
-            var (error, receipt) = await grains.ReplicateAsync(grain => grain.ReceiveAsync(bucket, batch))
+            var (error, receipt) = await grains.Replication.ReceiveAsync(bucket, batch).AsTask()
                 .WaitAsync(context.RequestAborted);
             await (error is null
                 ? JsonText.WriteAsync(context, receipt!, ApiJson.Default.BatchReceipt)

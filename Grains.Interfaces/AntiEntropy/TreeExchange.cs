@@ -129,11 +129,6 @@ public sealed record FetchReply(
     [property: Id(1)] int Handled,
     [property: Id(2)] ImmutableArray<KeyVersions> Versions)
 {
-    /// <summary>True if the node that answers has no clients now. Earlier releases fetch faster then.</summary>
-    [Id(3)]
-    internal bool IsIdle { get; init; }
-
-    /// <summary>Null from an earlier release.</summary>
     [Id(4)]
     internal SliceCost? Cost { get; init; }
 
@@ -160,11 +155,10 @@ public sealed record RepairReply(
     [property: Id(0)] int Stored,
     [property: Id(1)] WriteStatus Refusal)
 {
-    /// <summary>Null from an earlier release.</summary>
     [Id(2)]
     internal SliceCost? Cost { get; init; }
 
-    /// <summary>The ticket for records that are read from now on; null from an earlier release.</summary>
+    /// <summary>The ticket for records that are read from now on.</summary>
     [Id(3)]
     internal long? RepairTicket { get; init; }
 

@@ -18,7 +18,7 @@ public interface IRestoreGrain : IGrainWithIntegerKey
     ValueTask<RequestError?> RestoreAsync(BackupRecords records);
 }
 
-/// <summary>The same grain from feature level 2 on. Every step is safe to repeat.</summary>
+/// <summary>The same grain, step by step. Every step is safe to repeat.</summary>
 [Alias("kv.IRestoreStepGrain")]
 internal interface IRestoreStepGrain : IGrainWithIntegerKey
 {

@@ -66,8 +66,8 @@ internal sealed record CatalogNews(
 /// <summary>What all nodes of a cluster can do. A feature is used only once the cluster has its level.</summary>
 internal static class FeatureLevel
 {
-    /// <summary>The last release before the catalog.</summary>
-    public const int Oldest = 1;
+    /// <summary>No node runs at this level. Its stores are imported after a full stop.</summary>
+    public const int BeforeCatalog = 1;
 
     /// <summary>The catalog, mint locks and packed transfers.</summary>
     public const int Catalog = 2;

@@ -114,7 +114,7 @@ internal sealed record ConsensusReply([property: Id(0)] ConsensusStatus Status, 
     [Id(2)]
     public Proposal? Accepted { get; init; }
 
-    /// <summary>The page of names that earlier releases send for a list. Without it, their proposers query each key.</summary>
+    /// <summary>Always null. It keeps its place in a packed batch.</summary>
     [Id(3)]
     public ImmutableArray<string>? Names { get; init; }
 
@@ -182,7 +182,7 @@ internal sealed record RegisterOperation([property: Id(0)] RegisterAction Action
 {
     public static RegisterOperation Read { get; } = new(RegisterAction.Read);
 
-    /// <summary>What a put writes. Only an import, from feature level 2 on, gives it an expiry.</summary>
+    /// <summary>What a put writes. Only an import gives it an expiry.</summary>
     [Id(1)]
     public ValueContent? Content { get; init; }
 

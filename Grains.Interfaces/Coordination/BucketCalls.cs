@@ -9,9 +9,8 @@ namespace OrleansKv.Coordination;
 [Alias("kv.IBucketGrain")]
 internal interface IBucketGrain : IGrainWithIntegerKey
 {
-    /// <summary>Null for a patch or a condition at feature level 1. Nothing is changed then.</summary>
     [Alias("Change"), AllowClients(AccessNeed.AdministerBucket)]
-    ValueTask<ChangedBucket?> ChangeAsync(string bucket, BucketChangeRequest request, CancellationToken cancellationToken);
+    ValueTask<ChangedBucket> ChangeAsync(string bucket, BucketChangeRequest request, CancellationToken cancellationToken);
 }
 
 /// <summary>A <see cref="BucketChange"/> as it is sent.</summary>

@@ -3,9 +3,7 @@ using OrleansKv.Coordination;
 
 namespace OrleansKv.DataTypes;
 
-/// <summary>
-/// Takes the requests with fields that a node of an earlier release would ignore. Such a node lacks this interface, so it fails the call.
-/// </summary>
+/// <summary>Expiry and partial reads. The same grain as <see cref="IDataGrain"/>.</summary>
 [Alias("kv.IExtendedDataGrain")]
 internal interface IExtendedDataGrain : IGrainWithIntegerKey
 {
@@ -28,39 +26,15 @@ internal sealed record DataPart(
     [property: Id(1)] string? Element = null,
     [property: Id(2)] bool IsCount = false);
 
-/// <summary>
-/// Sends requests by the interface that they need. All start from <see cref="IDataGrain"/>, because an Orleans client that connected before
-/// an upgrade may not know which grain has the newer one.
-/// </summary>
+/// <summary>Sends requests by the interface that they need.</summary>
 internal static class DataCalls
 {
-    private static readonly RequestError EarlierRelease = new RequestError(
-        KvErrorCode.QuorumNotMet,
-        "All nodes must support expiry and partial reads of data types. The coordinator runs an earlier release. Upgrade it first.")
-        .NotDone();
-
     public static ValueTask<DataResult> SendAsync(this IDataGrain grain, DataUpdate request, CancellationToken cancellationToken) =>
         request.Ttl is null
             ? grain.UpdateAsync(request, cancellationToken)
-            : OrRefusalAsync(
-                grain.AsReference<IExtendedDataGrain>().UpdateWithTtlAsync(request, cancellationToken),
-                static error => new DataResult(error, null));
+            : grain.AsReference<IExtendedDataGrain>().UpdateWithTtlAsync(request, cancellationToken);
 
     public static ValueTask<GetResult> ReadPartAsync(
         this IDataGrain grain, GetRequest request, DataPart part, CancellationToken cancellationToken) =>
-        OrRefusalAsync(
-            grain.AsReference<IExtendedDataGrain>().GetPartAsync(request, part, cancellationToken),
-            static error => new GetResult(error, [], null, null));
-
-    private static async ValueTask<T> OrRefusalAsync<T>(ValueTask<T> call, Func<RequestError, T> refuse)
-    {
-        try
-        {
-            return await call;
-        }
-        catch (TypeLoadException exception) when (exception.Message.Contains(nameof(IExtendedDataGrain), StringComparison.Ordinal))
-        {
-            return refuse(EarlierRelease);
-        }
-    }
+        grain.AsReference<IExtendedDataGrain>().GetPartAsync(request, part, cancellationToken);
 }

@@ -80,12 +80,10 @@ internal sealed record SweepProgress([property: Id(0)] Deletion Deletion, [prope
 /// <summary>A node's answer about deletions.</summary>
 /// <param name="Sweeps">100 percent means that the sweep is durable.</param>
 /// <param name="Clock">No earlier than any timestamp that the node has made or seen since it started, in Unix milliseconds.</param>
-/// <param name="OldNodes">Empty. Only the last release reads it.</param>
 [GenerateSerializer, Immutable, Alias("kv.SweepReport")]
 internal sealed record SweepReport(
     [property: Id(0)] ImmutableArray<SweepProgress> Sweeps,
-    [property: Id(1)] long Clock,
-    [property: Id(2)] ImmutableArray<string> OldNodes);
+    [property: Id(1)] long Clock);
 
 /// <summary>A deletion as clients see it. The percentage is the mean of the nodes that answer.</summary>
 [GenerateSerializer, Immutable, Alias("kv.DeletionStatus")]

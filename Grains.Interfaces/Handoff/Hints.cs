@@ -71,7 +71,7 @@ public sealed record ForeignKeysReply(
     internal int Total { get; init; }
 }
 
-/// <summary>Key: the node's name; pinned to it. From feature level 2 on.</summary>
+/// <summary>Key: the node's name; pinned to it.</summary>
 [Alias("kv.ICatchUpGrain")]
 internal interface ICatchUpGrain : IGrainWithStringKey
 {

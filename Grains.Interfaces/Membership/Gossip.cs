@@ -65,7 +65,7 @@ public sealed record GossipReply(
     [property: Id(1)] ImmutableArray<MemberRecord> Records,
     [property: Id(2)] ImmutableArray<string> Wanted)
 {
-    /// <summary>The answering node's clocks; null from release f102031 and earlier.</summary>
+    /// <summary>The answering node's clocks.</summary>
     [Id(3)]
     internal ClockReading? Clock { get; init; }
 

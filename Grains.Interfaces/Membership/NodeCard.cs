@@ -6,7 +6,8 @@ namespace OrleansKv.Identity;
 /// <param name="IsUnused">It started empty, its cluster has one founder, and no user has changed the ring, the catalog or a key.</param>
 /// <param name="Directories">Some of its cluster's data directories. They identify a cluster that has no catalog.</param>
 /// <param name="Settings">The settings that all nodes should share.</param>
-/// <param name="Cluster">The identity of its cluster; null for a new store, and at feature level 1.</param>
+/// <param name="Cluster">The identity of its cluster; null for a new store, and before an import.</param>
+/// <param name="AwaitsImport">Its cluster has metadata from before the catalog, so nobody may begin an empty one.</param>
 [GenerateSerializer, Immutable, Alias("kv.NodeCard")]
 internal sealed record NodeCard(
     [property: Id(0)] string Node,
@@ -14,7 +15,8 @@ internal sealed record NodeCard(
     [property: Id(2)] bool IsUnused,
     [property: Id(3)] ImmutableArray<string> Directories,
     [property: Id(4)] ImmutableArray<NodeSetting> Settings,
-    [property: Id(5)] string? Cluster = null);
+    [property: Id(5)] string? Cluster = null,
+    [property: Id(6)] bool AwaitsImport = false);
 
 /// <summary>A setting that a node's store records.</summary>
 /// <param name="Name">Its name in the configuration.</param>

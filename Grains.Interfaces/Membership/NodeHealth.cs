@@ -2,7 +2,7 @@ using OrleansKv.Access;
 
 namespace OrleansKv.Membership;
 
-/// <summary>The same grain as <see cref="IClusterGrain"/>. Nodes of earlier releases lack this interface.</summary>
+/// <summary>The same grain as <see cref="IClusterGrain"/>.</summary>
 [Alias("kv.IHealthGrain")]
 internal interface IHealthGrain : IGrainWithIntegerKey
 {

@@ -5,9 +5,6 @@ namespace OrleansKv.Redis;
 /// <summary>Linearizable records that no client can name, for Lua scripts. A singleton of the silo. Every failure is a result.</summary>
 internal interface IScriptRecords
 {
-    /// <summary>The cluster's feature level; 0 while the node does not know it.</summary>
-    int Level { get; }
-
     /// <summary>A missing record has no value, and the revision 0.</summary>
     Task<(RequestError? Error, byte[]? Value, long Revision)> ReadAsync(string key);
 

@@ -157,23 +157,11 @@ public sealed record NodeIntroduction(
     [property: Id(8)] string Zone,
     [property: Id(9)] bool HoldsKeys)
 {
-    /// <summary>False from releases without linearizable buckets and links.</summary>
+    /// <summary>Always true. Release d18e6e84 opens no link to a node without it.</summary>
     [Id(10)]
     internal bool KnowsConsensus { get; init; }
 
-    /// <summary>False from releases without expiry and partial reads of CRDTs.</summary>
-    [Id(12)]
-    internal bool KnowsExpiry { get; init; }
-
-    /// <summary>Whether the node has heard that of all nodes.</summary>
-    [Id(13)]
-    internal bool AllKnowExpiry { get; init; }
-
-    /// <summary>False from releases without change feeds.</summary>
-    [Id(14)]
-    internal bool KnowsChanges { get; init; }
-
-    /// <summary>The highest feature level of the node's release; 0 from releases before the catalog.</summary>
+    /// <summary>The highest feature level of the node's release.</summary>
     [Id(17)]
     internal int ReleaseLevel { get; init; }
 
@@ -192,6 +180,4 @@ public sealed record NodeIntroduction(
 
     /// <summary>The format to compare. This release works with nodes that have a catalog, and with those that have none yet.</summary>
     internal int BaseFormat => HasCatalog ? 1 : StoreFormat;
-
-    internal int SupportedLevel => Math.Max(ReleaseLevel, KnowsChanges ? FeatureLevel.Oldest : 0);
 }

@@ -54,25 +54,23 @@ public interface IRingGrain : IGrainWithStringKey
     [Alias("HasKeys"), ResponseTimeout("00:01:00")]
     ValueTask<bool> HasKeysAsync(string bucket);
 
-    /// <summary>Whether the node can serve a bucket with such properties. Nodes of earlier releases fail the call.</summary>
+    /// <summary>Whether the node can serve a bucket with such properties.</summary>
     [Alias("Knows")]
     ValueTask<bool> KnowsAsync(BucketProperties properties);
 
-    /// <summary>
-    /// Reserves a bucket durably; attempt 0 only asks. False if the node has plain keys of it. Nodes of earlier releases fail the call.
-    /// </summary>
+    /// <summary>Always fails: buckets and access keys change in the catalog.</summary>
     [Alias("ReserveBucket")]
     ValueTask<bool> ReserveBucketAsync(BucketReservation reservation);
 
-    /// <summary>Ends the reservation of an attempt that has failed, or of an earlier one.</summary>
+    /// <summary>Always fails: buckets and access keys change in the catalog.</summary>
     [Alias("ReleaseBucket")]
     ValueTask ReleaseBucketAsync(BucketReservation reservation);
 
-    /// <summary>Takes note of a bucket's new properties, and answers when they are durable on this node.</summary>
+    /// <summary>Always fails: buckets and access keys change in the catalog.</summary>
     [Alias("BucketChanged")]
     ValueTask BucketChangedAsync(string bucket, BucketProperties properties, HybridTimestamp written);
 
-    /// <summary>Takes note of access keys that were made or withdrawn, and answers when they are durable on this node.</summary>
+    /// <summary>Always fails: buckets and access keys change in the catalog.</summary>
     [Alias("AccessChanged")]
     ValueTask AccessChangedAsync(ImmutableArray<AccessKey> keys);
 }

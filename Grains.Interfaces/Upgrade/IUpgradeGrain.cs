@@ -6,7 +6,7 @@ namespace OrleansKv.Upgrade;
 [Alias("kv.IUpgradeGrain")]
 internal interface IUpgradeGrain : IGrainWithStringKey
 {
-    /// <summary>All that the node knows, as a snapshot. Null while it may still change something by the old protocols.</summary>
+    /// <summary>All that the node has, as one change. That has a level if the store is whole. Null if the node has a catalog.</summary>
     [Alias("Export"), ResponseTimeout("00:01:00")]
     ValueTask<CatalogRecord?> ExportAsync();
 }

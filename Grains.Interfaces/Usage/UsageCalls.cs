@@ -49,27 +49,13 @@ internal sealed record BucketUsage(
 [GenerateSerializer, Immutable, Alias("kv.UsageResult")]
 internal sealed record UsageResult([property: Id(0)] RequestError? Error, [property: Id(1)] ImmutableArray<BucketUsage> Buckets);
 
-/// <summary>Calls start from <see cref="IClusterGrain"/>, which an Orleans client also knows if it connected before an upgrade.</summary>
+/// <summary>Sends calls about usage.</summary>
 internal static class UsageCalls
 {
-    private static readonly RequestError EarlierRelease =
-        new(KvErrorCode.QuorumNotMet, "The coordinator runs an earlier release, which cannot count keys. Upgrade it first.");
-
-    public static ValueTask<UsageResult> GetUsageAsync(this IClusterGrain cluster, string bucket) =>
-        CallAsync(cluster, grain => grain.GetAsync(bucket));
+    public static ValueTask<UsageResult> GetUsageAsync(this IClusterGrain cluster, string bucket) => Of(cluster).GetAsync(bucket);
 
     public static ValueTask<UsageResult> GetUsageAsync(this IClusterGrain cluster, ImmutableArray<string> buckets) =>
-        CallAsync(cluster, grain => grain.GetManyAsync(buckets));
+        Of(cluster).GetManyAsync(buckets);
 
-    private static async ValueTask<UsageResult> CallAsync(IClusterGrain cluster, Func<IUsageGrain, ValueTask<UsageResult>> call)
-    {
-        try
-        {
-            return await call(cluster as IUsageGrain ?? cluster.AsReference<IUsageGrain>());
-        }
-        catch (TypeLoadException exception) when (exception.Message.Contains(nameof(IUsageGrain), StringComparison.Ordinal))
-        {
-            return new(EarlierRelease, []);
-        }
-    }
+    private static IUsageGrain Of(IClusterGrain cluster) => cluster as IUsageGrain ?? cluster.AsReference<IUsageGrain>();
 }

@@ -12,7 +12,7 @@ public sealed partial class CoordinatorGrain : IBucketGrain
     public ValueTask<BucketResult> PutBucketAsync(string bucket, BucketProperties properties, CancellationToken cancellationToken) =>
         RunAsync(bucket, deadline => _changes.PutAsync(bucket, properties, deadline), static error => new(error, null), cancellationToken);
 
-    ValueTask<ChangedBucket?> IBucketGrain.ChangeAsync(string bucket, BucketChangeRequest request, CancellationToken cancellationToken) =>
+    ValueTask<ChangedBucket> IBucketGrain.ChangeAsync(string bucket, BucketChangeRequest request, CancellationToken cancellationToken) =>
         RunAsync(
             bucket, deadline => _changes.ChangeAsync(bucket, request.ToChange(), deadline), static error => new(new(error, null), null),
             cancellationToken);

@@ -12,7 +12,7 @@ internal sealed class TransactionRunner(
     Peers peers, RequestRunner runner, BucketLookup buckets, Quotas quotas, Registers registers, TableChoice tables, ClusterCatalog catalog)
     : ITransactionRunner
 {
-    public bool IsEnabled => peers.Catalog.State.Level != FeatureLevel.Oldest;
+    public bool IsEnabled => peers.Catalog.State.Level != FeatureLevel.BeforeCatalog;
 
     public ValueTask<PlanResult> RunAsync(TransactionPlan plan, CancellationToken cancellationToken) => runner.MeasureAsync(
         KvOperation.Redis, this, plan, Math.Min(plan.Keys.Sum(static key => key.Bytes()), peers.Options.MaxValueBytes),

@@ -8,7 +8,6 @@ using OrleansKv.DataTypes;
 using OrleansKv.Deletions;
 using OrleansKv.Handoff;
 using OrleansKv.Listing;
-using OrleansKv.Pacing;
 using OrleansKv.Pinning;
 using OrleansKv.Reaping;
 using OrleansKv.Redis;
@@ -67,8 +66,7 @@ public sealed partial class KeyRangeGrain(
         _check = new(_replica, Indexes, ring, buckets, Get<QuorumReader>(), Get<AntiEntropyOptions>().CallTimeout, time, logger);
         var reaped = new ReapedRegisters(_replica, completeness, buckets, Get<Peers>(), logger);
         _exchange = new ReplicaExchange(
-            _replica, Indexes, _check, acceptor, reaped, Get<ForegroundLatency>(), Get<TransferPace>(), Get<TransferProgress>(),
-            services.GetService<CatchUp>());
+            _replica, Indexes, _check, acceptor, reaped, Get<TransferPace>(), Get<TransferProgress>(), services.GetService<CatchUp>());
         _handOver = new ReplicaHandOver(_replica, Indexes, _check, hints, ring);
         _reaping = new ReplicaReaping(_replica, Indexes, _check, acceptor, Get<DataTypeOptions>());
         _reapingByName = new ReapingByName(_replica, _check, _reaping, buckets.StateOf, time, logger);

@@ -15,6 +15,7 @@ using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Deletions;
 using OrleansKv.Handoff;
+using OrleansKv.Identity;
 using OrleansKv.Listing;
 using OrleansKv.Logging;
 using OrleansKv.Membership;
@@ -63,7 +64,6 @@ public static class KvSiloBuilderExtensions
         silo.Services.AddChanges(options.Changes);
         silo.Services.AddReplication(options.Replication);
         silo.Services.AddCatalog();
-        silo.Services.AddUpgrade();
         silo.Services.AddSparingLogs();
         silo.Configure<SiloMessagingOptions>(static messaging => messaging.MaxMessageBodySize = MessageSize.Most);
         ClientCalls.AddTo(silo);
@@ -78,10 +78,8 @@ public static class KvSiloBuilderExtensions
         silo.AddStartupTask((sp, _) => sp.GetRequiredService<DeletionJournal>().LoadAsync(), ServiceLifecycleStage.RuntimeServices - 1);
         silo.AddStartupTask((sp, _) => sp.GetRequiredService<RingJournal>().LoadAsync(), ServiceLifecycleStage.RuntimeServices);
         silo.AddStartupTask((sp, _) => sp.GetRequiredService<CatalogJournal>().LoadAsync(), ServiceLifecycleStage.RuntimeServices + 2);
-        silo.AddStartupTask(
-            static (provider, _) =>
-                provider.GetRequiredService<IGrainFactory>().GetGrain<ICatalogGrain>(NodeOf(provider)).StartAsync().AsTask(),
-            ServiceLifecycleStage.Active + 1);
+        silo.AddStartupTask((sp, _) => sp.GetRequiredService<OldMetadata>().LoadAsync(), ServiceLifecycleStage.RuntimeServices + 3);
+        silo.AddStartupTask(StartCatalogAsync, ServiceLifecycleStage.Active + 1);
         return silo.AddStartupTask(StartGrainsAsync);
     }
 
@@ -92,6 +90,12 @@ public static class KvSiloBuilderExtensions
         return names.Contains(node) || options.Joining?.Node == node ? Task.CompletedTask : throw new OrleansConfigurationException(
             $"The silo's name '{node}' is not one of the nodes that the cluster begins with, and it is not configured to come later: " +
             $"{string.Join(", ", names)}.");
+    }
+
+    private static async Task StartCatalogAsync(IServiceProvider provider, CancellationToken cancellationToken)
+    {
+        await provider.GetRequiredService<IGrainFactory>().GetGrain<ICatalogGrain>(NodeOf(provider)).StartAsync();
+        await provider.GetRequiredService<CatalogImport>().StartAsync().WaitAsync(cancellationToken);
     }
 
     /// <summary>Starts the grains that work by themselves as long as the silo lives.</summary>
@@ -195,6 +199,7 @@ public static class KvSiloBuilderExtensions
     {
         services.AddSingleton<NodeCatalog>().AddSingleton<CatalogJournal>().AddSingleton<CatalogSync>().AddSingleton<ClusterCatalog>();
         services.AddSingleton<BucketLookup>().AddSingleton<BucketChanges>().AddSingleton<StrayWrites>().LogSparingly<ClusterCatalog>();
+        services.AddSingleton<OldPeers>().AddSingleton<OldMetadata>().AddSingleton<CatalogImport>();
     }
 
     private static void AddChanges(this IServiceCollection services, ChangesOptions options)

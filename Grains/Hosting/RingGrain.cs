@@ -17,6 +17,7 @@ using OrleansKv.Storage;
 using OrleansKv.Storage.States;
 using OrleansKv.Time;
 using OrleansKv.Transfer;
+using OrleansKv.Upgrade;
 
 namespace OrleansKv.Ring;
 
@@ -25,7 +26,7 @@ internal sealed partial class RingGrain(
     CurrentRing ring, RingAgreement agreement, RingChanges changes, PlanViews plans, Peers peers, ClusterCatalog catalog,
     AccessLookup access, HintTable hints, IMemberStates members, INodeStore store, NodeStates states, KvNodeOptions options,
     BucketChanges buckets, StrayWrites strays, ReadRepair readRepair, WorkUnderWay requests, NodeJournals journals,
-    FoundingSettings settings, Handshakes handshakes,
+    FoundingSettings settings, Handshakes handshakes, CatalogImport import,
     IOptions<ClusterOptions> cluster, ILogger<RingGrain> logger, IHostApplicationLifetime? lifetime = null)
     : PinnedGrain, IRingGrain, IRingAgreementGrain
 {
@@ -40,14 +41,15 @@ internal sealed partial class RingGrain(
 
     private string Node => peers.Node;
 
-    public override async Task OnActivateAsync(CancellationToken cancellationToken)
+    public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
         _ = Current();
-        await catalog.AttachAsync();
+        catalog.Attach();
         // At once: until the data directory can be told from others, the node cannot show itself to them. What fails is tried again by each look.
         _ = agreement.KeepAsync();
         this.RegisterGrainTimer(LookAsync, new GrainTimerCreationOptions(LookInterval, LookInterval) { Interleave = true });
         _asking = this.RegisterGrainTimer(JoinAsync, new GrainTimerCreationOptions(AskInterval, AskInterval) { Interleave = true });
+        return Task.CompletedTask;
     }
 
     public override Task OnDeactivateAsync(DeactivationReason reason, CancellationToken cancellationToken) =>
@@ -125,19 +127,19 @@ internal sealed partial class RingGrain(
     public async ValueTask<NodeIntroduction> IntroduceAsync()
     {
         await agreement.KeepAsync();
-        if (!ring.Snapshot.Contains(Node)) await CatchUpAsSpareAsync();
         var identity = agreement.Identity ?? throw new IOException("Its data directory cannot be written.");
         var own = options.MemberOf(Node);
         var holdsKeys = store.Index?.Damage is not null || (await store.ListRangesAsync()).Any(range => range < options.Ring.KeyRanges);
-        return WithLevelOneFlags(new NodeIntroduction(
+        return new NodeIntroduction(
             cluster.Value.ClusterId, options.Ring.KeyRanges, options.Ring.TokensPerWeight, options.Ring.LoadBound,
             agreement.State.Catalog is null ? NodeFormat.Version : NodeIntroduction.CatalogFormat,
             peers.Time.GetUtcNow(), identity, own.Weight, own.Zone, holdsKeys)
         {
             ReleaseLevel = FeatureLevel.Latest,
-            AllowedLevel = peers.Options.MaxFeatureLevel,
+            AllowedLevel = peers.Options.AllowedLevel,
             ClusterLevel = peers.Catalog.State.Level,
-        });
+            KnowsConsensus = true,
+        };
     }
 
     public async ValueTask<MoveReport> GetMovesAsync()
@@ -156,7 +158,7 @@ internal sealed partial class RingGrain(
             Load = new NodeLoad(requests.Pieces, requests.Ended, store.DataBytes),
             ClockOffset = peers.Time is ClusterClock { IsChecked: true } clock ? clock.Read().Offset : null,
             ReleaseLevel = FeatureLevel.Latest,
-            AllowedLevel = peers.Options.MaxFeatureLevel,
+            AllowedLevel = peers.Options.AllowedLevel,
         };
     }
 
@@ -171,6 +173,7 @@ internal sealed partial class RingGrain(
     {
         _ = _jobs.RunAsync("ring", FollowRingAsync, logger.ProgressFailed, stopping);
         _ = _jobs.RunAsync("strangers", handshakes.ReviewAsync, logger.ProgressFailed, stopping);
+        if (peers.Catalog.AwaitsImport) _ = _jobs.RunAsync("import", import.ContinueAsync, logger.CatalogWorkFailed, stopping);
         if (!peers.Catalog.Known.IsCompleted) return Task.CompletedTask;
         var deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
         _ = _jobs.RunAsync("follow", catalog.FollowAsync, logger.CatalogWorkFailed, stopping);

@@ -39,12 +39,6 @@ internal sealed partial class Replica(
     /// <summary>The keys whose writes have begun and are not committed yet.</summary>
     public ICollection<ObjectKey> InFlight => _inFlight.Keys;
 
-    /// <summary>
-    /// At the oldest level, a plain value in a linearizable bucket can only come from an old disk, and is dropped. A node that does not
-    /// know the level yet keeps it.
-    /// </summary>
-    private bool KeepsStrayValues => node.Catalog?.State.Level != FeatureLevel.Oldest;
-
     private async Task<WriteReply> MintNowAsync(WriteCommand command, bool isOperation, TaskCompletionSource<WriteReply>? early)
     {
         await _turns;
@@ -119,8 +113,7 @@ internal sealed partial class Replica(
         var isRepair = command.RepairTicket == RepairTicket;
         var cause = isRepair ? CommitCause.Exchange : CommitCause.Write;
         if (command.Set.IsRegister()) return isRepair ? await AcceptAsync(command.Key, command.Set, cause) : WriteStatus.NeedsConsensus;
-        if (node.StateOf(command.Key.Bucket) is not BucketState.Plain and var state)
-            return isRepair && state == BucketState.Linearizable && !KeepsStrayValues ? WriteStatus.Stored : WriteStatus.NeedsConsensus;
+        if (node.StateOf(command.Key.Bucket) != BucketState.Plain) return WriteStatus.NeedsConsensus;
         // Values from before the type are spread as they are, unless their nodes set them aside.
         if (hasType(command.Key.Bucket)
             && (command.Conflict != ConflictPolicy.Merge || node.Catalog?.Find(command.Key.Bucket)?.KindSince > 0))
@@ -181,7 +174,7 @@ internal sealed partial class Replica(
         {
             var held = flight.Newest ?? (ReplacesUnread(key, record) ? VersionSet.Empty : await LoadAsync(key, flight));
             // This may be the only copy of an acknowledged write. The replica has no vote on the key until that is set aside.
-            if (KeepsStrayValues && !held.Siblings.IsEmpty && !held.IsRegister()) return WriteStatus.NeedsConsensus;
+            if (!held.Siblings.IsEmpty && !held.IsRegister()) return WriteStatus.NeedsConsensus;
             if (flight.IsNewKey && !node.HasMemoryFor(key, record)) return WriteStatus.MemoryFull;
             var highest = RegisterRecords.BallotOf(held) >= RegisterRecords.BallotOf(record) ? held : record;
             if (node.LacksSpaceFor(key, held, highest, mayUseReserve: true)) return WriteStatus.StoreFull;

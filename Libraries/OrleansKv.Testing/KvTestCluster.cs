@@ -178,8 +178,8 @@ public sealed class KvTestCluster : IAsyncDisposable
     /// <summary>A node that is killed before it has stored the catalog cannot serve alone after its restart.</summary>
     private static bool TakesPart(IServiceProvider node) =>
         node.GetRequiredService<RangeCompleteness>().IsRemembered
-        && node.GetRequiredService<NodeCatalog>() is { Known.IsCompleted: true, State.Level: var level }
-        && (level == FeatureLevel.Oldest || node.GetRequiredService<CatalogJournal>().StoredVersion > 0);
+        && node.GetRequiredService<NodeCatalog>().Known.IsCompleted
+        && node.GetRequiredService<CatalogJournal>().StoredVersion > 0;
 
     private async Task OpenAsync(string node)
     {

@@ -29,7 +29,7 @@ internal sealed class ClusterMembers(LocalCluster cluster, string name, TextWrit
             await ChangeRingAsync("join", settings, stopping);
             return;
         }
-        await cluster.PrepareForAsync(program ??= settings.Silo);
+        await cluster.CheckProgramAsync(program ??= settings.Silo);
         settings = await cluster.RunningAsync() with { Silo = program };
         var place = _files.Nodes.Max(static node => node.Place) + 1;
         int[] rows = [settings.Port, settings.SiloPort - 1, settings.GatewayPort - 1];

@@ -134,7 +134,7 @@ internal sealed class LocalCluster(string data, TextWriter output, TextWriter er
         if (action == "thaw") process.Thaw();
         if (action == "restart")
         {
-            await PrepareForAsync(program, process);
+            await CheckProgramAsync(program);
             await process.StopAsync();
             process.Use(program);
             await StartAsync([process], CancellationToken.None);
@@ -166,19 +166,11 @@ internal sealed class LocalCluster(string data, TextWriter output, TextWriter er
         : throw new CommandException(
             $"no cluster runs in {data}: {TypedCommand.Name} cluster up starts one, and --data names another directory.");
 
-    /// <summary>Processes with seeds and those with a database do not see each other. So a program without seeds moves them all.</summary>
-    public async Task PrepareForAsync(string? program, ClusterProcess? rolledBack = null)
+    /// <summary>Processes with seeds and those with a database do not see each other.</summary>
+    public async Task CheckProgramAsync(string? program)
     {
-        if (program is null || KnowsSeeds(program) || await Files.LoadAsync() is not { Postgres: "" } settings) return;
-        error.WriteLine($"kv: {program} knows no seeds: all running processes are restarted with PostgreSQL.");
-        settings = settings with { Postgres = await _postgres.PrepareAsync(PostgresPort) };
-        Files.WriteClustering(settings);
-        Files.Save(settings);
-        var running = Files.Processes.FindAll(static process => process.IsRunning);
-        await Task.WhenAll(running.Select(static process => process.StopAsync()));
-        // If all nodes returned with this release, they could raise the feature level, and the earlier program could no longer start.
-        rolledBack?.Use(program);
-        await StartAsync(running, CancellationToken.None);
+        if (program is not null && !KnowsSeeds(program) && await Files.LoadAsync() is { Postgres: "" })
+            throw new CommandException($"{program} knows no seeds. Its release is too old to run in this cluster.");
     }
 
     /// <summary>Starts processes and waits until they are ready. With <paramref name="forget"/>, a removed node is no failure.</summary>

@@ -22,9 +22,6 @@ public partial class ProcessCluster : IAsyncLifetime
     /// <summary>The outputs of an earlier release, while its programs are those that are started.</summary>
     public string? Released { get; set; }
 
-    /// <summary>The setting of that name for the processes that are started.</summary>
-    public int? MaxFeatureLevel { get; set; }
-
     /// <summary>The limit of each process' heap; null for none.</summary>
     public long? HeapBytes { get; init; }
 
@@ -141,7 +138,6 @@ public partial class ProcessCluster : IAsyncLifetime
         {
             ["KV_COMMAND"] = "./kv",
             ["KV_READY_SECONDS"] = Text((int)Patience.TotalSeconds),
-            [UpgradeTests.MaxLevel] = MaxFeatureLevel is { } level ? Text(level) : null,
             ["DOTNET_GCHeapHardLimit"] = HeapBytes?.ToString("x", CultureInfo.InvariantCulture),
             ["KV_SILO"] = Program("Silo", "OrleansKv.Silo", Released),
             ["KV_CLIENT_API"] = Program("Client.Api", "OrleansKv.Client.Api", Released),

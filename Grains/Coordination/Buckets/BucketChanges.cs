@@ -8,7 +8,7 @@ namespace OrleansKv.Coordination;
 /// Changes the properties of buckets. A change of kind takes two changes of the catalog. The first reserves the bucket, so that replicas
 /// stop taking writes. The second follows when the nodes have said whether they hold keys. Any node can make the second.
 /// </summary>
-internal class BucketChanges(
+internal sealed class BucketChanges(
     Peers peers, ClusterCatalog catalog, BucketLookup lookup, HybridLogicalClock clock, CatalogJournal journal, Random random,
     ILogger<ClusterCatalog> logger)
 {
@@ -18,7 +18,7 @@ internal class BucketChanges(
     public BucketProperties OfDatabase => BucketLookup.Linearizable with
     {
         N = peers.Options.DefaultBucket.N,
-        QuotaBytes = peers.Catalog.State.Level == FeatureLevel.Oldest ? null : peers.Options.DefaultBucket.QuotaBytes,
+        QuotaBytes = peers.Options.DefaultBucket.QuotaBytes,
     };
 
     private DateTimeOffset Now => peers.Time.GetUtcNow();
@@ -48,7 +48,7 @@ internal class BucketChanges(
     /// Sets properties, unless the bucket has its own and they are to stay. Returns those in force. If the bucket has others than the
     /// expected ones, it returns those together with an error.
     /// </summary>
-    public virtual async Task<BucketResult> SetAsync(
+    public async Task<BucketResult> SetAsync(
         string bucket, BucketProperties asked, Func<BucketEntry, bool> stays, DateTimeOffset deadline, long? written = null,
         BucketProperties? expected = null)
     {
@@ -97,7 +97,7 @@ internal class BucketChanges(
     }
 
     /// <summary>Ends the reservations that their coordinators have left. For one caller at a time.</summary>
-    public virtual async Task EndOldReservationsAsync()
+    public async Task EndOldReservationsAsync()
     {
         var (state, before) = (peers.Catalog.State, _looked);
         if (before.State is not null && peers.Time.GetElapsedTime(before.At) < peers.Options.ReplicaTimeout) return;
@@ -113,7 +113,7 @@ internal class BucketChanges(
     /// <summary>
     /// Asks all nodes for keys of a bucket, since any may keep some for others. It does not wait for silent nodes that it can do without.
     /// </summary>
-    public virtual async Task<(bool HasKeys, List<string> Absent)> FindKeysAsync(
+    public async Task<(bool HasKeys, List<string> Absent)> FindKeysAsync(
         string bucket, Func<List<string>, bool> mayBeAbsent, DateTimeOffset deadline)
     {
         var reach = await catalog.SyncAsync(deadline, waitsForAll: true);

@@ -6,15 +6,12 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Coordination;
 
 /// <summary>Finds a bucket's properties in this node's copy of the catalog.</summary>
-internal class BucketLookup(Peers peers, ClusterCatalog catalog, BucketsInUse inUse)
+internal sealed class BucketLookup(Peers peers, ClusterCatalog catalog, BucketsInUse inUse)
 {
     /// <summary>Backups and older stores have properties as objects of this bucket. Clients cannot name it.</summary>
     internal const string ReservedBucket = Storage.SyncedWrites.Buckets;
 
     private static readonly TimeSpan DecisionPoll = TimeSpan.FromMilliseconds(20);
-
-    public static RequestError NotKnown { get; } =
-        new(KvErrorCode.QuorumNotMet, "This node has a new or damaged store, and has not got the catalog from the others yet.");
 
     public static RequestError BeingDecided { get; } =
         new(KvErrorCode.QuorumNotMet, "The bucket's consistency, type or n is changing, and this node has not heard the decision yet.");
@@ -30,7 +27,7 @@ internal class BucketLookup(Peers peers, ClusterCatalog catalog, BucketsInUse in
         Linearizable with { N = Math.Min(3, peers.Ring.Snapshot.MostMembers), Consistency = Consistency.Strong };
 
     /// <summary>The properties by which to run a request. It waits only while the node starts.</summary>
-    public virtual ValueTask<(RequestError? Error, BucketProperties? Properties)> FindAsync(string bucket, DateTimeOffset deadline) =>
+    public ValueTask<(RequestError? Error, BucketProperties? Properties)> FindAsync(string bucket, DateTimeOffset deadline) =>
         peers.Catalog.Known.IsCompleted ? new((null, PropertiesOf(bucket))) : FindLaterAsync(bucket, deadline);
 
     /// <summary>The same for a client's request. While the catalog is in doubt, it fails unless the bucket's kind is known.</summary>
@@ -40,13 +37,13 @@ internal class BucketLookup(Peers peers, ClusterCatalog catalog, BucketsInUse in
     /// <summary>Null if a client may be told that the catalog lacks something.</summary>
     public async ValueTask<RequestError?> CheckCatalogAsync(DateTimeOffset deadline)
     {
-        if (!await Waits.EndsWithinAsync(peers.Catalog.Known, Waits.Half(peers, deadline), peers.Time)) return NotKnown;
+        if (!await Waits.EndsWithinAsync(peers.Catalog.Known, Waits.Half(peers, deadline), peers.Time)) return ClusterCatalog.NotKnown;
         await catalog.ConfirmAsync(deadline);
         return catalog.Doubt.Refuse();
     }
 
     /// <summary>True for a bucket whose values have a type. Their cells are stored under another bucket's name.</summary>
-    public virtual bool HasType(string bucket) => !bucket.StartsWith('$') && PropertiesOf(bucket).Type is not null;
+    public bool HasType(string bucket) => !bucket.StartsWith('$') && PropertiesOf(bucket).Type is not null;
 
     /// <summary>How many replicas a key of the bucket has at present: fewer than N in a small cluster.</summary>
     public int ReplicasOf(BucketProperties bucket) => peers.Ring.Snapshot.ReplicasOf(bucket.N);
@@ -65,7 +62,7 @@ internal class BucketLookup(Peers peers, ClusterCatalog catalog, BucketsInUse in
     }
 
     /// <summary>The newest properties if a majority answers. Otherwise the newest that the reachable nodes know.</summary>
-    public virtual async Task<BucketResult> ReadAsync(string bucket, DateTimeOffset deadline)
+    public async Task<BucketResult> ReadAsync(string bucket, DateTimeOffset deadline)
     {
         await catalog.SyncAsync(peers.Time.GetUtcNow() + Waits.Half(peers, deadline));
         var (error, properties) = await FindTrustedAsync(bucket, deadline);
@@ -104,5 +101,5 @@ internal class BucketLookup(Peers peers, ClusterCatalog catalog, BucketsInUse in
     private async ValueTask<(RequestError? Error, BucketProperties? Properties)> FindLaterAsync(string bucket, DateTimeOffset deadline) =>
         await Waits.EndsWithinAsync(peers.Catalog.Known, (deadline - peers.Time.GetUtcNow()) / 2, peers.Time)
             ? await FindAsync(bucket, deadline)
-            : (NotKnown, null);
+            : (ClusterCatalog.NotKnown, null);
 }

@@ -19,10 +19,9 @@ internal sealed class BucketRequests(Peers peers, ClusterCatalog catalog, Bucket
     }
 
     /// <inheritdoc cref="IBucketGrain.ChangeAsync"/>
-    public async Task<ChangedBucket?> ChangeAsync(string bucket, BucketChange change, DateTimeOffset deadline)
+    public async Task<ChangedBucket> ChangeAsync(string bucket, BucketChange change, DateTimeOffset deadline)
     {
         var (error, former) = await lookup.FindTrustedAsync(bucket, deadline);
-        if (peers.Catalog.State.Level == FeatureLevel.Oldest && change is not { Replaces: true, IfMatch: null }) return null;
         // An outdated copy must not decide a condition.
         if (change.IfMatch is not null && (error ??= (await catalog.SyncAsync(deadline)).Error) is null)
             former = lookup.PropertiesOf(bucket);

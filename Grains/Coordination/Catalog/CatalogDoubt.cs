@@ -21,7 +21,7 @@ internal sealed class CatalogDoubt(Peers peers, RangeCompleteness completeness, 
     /// <summary>Raised when another member turns out to be no witness.</summary>
     public event Action? Raised;
 
-    public bool IsInDoubt => (!completeness.IsWitness || !_forgetful.IsEmpty) && peers.Catalog.State.Level != FeatureLevel.Oldest;
+    public bool IsInDoubt => !completeness.IsWitness || !_forgetful.IsEmpty;
 
     /// <summary>The nodes that know best, of those that answered. Empty until an attempt to end the doubt has failed.</summary>
     public ImmutableArray<string> Informants => _finding?.Informants ?? [];

@@ -1,5 +1,6 @@
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
+using OrleansKv.Identity;
 using OrleansKv.Ring;
 using OrleansKv.Telemetry;
 
@@ -9,9 +10,9 @@ namespace OrleansKv.Catalog;
 /// Changes the catalog, and keeps this node's copy up to date. Any grain may call it: the work runs in the turns of the ring grain.
 /// Changes that wait together are decided together.
 /// </summary>
-internal class ClusterCatalog(
+internal sealed class ClusterCatalog(
     Peers peers, RingAgreement agreement, CatalogJournal journal, CatalogSync sync, RangeCompleteness completeness, Random random,
-    ILogger<ClusterCatalog> logger)
+    OldPeers oldPeers, ILogger<ClusterCatalog> logger)
 {
     private const int MaxBatch = 256;
     private const int PausesAfterFailure = 15;
@@ -24,6 +25,9 @@ internal class ClusterCatalog(
     private Task _deciding = Task.CompletedTask;
     private Task _confirming = Task.CompletedTask;
 
+    public static RequestError NotKnown { get; } = new(
+        KvErrorCode.QuorumNotMet, "This node has a new, damaged or just upgraded store, and has not got the catalog from the others yet.");
+
     public static RequestError InDoubt { get; } =
         new(KvErrorCode.QuorumNotMet, "No majority of the nodes confirmed the change in time. It may still take effect.")
         {
@@ -35,12 +39,10 @@ internal class ClusterCatalog(
 
     public CatalogDoubt Doubt => sync.Doubt;
 
-    protected Peers Peers => peers;
-
-    protected DateTimeOffset Now => peers.Time.GetUtcNow();
+    private DateTimeOffset Now => peers.Time.GetUtcNow();
 
     /// <summary>Called by the ring grain when it is activated.</summary>
-    public virtual Task AttachAsync()
+    public void Attach()
     {
         _turns = new Turns();
         if (_attached.TrySetResult())
@@ -51,7 +53,6 @@ internal class ClusterCatalog(
         }
 
         Starting = JoinAsync();
-        return Task.CompletedTask;
     }
 
     public async Task<T> InTurnAsync<T>(Func<Task<T>> work)
@@ -61,8 +62,8 @@ internal class ClusterCatalog(
     }
 
     /// <summary>Fetches all changes that were acknowledged before the call, if a majority answers.</summary>
-    public virtual Task<CatalogReach> SyncAsync(DateTimeOffset deadline, bool waitsForAll = false) =>
-        InTurnAsync(() => sync.RunAsync(deadline, waitsForAll));
+    public async Task<CatalogReach> SyncAsync(DateTimeOffset deadline, bool waitsForAll = false) =>
+        await AwaitCopyAsync(deadline) ? await InTurnAsync(() => sync.RunAsync(deadline, waitsForAll)) : new(NotKnown, []);
 
     /// <summary>Tries to end a doubt about the catalog. Callers share their exchanges with the other nodes.</summary>
     public async ValueTask ConfirmAsync(DateTimeOffset deadline)
@@ -80,7 +81,12 @@ internal class ClusterCatalog(
     }
 
     /// <summary>Runs a rule on the newest catalog. After success, its change is in force on all nodes that answer.</summary>
-    public virtual Task<RequestError?> ChangeAsync(Func<CatalogState, Ruling> rule, DateTimeOffset deadline) => InTurnAsync(async () =>
+    public async Task<RequestError?> ChangeAsync(Func<CatalogState, Ruling> rule, DateTimeOffset deadline) => await AwaitCopyAsync(deadline)
+        ? await DecideAsync(state => peers.Catalog.AwaitsImport ? NotKnown.NotDone() : rule(state), deadline)
+        : NotKnown.NotDone();
+
+    /// <summary>The same without waiting for the import, which is made with it.</summary>
+    public Task<RequestError?> DecideAsync(Func<CatalogState, Ruling> rule, DateTimeOffset deadline) => InTurnAsync(async () =>
     {
         var request = new Request(rule, deadline);
         _queue.Add(request);
@@ -94,11 +100,11 @@ internal class ClusterCatalog(
     });
 
     /// <summary>One attempt to catch up after a start. A node with a stored copy serves from it if nobody answers.</summary>
-    public virtual async Task JoinAsync()
+    public async Task JoinAsync()
     {
         var reach = await sync.RunAsync(Now + peers.Options.ReplicaTimeout, waitsForAll: !journal.WasWhole);
         var isCurrent = journal.State.Version >= agreement.State.CatalogVersion;
-        if (peers.Catalog.State.Version > 0 ? journal.WasWhole || isCurrent : agreement.State.Catalog is null && reach.HasMajority)
+        if (peers.Catalog.State.Version > 0 ? journal.WasWhole || isCurrent : reach.HasMajority && await IsNewClusterAsync())
             peers.Catalog.SetKnown();
         BeginConfirming();
     }
@@ -113,7 +119,7 @@ internal class ClusterCatalog(
     }
 
     /// <summary>Decides an empty change where one is needed: to begin a new cluster's catalog, or to get this node's vote back.</summary>
-    public virtual async Task MaintainAsync()
+    public async Task MaintainAsync()
     {
         if (!IsNeeded() || await ChangeAsync(_ => new(IsNeeded() ? new() : null), Now + peers.Options.RequestTimeout) is null) return;
         // Hopeless attempts would keep overtaking the ring change that removes a missing member.
@@ -123,6 +129,23 @@ internal class ClusterCatalog(
         bool IsNeeded() => journal.State.Version == 0
             ? peers.IsFirstMember && completeness.IsRemembered
             : completeness.IsUnsure && completeness.MayHaveLostVotes;
+    }
+
+    private ValueTask<bool> AwaitCopyAsync(DateTimeOffset deadline) =>
+        peers.Catalog.State.Version > 0 ? new(true) : Waits.EndsWithinAsync(peers.Catalog.Known, deadline - Now, peers.Time);
+
+    /// <summary>Nodes of release d18e6e84 also lack a catalog if they are held at feature level 1. Only their introduction tells.</summary>
+    private async Task<bool> IsNewClusterAsync()
+    {
+        if (agreement.State.Catalog is not null) return false;
+        var nodes = await peers.AskAllAsync(
+            peers.MembersAndSpares, static (IRingAgreementGrain node) => node.IntroduceAsync(), peers.Options.ReplicaTimeout,
+            (node, exception) => logger.CatalogNotSynced(node, exception.Reason()));
+        foreach (var (name, node) in nodes)
+            if (node is { ClusterLevel: FeatureLevel.BeforeCatalog } or { AllowedLevel: FeatureLevel.BeforeCatalog }) oldPeers.Refuse(name);
+        var ring = peers.Ring.Snapshot.Ring;
+        return 2 * nodes.Keys.Count(ring.Contains) > ring.Members.Length
+            && agreement.State.Catalog is null && !peers.Catalog.AwaitsImport && oldPeers.Refusal is null;
     }
 
     private void BeginConfirming() => _ = ConfirmAsync(Now).AsTask();
@@ -156,7 +179,7 @@ internal class ClusterCatalog(
     private async Task<bool> TryDecideAsync(List<Request> batch, DateTimeOffset deadline)
     {
         // New disks alone must not begin a second catalog. A node that most others have met would have heard of the first.
-        var mayBegin = completeness.IsRemembered;
+        var mayBegin = completeness.IsRemembered || peers.Catalog.AwaitsImport;
         if ((await sync.RunAsync(deadline, waitsForAll: journal.State.Version == 0)).Error is { } error)
         {
             foreach (var request in batch) request.SetResult(request.Failure(error));

@@ -31,8 +31,6 @@ internal sealed class NameScan(Quorums quorums, Func<int, ulong, ValueTask<Conse
     {
         _running |= 1 << acceptor;
         var reply = await list(acceptor, _from[acceptor]);
-        // An earlier release lists names, always from the start. Its keys are queried one by one for the rest of the term.
-        if (reply.Names is not null) return;
         if (reply.Keys is []) _done |= 1 << acceptor;
         if (reply.Keys is [.., var last] page)
         {

@@ -9,8 +9,6 @@ namespace OrleansKv.Consensus;
 /// <summary>The registers of <see cref="RegisterRecords.Scripts"/>. Safe on any thread.</summary>
 internal sealed class ScriptRecords(Peers peers, Registers registers) : IScriptRecords
 {
-    public int Level => peers.Catalog.State.Level;
-
     public async Task<(RequestError? Error, byte[]? Value, long Revision)> ReadAsync(string key)
     {
         var (error, answer, _) = await RunAsync(key, RegisterOperation.Read);

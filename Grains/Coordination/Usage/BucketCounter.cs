@@ -1,3 +1,4 @@
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Telemetry;
 
@@ -15,7 +16,7 @@ internal sealed class BucketCounter(Peers peers, BucketLookup lookup, ILogger<Bu
         if (names.Select(static name => RequestRules.CheckBucket(name)).FirstOrDefault(static each => each is not null) is { } refusal)
             return new(refusal, []);
         if (!await Waits.EndsWithinAsync(peers.Catalog.Known, peers.Options.ReplicaTimeout, peers.Time))
-            return new(BucketLookup.NotKnown, []);
+            return new(ClusterCatalog.NotKnown, []);
         var deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
         foreach (var name in names)
             if ((await lookup.FindTrustedAsync(name, deadline)).Error is { } doubt) return new(doubt, []);

@@ -1,5 +1,4 @@
 using System.Globalization;
-using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Telemetry;
 
@@ -35,9 +34,7 @@ internal sealed class Quotas(Peers peers, ILogger<BucketCounter> logger)
 
     /// <summary>Null if a client may add about so many bytes to the bucket.</summary>
     public ValueTask<RequestError?> CheckAsync(DataTarget target, long bytes) =>
-        target.Bucket.QuotaBytes is { } quota && peers.Catalog.State.Level != FeatureLevel.Oldest
-            ? CheckAsync(target, quota, RecordBytes + target.Key.Key.Length + bytes)
-            : default;
+        target.Bucket.QuotaBytes is { } quota ? CheckAsync(target, quota, RecordBytes + target.Key.Key.Length + bytes) : default;
 
     private static RequestError Refusal(string bucket, long bytes, long quota)
     {

@@ -30,6 +30,10 @@ internal static class CatalogRules
         KvErrorCode.Overloaded,
         $"The cluster remembers {DeletionTable.Capacity} deletions, which is the limit. It forgets finished ones while all nodes are up.");
 
+    /// <summary>Whether a cluster with this last step has its metadata in the catalog. An earlier release began an import empty.</summary>
+    public static bool IsInForce(CatalogRecord? last) =>
+        last is not null && (last.Version > 1 || CatalogState.Empty.Apply(last).Level != FeatureLevel.BeforeCatalog);
+
     /// <summary>What says where and how keys are stored. It changes only while a bucket has none.</summary>
     public static (int N, DataTypes.DataType? Type, bool IsLinearizable) Kind(this BucketProperties bucket) =>
         (bucket.N, bucket.Type, bucket.Consistency == Consistency.Linearizable);
@@ -92,7 +96,7 @@ internal static class CatalogRules
         var copies =
             from times in forgotten.GroupBy(static each => each.Bucket, static each => each.KnownSince())
             let copy = state.Copies.GetValueOrDefault(times.Key)
-            where copy is { Since: null } && state.Level >= FeatureLevel.Catalog
+            where copy is { Since: null }
             select copy with { Version = copy.Version + 1, ForgottenUpTo = times.Max() };
         return new(upTo <= state.ForgottenUpTo ? null : new() { ForgottenUpTo = upTo, Copies = [.. copies] });
     }

@@ -21,6 +21,13 @@ internal sealed class NodeCatalog(DeletionTable deletions, ReplicationTable repl
     /// <summary>Completes when the node has tried to catch up after its start. A node without a stored copy must have succeeded.</summary>
     public Task Known => _known.Task;
 
+    /// <summary>True from when this node or a peer is found to have metadata from before the catalog, until there is a catalog.</summary>
+    public bool AwaitsImport
+    {
+        get => Volatile.Read(ref field) && State.Version == 0;
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>The node has set aside the plain values of all buckets that got their kind up to this version.</summary>
     public long CheckedUpTo { get; set; }
 

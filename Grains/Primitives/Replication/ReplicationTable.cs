@@ -4,7 +4,7 @@ using OrleansKv.Deletions;
 namespace OrleansKv.Replication;
 
 /// <summary>The links, checkpoints and copies that a node knows. Safe for concurrent use; reads take no lock.</summary>
-internal class ReplicationTable(ReplicationOptions options)
+internal sealed class ReplicationTable(ReplicationOptions options)
 {
     /// <summary>A working link makes a checkpoint more often than this, also when it is idle.</summary>
     private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(5);
@@ -32,9 +32,9 @@ internal class ReplicationTable(ReplicationOptions options)
     public void Load(ReplicationState stored) => Volatile.Write(ref _state, stored);
 
     /// <summary>Takes newer checkpoints, and copies that a replica names before this node's catalog has them.</summary>
-    public virtual void Learn(ReplicationState news) => ImmutableInterlocked.Update(ref _state, Join, news);
+    public void Learn(ReplicationState news) => ImmutableInterlocked.Update(ref _state, Join, news);
 
-    public virtual void SetLinks(ImmutableArray<ClusterLink> links) =>
+    public void SetLinks(ImmutableArray<ClusterLink> links) =>
         ImmutableInterlocked.Update(ref _state, known => known.Links.SequenceEqual(links) ? known : known with { Links = links });
 
     public BucketCopy? CopyOf(string bucket)
@@ -99,7 +99,7 @@ internal class ReplicationTable(ReplicationOptions options)
     }
 
     /// <summary>Returns the known array itself if nothing is new.</summary>
-    protected static ImmutableArray<T> Join<T>(
+    private static ImmutableArray<T> Join<T>(
         ImmutableArray<T> known, ImmutableArray<T> news, Func<T, string> nameOf, Func<T, (long, long)> rankOf)
     {
         if (news.IsEmpty) return known;

@@ -73,20 +73,19 @@ public sealed record CoordinationOptions
     /// <summary>From this size, one replica sends the value and the others send digests. 0 to 2,147,483,647; default 4 KiB.</summary>
     public int DigestReadFromBytes { get; init; } = 4 * 1024;
 
-    /// <summary>
-    /// How often unknown access keys make a node ask the others. At feature level 1, also how long it caches bucket properties.
-    /// 100 ms to 1 hour; default 5 s.
-    /// </summary>
+    /// <summary>How often unknown access keys make a node ask the others. 100 ms to 1 hour; default 5 s.</summary>
     public TimeSpan BucketRefreshInterval { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Buckets whose properties a node caches at feature level 1. 1 to 1,000,000; default 10,000.</summary>
+    /// <summary>Has no effect: every node has the whole catalog. 1 to 1,000,000; default 10,000.</summary>
     public int MaxCachedBuckets { get; init; } = 10_000;
 
     /// <summary>
-    /// The cluster's feature level does not rise above this while the node is a member. Set 1 during an upgrade to allow a rollback. It
-    /// never lowers the level. 1 to 2; default 2.
+    /// The cluster's feature level does not rise above this while the node is a member. It never lowers the level. The lowest level
+    /// is 2, so 1 means 2. 1 to 2; default 2.
     /// </summary>
     public int MaxFeatureLevel { get; init; } = FeatureLevel.Latest;
+
+    internal int AllowedLevel => Math.Max(MaxFeatureLevel, FeatureLevel.Catalog);
 
     /// <summary>
     /// Lets a node start with a new value of a setting that its store has recorded: <c>NAME=VALUE,...</c>, such as
@@ -127,7 +126,7 @@ public sealed record CoordinationOptions
         OptionRange.Check(DigestReadFromBytes, 0, int.MaxValue);
         OptionRange.Check(BucketRefreshInterval, TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1));
         OptionRange.Check(MaxCachedBuckets, 1, 1_000_000);
-        OptionRange.Check(MaxFeatureLevel, FeatureLevel.Oldest, FeatureLevel.Latest);
+        OptionRange.Check(MaxFeatureLevel, FeatureLevel.BeforeCatalog, FeatureLevel.Latest);
         if (BucketRules.Check(DefaultBucket, int.MaxValue, MaxTtl) is { } reason)
             throw new ArgumentOutOfRangeException(nameof(DefaultBucket), reason);
         if (DefaultBucket.Consistency == Consistency.Linearizable)

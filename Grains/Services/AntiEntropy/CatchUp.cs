@@ -1,4 +1,3 @@
-using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Pinning;
 using OrleansKv.Ring;
@@ -38,7 +37,7 @@ internal sealed class CatchUp(Peers peers)
         }
 
         // A range that moves is not read from its new replica until that is filled.
-        if (peers.Catalog.State.Level < FeatureLevel.Catalog || peers.Ring.Snapshot.State.IsChanging()) return;
+        if (peers.Ring.Snapshot.State.IsChanging()) return;
         _ = peers.AskAllAsync(peers.MembersAndSpares, (ICatchUpGrain node) => node.ExtendAsync(peers.Node), peers.Options.ReplicaTimeout);
     }
 }

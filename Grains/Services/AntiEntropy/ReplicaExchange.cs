@@ -1,6 +1,5 @@
 using OrleansKv.Consensus;
 using OrleansKv.Handoff;
-using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Storage;
 using OrleansKv.Transfer;
@@ -9,7 +8,7 @@ namespace OrleansKv.AntiEntropy;
 
 /// <summary>A replica's side of anti-entropy.</summary>
 internal sealed class ReplicaExchange(
-    Replica replica, ReplicaIndexes indexes, ReplicaCheck check, Acceptor acceptor, ReapedRegisters reaped, ForegroundLatency foreground,
+    Replica replica, ReplicaIndexes indexes, ReplicaCheck check, Acceptor acceptor, ReapedRegisters reaped,
     TransferPace pace, TransferProgress progress, CatchUp? catchUp)
 {
     public ValueTask<TreeReply> GetRootAsync(ExchangeScope scope) =>
@@ -49,7 +48,7 @@ internal sealed class ReplicaExchange(
             if (reply.Versions.Length < reply.Handled && HasLostSome(found, reply, held)) indexes.Doubt();
             reply = await reaped.RemoveFromAsync(reply);
             if (packs) reply = reply with { Versions = [], Packed = PackedRecords.Pack(reply.Versions) };
-            return reply with { IsIdle = !foreground.HasClients, Cost = pace.Spend(begun, turn) };
+            return reply with { Cost = pace.Spend(begun, turn) };
         }
         catch (IOException exception)
         {

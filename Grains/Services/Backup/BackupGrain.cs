@@ -14,9 +14,6 @@ internal sealed class BackupGrain(
     Peers peers, ClusterCatalog catalog, BucketLookup buckets, BackupPages pages, RequestRunner runner, WorkUnderWay requests,
     IOptions<ClusterOptions> options) : WorkerGrain, IBackupGrain, IOpenToClients
 {
-    private static readonly RequestError NotUpgraded = RequestRules.Invalid(
-        $"A backup over the network needs feature level {FeatureLevel.Catalog}. Finish the upgrade, or back up directories with --data.");
-
     private DateTimeOffset Deadline => peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
 
     public async ValueTask<BackupSourceReply> DescribeAsync()
@@ -66,8 +63,7 @@ internal sealed class BackupGrain(
 
     private RequestError? Check(string cluster) => peers.Catalog.State switch
     {
-        { Level: FeatureLevel.Oldest } => NotUpgraded,
-        { Version: 0 } => BucketLookup.NotKnown,
+        { Version: 0 } => ClusterCatalog.NotKnown,
         { Cluster: var own } when own != cluster => RequestRules.Invalid($"This is cluster {own}, and the backup is of another one."),
         _ => null,
     };

@@ -64,7 +64,7 @@ internal sealed class RestoreBatch(Peers peers, BucketLookup buckets, Registers 
         ? "it is linearizable, or has a type, in only one of the backup and this cluster. Restore it under an unused name, with --as."
         : $"it is a read-only copy, which the link '{link}' fills. To restore it instead, promote it first.";
 
-    /// <summary>At feature level 1, a bucket with a type may hold plain values from before it.</summary>
+    /// <summary>A bucket that has its type from the defaults may hold plain values from before it.</summary>
     private bool Fits(KeyVersions record, BucketProperties bucket) =>
         record.Set.IsRegister() == (bucket.Consistency == Consistency.Linearizable) && (CellNames.IsBucket(record.Key.Bucket)
             ? bucket.Type is not null

@@ -38,7 +38,6 @@ internal sealed class RestoredAccess(Peers peers, ClusterCatalog catalog, Access
     /// <summary>A key that the cluster knows stays as it is, so a revoked one does not return.</summary>
     private static Ruling Add(CatalogState state, AccessKey[] keys, DateTimeOffset now)
     {
-        if (state.Level == FeatureLevel.Oldest) return RequestRules.Invalid("This needs feature level 2.");
         var (added, next) = (new List<AccessKey>(), state);
         var names = state.Keys.Values.Where(key => key.IsInForce(now)).Select(static key => key.Name).ToHashSet();
         // A cluster's first key must be a lasting administrator's.

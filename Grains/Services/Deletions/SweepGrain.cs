@@ -46,7 +46,7 @@ internal sealed class SweepGrain(
         var sweeps = durable.Deletions.Where(each => each.FinishedAt is null || each.Bucket == bucket || asked.Contains(each.Id))
             .Select(each => new SweepProgress(each, durable.Swept.Contains(each.Id) ? 100 : sweep.PercentOf(each)));
         var latest = Math.Max(table.All is [.., var last] ? last.Cutoff : 0, table.ForgottenUpTo);
-        return new SweepReport([.. sweeps], Math.Max(clock.Next().UnixMilliseconds, latest + 1), OldNodes: []);
+        return new SweepReport([.. sweeps], Math.Max(clock.Next().UnixMilliseconds, latest + 1));
     }
 
     private async Task TickAsync(CancellationToken cancellationToken)

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Access.Clients;
-using OrleansKv.Catalog;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.Pinning;
@@ -16,10 +15,6 @@ internal sealed class ImportGrain(IServiceProvider services, Peers peers, Reques
     : WorkerGrain, IImportGrain, IOpenToClients
 {
     private const int KeysAtOnce = 64;
-
-    /// <summary>A proposer of an earlier release would drop the expiry.</summary>
-    private static readonly RequestError TooOld =
-        RequestRules.Invalid($"An import from Redis needs feature level {FeatureLevel.Catalog}. Finish the upgrade first.");
 
     private readonly DatabaseNames _names = services.GetService<DatabaseNames>() ?? DatabaseNames.Default;
 
@@ -41,7 +36,6 @@ internal sealed class ImportGrain(IServiceProvider services, Peers peers, Reques
         if (Check(bucket, batch) is { } invalid) return Refused(invalid);
         var found = await Keyspace.FindWritableAsync([bucket]);
         if (found.Error is not null) return Refused(found.Error);
-        if (peers.Catalog.State.Level < FeatureLevel.Catalog) return Refused(TooOld);
         // A scan refuses a plain bucket as the creation would, and creates nothing.
         if (batch.Keys.IsEmpty) return new(found.Names.IsEmpty ? (await Keyspace.ScanAsync(bucket, 0, 1)).Error : null, []);
         if (found.Names.IsEmpty && await Keyspace.CreateAsync(bucket) is { } missing) return Refused(missing);

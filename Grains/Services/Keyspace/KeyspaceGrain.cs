@@ -36,8 +36,7 @@ internal sealed class KeyspaceGrain(
     {
         // The node may have been away when a database was created. One read brings the whole catalog.
         if (names.FirstOrDefault(name => buckets.StateOf(name) != BucketState.Linearizable) is { } unknown
-            && (await buckets.ReadAsync(unknown, Deadline)).Error is { } unread
-            && (!catalog.Known.IsCompleted || catalog.State.Level != FeatureLevel.Oldest))
+            && (await buckets.ReadAsync(unknown, Deadline)).Error is { } unread)
             return Failed(unread);
         var found = names.Where(name => buckets.StateOf(name) != BucketState.Plain).ToList();
         foreach (var (error, _) in await Task.WhenAll(found.Select(name => buckets.FindDecidedAsync(name, Deadline))))

@@ -126,9 +126,7 @@ public sealed class ReapGrain(
             nodes.Where(_peers.IsReachable), static async node => (await node.GetStatusAsync(), await node.GetRangesAsync()),
             options.CallTimeout);
         var statuses = answers.Values.Select(static answer => answer.Status).ToList();
-        var obstacle = statuses.Find(static status => status.Time is null) is { } old ? $"node {old.Node} runs an earlier release"
-            : statuses.Exists(static status => status.IsRestoring) ? "a restore may still bring older versions"
-            : null;
+        var obstacle = statuses.Exists(static status => status.IsRestoring) ? "a restore may still bring older versions" : null;
         if (obstacle is not null) answers.Clear();
         else if (nodes.Find(node => !answers.ContainsKey(node)) is { } away) obstacle = $"node {away} is down: it may hold older versions";
         _allUpSince = obstacle is not null ? null : snapshot.Version == _ringVersion ? _allUpSince ?? began : began;

@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
 
 namespace OrleansKv.Reaping;
@@ -11,6 +12,9 @@ internal static partial class ReapLog
 
     [LoggerMessage(1701, LogLevel.Warning, "A round of reaping ended early: {Reason}; the next one takes it up")]
     public static partial void RoundFailed(this ILogger logger, string reason);
+
+    [LoggerMessage(1703, LogLevel.Error, "Replica {Replica}: the store could not be read for the keys that have ended: {Reason}")]
+    public static partial void EndedKeysNotRead(this ILogger logger, KeyRangeId replica, string reason);
 }
 
 internal static class ReapMetrics

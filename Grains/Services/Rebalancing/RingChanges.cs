@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Handoff;
 using OrleansKv.Membership;
@@ -120,10 +119,6 @@ internal sealed class RingChanges(
         {
             var (name, asked) = (candidate.GetPrimaryKeyString(), Now);
             var introduction = await candidate.IntroduceAsync();
-            // Once the catalog has a version, even its first, older nodes could not vote.
-            var level = Math.Max(peers.Catalog.State.Level, agreement.State.Catalog is null ? 0 : FeatureLevel.Catalog);
-            if (introduction.SupportedLevel < level)
-                return (introduction, $"Node '{name}' runs a release below the cluster's feature level {level}. Upgrade it first.");
             return (introduction, NodeAdmission.Refusal(
                 name, introduction, cluster.Value.ClusterId, ring.Snapshot.Ring.Parameters, (asked, Now), versioning.MaxClockDrift,
                 agreement.State.FindFormer(name)?.Identity));

@@ -76,7 +76,7 @@ internal sealed class RingRecovery(RingAgreement agreement, Peers peers, ILogger
                 $"The cluster still has its majority, so it needs no recovery. Use 'kv node remove' to give up {Names(dead)}.");
         }
 
-        if (catalog.Level == 0 || (catalog.Level >= FeatureLevel.Catalog && catalog.Version < agreement.State.CatalogVersion))
+        if (catalog.Version == 0 || catalog.Version < agreement.State.CatalogVersion)
             throw new RingChangeRefusedException("No survivor has the whole catalog. Start a new cluster, and restore a backup into it.");
         var survivors = ring.Nodes.Except(dead).ToImmutableArray();
         return new RecoveryView(

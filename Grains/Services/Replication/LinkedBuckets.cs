@@ -8,8 +8,8 @@ namespace OrleansKv.Replication;
 internal sealed class LinkedBuckets(
     Peers peers, BucketLookup lookup, NodeCatalog catalog, BucketChanges changes, BucketRequests requests, ReplicationSync sync)
 {
-    /// <summary>Changes when this cluster is rebuilt or restored. Null below feature level 2.</summary>
-    public string? History => catalog.State is { Level: >= FeatureLevel.Catalog } state ? state.Cluster + state.Branch : null;
+    /// <summary>Changes when this cluster is rebuilt or restored. Null while it has no catalog.</summary>
+    public string? History => catalog.State is { Version: > 0 } state ? state.Cluster + state.Branch : null;
 
     private DateTimeOffset Deadline => peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
 

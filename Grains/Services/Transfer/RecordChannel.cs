@@ -1,5 +1,4 @@
 using OrleansKv.AntiEntropy;
-using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 
@@ -9,9 +8,8 @@ namespace OrleansKv.Transfer;
 internal static class RecordChannels
 {
     /// <summary>Calls within a node are not serialized, so packing would only cost.</summary>
-    public static RecordChannel ChannelTo(this Peers peers, int range, string node) => new(
-        peers.Grains.Replica<IReplicaExchangeGrain>(range, node), peers.Time,
-        packs: node != peers.Node && peers.Catalog.State.Level >= FeatureLevel.Catalog);
+    public static RecordChannel ChannelTo(this Peers peers, int range, string node) =>
+        new(peers.Grains.Replica<IReplicaExchangeGrain>(range, node), peers.Time, packs: node != peers.Node);
 }
 
 /// <summary>

@@ -21,7 +21,7 @@ internal sealed class NodeIdentity(
     /// </summary>
     public string? Chosen { get; private set; }
 
-    /// <summary>Null for a new store, and at feature level 1.</summary>
+    /// <summary>Null for a new store, and before an import.</summary>
     public string? Cluster => Chosen ?? journal.Record.Catalog?.Cluster ?? (catalog.State.Version > 0 ? catalog.State.Cluster : null);
 
     /// <summary>True if no user has changed the catalog. The configured access key stays in force without it.</summary>
@@ -40,7 +40,9 @@ internal sealed class NodeIdentity(
         // A majority of the founders takes sloppy writes before all have met, and so before there is a catalog.
         var known = completeness.Directories;
         var isBound = known.IsRemembered || (Cluster is null && !known.Identities.IsEmpty && await HasHeldKeysAsync());
-        return new(silo.Name, ring.Snapshot.Version, isUnused && Chosen is null, isBound ? known.Identities : [], settings.Shared, Cluster);
+        return new(
+            silo.Name, ring.Snapshot.Version, isUnused && Chosen is null, isBound ? known.Identities : [], settings.Shared, Cluster,
+            catalog.AwaitsImport);
     }
 
     /// <summary>Compares another node's card with this one's. Returns why the two must exchange nothing, or null.</summary>
@@ -57,6 +59,7 @@ internal sealed class NodeIdentity(
             }
 
             if (own.Cluster is null ? !other.IsUnused : NodeCards.GivesWay(own, other)) Chosen = other.Cluster;
+            if (other.AwaitsImport) catalog.AwaitsImport = true;
             // The ring of release d18e6e84 tells only some settings.
             settings.AreAgreed |= other.Node != own.Node && other.Settings.Any(static each => each.Name == FoundingSettings.LoadBound);
         }

@@ -115,12 +115,9 @@ internal sealed class ClockSync(
     private async Task<ClockSample?> AskAsync(string node)
     {
         var askedAt = time.GetTimestamp();
-        var reading = await Fallible.TryAsync(
-            () => ReadAsync(node).WaitAsync(options.CallTimeout, time), reason => logger.ExchangeFailed(node, reason));
-        return reading is null ? null : _clock!.Measure(reading, askedAt);
+        var reply = await Fallible.TryAsync(
+            () => grains.GetGrain<IGossipGrain>(node).ExchangeAsync(NoNews).AsTask().WaitAsync(options.CallTimeout, time),
+            reason => logger.ExchangeFailed(node, reason));
+        return reply?.Clock is { } reading ? _clock!.Measure(reading, askedAt) : null;
     }
-
-    /// <summary>Release f102031 and earlier ones tell their time only in an introduction.</summary>
-    private async Task<ClockReading> ReadAsync(string node) => (await grains.GetGrain<IGossipGrain>(node).ExchangeAsync(NoNews)).Clock
-        ?? new ClockReading((await grains.GetGrain<IRingAgreementGrain>(node).IntroduceAsync()).Now, TimeSpan.Zero, ClockTrust.Alone);
 }

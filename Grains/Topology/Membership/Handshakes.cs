@@ -14,7 +14,7 @@ namespace OrleansKv.Membership;
 /// </summary>
 internal sealed class Handshakes(
     NodeIdentity identity, NodeMarks marks, ActiveNodes nodes, IGrainFactory grains, CoordinationOptions options, TimeProvider time,
-    ILogger<Handshakes> logger) : ILifecycleParticipant<ISiloLifecycle>
+    OldPeers oldPeers, ILogger<Handshakes> logger) : ILifecycleParticipant<ISiloLifecycle>
 {
     /// <summary>Begins the key of the grain that answers for one process: <c>process:ADDRESS@NODE</c>.</summary>
     private const string KeyPrefix = "process:";
@@ -102,14 +102,15 @@ internal sealed class Handshakes(
         try
         {
             var answer = await other.SyncAsync(await MessageAsync(node));
+            if (answer.Card is null && oldPeers.IsOld(answer.Agreed)) return oldPeers.Refuse(node);
             var refusal = await HearAsync(answer.Card ?? NodeCards.Of(node, answer.Agreed), answer.Marks);
             // A request under way here may have counted the node's own answer. It must not complete its quorum with this peer.
             return marks.WasFoundLate(within: options.RequestTimeout) ? throw new IOException("This node's store is old.") : refusal;
         }
-        catch (TypeLoadException) when (identity.Cluster is null)
+        catch (TypeLoadException)
         {
-            // A release before the catalog lacks the grain, and has no identity to compare.
-            return null;
+            // A release before the catalog lacks the grain.
+            return oldPeers.Refuse(node);
         }
     }
 

@@ -15,18 +15,11 @@ internal sealed partial class HttpTransport
     public async Task<KvChangePage> ReadChangesAsync(
         string address, string bucket, KvWatchOptions options, TimeSpan wait, CancellationToken cancellationToken)
     {
-        try
-        {
-            var target = TargetWriter.Changes(address, bucket, options, wait);
-            var page = await FetchAsync(target, ClientJson.Default.ChangesDocument, cancellationToken);
-            return KvChangePage.Of(
-                [.. page.Changes.Select(static change => (EntryOf(new(change.Key, change.Versions, change.Problem)), change.Deleted))],
-                options.Since, page.Next, page.More);
-        }
-        catch (KvException refusal) when (refusal.Code == KvCodes.NotFound)
-        {
-            throw refusal.Restate($"'{address}' has no change feed. If it runs an earlier release, upgrade it first.", isUndone: true);
-        }
+        var target = TargetWriter.Changes(address, bucket, options, wait);
+        var page = await FetchAsync(target, ClientJson.Default.ChangesDocument, cancellationToken);
+        return KvChangePage.Of(
+            [.. page.Changes.Select(static change => (EntryOf(new(change.Key, change.Versions, change.Problem)), change.Deleted))],
+            options.Since, page.Next, page.More);
     }
 
     private static KvEntry EntryOf(EntryDocument entry) => new(

@@ -9,22 +9,9 @@ internal sealed partial class OrleansTransport
     public async Task<StepResult[]> TransactAsync(string address, TransactionStep[] steps, string? id, CancellationToken cancellationToken)
     {
         var request = new TransactionRequest([.. steps.Select(OperationOf)]) { IdempotencyKey = id };
-        var result = await CallAsync<ICoordinatorGrain, TransactionResult?>(address, SendAsync, cancellationToken)
-            ?? throw KvErrors.NoTransactions();
+        var result = await CallAsync(
+            address, (ITransactionGrain grain) => grain.TransactAsync(request, cancellationToken), cancellationToken);
         return result.Error is { } error ? throw CoordinatorErrors.Of(error, 0) : [.. result.Results.Select(ResultOf)];
-
-        async ValueTask<TransactionResult?> SendAsync(ICoordinatorGrain coordinator)
-        {
-            try
-            {
-                // A client that connected before an upgrade may not know which grain has the interface.
-                return await coordinator.AsReference<ITransactionGrain>().TransactAsync(request, cancellationToken);
-            }
-            catch (TypeLoadException exception) when (exception.Message.Contains(nameof(ITransactionGrain), StringComparison.Ordinal))
-            {
-                return null;
-            }
-        }
     }
 
     private static TransactionOperation OperationOf(TransactionStep step) => new((TransactionAction)step.Action, step.Key)

@@ -83,7 +83,6 @@ internal sealed class EvalCommands(
 
     private async ValueTask<ScriptCall> CallOfAsync(Session session, CommandSpec spec, byte[][] command)
     {
-        await scripts.CheckLevelAsync();
         var (isByName, isReadOnly) = (spec.Name is "evalsha" or "evalsha_ro", spec.Name is "eval_ro" or "evalsha_ro");
         if (isByName && command[1].Length != ScriptSlot.NameLength) throw NoScript();
         var keys = Operands.Integer(command[2]);

@@ -1,29 +1,15 @@
-using OrleansKv.Catalog;
-
 namespace OrleansKv.Redis;
 
 /// <summary>SCRIPT and its subcommands.</summary>
 internal sealed class ScriptCommands(
-    ScriptCache cache, IScriptRecords records, ScriptThreads threads, IBroadcast broadcast, Databases databases, RingSize ringSize,
-    TimeProvider time)
+    ScriptCache cache, ScriptThreads threads, IBroadcast broadcast, RingSize ringSize, TimeProvider time)
 {
     /// <summary>Up to this size, a script is compiled on the pool's thread, and its connection goes on while it is stored.</summary>
     private const int SmallBytes = 4 * 1024;
 
-    /// <summary>An older proposer could not run a script.</summary>
-    public async ValueTask CheckLevelAsync()
-    {
-        // A new cluster gets its level with its first bucket.
-        if (records.Level == 0 && await databases.EnsureAsync(0, CancellationToken.None) is { } error && records.Level == 0)
-            throw new CommandException(StoreErrors.TextOf(error.NotDone()));
-        if (records.Level < FeatureLevel.Catalog)
-            throw new CommandException($"ERR Scripts need feature level {FeatureLevel.Catalog}. Finish the upgrade of all nodes.");
-    }
-
     public async ValueTask<Reply> RunAsync(Session session, string name, byte[][] command)
     {
         if (name == "script|help") return CommandTable.Help("script");
-        await CheckLevelAsync();
         if (name == "script|load") return await LoadAsync(await CheckAsync(command[2]), command[2]);
         if (name == "script|flush") return await FlushAsync(session, command);
         if (name == "script|kill")
@@ -40,7 +26,6 @@ internal sealed class ScriptCommands(
     /// <summary>SCRIPT LOAD outside a transaction. The loads of a pipeline share their writes.</summary>
     public async ValueTask StartLoadAsync(Session session, byte[] source)
     {
-        await CheckLevelAsync();
         var loading = LoadAsync(await CheckAsync(source), source);
         await GoOnAsync(session, source, SendAsync(session.ReplyLater()));
 

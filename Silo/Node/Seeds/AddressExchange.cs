@@ -15,7 +15,7 @@ namespace OrleansKv.Silo.Seeds;
 /// </summary>
 internal sealed class AddressExchange(
     ClusterIdentity cluster, NodeMembershipTable table, AddressWire wire, CurrentRing ring, IMemberStates members,
-    RingJournal agreed, NodeIdentity identity, Handshakes handshakes, IClusterMembershipService orleans, TimeProvider time,
+    OldPeers oldPeers, NodeIdentity identity, Handshakes handshakes, IClusterMembershipService orleans, TimeProvider time,
     ILogger<AddressExchange> logger)
 {
     /// <summary>For each node, the process that was last met, and the own version that it was told.</summary>
@@ -139,7 +139,8 @@ internal sealed class AddressExchange(
     /// </summary>
     private async Task<AddressMessage?> RefuseIfBelowLevelAsync(AddressMessage message, IPAddress peer)
     {
-        if (message is not { Level: null, Sender: { } sender } || agreed.Record.Catalog is null) return null;
+        if (message is not { Level: null, Sender: { } sender }) return null;
+        if (oldPeers.LacksCatalog) return new AddressMessage(cluster, Refusal: oldPeers.Refuse(sender.Node));
         var reason = $"Node '{sender.Node}' runs a release below the cluster's feature level {FeatureLevel.Catalog}. Upgrade it.";
         logger.Refused(peer.ToString(), reason);
         if (sender.State == ProcessState.Running)
@@ -163,8 +164,10 @@ internal sealed class AddressExchange(
     /// <summary>A process of release d18e6e84 tells its cluster only in a handshake, and only while it runs.</summary>
     private bool MustWaitFor(AddressMessage message) => UnknownWithoutCard(message) is { State: not ProcessState.Running };
 
+    /// <summary>A remembered process may be at feature level 1, so a node without a catalog checks that too.</summary>
     private NodeAddress? UnknownWithoutCard(AddressMessage message) => message is { Card: null, Level: not null, Sender: { } sender }
-        && table.Book.Others.GetValueOrDefault(sender.Node)?.Process != sender.Process ? sender : null;
+        && (table.Book.Others.GetValueOrDefault(sender.Node)?.Process != sender.Process
+            || (sender.State == ProcessState.Running && oldPeers.LacksCatalog)) ? sender : null;
 
     private static NodeAddress Unusable(NodeAddress own) => own with { State = ProcessState.Starting };
 

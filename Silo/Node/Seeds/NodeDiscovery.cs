@@ -12,7 +12,7 @@ namespace OrleansKv.Silo.Seeds;
 /// </summary>
 internal sealed class NodeDiscovery(
     ClusterIdentity cluster, ISeedSource source, AddressExchange exchange, NodeMembershipTable table, CurrentRing ring,
-    FoundingSettings settings, ActiveNodes nodes,
+    FoundingSettings settings, ActiveNodes nodes, OldPeers oldPeers,
     Action<string> endDuplicate, TimeProvider time, ILogger<NodeDiscovery> logger) : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     /// <summary>How many nodes are asked at once. With the time-out, it bounds the open connections.</summary>
@@ -74,6 +74,7 @@ internal sealed class NodeDiscovery(
             if (replies.Exists(static reply => reply.Sender?.State == ProcessState.Running)) break;
         }
 
+        oldPeers.ThrowIfMet();
         exchange.HasAskedSeeds = true;
         var answer = await (Book.Namesake?.Endpoint == recalled ? askingNamesake : AskNamesakeAsync());
         // Others would find it in a shared directory. And it must not record settings that its cluster refuses.

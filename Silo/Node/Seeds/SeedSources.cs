@@ -63,7 +63,7 @@ internal sealed class StoredSeeds(IReadOnlyList<Seed> seeds, NodeStates states, 
 
 /// <summary>
 /// The seeds of nodes on one machine that are given none: each node lists itself in a file of a shared directory. Release c601a0c keeps
-/// Orleans' membership table in that file. The format is the same, so its nodes can be upgraded one at a time.
+/// Orleans' membership table in that file. The format is the same, so a node finds out that such nodes still run.
 /// </summary>
 internal sealed class DirectorySeeds : ISeedSource
 {

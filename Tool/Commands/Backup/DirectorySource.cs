@@ -6,7 +6,6 @@ using OrleansKv.Coordination;
 using OrleansKv.Ring;
 using OrleansKv.Silo.Data;
 using OrleansKv.Storage.Files;
-using OrleansKv.Upgrade;
 
 namespace OrleansKv.Silo.Backup;
 

@@ -22,9 +22,6 @@ internal sealed class RestoreClient(Door door, Action<string>? failed = null) : 
 
     public string Description => $"{Describe(_cluster?["name"]?.ToString(), Identity)} at {door.Url.ToString().TrimEnd('/')}";
 
-    /// <summary>False below feature level 2. Such a cluster only takes records, and gives no receipts.</summary>
-    public bool HasSteps { get; private set; }
-
     public bool IsSending => Volatile.Read(ref _running) > 0;
 
     /// <summary>Many clusters have the default name, so the identity is shown too.</summary>
@@ -44,13 +41,10 @@ internal sealed class RestoreClient(Door door, Action<string>? failed = null) : 
 
         if (!answer.IsSuccess) answer = await CallAsync("v1/cluster", null, cancellationToken);
         _cluster = Parse(answer, static text => JsonNode.Parse(text) as JsonObject);
-        HasSteps = (int?)_cluster["catalog"]?["featureLevel"] is not (null or FeatureLevel.Oldest);
+        // Such a cluster may store the records that it is only asked to check.
+        if ((int?)_cluster["catalog"]?["featureLevel"] is null or FeatureLevel.BeforeCatalog)
+            throw new CommandException("The cluster runs at feature level 1. Upgrade it first, or restore with the kv of its release.");
     }
-
-    public async Task<bool> HasKeysAsync(CancellationToken cancellationToken) => HasSteps
-        ? (await RunAsync(RestoreStep.Check, [], cancellationToken)).HasKeys
-        : Parse(await CallAsync("v1/buckets", null, cancellationToken), static text => JsonNode.Parse(text)?["buckets"] as JsonArray)
-            .Count > 0;
 
     /// <summary>Sends records until they are stored.</summary>
     /// <exception cref="CommandException">They are refused for good, or were for too long.</exception>
@@ -59,8 +53,7 @@ internal sealed class RestoreClient(Door door, Action<string>? failed = null) : 
 
     public async Task<RestoreReceipt> RunAsync(RestoreStep step, byte[] body, CancellationToken cancellationToken)
     {
-        if (!HasSteps && step == RestoreStep.Check) return new();
-        var answer = await CallAsync($"v1/cluster/restore{(HasSteps ? $"?step={step}".ToLowerInvariant() : "")}", body, cancellationToken);
+        var answer = await CallAsync($"v1/cluster/restore?step={step}".ToLowerInvariant(), body, cancellationToken);
         if (step == RestoreStep.Access && answer.Status == HttpStatusCode.Unauthorized)
         {
             throw new CommandException(
@@ -68,7 +61,7 @@ internal sealed class RestoreClient(Door door, Action<string>? failed = null) : 
                 + $"the answer was lost. Check with one of them: {TypedCommand.Name} keys list");
         }
 
-        return Parse(answer, text => HasSteps ? JsonSerializer.Deserialize(text, RestoreJson.Default.RestoreReceipt) : new());
+        return Parse(answer, static text => JsonSerializer.Deserialize(text, RestoreJson.Default.RestoreReceipt));
     }
 
     public void Dispose() => _http.Dispose();

@@ -6,7 +6,6 @@ using OrleansKv.DataTypes;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Plans;
-using OrleansKv.Upgrade;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Silo.Backup;
@@ -40,8 +39,6 @@ internal sealed class RestoreRun(RestoreSource source, RestoreSelection selectio
     {
         progress.Begin(static () => Waiting);
         await client.CheckAsync(cancellationToken);
-        if (!client.HasSteps && (WithAccessKeys || selection.NewName is not null))
-            throw new CommandException("--as and --access-keys need feature level 2. Finish the upgrade of the cluster first.");
         _backup = await source.OpenAsync(progress, cancellationToken);
         var origin = IsOwnBackup ? "its own backup" : $"a backup of {RestoreClient.Describe(_backup.Cluster, _backup.Identity)}";
         progress.Say($"Restoring into {client.Description}, from {origin} taken at {_backup.Began:u}.");
@@ -50,7 +47,7 @@ internal sealed class RestoreRun(RestoreSource source, RestoreSelection selectio
             Say([$"Buckets without their own properties had conflict '{former}', and have '{client.DefaultConflict}' in this cluster."]);
 
         progress.Begin(static () => Waiting);
-        _hadKeys = await client.HasKeysAsync(cancellationToken);
+        _hadKeys = (await client.RunAsync(RestoreStep.Check, [], cancellationToken)).HasKeys;
         var isNameInUse = await CheckBucketsAsync(cancellationToken) && selection.NewName is not null;
         _watch.Stop();
         return isNameInUse ? $"The bucket '{selection.NewName}' has keys already. The restore merges the backup's keys with them."
@@ -88,8 +85,7 @@ internal sealed class RestoreRun(RestoreSource source, RestoreSelection selectio
     /// <summary>Finds the properties to set. Returns whether the cluster found keys in their way.</summary>
     private async Task<bool> CheckBucketsAsync(CancellationToken cancellationToken)
     {
-        // Below level 2, a cluster with too few nodes then refuses the first request, and nothing is stored.
-        _buckets = [.. _backup.Buckets.Where(IsSelected).OrderByDescending(static each => each.Properties.N)];
+        _buckets = [.. _backup.Buckets.Where(IsSelected)];
         var toCheck = _buckets;
         if (selection.NewName is { } name)
         {

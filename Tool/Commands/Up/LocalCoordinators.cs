@@ -48,13 +48,15 @@ internal sealed class LocalCoordinators(UpCluster cluster) : ICoordinators
     public ValueTask<BucketResult> PutBucketAsync(string bucket, BucketProperties properties, CancellationToken cancellationToken) => RunAsync(
         NextPlace(), mayRepeat: false, (bucket, properties), static (node, request, cancellation) => node.Coordinator.PutBucketAsync(request.bucket, request.properties, cancellation), cancellationToken);
 
-    public ValueTask<ChangedBucket?> ChangeBucketAsync(string bucket, BucketChange change, CancellationToken cancellationToken) => RunAsync(
-        NextPlace(), mayRepeat: false, BucketChangeRequest.Of(change),
-        (node, request, cancellation) => node.Grains.GetGrain<IBucketGrain>(0).ChangeAsync(bucket, request, cancellation),
-        cancellationToken);
+    public async ValueTask<ChangedBucket?> ChangeBucketAsync(string bucket, BucketChange change, CancellationToken cancellationToken) =>
+        await RunAsync(
+            NextPlace(), mayRepeat: false, BucketChangeRequest.Of(change),
+            (node, request, cancellation) => node.Grains.GetGrain<IBucketGrain>(0).ChangeAsync(bucket, request, cancellation),
+            cancellationToken);
 
     public ValueTask<ChangePage> ReadChangesAsync(string bucket, ChangesRequest request, CancellationToken cancellationToken) => RunAsync(
-        0, mayRepeat: true, request, (node, request, cancellation) => node.Grains.ReadChangesAsync(0, bucket, request, cancellation),
+        0, mayRepeat: true, request,
+        (node, request, cancellation) => node.Grains.GetGrain<IChangesGrain>(0).ReadAsync(bucket, request, cancellation),
         cancellationToken);
 
     public ValueTask<TResult> AskAsync<TGrain, TResult>(Func<TGrain, CancellationToken, ValueTask<TResult>> question, CancellationToken cancellationToken) where TGrain : IGrainWithIntegerKey =>

@@ -331,14 +331,6 @@ public sealed class GatewayCoordinatorsTests
         Assert.Equal(FailureOutcome.Unknown, (await call.WaitAsync(Patience))!.Outcome);
     }
 
-    [Fact]
-    public async Task A_node_without_transactions_asks_for_an_upgrade()
-    {
-        _failureOf = _ => new TypeLoadException("Unable to resolve type alias kv.ITransactionGrain.");
-        var refusal = await Assert.ThrowsAsync<BadInputException>(() => SendAsync("transaction"));
-        Assert.Equal((400, "A node runs a release without transactions. Upgrade all nodes first."), (refusal.Kind.Status, refusal.Message));
-    }
-
     private FakeCluster CoordinatorAt(int lane) => _coordinators.GetOrAdd(lane, _ => new FakeCluster
     {
         Fault = cancellation =>

@@ -12,12 +12,10 @@ public sealed class HealthTests : ApiTest
     [Theory]
     [InlineData("writable")]
     [InlineData("majority")]
-    public async Task A_quorum_check_is_degraded_by_full_or_older_nodes_and_fails_whenever_ready_does(string check)
+    public async Task A_quorum_check_is_degraded_by_full_nodes_and_fails_whenever_ready_does(string check)
     {
         Cluster.Health = static () => new(IsWritable: true, HasMajority: true, IsFull: true);
         Assert.Matches("degraded.*full", await Client.GetStringAsync("/health/" + check));
-        Cluster.Health = static () => throw new TypeLoadException("kv.IHealthGrain");
-        Assert.Matches("degraded.*earlier release", await Client.GetStringAsync("/health/" + check));
         Cluster.Fault = _ => throw new OrleansException("down");
         Assert.Equal(HttpStatusCode.ServiceUnavailable, await StatusAsync(check));
     }

@@ -21,25 +21,25 @@ public sealed class LargeExchangeTests
     [InlineData(true, false)]
     [InlineData(false, true)]
     [InlineData(false, false)]
-    public async Task Batches_grow_and_travel_packed_unless_the_peer_runs_an_earlier_release(bool pulls, bool isEarlier)
+    public async Task Batches_grow_and_travel_packed_unless_the_replica_is_local(bool pulls, bool isLocal)
     {
         for (var i = 0; i < 5_000; i++) await _source.PutAsync(new("b", $"{i}"), "v");
         var (own, peer) = pulls ? (_target, _source) : (_source, _target);
-        peer.IsEarlierRelease = isEarlier;
+        peer.IsLocal = isLocal;
         await own.ExchangeAsync(peer);
         Assert.Equal(await _source.ContentsAsync(), await _target.ContentsAsync());
         Assert.InRange(peer.Calls.Count, 10, 50);
-        Assert.Equal(!isEarlier, peer.Calls.Contains(pulls ? "fetch packed" : "repair packed"));
+        Assert.Equal(!isLocal, peer.Calls.Contains(pulls ? "fetch packed" : "repair packed"));
     }
 
     [Theory]
     [InlineData(true, false)]
     [InlineData(false, false)]
     [InlineData(false, true)]
-    public async Task A_batch_that_reaping_overtakes_is_read_again_without_the_reaped_key(bool pulls, bool isEarlier)
+    public async Task A_batch_that_reaping_overtakes_is_read_again_without_the_reaped_key(bool pulls, bool isLocal)
     {
         foreach (var key in new[] { "kept", "reaped" }) await _source.StoreAsync(new("b", key), RegisterRecords.MarkOf(1));
-        _target.IsEarlierRelease = isEarlier;
+        _target.IsLocal = isLocal;
         _target.Before = async () =>
         {
             if (_target.Calls[^1] is not ("repair" or "repair packed")) return;

@@ -94,12 +94,12 @@ internal sealed class TestReplica : IReplicaExchangeGrain, IReplicaTransferGrain
 
     public ForegroundLatency Clients { get; } = new(new ManualTime());
 
-    public bool IsEarlierRelease { get; set; }
+    public bool IsLocal { get; set; }
 
     /// <summary>Says that it is about to fetch the range by itself.</summary>
     public bool AwaitsCopy { get; set; }
 
-    private RecordChannel Channel => new(this, Fakes.Time, packs: !IsEarlierRelease);
+    private RecordChannel Channel => new(this, Fakes.Time, packs: !IsLocal);
 
     /// <summary>As reaping does.</summary>
     public void RaiseTicket() => _inner.RepairTicket++;
@@ -178,8 +178,6 @@ internal sealed class TestReplica : IReplicaExchangeGrain, IReplicaTransferGrain
         Calls.Add(name);
         if (Before is { } before) await before();
         var answer = await call();
-        if (IsEarlierRelease && answer is FetchReply read) answer = (T)(object)(read with { Cost = null });
-        if (IsEarlierRelease && answer is RepairReply stored) answer = (T)(object)new RepairReply(stored.Stored, stored.Refusal);
         return loss == true ? throw new TimeoutException("the answer was lost") : answer;
     }
 }

@@ -59,9 +59,10 @@ internal sealed class KvTestCluster : IAsyncDisposable
     /// Whether to wait until all nodes count in strict requests and know all buckets and access keys, which one that is killed before would keep them from.
     /// </param>
     /// <param name="pausesAntiEntropy">For tests that need replicas to differ, or count what the stores do.</param>
+    /// <param name="hasClient">False for nodes that start with access keys, which shut the test host's client out.</param>
     public static async Task<KvTestCluster> StartAsync(
         int nodes, Func<KvNodeOptions, KvNodeOptions>? configure = null, Func<string, INodeStore>? stores = null, long? ringVersion = null,
-        Action<string, ISiloBuilder>? configureSilo = null, bool isFormed = true, bool pausesAntiEntropy = false)
+        Action<string, ISiloBuilder>? configureSilo = null, bool isFormed = true, bool pausesAntiEntropy = false, bool hasClient = true)
     {
         var options = new KvNodeOptions
         {
@@ -70,6 +71,7 @@ internal sealed class KvTestCluster : IAsyncDisposable
         };
         if (configure is not null) options = configure(options);
         var builder = new InProcessTestClusterBuilder((short)nodes);
+        builder.Options.InitializeClientOnDeploy = hasClient;
         builder.ConfigureSilo((node, silo) =>
         {
             TestSilo.Configure(silo);

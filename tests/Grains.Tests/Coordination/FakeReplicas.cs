@@ -5,7 +5,6 @@ using OrleansKv.Membership;
 using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
-using OrleansKv.Upgrade;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
@@ -46,7 +45,6 @@ internal sealed class FakeReplicas
         Services = new Peers(ring, active, new FakeMemberStates(Suspected), own, new(), grains, Links, Options, Time);
         Reader = new QuorumReader(Services, ReadRepairs());
         Writer = new QuorumWriter(Services, Reader.Repair, new VersioningOptions());
-        Catalog = new BucketCache(Options, Time);
         if (justStarted) return;
         foreach (var home in Homes) _ = Services.MayLag(Services.Replicas.Fallback(0, home.Node));
         Time.Advance(Options.CatchUpTime);
@@ -77,10 +75,6 @@ internal sealed class FakeReplicas
     public QuorumReader Reader { get; }
 
     public QuorumWriter Writer { get; }
-
-    public BucketCache Catalog { get; }
-
-    public BucketObjects Buckets() => new(Services, Reader, Writer, Catalog, NullLogger<BucketLookup>.Instance);
 
     /// <summary>All replicas in the preference order of <see cref="Key"/>.</summary>
     public ImmutableArray<FakeReplica> Homes { get; }

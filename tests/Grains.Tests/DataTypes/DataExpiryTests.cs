@@ -82,25 +82,12 @@ public sealed class DataExpiryTests(DataExpiryTests.Nodes nodes) : IClassFixture
     }
 
     [Fact]
-    public async Task A_coordinator_of_an_earlier_release_refuses_all_and_a_node_that_is_down_does_not_matter()
+    public async Task A_node_that_is_down_does_not_matter()
     {
-        await using var kv = _kv = await KvTestCluster.StartAsync(
-            3, configureSilo: (node, silo) => silo.AddIncomingGrainCallFilter(async context =>
-            {
-                if (node == "Silo_2" && context.InterfaceMethod.DeclaringType == typeof(IExtendedDataGrain))
-                    throw new TypeLoadException("Unable to parse or load type \"kv.IExtendedDataGrain\".");
-                await context.Invoke();
-            }));
+        await using var kv = _kv = await KvTestCluster.StartAsync(3);
         kv.EntersByNode = "Silo_0";
         var key = await KeyAsync("b", DataType.Set);
         var add = new DataUpdate(key, DataOperation.ChangeSet(["a"], []), W: 2) { Ttl = Hour };
-        kv.EntersByNode = "Silo_2";
-        Assert.All(
-            [(await SendAsync(add)).Error, (await PartAsync(key, new([], "a"))).Error],
-            static error => Assert.Contains("coordinator runs an earlier release", error?.Detail, StringComparison.Ordinal));
-        kv.EntersByNode = "Silo_0";
-        Assert.Empty(await kv.ValuesAsync(key));
-
         await kv.KillAsync("Silo_2");
         Assert.Null((await SendAsync(add)).Error);
     }

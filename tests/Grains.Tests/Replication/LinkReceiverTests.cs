@@ -1,5 +1,4 @@
 using OrleansKv.Backup;
-using OrleansKv.Catalog;
 using OrleansKv.Cluster;
 using OrleansKv.Coordination;
 using OrleansKv.Deletions;
@@ -9,13 +8,10 @@ namespace OrleansKv.Replication;
 
 public sealed class LinkReceiverTests
 {
-    [Theory]
-    [InlineData(FeatureLevel.Oldest)]
-    [InlineData(FeatureLevel.Catalog)]
-    public async Task A_target_stores_the_valid_records_with_a_node_down(int level)
+    [Fact]
+    public async Task A_target_stores_the_valid_records_with_a_node_down()
     {
-        await using var kv = await KvTestCluster.StartAsync(
-            3, options => options with { Coordination = options.Coordination with { MaxFeatureLevel = level } });
+        await using var kv = await KvTestCluster.StartAsync(3);
         kv.EntersByNode = "Silo_0";
         await kv.KillAsync("Silo_2");
         Assert.Empty((await kv.Grains.GetGrain<IReplicationGrain>(0).ManageAsync(new(LinkAction.List))).View!.Links);

@@ -1,7 +1,6 @@
 using System.Text;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
-using OrleansKv.Upgrade;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Replication;
@@ -101,7 +100,8 @@ public sealed class LinkRuleTests
         ];
         for (var round = 0; round < 50; round++)
         {
-            var table = new UpgradingLinks(new());
+            var table = new ReplicationTable(new());
+            table.SetLinks([Link with { Version = 5 }]);
             random.Shuffle(news);
             foreach (var each in news) table.Learn(each);
             Assert.Equal((5, Start.AddDays(5)), (Assert.Single(table.Links).Version, Assert.Single(table.State.Checkpoints).MadeAt));

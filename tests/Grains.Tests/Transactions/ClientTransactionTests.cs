@@ -182,17 +182,6 @@ public sealed partial class ClientTransactionTests(LinearizableCluster cluster) 
         Assert.Equal(("1", null), await ReadAsync());
     }
 
-    [Fact]
-    public async Task Feature_level_1_refuses_transactions()
-    {
-        await using var kv = _kv = await KvTestCluster.StartAsync(
-            1, static options => options with { Coordination = options.Coordination with { MaxFeatureLevel = 1 } });
-        await SetAsync(_a, BucketLookup.Linearizable with { N = 1 });
-        var result = await SendAsync(Once("id", Put(_a, "1")));
-        AssertRefused(result, KvErrorCode.InvalidArgument);
-        Assert.Contains("feature level 2", result.Error!.Detail);
-    }
-
     private static TransactionOperation Get(ObjectKey key) => new(TransactionAction.Get, key);
 
     private static TransactionOperation Put(ObjectKey key, string text) =>

@@ -133,20 +133,6 @@ public sealed class SpaceLimitTests(SpaceLimitTests.Nodes nodes) : IClassFixture
         }
     }
 
-    [Fact]
-    public async Task Feature_level_1_counts_keys_and_refuses_a_quota()
-    {
-        await using var kv = await KvTestCluster.StartAsync(
-            2, static options => options with { Coordination = options.Coordination with { MaxFeatureLevel = 1 } });
-        var refusal = (await kv.Coordinator.PutBucketAsync(_bucket, Plain with { N = 2, W = 2, QuotaBytes = 1 }, default)).Error;
-
-        Assert.Contains("feature level 2", refusal?.Detail);
-        Assert.Null((await kv.PutAsync(Old, new string('x', 1000))).Error);
-        await Eventually.TrueAsync(
-            async () => (await kv.Cluster.GetUsageAsync(_bucket)).Buckets is [{ Keys: 1, Bytes: > 1000, Quota: null, Partial: false }],
-            "it is counted");
-    }
-
     private static void AssertRefused(bool isQuota, RequestError? error)
     {
         Assert.Equal((KvErrorCode.StoreFull, isQuota), (error?.Code, error?.IsOverQuota));

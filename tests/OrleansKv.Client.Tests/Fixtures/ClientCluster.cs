@@ -10,9 +10,6 @@ namespace OrleansKv.Client.Fixtures;
 /// <summary>Three real nodes, each with a front door, on whichever engine the tests were built with.</summary>
 public sealed class ClientCluster : IAsyncLifetime
 {
-    /// <summary>Calls with this in their request context are refused, as by a release that lacks their interface.</summary>
-    public const string AsEarlierRelease = nameof(AsEarlierRelease);
-
     private const int Members = 3;
     private readonly Dictionary<string, FrontDoor> _doors = new(StringComparer.Ordinal);
     private InProcessTestCluster _cluster = null!;
@@ -33,8 +30,6 @@ public sealed class ClientCluster : IAsyncLifetime
         var builder = new InProcessTestClusterBuilder(Members);
         builder.ConfigureSilo((node, silo) => silo.AddOrleansKv(
             options.Members.Any(member => member.Node == node.SiloName) ? options : options with { Joining = new RingMember(node.SiloName, 1, "zone-new") }));
-        builder.ConfigureSilo(static (_, silo) => silo.AddIncomingGrainCallFilter(static call =>
-            RequestContext.Get(AsEarlierRelease) is null ? call.Invoke() : throw new TypeLoadException(call.InterfaceName)));
         _cluster = builder.Build();
         await _cluster.DeployAsync();
         foreach (var member in options.Members)

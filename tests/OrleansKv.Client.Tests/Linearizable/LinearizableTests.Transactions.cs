@@ -234,14 +234,10 @@ public sealed partial class LinearizableTests
         Assert.Equal("1", await ReadAllAsync(1));
     }
 
-    [Theory]
-    [MemberData(nameof(Ways))]
-    public async Task A_server_without_transactions_is_named_as_the_reason(Way way)
+    [Fact]
+    public async Task A_server_without_transactions_is_named_as_the_reason()
     {
-        RequestContext.Set(ClientCluster.AsEarlierRelease, true);
-        await using var client = way == Way.Http
-            ? new KvClient(new KvClientOptions { Endpoints = [new Uri(cluster.Urls.Values.First(), "old")] })
-            : cluster.Client(way);
+        await using var client = new KvClient(new KvClientOptions { Endpoints = [new Uri(cluster.Urls.Values.First(), "old")] });
         Assert.Contains("upgrade", (await Assert.ThrowsAsync<KvException>(() => AddOneAsync(client))).Message, StringComparison.Ordinal);
     }
 

@@ -116,15 +116,6 @@ public sealed class EvalTests(RedisCluster cluster)
             await client.RunAsync($"{Joint}; DEL a s; EVAL redis.call('del','a','s') 0"));
     }
 
-    [Fact]
-    public async Task Scripts_are_refused_at_feature_level_1()
-    {
-        await using var own = await RedisCluster.StartAsync(
-            1, static up => up with { Configure = static node => node with { Coordination = new() { MaxFeatureLevel = 1 } } });
-        using var client = await own.ConnectAsync();
-        Assert.Matches("^(-ERR .* feature level 2.*){2}; :1$", await client.RunAsync("EVAL return 0; SCRIPT LOAD return; INCR a"));
-    }
-
     [Theory]
     [InlineData(10_000, 1 << 20, -1), InlineData(1_000_000_000, 1 << 30, 1)]
     public void The_limits_are_validated(long steps, long bytes, int beyond)

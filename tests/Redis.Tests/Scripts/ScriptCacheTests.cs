@@ -75,8 +75,6 @@ public sealed class ScriptCacheTests
 
         public RequestError? Error { get; set; }
 
-        public int Level => 2;
-
         public Task<(RequestError? Error, byte[]? Value, long Revision)> ReadAsync(string key)
         {
             lock (Held) return Task.FromResult(Error is null ? Held.GetValueOrDefault(key) : (Error, null, 0));

@@ -136,8 +136,8 @@ public sealed class BackupTests : IDisposable
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         await using var cluster = builder.Build();
-        var answers = new Queue<int>([503, 507, 204, 400]);
-        cluster.MapPost("/v1/cluster/restore", () => Results.StatusCode(answers.Dequeue()));
+        var answers = new Queue<int>([503, 507, 200, 400]);
+        cluster.MapPost("/v1/cluster/restore", () => Results.Text("{}", statusCode: answers.Dequeue()));
         await cluster.StartAsync();
         using var client = new RestoreClient(new Door(new Uri(cluster.Urls.Single())));
         await client.SendAsync([1], CancellationToken.None);

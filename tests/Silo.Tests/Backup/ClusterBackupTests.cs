@@ -185,18 +185,6 @@ public sealed partial class ClusterBackupTests : IDisposable
 
     [Fact]
     [Trait("Part", "slow")]
-    public async Task A_cluster_that_may_still_be_rolled_back_refuses()
-    {
-        var settings = new UpSettings(1, 0, StoreSettings.Memory)
-        {
-            Configure = static options => options with { Coordination = options.Coordination with { MaxFeatureLevel = 1 } },
-        };
-        await using var up = await UpApplication.StartAsync(settings, default);
-        Assert.Contains("needs feature level 2", await RunAsync(1, "backup", Target, "--url", up.Url));
-    }
-
-    [Fact]
-    [Trait("Part", "slow")]
     public async Task Values_that_have_their_type_from_the_default_properties_are_in_it()
     {
         var settings = new UpSettings(1, 0, StoreSettings.Memory)

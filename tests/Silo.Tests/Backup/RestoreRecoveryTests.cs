@@ -3,7 +3,6 @@ using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using OrleansKv.Backup;
-using OrleansKv.Catalog;
 using OrleansKv.Redis;
 using OrleansKv.Silo.Linearizable;
 using OrleansKv.Silo.Released;
@@ -96,21 +95,17 @@ public sealed partial class RestoreRecoveryTests(RestoreCluster cluster) : IClas
     }
 
     [Theory]
-    [InlineData(FeatureLevel.Oldest)]
-    [InlineData(FeatureLevel.Catalog)]
-    public async Task Access_keys_come_back_on_request_beside_the_clusters_own_and_a_revoked_one_stays_revoked(int level)
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Access_keys_come_back_on_request_beside_the_clusters_own_and_a_revoked_one_stays_revoked(bool ofDirectory)
     {
-        var settings = new UpSettings(1, 0, _data.Settings)
-        {
-            HasKeys = true,
-            Configure = node => node with { Coordination = node.Coordination with { MaxFeatureLevel = level } },
-        };
+        var settings = new UpSettings(1, 0, _data.Settings) { HasKeys = true };
         await using var old = await UpApplication.StartAsync(settings, default);
         await old.SucceedAsync("PUT b/keys/k", "1");
         var shop = KeyText().Match(await KvAsync(old, "keys add shop --read b"));
-        var backup = await cluster.BackUpAsync(level == FeatureLevel.Oldest ? $"--data {_data.Info.FullName}" : "--stream", old);
+        var backup = await cluster.BackUpAsync(ofDirectory ? $"--data {_data.Info.FullName}" : "--stream", old);
         await KvAsync(old, $"restore {backup}");
-        await KvAsync(old, $"restore {backup} --access-keys", level == FeatureLevel.Oldest ? 1 : 0);
+        await KvAsync(old, $"restore {backup} --access-keys");
 
         await using var open = await StartAsync(new UpSettings(1, 0, StoreSettings.Memory));
         Assert.Contains("2 access keys were skipped", await KvAsync(open, $"restore {backup}"));

@@ -19,7 +19,7 @@ public sealed class AddressPathTests
         builder.Logging.ClearProviders();
         await using var proxy = builder.Build();
         var plans = JsonSerializer.Serialize(new PlanList(7, []), PlanJson.Default.PlanList);
-        proxy.MapGet("/kv/v1/cluster", static () => TypedResults.Text("{}"));
+        proxy.MapGet("/kv/v1/cluster", static () => TypedResults.Text("""{"catalog":{"featureLevel":2}}"""));
         proxy.MapGet("/kv/v1/cluster/plans", () => TypedResults.Text(plans));
         await proxy.StartAsync();
 

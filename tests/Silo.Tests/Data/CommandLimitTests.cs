@@ -79,5 +79,12 @@ public sealed class CommandLimitTests : IAsyncLifetime
         Assert.Equal(2, _requests);
     }
 
+    [Fact]
+    public async Task A_restore_refuses_a_cluster_without_a_catalog()
+    {
+        using var client = new RestoreClient(new Door(new Uri(_door.Urls.Single())));
+        Assert.Contains("feature level 1", (await Assert.ThrowsAsync<CommandException>(() => client.CheckAsync(default))).Message);
+    }
+
     private Task<CommandRun.Result> RunAsync(string line) => CommandRun.RunAsync(_door.Urls.Single(), [], false, line.Split(' '));
 }

@@ -5,9 +5,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
-using OrleansKv.Catalog;
 using OrleansKv.Redis;
-using OrleansKv.Ring;
 using OrleansKv.Silo.Backup;
 using OrleansKv.Silo.Up;
 
@@ -22,7 +20,7 @@ public sealed class ReleasedDataTests
 
     [Theory]
     [MemberData(nameof(Releases))]
-    public async Task A_data_directory_of_an_earlier_release_opens_whole_also_after_the_level_has_risen_and_a_restart(string release)
+    public async Task A_data_directory_of_an_earlier_release_opens_whole_at_once_and_after_a_restart(string release)
     {
         using var data = new DataDirectory();
         await ExtractAsync(release, data.Info.FullName);
@@ -36,8 +34,7 @@ public sealed class ReleasedDataTests
             Redis = new() { Port = sections.ContainsKey("redis") ? TestPorts.Free(5) : 0 },
         };
 
-        if (release is "6c9cf6a" or "c601a0c" or "f102031") await AssertOpensAsync(settings, FeatureLevel.Oldest, sections, madeAt);
-        for (var start = 0; start < 2; start++) await AssertOpensAsync(settings, FeatureLevel.Catalog, sections, madeAt);
+        for (var start = 0; start < 2; start++) await AssertOpensAsync(settings, sections, madeAt);
     }
 
     [Theory]
@@ -59,19 +56,17 @@ public sealed class ReleasedDataTests
         await AssertRepliesAsync(settings.Redis.Port, commands);
     }
 
-    private static async Task AssertOpensAsync(UpSettings settings, int level, Dictionary<string, JsonElement> sections, DateTime madeAt)
+    private static async Task AssertOpensAsync(UpSettings settings, Dictionary<string, JsonElement> sections, DateTime madeAt)
     {
         settings = settings with
         {
             Configure = node => node with
             {
                 Changes = new() { Retention = LongestRetention },
-                Coordination = node.Coordination with { MaxFeatureLevel = level },
+                Coordination = node.Coordination with { MaxFeatureLevel = 1 },
             },
         };
         await using var up = await UpApplication.StartAsync(settings, CancellationToken.None);
-        foreach (var node in up.Nodes.Select(name => up.Cluster.EntryFrom(0)!.Grains.GetGrain<IRingAgreementGrain>(name)))
-            await Eventually.TrueAsync(async () => (await node.IntroduceAsync()).ClusterLevel == level, $"the level is {level}");
         using var http = new HttpClient { BaseAddress = new Uri(up.Url) };
         foreach (var bucket in sections["buckets"].EnumerateObject())
             Assert.Equal(bucket.Value.ToString(), await http.GetStringAsync($"/v1/buckets/{bucket.Name}"), AreSameJson);

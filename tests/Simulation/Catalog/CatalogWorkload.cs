@@ -1,4 +1,3 @@
-using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.World;
@@ -6,7 +5,7 @@ using static OrleansKv.Simulation.Catalog.CatalogClient;
 
 namespace OrleansKv.Simulation.Catalog;
 
-/// <summary>Changes the catalog during the faults: kinds of buckets against writes, properties, access keys and the level.</summary>
+/// <summary>Changes the catalog during the faults: kinds of buckets against writes, properties and access keys.</summary>
 internal sealed class CatalogWorkload(SimulatedWorld world)
 {
     private const int Races = 4, Changes = 5;
@@ -14,16 +13,14 @@ internal sealed class CatalogWorkload(SimulatedWorld world)
     private readonly Random _random = Randomness.Stream(world.Plan.Seed, "catalog");
     private readonly CatalogClient _client = new(world);
 
-    /// <summary>Chooses the settings with which the nodes start. The level rises by restarts, so the run must allow those.</summary>
+    /// <summary>Chooses the settings with which the nodes start.</summary>
     public void Configure()
     {
         if (_random.Chance(0.3)) _client.ConfigureKey();
-        if (_random.Chance(0.4) && world.Plan.Faults.Contains(new Restart().Name)) Allow(FeatureLevel.Oldest);
     }
 
     public Task RunAsync() => Task.WhenAll(
     [
-        RaiseLevelAsync(),
         RepeatAsync(Races, i => RaceAsync($"raced{i}")),
         RepeatAsync(Changes, i => _client.SetAsync(Any(), "tuned", Plain with { Ttl = TimeSpan.FromDays(i) })),
         RepeatAsync(Changes, _ => ChangeKeysAsync()),
@@ -35,29 +32,11 @@ internal sealed class CatalogWorkload(SimulatedWorld world)
 
     private Task WaitAsync(TimeSpan atMost) => world.DelayAsync(_random.Between(TimeSpan.Zero, atMost));
 
-    private void Allow(int level) =>
-        world.NodeOptions = world.NodeOptions with { Coordination = world.NodeOptions.Coordination with { MaxFeatureLevel = level } };
-
     private Task RepeatAsync(int times, Func<int, Task> step) => Task.WhenAll(Enumerable.Range(1, times).Select(async i =>
     {
         await WaitAsync(world.Plan.SafetyTime * 0.9);
         await step(i);
     }));
-
-    private async Task RaiseLevelAsync()
-    {
-        if (world.NodeOptions.Coordination.MaxFeatureLevel != FeatureLevel.Oldest) return;
-        await WaitAsync(world.Plan.SafetyTime / 2);
-        Allow(FeatureLevel.Latest);
-        world.History.Begin(new Restart().Name);
-        foreach (var (node, life) in world.Nodes.Select(static node => (node, node.Lives)).ToList())
-        {
-            while (node.Lives == life && node.IsRunning && !node.IsUp) await WaitAsync(TimeSpan.FromSeconds(0.2));
-            if (node.Lives > life || !node.IsUp) continue;
-            await node.StopAsync();
-            await node.EnsureRunningAsync();
-        }
-    }
 
     private async Task ChangeKeysAsync()
     {
@@ -99,8 +78,7 @@ internal sealed class CatalogWorkload(SimulatedWorld world)
             _client.PutAsync(node, (bucket, _random.Pick(["a", "b"])), _random.Pick([WriteMode.Quorum, WriteMode.One])));
     }
 
-    /// <summary>Level 1 reserves only linearizable buckets. With n=2 and a dead node, some keys cannot be read.</summary>
-    private BucketProperties PickKind() => world.History.Catalog.Versions.Exists(static each => each.State.Level >= FeatureLevel.Catalog)
-        ? _random.Pick([Locks, Locks, Counters, world.Plan.VictimStaysDead ? Locks : Plain with { N = _random.Pick([2, 4]) }])
-        : Locks;
+    /// <summary>With n=2 and a dead node, some keys cannot be read.</summary>
+    private BucketProperties PickKind() =>
+        _random.Pick([Locks, Locks, Counters, world.Plan.VictimStaysDead ? Locks : Plain with { N = _random.Pick([2, 4]) }]);
 }

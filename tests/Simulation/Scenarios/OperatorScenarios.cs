@@ -17,17 +17,11 @@ internal static class OperatorScenarios
     public static ImmutableArray<DirectedScenario> All { get; } =
     [
         new("namesake", NamesakeAsync, PlantedBug.StrangerAccepted),
-        new("namesake-at-level-one", NamesakeAsync, PlantedBug.StrangerAccepted) { Adjust = AtLevelOne },
         new("all-settings-slip", AllSlipAsync, PlantedBug.ChangedSettingAccepted),
         new("new-disk-slips", NewDiskSlipsAsync, PlantedBug.SettingsNotCompared),
         new("lost-majority", LostMajorityAsync, PlantedBug.RecoveryFencesNobody) { Nodes = 5 },
         new("dead-and-wiped", DeadAndWipedAsync) { Nodes = 4 },
     ];
-
-    private static SimulationPlan AtLevelOne(SimulationPlan plan) => plan with
-    {
-        NodeOptions = plan.NodeOptions with { Coordination = plan.NodeOptions.Coordination with { MaxFeatureLevel = FeatureLevel.Oldest } },
-    };
 
     private static async Task NamesakeAsync(Stage stage)
     {

@@ -134,7 +134,7 @@ internal sealed class ClosedGrains(
     public bool Refuses(ReadOnlySpan<byte> type)
     {
         // A new cluster without keys serves everybody's programs from its first moment on, before its nodes have heard from each other.
-        if ((options.AdminKey is null && catalog.State.Keys.IsEmpty) || !IsClosed(type)) return false;
+        if ((options.AdminKey is null && catalog.State.Keys.IsEmpty && !catalog.AwaitsImport) || !IsClosed(type)) return false;
         logger.ClientCutOff(Encoding.UTF8.GetString(type));
         return true;
     }

@@ -21,7 +21,7 @@ internal static class PaceCommand
                 static status => ($"The cluster answers {status}: does its release have a pace?", Failures.ExitCodeOf(status)))
                 .ReadAsync(ApiJson.Default.PaceDocument);
             await console.SayAsync((isFixed ? $"The pace is {percent} %" : "The pace is automatic") + (set.Unreached.IsEmpty ? "."
-                : $", except on nodes that did not answer or run an earlier release: {string.Join(", ", set.Unreached)}."));
+                : $", except on nodes that did not answer: {string.Join(", ", set.Unreached)}."));
             return set.Unreached.IsEmpty ? ExitCode.Done : ExitCode.Unavailable;
         });
     }

@@ -4,11 +4,10 @@ using OrleansKv.Consensus;
 using OrleansKv.Replicas;
 using OrleansKv.Storage.Index;
 using OrleansKv.Telemetry;
-using OrleansKv.Upgrade;
 
 namespace OrleansKv.Reaping;
 
-/// <summary>Serves <see cref="IReplicaReapGrain"/>, by which nodes of earlier releases reap during a rolling upgrade.</summary>
+/// <summary>Serves <see cref="IReplicaReapGrain"/>, which is public. No node calls it.</summary>
 internal sealed class ReapingByName(
     Replica replica, ReplicaCheck check, ReplicaReaping reaping, Func<string, BucketState> stateOf, TimeProvider time, ILogger logger)
 {
