@@ -6,10 +6,10 @@ using OrleansKv.Simulation.Workloads;
 
 namespace OrleansKv.Simulation.Tests.Docs;
 
-/// <summary>docs/internals/simulation.md names all that the simulator has.</summary>
+/// <summary>tests/Simulation/README.md names all that the simulator has.</summary>
 public sealed class SimulationPageTests
 {
-    private static readonly string Page = File.ReadAllText(Path.Combine(RepositoryRoot(), "docs/internals/simulation.md"));
+    private static readonly string Page = File.ReadAllText(Path.Combine(RepositoryRoot(), "tests/Simulation/README.md"));
 
     [Fact]
     public void Every_fault_is_in_the_page() => AssertNamed(FaultCatalog.All.Select(static fault => fault.Name));
@@ -33,7 +33,8 @@ public sealed class SimulationPageTests
             + File.ReadAllText(Path.Combine(RepositoryRoot(), "docs/reference/failure-cases.md"));
         var text = Regex.Replace(guarantees, @"\]\([^)]*\)|\[|\*\*", "");
         text = Regex.Replace(text, @"\s+", " ");
-        var section = Page.Split("\n### Exemptions\n")[1].Split("\n#")[0];
+        var manual = File.ReadAllText(Path.Combine(RepositoryRoot(), "docs/internals/simulation.md"));
+        var section = manual.Split("\n### Exemptions\n")[1].Split("\n#")[0];
         var rows = section.Split('\n').Where(static line => line.StartsWith('|')).Skip(2).ToList();
 
         Assert.NotEmpty(rows);
@@ -49,7 +50,7 @@ public sealed class SimulationPageTests
     private static void AssertNamed(IEnumerable<string> names)
     {
         var missing = names.Where(static name => !Page.Contains($"\n| `{name}` |", StringComparison.Ordinal)).ToList();
-        Assert.True(missing.Count == 0, $"docs/internals/simulation.md has no row for: {string.Join(", ", missing)}");
+        Assert.True(missing.Count == 0, $"tests/Simulation/README.md has no row for: {string.Join(", ", missing)}");
     }
 
     private static string RepositoryRoot()
