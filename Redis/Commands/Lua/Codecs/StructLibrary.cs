@@ -2,139 +2,114 @@ using static OrleansKv.Redis.Lua.LuaGlobals;
 
 namespace OrleansKv.Redis.Lua;
 
-/// <summary><c>struct</c>, with the sizes and the byte order of Linux on x64.</summary>
+/// <summary>Converts between values and binary records, whose layout a <see cref="StructFormat"/> gives.</summary>
 internal static class StructLibrary
 {
-    public static LuaTable Table { get; } = LuaTable.Library(Function("pack", Pack), Function("unpack", Unpack), Function("size", Size));
+    public static LuaTable Table { get; } = LuaTable.Library(Function("pack", Pack), Function("unpack", Unpack), Function("size", Measure));
+
+    private static LuaValue Measure(LuaCall call)
+    {
+        var size = 0L;
+        foreach (var field in new StructFormat(call))
+        {
+            if (field.Kind is StructKind.CountedText or StructKind.TerminatedText)
+                throw call.BadArgument(1, $"option '{(field.Kind == StructKind.CountedText ? "c0" : "s")}' has no fixed size");
+            size += field.PaddingAt(size) + field.Size;
+        }
+        return size;
+    }
 
     private static LuaValue Pack(LuaCall call)
     {
-        var (format, output, argument) = (new Format(call), new LuaBuffer(call.Lua), 1);
-        while (format.Next(output.Length) is var (kind, size, gap))
+        var (record, argument) = (new LuaBuffer(call.Lua), 1);
+        foreach (var field in new StructFormat(call))
         {
-            output.AppendInteger(0, kind == 'x' ? 1 : gap, false);
-            if (kind == 'x') continue;
-            var isText = kind is 'c' or 's';
-            if (++argument > call.Count) throw call.BadArgument(argument, $"{(isText ? "string" : "number")} expected, got nil");
-            if (isText)
+            if (field.PaddingAt(record.Length) is > 0 and var padding) record.AppendInteger(0, padding, isBigEndian: false);
+            _ = field.Kind switch
             {
-                var text = call.String(argument);
-                if (text.Length < size) throw call.BadArgument(argument + 1, "string too short");
-                output.Append(size == 0 ? text : text.AsSpan(0, size)).Append(kind == 's' ? "\0" : "");
-                continue;
-            }
-            var bits = kind switch
-            {
-                'f' => BitConverter.SingleToUInt32Bits((float)call.Number(argument)),
-                'd' => BitConverter.DoubleToUInt64Bits(call.Number(argument)),
-                _ => LuaNumbers.ToUnsigned(call.Number(argument)),
+                StructKind.Filler => record.Append('\0'),
+                StructKind.FixedText => record.Append(TextAt(call, ++argument, field.Size).AsSpan(0, field.Size)),
+                StructKind.CountedText => record.Append(TextAt(call, ++argument)),
+                StructKind.TerminatedText => record.Append(TextAt(call, ++argument)).Append('\0'),
+                _ => AppendNumber(record, field, call.Lua.ToNumber(call[++argument]) ?? throw WrongType(call, argument, "number")),
             };
-            output.AppendInteger(bits, size, format.IsBigEndian);
         }
-        return output.Finish();
+        return record.Finish();
+    }
+
+    private static string TextAt(LuaCall call, int argument, int leastLength = 0)
+    {
+        var text = call.Lua.ToText(call[argument]) ?? throw WrongType(call, argument, "string");
+
+        // Redis' message names the next argument.
+        return text.Length >= leastLength ? text : throw call.BadArgument(argument + 1, "string too short");
+    }
+
+    /// <summary>Here Redis calls a missing argument "nil", and not "no value".</summary>
+    private static LuaError WrongType(LuaCall call, int argument, string type) =>
+        call.BadArgument(argument, $"{type} expected, got {call[argument].TypeName}");
+
+    private static LuaBuffer AppendNumber(LuaBuffer record, StructField field, double number)
+    {
+        var bits = field.Kind switch
+        {
+            StructKind.Float => BitConverter.SingleToUInt32Bits((float)number),
+            StructKind.Double => BitConverter.DoubleToUInt64Bits(number),
+            _ => LuaNumbers.ToUnsigned(number),
+        };
+        record.AppendInteger(bits, field.Size, field.IsBigEndian);
+        return record;
     }
 
     private static LuaValue Unpack(LuaCall call)
     {
-        var (format, data, at) = (new Format(call), call.String(2), call.Long(3, 1) - 1);
-        if (at == -1) throw call.BadArgument(3, "offset must be 1 or greater");
-        while (format.Next(at) is var (kind, size, gap))
+        var format = new StructFormat(call);
+        var (record, offset) = (call.String(2), call.Long(3, 1) - 1);
+        if (offset == -1) throw call.BadArgument(3, "offset must be 1 or greater");
+        foreach (var field in format)
         {
-            at += gap;
-            var bytes = Take(size);
-            if (call.Results.Length + call.Count + 2 > LuaCall.MaxValues) throw call.Error("stack overflow (too many results)");
-            if (kind == 'c' && size == 0)
-            {
-                var length = call.Results.IsEmpty ? null : call.Lua.ToNumber(call.Pop());
-                bytes = Take(LuaNumbers.ToSigned(length ?? throw call.Error("format 'c0' needs a previous size")));
-            }
-            if (kind == 's')
-            {
-                var end = data.IndexOf('\0', (int)at);
-                call.Lua.Spend(((end < 0 ? data.Length : end) - at) / LuaMeter.BytesInStep);
-                bytes = end < 0 ? throw call.Error("unfinished string in data") : Take(end - at + 1)[..^1];
-            }
-            if (kind is 'c' or 's') call.Push(call.Lua.NewString(bytes));
-            else if (kind != 'x') call.Push(ToNumber(LuaBuffer.ReadInteger(bytes, format.IsBigEndian), kind, size));
-        }
-        return call.Return(at + 1);
+            offset += field.PaddingAt(offset);
+            if (offset < 0 || offset > record.Length - field.Size) throw TooShort(call);
 
-        ReadOnlySpan<char> Take(long count) => at < 0 || count < 0 || count > data.Length - at
-            ? throw call.BadArgument(2, "data string too short")
-            : data.AsSpan((int)at..(int)(at += count));
+            // This field and the final position each need a place.
+            if (call.Count + call.Results.Length + 2 > LuaCall.MaxValues) throw call.Error("stack overflow (too many results)");
+            var rest = record.AsSpan((int)offset);
+            var bytes = rest[..Extent(call, field, rest)];
+            if (field.Kind != StructKind.Filler) call.Push(Decode(call.Lua, field, bytes));
+            offset += bytes.Length;
+        }
+        return call.Return(offset + 1);
     }
 
-    private static double ToNumber(ulong bits, char kind, int size) => kind switch
+    /// <summary>How many bytes belong to the field. A counted text uses up the previous result, which is its length.</summary>
+    private static int Extent(LuaCall call, StructField field, ReadOnlySpan<char> rest)
     {
-        'f' => BitConverter.UInt32BitsToSingle((uint)bits),
-        'd' => BitConverter.UInt64BitsToDouble(bits),
-        >= 'a' => LuaBuffer.ExtendSign(bits, size),
-        _ => bits,
+        switch (field.Kind)
+        {
+            case StructKind.TerminatedText:
+                if (rest.IndexOf('\0') is >= 0 and var end) return end + 1;
+
+                // No new string pays for this search.
+                call.Lua.Spend(rest.Length / LuaMeter.BytesInStep);
+                throw call.Error("unfinished string in data");
+            case StructKind.CountedText:
+                var previous = call.Results.IsEmpty ? null : call.Lua.ToNumber(call.Pop());
+                var length = Math.Truncate(previous ?? throw call.Error("format 'c0' needs a previous size"));
+                return length >= 0 && length <= rest.Length ? (int)length : throw TooShort(call);
+            default:
+                return field.Size;
+        }
+    }
+
+    private static LuaValue Decode(LuaSandbox lua, StructField field, ReadOnlySpan<char> bytes) => field.Kind switch
+    {
+        StructKind.Signed => LuaBuffer.ExtendSign(LuaBuffer.ReadInteger(bytes, field.IsBigEndian), field.Size),
+        StructKind.Unsigned => LuaBuffer.ReadInteger(bytes, field.IsBigEndian),
+        StructKind.Float => BitConverter.UInt32BitsToSingle((uint)LuaBuffer.ReadInteger(bytes, field.IsBigEndian)),
+        StructKind.Double => BitConverter.UInt64BitsToDouble(LuaBuffer.ReadInteger(bytes, field.IsBigEndian)),
+        StructKind.TerminatedText => lua.NewString(bytes[..^1]),
+        _ => lua.NewString(bytes),
     };
 
-    private static LuaValue Size(LuaCall call)
-    {
-        var (format, total) = (new Format(call), 0L);
-        while (format.Next(total) is var (kind, size, gap))
-        {
-            if (kind is 's' or 'c' && size == 0) throw call.BadArgument(1, $"option '{(kind == 's' ? "s" : "c0")}' has no fixed size");
-            total += gap + (long)size;
-        }
-        return total;
-    }
-
-    private sealed class Format(LuaCall call)
-    {
-        private const int MaxIntegerSize = 32;
-
-        private readonly string _text = call.String(1);
-        private int _at, _alignment = 1;
-
-        public bool IsBigEndian { get; private set; }
-
-        /// <summary>Lays out the next field at an offset. The gap is the padding before it.</summary>
-        public (char Kind, int Size, int Gap)? Next(long offset)
-        {
-            while (_at < _text.Length && _text[_at++] is not '\0' and var kind)
-            {
-                call.Lua.Spend(4);
-                if (kind is '<' or '>') IsBigEndian = kind == '>';
-                else if (kind == '!') _alignment = ReadCount(8);
-                else if (kind != ' ') return Place(kind, SizeOf(kind), offset);
-                if (!int.IsPow2(_alignment)) throw call.Error($"alignment {_alignment} is not a power of 2");
-            }
-            return null;
-        }
-
-        private (char Kind, int Size, int Gap) Place(char kind, int size, long offset) => (kind, size, Math.Min(size, _alignment) switch
-        {
-            var unit when unit <= 1 || kind == 'c' => 0,
-            var unit when int.IsPow2(unit) => (int)((unit - offset % unit) % unit),
-
-            // Redis does not bring a field such as i3 to a multiple of its size. Data that it packed has these gaps.
-            var unit => (int)(-(offset | (long)-unit) & (unit - 1)),
-        });
-
-        private int SizeOf(char kind) => kind switch
-        {
-            's' => 0,
-            'b' or 'B' or 'x' => 1,
-            'h' or 'H' => 2,
-            'f' => 4,
-            'l' or 'L' or 'T' or 'd' => 8,
-            'c' => ReadCount(1),
-            'i' or 'I' => ReadCount(4) is var size && size <= MaxIntegerSize
-                ? size
-                : throw call.Error($"integral size {size} is larger than limit of {MaxIntegerSize}"),
-            _ => throw call.BadArgument(1, $"invalid format option '{kind}'"),
-        };
-
-        private int ReadCount(int fallback)
-        {
-            var start = _at;
-            for (; _at < _text.Length && char.IsAsciiDigit(_text[_at]); _at++) call.Lua.Spend(1);
-            if (_at == start) return fallback;
-            return int.TryParse(_text.AsSpan(start.._at), out var count) ? count : throw call.Error("integral size overflow");
-        }
-    }
+    private static LuaError TooShort(LuaCall call) => call.BadArgument(2, "data string too short");
 }

@@ -1,17 +1,18 @@
 using System.Buffers.Binary;
+using System.Globalization;
 using static OrleansKv.Redis.Lua.LuaGlobals;
 
 namespace OrleansKv.Redis.Lua;
 
-/// <summary>Operations on signed integers of 32 bits.</summary>
+/// <summary>The API of LuaBitOp. Its operations are those of <see cref="int"/>, which also uses only five bits of a shift count.</summary>
 internal static class BitLibrary
 {
     public static LuaTable Table { get; } = LuaTable.Library(
         Function("tobit", static call => Bits(call, 1)),
         Function("bnot", static call => ~Bits(call, 1)),
-        Function("band", static call => Fold(call, static (left, right) => left & right)),
-        Function("bor", static call => Fold(call, static (left, right) => left | right)),
-        Function("bxor", static call => Fold(call, static (left, right) => left ^ right)),
+        Function("band", static call => Tally(call).InAll),
+        Function("bor", static call => Tally(call).InAny),
+        Function("bxor", static call => Tally(call).InOddNumber),
         Function("lshift", static call => Bits(call, 1) << Bits(call, 2)),
         Function("rshift", static call => Bits(call, 1) >>> Bits(call, 2)),
         Function("arshift", static call => Bits(call, 1) >> Bits(call, 2)),
@@ -20,19 +21,29 @@ internal static class BitLibrary
         Function("bswap", static call => BinaryPrimitives.ReverseEndianness(Bits(call, 1))),
         Function("tohex", ToHex));
 
-    // The sum has the rounded number in the low bits of its mantissa.
-    private static int Bits(LuaCall call, int index) => (int)BitConverter.DoubleToInt64Bits(call.Number(index) + (3L << 51));
+    /// <summary>
+    /// The nearest integer, modulo 2^32. In a double around 3 × 2^51 the last bit is worth 1, so the addition does the rounding.
+    /// Beyond ±2^51 the result is undefined. A cast would differ from Redis there, and change the hashes that scripts compute.
+    /// </summary>
+    private static int Bits(LuaCall call, int argument) => (int)BitConverter.DoubleToInt64Bits(call.Number(argument) + (3L << 51));
 
-    private static LuaValue Fold(LuaCall call, Func<int, int, int> combine)
+    /// <summary>Which bits are set in the arguments. Of several bad ones, Redis reports argument 1, or else the last.</summary>
+    private static (int InAll, int InAny, int InOddNumber) Tally(LuaCall call)
     {
-        var result = Bits(call, 1);
-        for (var i = call.Count; i > 1; i--) result = combine(result, Bits(call, i));
-        return result;
+        var bits = Bits(call, 1);
+        var (all, any, odd) = (bits, bits, bits);
+        for (var argument = call.Count; argument > 1; argument--)
+        {
+            bits = Bits(call, argument);
+            (all, any, odd) = (all & bits, any | bits, odd ^ bits);
+        }
+        return (all, any, odd);
     }
 
     private static LuaValue ToHex(LuaCall call)
     {
-        var (bits, digits) = (Bits(call, 1), call.Count < 2 ? 8 : Math.Clamp(Bits(call, 2), -8, 8));
-        return call.Lua.NewString((digits < 0 ? $"{bits:X8}" : $"{bits:x8}").AsSpan(8 - Math.Abs(digits)));
+        var (bits, width) = (Bits(call, 1), call.Count < 2 ? 8 : Math.Clamp(Bits(call, 2), -8, 8));
+        var digits = bits.ToString(width < 0 ? "X8" : "x8", CultureInfo.InvariantCulture);
+        return call.Lua.NewString(digits.AsSpan(^Math.Abs(width)));
     }
 }

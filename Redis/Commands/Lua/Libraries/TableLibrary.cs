@@ -1,103 +1,79 @@
-using System.Runtime.CompilerServices;
 using static OrleansKv.Redis.Lua.LuaGlobals;
 
 namespace OrleansKv.Redis.Lua;
 
+/// <summary>Section 5.5 of the Lua 5.1 manual, and four functions left from Lua 5.0. The tables charge for each access.</summary>
 internal static class TableLibrary
 {
     public static LuaTable Table { get; } = LuaTable.Library(
         Function("getn", static call => call.Table(1).Length),
         Function("setn", static call => throw (call[1].Table is null ? call.Expected(1, "table") : call.Error("'setn' is obsolete"))),
         Function("maxn", static call => call.Table(1).Pairs().Aggregate(0.0, static (most, pair) => Math.Max(most, pair.Key.Number))),
-        Function("foreach", static call => Visit(call, call.Table(1).Pairs())),
-        Function("foreachi", static call =>
-            Visit(call, Enumerable.Range(1, call.Table(1).Length).Select(index => ((LuaValue)index, call.Table(1)[index])))),
-        Function("concat", Concatenate), Function("insert", Insert), Function("remove", Remove), Function("sort", Sort));
+        Function("foreach", static call => FirstAnswer(call, call.Table(1).Pairs())),
+        Function("foreachi", static call => FirstAnswer(call, Elements(call.Table(1)))),
+        Function("concat", Join), Function("insert", Insert), Function("remove", Remove), Function("sort", Sort));
 
-    private static LuaValue Visit(LuaCall call, IEnumerable<(LuaValue, LuaValue)> pairs)
+    private static IEnumerable<(LuaValue, LuaValue)> Elements(LuaTable list)
+    {
+        for (int index = 1, length = list.Length; index <= length; index++) yield return (index, list[index]);
+    }
+
+    private static LuaValue FirstAnswer(LuaCall call, IEnumerable<(LuaValue, LuaValue)> entries)
     {
         var visitor = call.Function(2);
-        foreach (var (key, value) in pairs)
+        foreach (var (key, value) in entries)
         {
-            if (call.Lua.Call(visitor, key, value) is { IsNil: false } result) return result;
+            if (call.Lua.Call(visitor, key, value) is { IsNil: false } answer) return answer;
         }
         return call.Return();
     }
 
-    private static LuaValue Concatenate(LuaCall call)
+    private static LuaValue Join(LuaCall call)
     {
-        var (separator, table, output) = (call.String(2, ""), call.Table(1), new LuaBuffer(call.Lua));
-        for (long i = call.Int(3, 1), last = call.Int(4, table.Length); i <= last; i++)
+        var (separator, list, output) = (call.String(2, ""), call.Table(1), new LuaBuffer(call.Lua));
+        long first = call.Int(3, 1), last = call.Int(4, list.Length);
+        for (var index = first; index <= last; index++)
         {
-            output.Append(call.Lua.ToText(table[i])
-                ?? throw call.Error($"invalid value ({table[i].TypeName}) at index {i} in table for 'concat'"));
-            if (i < last) output.Append(separator);
+            var text = call.Lua.ToText(list[index])
+                ?? throw call.Error($"invalid value ({list[index].TypeName}) at index {index} in table for 'concat'");
+            if (index > first) output.Append(separator);
+            output.Append(text);
         }
         return output.Finish();
     }
 
     private static LuaValue Insert(LuaCall call)
     {
-        var table = call.Table(1);
-        var end = table.Length + 1;
-        var index = call.Count switch { 2 => end, 3 => call.Int(2), _ => throw call.Error("wrong number of arguments to 'insert'") };
-        for (var i = end; i > index; i--) table[i] = table[i - 1];
-        table[index] = call[call.Count];
+        var list = call.Table(1);
+        if (call.Count is not (2 or 3)) throw call.Error("wrong number of arguments to 'insert'");
+        var free = list.Length + 1;
+        var position = call.Count == 3 ? call.Int(2) : free;
+        MoveGap(list, from: Math.Max(free, position), to: position, filling: call[call.Count]);
         return call.Return();
     }
 
     private static LuaValue Remove(LuaCall call)
     {
-        var table = call.Table(1);
-        var last = table.Length;
-        var index = call.Int(2, last);
-        if (index < 1 || index > last) return call.Return();
-        call.Push(table[index]);
-        for (; index < last; index++) table[index] = table[index + 1];
-        table[last] = default;
+        var list = call.Table(1);
+        var length = list.Length;
+        var position = call.Int(2, length);
+        if (position < 1 || position > length) return call.Return();
+        call.Push(list[position]);
+        MoveGap(list, from: position, to: length, filling: default);
         return call.Return();
     }
 
-    /// <summary>A stable merge sort of the indexes. The elements stay in the table, where the meter can count them.</summary>
+    /// <summary>Moves an unused place through the list, and fills it. Each element that it passes moves one place the other way.</summary>
+    private static void MoveGap(LuaTable list, int from, int to, LuaValue filling)
+    {
+        var direction = from < to ? 1 : -1;
+        for (var gap = from; gap != to; gap += direction) list[gap] = list[gap + direction];
+        list[to] = filling;
+    }
+
     private static LuaValue Sort(LuaCall call)
     {
-        var (table, comparer) = (call.Table(1), call[2].IsNil ? default : call.Function(2));
-        var end = table.Length + 1;
-        call.Lua.Allocate(2 * (24 + (long)end * sizeof(int)));
-        var (order, merged) = (Enumerable.Range(0, end).ToArray(), new int[end]);
-        for (var width = 1; width < end - 1; width *= 2)
-        {
-            call.Lua.Spend(end);
-            for (var start = 1; start < end; start += 2 * width)
-                Merge(start, Math.Min(start + width, end), Math.Min(start + 2 * width, end));
-            (order, merged) = (merged, order);
-        }
-        Rearrange(table, order);
+        new ListSort(call.Lua, call.Table(1), call[2].IsNil ? default : call.Function(2)).Run();
         return call.Return();
-
-        void Merge(int start, int middle, int stop)
-        {
-            for (int to = start, left = start, right = middle; to < stop; to++)
-                merged[to] = left == middle || (right < stop && IsLess(order[right], order[left])) ? order[right++] : order[left++];
-        }
-
-        // A frame that stays would keep an element alive, uncounted, after the comparer has removed it.
-        [MethodImpl(MethodImplOptions.NoInlining)]
-        bool IsLess(int left, int right) =>
-            comparer.IsNil ? call.Lua.IsLess(table[left], table[right]) : call.Lua.Call(comparer, table[left], table[right]).IsTrue;
-    }
-
-    /// <summary>Moves the element at <c>sources[i]</c> to i, one cycle at a time. A source of 0 marks a finished index.</summary>
-    private static void Rearrange(LuaTable table, int[] sources)
-    {
-        for (var start = 1; start < sources.Length; start++)
-        {
-            var first = table[start];
-            for (var to = start; sources[to] is > 0 and var source; to = source)
-            {
-                table[to] = source == start ? first : table[source];
-                sources[to] = 0;
-            }
-        }
     }
 }
