@@ -9,41 +9,23 @@ shift
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 version=$(dotnet "$tool/kv.dll" --version)
-cache=$(dotnet nuget locals global-packages --list --force-english-output)
 
 fail() { echo "kv: $*" >&2; exit 1; }
-
-# ELEMENT PACKAGE: the text of an element in a package's description.
-field() { sed -nE "s:.*<$1( [^>]*)?>([^<]*).*:\2:p" "$2"/*.nuspec; }
-
-# FOLDER: credits the packages whose folders are on standard input.
-add_notices() {
-  local package id license holder
-  while read -r package; do
-    id=$(field id "$package") license=$(field license "$package") holder=$(field copyright "$package")
-    find "$package" -maxdepth 1 -type f \( -iname '*licen[cs]e*' -o -iname '*notice*' \) -exec install -D -t "$1/licenses/$id" {} +
-    [ -f "$1/licenses/${license##* OR }.txt" ] || [ -f "$1/licenses/$id/$license" ] \
-      || fail "$id has the license '$license'. Check its terms, and add its text to infra/release/licenses."
-    echo "$id $(field version "$package") ($license): ${holder:-$(field authors "$package")}" >>"$1/THIRD-PARTY-NOTICES.txt"
-  done
-}
 
 # FOLDER PLATFORM
 fill() {
   local unused=librocksdb-musl.so
   mkdir "$1"
   cp -R "$tool" "$1/lib"
-  cp -R LICENSE CHANGELOG.md docs infra/release/{README.txt,THIRD-PARTY-NOTICES.txt,licenses} "$1"
+  cp -R CHANGELOG.md docs infra/release/README.txt "$1"
   # RocksDB keeps its builds for glibc and musl in one folder.
   [[ "$2" != *-musl-* ]] || unused=librocksdb.so
   find "$1/lib/runtimes" -path '*/runtimes/*/native/*' \( ! -path "*/${2/-musl/}/native/*" -o -name "$unused" \) -delete
   find "$1/lib/runtimes" -type d -empty -delete
   # Into a file: MSBuild's processes may outlive the build, and would hold the caller's pipes open.
-  dotnet msbuild infra/release/Runtime.csproj -restore -t:AddRuntime -nologo -v:quiet -p:RuntimeIdentifier="$2" -p:Archive="$1" \
-    -p:PackageList="$work/packages" >"$work/log" 2>&1 || { cat "$work/log" >&2; fail "the .NET runtime for $2 could not be added."; }
-  sed -nE 's/^ *"path": "(.*)",$/\1/p' "$tool"/*.deps.json | sort -u \
-    | while read -r package; do echo "${cache#*: }/$package"; done >>"$work/packages"
-  add_notices "$1" <"$work/packages"
+  dotnet msbuild infra/release/Runtime.csproj -restore -t:AddRuntime,AddNotices -nologo -v:quiet -p:RuntimeIdentifier="$2" \
+    -p:Archive="$1" >"$work/log" 2>&1 || { cat "$work/log" >&2; fail "the .NET runtime for $2 could not be added."; }
+  mv "$1"/lib/{LICENSE,THIRD-PARTY-NOTICES.txt,licenses} "$1"
   # A service runs as another user than the one who unpacks.
   find "$1" -type f -exec chmod 644 {} +
   find "$1" \( -type d -o -name kv -o -name OrleansKv.Silo -o -name OrleansKv.Client.Api -o -name createdump \) -exec chmod 755 {} +

@@ -52,6 +52,13 @@ public sealed class PackageTests(BuiltPackages packages)
             id is "OrleansKv" or "OrleansKv.Aspire.Hosting" ? ["linux-arm64", "linux-x64", "osx-arm64", "osx-x64", "win-x64"] : [],
             package.Entries.Select(static entry => entry.FullName.Split('/')).Where(static path => path is [.., "runtimes", _, "native", _])
                 .Select(static path => path[^3]).Distinct().Order().ToList());
+        if (package.Entries.Any(static entry => Notices.IsForeign(entry.Name)))
+        {
+            var folder = packages.EmptyFolder();
+            await package.ExtractToDirectoryAsync(folder);
+            var tool = Assert.Single(Directory.GetFiles(folder, "kv.dll", SearchOption.AllDirectories));
+            Notices.AssertComplete(Path.GetDirectoryName(tool)!);
+        }
         Assert.NotEmpty(Assert.Single(metadata["description"]).Value);
         Assert.Equal("MIT", Assert.Single(metadata["license"]).Value);
         // Only the node's package has an upper bound.

@@ -5,6 +5,7 @@ using OrleansKv.Infra.Yaml;
 
 namespace OrleansKv.Infra.Docker;
 
+[Collection(NoticeTests.Publishing)]
 public sealed class DockerfileTests
 {
     private static readonly Dictionary<string, Image> Images = new(StringComparer.Ordinal)
@@ -74,7 +75,7 @@ public sealed class DockerfileTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public async Task What_it_publishes_runs(string name)
+    public async Task What_it_publishes_runs_and_credits_its_libraries(string name)
     {
         var directory = Directory.CreateTempSubdirectory("kv-publish-");
         try
@@ -84,6 +85,7 @@ public sealed class DockerfileTests
             Assert.True(code == 0, output);
 
             Assert.Equal(name == "Silo", directory.EnumerateFiles("librocksdb.so", SearchOption.AllDirectories).Any());
+            Notices.AssertComplete(directory.FullName);
 
             // Port 9 answers nobody: the program has started, asked, and told so.
             (code, output) = await RunAsync([Images[name].Program, "health", "--url", "http://127.0.0.1:9/health/live"], directory.FullName);
