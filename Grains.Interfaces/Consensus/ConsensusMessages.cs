@@ -150,7 +150,7 @@ internal enum RegisterAction
     /// <summary>Takes the state of another cluster. The ballot of the record is its revision.</summary>
     Copy,
 
-    /// <summary>Runs Redis commands that may write. Those that only read come with <see cref="Read"/>.</summary>
+    /// <summary>Runs Redis commands, or a whole transaction on one key. Those that only read come with <see cref="Read"/>.</summary>
     Commands,
 
     /// <summary>Runs a transaction's steps, and keeps their result in an intent.</summary>
@@ -224,7 +224,7 @@ internal sealed record RegisterOperation([property: Id(0)] RegisterAction Action
     [Id(11)]
     public CommandBatch? Commands { get; init; }
 
-    /// <summary>For a prepare, or a read of several keys.</summary>
+    /// <summary>For a prepare, a read of several keys, or a transaction on one key.</summary>
     [Id(12)]
     public KeyPart? Part { get; init; }
 

@@ -11,6 +11,10 @@ internal interface IRedisGrain : IGrainWithIntegerKey
     /// <summary>Runs commands on one key of a linearizable bucket, as one atomic step and at most once.</summary>
     [Alias("Run")]
     ValueTask<CommandResult> RunAsync(ObjectKey key, CommandBatch batch, CancellationToken cancellationToken);
+
+    /// <summary>Activates the coordinator, for a call that cannot be a message. Only its own node calls this.</summary>
+    [Alias("Wake")]
+    Task WakeAsync();
 }
 
 /// <summary>A node's service that reaches its <see cref="IRedisGrain"/> without a message.</summary>

@@ -7,8 +7,8 @@ namespace OrleansKv.Transactions;
 /// <summary>Runs transactions for callers on the node, which have checked the rights. Safe on any thread.</summary>
 internal interface ITransactionRunner
 {
-    /// <summary>False until all nodes know transactions.</summary>
-    bool IsEnabled { get; }
+    /// <summary>Waits in the node's lock queue before a plan is admitted, and its time runs. An abort ends the wait.</summary>
+    ValueTask<IDisposable> QueueAsync(ObjectKey[] keys, CancellationToken aborted);
 
     /// <summary>Runs a plan at most once.</summary>
     ValueTask<PlanResult> RunAsync(TransactionPlan plan, CancellationToken cancellationToken);
@@ -31,8 +31,8 @@ internal sealed record TransactionPlan(ImmutableArray<KeySteps> Keys)
     /// <summary>Room for the answers of all keys.</summary>
     public long MaxBytes { get; init; } = TransactionRequest.MaxBytes;
 
-    /// <summary>For a plan that only reads: if its keys keep changing, it ends with <see cref="PlanResult.NeedsLocks"/>.</summary>
-    public bool AvoidsLocks { get; init; }
+    /// <summary>From <see cref="ITransactionRunner.QueueAsync"/>. A rollback keeps it. Null to wait within the plan's own time.</summary>
+    public IDisposable? Place { get; init; }
 
     /// <summary>
     /// Computes more steps from the <see cref="PlanResult.Answers"/>, while the keys are held. It may name only the plan's keys. Null rolls
@@ -51,7 +51,4 @@ internal sealed record PlanResult(RequestError? Error, ImmutableArray<RegisterAn
 {
     /// <summary>The least room that the answers need, if <see cref="TransactionPlan.MaxBytes"/> was too little.</summary>
     public long? NeededBytes { get; init; }
-
-    /// <summary>It has neither an error nor answers, because of <see cref="TransactionPlan.AvoidsLocks"/>.</summary>
-    public bool NeedsLocks { get; init; }
 }

@@ -33,7 +33,7 @@ internal sealed class ClientTransactions(
         foreach (var (_, key) in request.Operations)
         {
             if (buckets.ContainsKey(key.Bucket)) continue;
-            var (refusal, target) = await transactions.FindAsync(key, request.Timeout, notAfter);
+            var (refusal, target) = await transactions.FindAsync(new(key, []), request.Timeout, notAfter);
             if (refusal is not null) return NotRun(request, refusal);
             (buckets[key.Bucket], notAfter) = (target!.Bucket, target.Deadline);
         }
@@ -41,7 +41,7 @@ internal sealed class ClientTransactions(
         var steps = new OperationSteps(request.Operations, buckets);
         var plan = new TransactionPlan(steps.Keys) { Timeout = request.Timeout, NotAfter = notAfter };
         // A read is safe to repeat. To store its answer would let a client without write rights fill the disks.
-        if (request.IdempotencyKey is null || !request.Writes()) return steps.ResultOf(await transactions.RunAdmittedAsync(plan));
+        if (request.IdempotencyKey is null || !request.Writes()) return steps.ResultOf(await transactions.RunAsync(plan));
         return await RunOnceAsync(new(request, buckets, new(request, buckets), notAfter!.Value), steps, plan);
     }
 
@@ -55,7 +55,7 @@ internal sealed class ClientTransactions(
     {
         var stored = copy.Stored;
         plan = plan with { Keys = plan.Keys.Add(new(stored.Key, [])), Then = StoreAnswer };
-        var result = steps.ResultOf(await transactions.RunAdmittedAsync(plan));
+        var result = steps.ResultOf(await transactions.RunAsync(plan));
         if (result.Error is null) return result;
         if (!result.IsFinal()) return await ReplayAsync(copy, result.Error!);
         // A condition may have failed only because an earlier copy has committed.

@@ -30,10 +30,10 @@ public sealed partial class CoordinatorGrain : IBulkGrain
         if (request.Puts.Length > BulkLimits.MaxPuts)
             return new(RequestRules.Invalid($"There are more than {BulkLimits.MaxPuts} puts.").NotDone(), []);
         var anyKey = new ObjectKey(request.Bucket, "*");
-        var (refusal, target) = await _runner.PrepareAsync(anyKey, r: null, request.W, request.Timeout, request.Sloppy, request.NotAfter);
+        var (refusal, target) = await _runner.PrepareAsync(
+            anyKey, r: null, request.W, request.Timeout, request.Sloppy, request.NotAfter, adds: request.Puts.Sum(SizeOf));
+        if (refusal is { IsOverQuota: true }) return new(null, [.. Enumerable.Repeat(Refused(refusal), request.Puts.Length)]);
         if (target is null) return new(refusal, []);
-        if (target.Bucket.QuotaBytes is not null && await _quotas.CheckAsync(target, request.Puts.Sum(SizeOf)) is { } full)
-            return new(null, [.. Enumerable.Repeat(Refused(full), request.Puts.Length)]);
 
         // A put that began later could run into the deadline, and its outcome would be unknown.
         var lastStart = target.Deadline - ((target.Deadline - _peers.Time.GetUtcNow()) / 2);

@@ -13,15 +13,21 @@ public sealed partial class CoordinatorGrain : IRedisGrain
             static (self, request) => self.RunCommandsAsync(request.key, request.batch),
             static (_, error) => new CommandResult(error), static result => result.Error, cancellationToken);
 
+    Task IRedisGrain.WakeAsync()
+    {
+        _own.Add(this.GetPrimaryKeyLong(), this);
+        return Task.CompletedTask;
+    }
+
     private async Task<CommandResult> RunCommandsAsync(ObjectKey key, CommandBatch batch)
     {
-        var (refusal, target) = await _runner.PrepareAsync(key, r: null, w: null, timeout: null, sloppy: null);
-        if (target is not { IsLinearizable: true })
-            return new CommandResult(refusal ?? RequestRules.Invalid($"The bucket {key.Bucket} is not linearizable.").NotDone());
-        if (target.Bucket.QuotaBytes is not null && KeyCommands.MayGrow(batch.ToArrays())
-            && await _quotas.CheckAsync(target, batch.Bytes()) is { } full)
-            return new CommandResult(full);
-        var (error, answer, _) = await _linearizable.RunCommandsAsync(target, batch);
+        var effect = KeyCommands.EffectOf(batch.ToArrays());
+        var (refusal, target) = await _runner.PrepareAsync(
+            key, r: null, w: null, timeout: null, sloppy: null, adds: effect == CommandEffect.Grows ? batch.Bytes() : null,
+            kind: static (name, bucket) =>
+                bucket.Consistency == Consistency.Linearizable ? null : $"The bucket {name} is not linearizable.");
+        if (target is null) return new CommandResult(refusal);
+        var (error, answer, _) = await _linearizable.RunCommandsAsync(target, batch, effect);
         return answer switch
         {
             { Replies: { } replies } => new(null, replies, answer.Number),

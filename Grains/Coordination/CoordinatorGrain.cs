@@ -8,7 +8,6 @@ using OrleansKv.DataTypes;
 using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
-using OrleansKv.Usage;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
@@ -36,7 +35,6 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     private readonly LinearizableRequests _linearizable = services.GetRequiredService<LinearizableRequests>();
     private readonly BucketRequests _changes = services.GetRequiredService<BucketRequests>();
     private readonly DataValues _data = services.GetRequiredService<DataValues>();
-    private readonly Quotas _quotas = services.GetRequiredService<Quotas>();
     private readonly OwnCoordinators _own = services.GetRequiredService<OwnCoordinators>();
 
     /// <summary>For callers on the node.</summary>
@@ -114,8 +112,8 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     private async Task<PutResult> WriteAsync(PutRequest request, bool isDelete, bool checksQuota = false)
     {
         var (key, token, precondition) = (request.Key, request.Context, request.Precondition);
-        var (refusal, target) = await _runner.PrepareAsync(key, r: null, request.W, request.Timeout, request.Sloppy, request.NotAfter);
-        if (checksQuota) refusal ??= await _quotas.CheckAsync(target!, request.Value.Length);
+        var (refusal, target) = await _runner.PrepareAsync(
+            key, r: null, request.W, request.Timeout, request.Sloppy, request.NotAfter, adds: checksQuota ? request.Value.Length : null);
         if (refusal is not null) return Refused(refusal);
         var bucket = target!.Bucket;
         if (target.IsLinearizable) return await _linearizable.WriteAsync(target, request, isDelete);

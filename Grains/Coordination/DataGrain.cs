@@ -13,13 +13,17 @@ namespace OrleansKv.DataTypes;
 [System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataGrain, IExtendedDataGrain, IOpenToClients
 {
+    private const string NoType =
+        "The bucket has no type: its values are bytes. One with 'conflict' \"merge\" and a 'type' has counters, registers, sets or maps.";
+
+    private static readonly KindCheck HasType =
+        static (_, bucket) => bucket is { Type: null, Consistency: not Consistency.Linearizable } ? NoType : null;
+
     private readonly Peers _peers = services.GetRequiredService<Peers>();
     private readonly RequestRunner _runner = services.GetRequiredService<RequestRunner>();
     private readonly LinearizableRequests _linearizable = services.GetRequiredService<LinearizableRequests>();
     private readonly DataValues _values = services.GetRequiredService<DataValues>();
     private readonly PartReads _parts = services.GetRequiredService<PartReads>();
-    private readonly Quotas _quotas = services.GetRequiredService<Quotas>();
-    private readonly BucketLookup _buckets = services.GetRequiredService<BucketLookup>();
 
     /// <inheritdoc/>
     public ValueTask<DataResult> UpdateAsync(DataUpdate request, CancellationToken cancellationToken) =>
@@ -60,10 +64,11 @@ public sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataGra
         if (request.Operation is not { } operation) return Answer(RequestRules.Invalid("There is no operation."));
         if (request.Ttl is { } life && RequestRules.CheckTtl(life, _peers.Options) is { } badTtl) return Answer(badTtl.NotDone());
         if (RequestRules.CheckId(request.Id) is { } badId) return Answer(badId.NotDone());
-        var (refusal, target) = await FindAsync(request.Key, null, request.W, request.Timeout, request.Sloppy);
+        var plan = _values.PlanOf(operation, request.Id);
+        long? adds = plan.Adds ? OperationPlan.BytesOf(operation) + (plan.Writes.Count * Quotas.RecordBytes) : null;
+        var (refusal, target) = await PrepareAsync(request.Key, null, request.W, request.Timeout, request.Sloppy, adds);
         if (refusal is not null) return Answer(refusal);
-        if (target!.IsLinearizable)
-            return await _quotas.CheckAsync(target, 0) is { } full ? Answer(full) : await _linearizable.IncrementAsync(target, request);
+        if (target!.IsLinearizable) return await _linearizable.IncrementAsync(target, request);
         if (target.Bucket.Type != operation.Type)
         {
             var type = EnumText.Of(target.Bucket.Type!.Value);
@@ -74,21 +79,21 @@ public sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataGra
         var ttl = request.Ttl ?? target.Bucket.Ttl;
         // An operation merges with whatever its reads have missed.
         target = target with { NeedsWitnesses = false };
-        var (error, value) = await _values.UpdateAsync(target, operation, request.Id, request.WithValue, ttl);
+        var (error, value) = await _values.UpdateAsync(target, plan, request.WithValue, ttl);
         return Answer(error, value);
     }
 
     private async Task<DataResult> DeleteCoreAsync(DataDelete request)
     {
         if (RequestRules.CheckId(request.Id) is { } badId) return Answer(badId.NotDone());
-        var (refusal, target) = await FindAsync(request.Key, null, request.W, request.Timeout, request.Sloppy);
+        var (refusal, target) = await PrepareAsync(request.Key, null, request.W, request.Timeout, request.Sloppy);
         if (target is { IsLinearizable: true }) return await _linearizable.DeleteCounterAsync(target, request.Id);
         return Answer(refusal ?? await _values.DeleteAsync(target!, request.Id));
     }
 
     private async Task<DataResult> ReadCoreAsync(DataRead request)
     {
-        var (refusal, target) = await FindAsync(request.Key, request.R, null, request.Timeout, request.Sloppy);
+        var (refusal, target) = await PrepareAsync(request.Key, request.R, null, request.Timeout, request.Sloppy);
         if (refusal is not null) return Answer(refusal);
         if (target!.IsLinearizable) return await _linearizable.ReadCounterAsync(target);
         var (error, value) = await _values.ReadAsync(target);
@@ -97,26 +102,14 @@ public sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataGra
 
     private async Task<GetResult> GetPartCoreAsync(GetRequest request, DataPart part)
     {
-        var (refusal, target) = await FindAsync(request.Key, request.R, null, request.Timeout, request.Sloppy);
+        var (refusal, target) = await PrepareAsync(request.Key, request.R, null, request.Timeout, request.Sloppy);
         refusal ??= PartReads.Check(target!.Bucket.Type, part);
         return _values.ResultOf(refusal is null ? await _parts.ReadAsync(target!, part) : (refusal, null));
     }
 
-    private async Task<(RequestError? Refusal, DataTarget? Target)> FindAsync(
-        ObjectKey key, QuorumSize? r, QuorumSize? w, TimeSpan? timeout, bool? sloppy)
-    {
-        if (CheckKey(key) is { } badKey) return (badKey, null);
-        var (refusal, target) = await _runner.PrepareAsync(key, r, w, timeout, sloppy);
-        // The node may have been away when the bucket got its type.
-        if (target is { IsPlain: true } && (await _buckets.ReadAsync(key.Bucket, target.Deadline)).Error is null)
-            (refusal, target) = await _runner.PrepareAsync(key, r, w, timeout, sloppy, target.Deadline);
-        if (target is { IsPlain: true } && await _buckets.CheckCatalogAsync(target.Deadline) is { } doubt) return (doubt, null);
-        return target is { IsPlain: true }
-            ? (RequestRules.Invalid(
-                "The bucket has no type: its values are bytes. One with 'conflict' \"merge\" and a 'type' has counters, registers, sets or "
-                + "maps."), null)
-            : (refusal, target);
-    }
+    private ValueTask<(RequestError? Refusal, DataTarget? Target)> PrepareAsync(
+        ObjectKey key, QuorumSize? r, QuorumSize? w, TimeSpan? timeout, bool? sloppy, long? adds = null) =>
+        CheckKey(key) is { } badKey ? new((badKey, null)) : _runner.PrepareAsync(key, r, w, timeout, sloppy, adds: adds, kind: HasType);
 
     private DataResult Answer(RequestError? error, DataValue? value = null) =>
         new(error, error is null ? value : null) { RingVersion = _peers.Replicas.Ring.Version };

@@ -10,7 +10,8 @@ namespace OrleansKv.Coordination;
 /// The node's coordinators for callers in its process, such as its front door: reads, writes and deletes go to them without a message.
 /// Calls take them in turn. All other calls are messages. Access keys are checked alike on both ways.
 /// </summary>
-internal sealed class OwnCoordinators(IGrainFactory grains, IAccessCheck access) : ICoordinatorGrain, ITransactionGrain, ICommandRunner
+internal sealed class OwnCoordinators(IGrainFactory grains, IAccessCheck access, LockQueue queue)
+    : ICoordinatorGrain, ITransactionGrain, ICommandRunner, ITransactionRunner
 {
     /// <summary>
     /// One for every two processors: coordinators do less than half of a node's work. With fewer of them, more of the answers to a
@@ -62,6 +63,20 @@ internal sealed class OwnCoordinators(IGrainFactory grains, IAccessCheck access)
             return grains.GetGrain<IRedisGrain>(next).RunAsync(key, batch, cancellationToken);
         using var flow = ExecutionContext.SuppressFlow();
         return new(own.Turns.RunAsync(() => ((IRedisGrain)own).RunAsync(key, batch, cancellationToken).AsTask()));
+    }
+
+    public ValueTask<IDisposable> QueueAsync(ObjectKey[] keys, CancellationToken aborted) =>
+        queue.EnterAsync(keys, Timeout.InfiniteTimeSpan, aborted);
+
+    public async ValueTask<PlanResult> RunAsync(TransactionPlan plan, CancellationToken cancellationToken)
+    {
+        var next = Next();
+        if (Volatile.Read(ref _active[next]) is null) await grains.GetGrain<IRedisGrain>(next).WakeAsync();
+        if (Volatile.Read(ref _active[next]) is not { } own)
+            return new(new RequestError(KvErrorCode.Overloaded, "The node is stopping.").NotDone(), []);
+        Task<PlanResult> running;
+        using (ExecutionContext.SuppressFlow()) running = own.Turns.RunAsync(() => own.RunAsync(plan, cancellationToken).AsTask());
+        return await running;
     }
 
     /// <summary>Calls the next one in a shared turn; by a message where it is not active yet, which that changes.</summary>

@@ -4,13 +4,17 @@ using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
 using OrleansKv.Time;
+using OrleansKv.Usage;
 
 namespace OrleansKv.Coordination;
+
+/// <summary>Why a request cannot use a bucket of this kind; null if it can.</summary>
+internal delegate string? KindCheck(string name, BucketProperties bucket);
 
 /// <summary>What all coordinators of client requests do alike: they let one in while the node has room, and note how it ends.</summary>
 internal sealed class RequestRunner(
     WorkUnderWay requests, CoordinationOptions options, TimeProvider time, BucketLookup buckets, ForegroundLatency latency,
-    ClockSync clocks, NodeCatalog catalog)
+    ClockSync clocks, Peers peers, ClusterCatalog cluster, Quotas quotas)
 {
     private static readonly RequestError TooLate =
         new(KvErrorCode.DeadlineExceeded, "The deadline passed before the request began; nothing was asked or written.");
@@ -86,16 +90,18 @@ internal sealed class RequestRunner(
     }
 
     /// <summary>Finds out how a request for a key is to be run, or why it is not. What it does not say is as the bucket has it.</summary>
+    /// <remarks><paramref name="adds"/>: about the bytes that count against the quota; null if the request only reads or removes.</remarks>
     public async ValueTask<(RequestError? Refusal, DataTarget? Target)> PrepareAsync(
-        ObjectKey key, QuorumSize? r, QuorumSize? w, TimeSpan? timeout, bool? sloppy, DateTimeOffset? notAfter = null)
+        ObjectKey key, QuorumSize? r, QuorumSize? w, TimeSpan? timeout, bool? sloppy, DateTimeOffset? notAfter = null,
+        long? adds = null, KindCheck? kind = null)
     {
         if ((RequestRules.Check(key) ?? RequestRules.CheckTimeout(timeout, options)) is { } badRequest) return (badRequest.NotDone(), null);
         if (!clocks.IsChecked) await Waits.EndsWithinAsync(clocks.CheckAsync(), (timeout ?? options.RequestTimeout) / 4, time);
         var deadline = DeadlineOf(timeout);
         if (notAfter < deadline) deadline = notAfter.Value;
-        var found = await buckets.FindTrustedAsync(key.Bucket, deadline);
-        if (found.Properties?.Consistency != Consistency.Linearizable && buckets.StateOf(key.Bucket) != BucketState.Plain)
-            found = await buckets.FindDecidedAsync(key.Bucket, deadline);
+        var found = await FindAsync(key.Bucket, deadline);
+        if (found.Properties is { } known && kind?.Invoke(key.Bucket, known) is not null)
+            found = await FindNewestAsync(key.Bucket, kind, deadline);
         if (found.Properties is not { } bucket) return (found.Error!.NotDone(), null);
         if (time.GetUtcNow() >= deadline) return (TooLate.NotDone(), null);
         if (r is not null || w is not null)
@@ -114,12 +120,31 @@ internal sealed class RequestRunner(
             var detail = $"The bucket is {EnumText.Of(bucket.Consistency)}: only its home replicas count, so that sloppy cannot be true.";
             return (RequestRules.Invalid(detail).NotDone(), null);
         }
-        var kindVersion = catalog.KindVersionOf(key.Bucket);
-        return (null, new DataTarget(key, bucket, isSloppy, deadline) { KindVersion = kindVersion, NeedsWitnesses = true });
+        var kindVersion = peers.Catalog.KindVersionOf(key.Bucket);
+        var target = new DataTarget(key, bucket, isSloppy, deadline) { KindVersion = kindVersion, NeedsWitnesses = true };
+        return adds is { } bytes && await quotas.CheckAsync(target, bytes) is { } full ? (full, null) : (null, target);
     }
 
     /// <summary>When a request must be answered.</summary>
     public DateTimeOffset DeadlineOf(TimeSpan? timeout) => time.GetUtcNow() + (timeout ?? options.RequestTimeout);
+
+    private async ValueTask<(RequestError? Error, BucketProperties? Properties)> FindAsync(string bucket, DateTimeOffset deadline)
+    {
+        var found = await buckets.FindTrustedAsync(bucket, deadline);
+        var isDecided = found.Properties?.Consistency == Consistency.Linearizable || buckets.StateOf(bucket) == BucketState.Plain;
+        return isDecided ? found : await buckets.FindDecidedAsync(bucket, deadline);
+    }
+
+    /// <summary>The node may have missed a change. Clients do not retry an invalid request, so only a majority may call it one.</summary>
+    private async Task<(RequestError? Error, BucketProperties? Properties)> FindNewestAsync(
+        string bucket, KindCheck kind, DateTimeOffset deadline)
+    {
+        var reach = await cluster.SyncAsync(time.GetUtcNow() + Waits.Half(peers, deadline));
+        var found = await FindAsync(bucket, deadline);
+        return found.Properties is { } newest && kind(bucket, newest) is { } reason
+            ? (reach.Error ?? RequestRules.Invalid(reason), null)
+            : found;
+    }
 
     private static RequestError Overloaded(string limit, string reason)
     {

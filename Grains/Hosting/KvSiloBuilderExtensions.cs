@@ -175,8 +175,8 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<ICoordinatorGrain>(static provider => provider.GetRequiredService<OwnCoordinators>());
         services.AddSingleton<Redis.ICommandRunner>(static provider => provider.GetRequiredService<OwnCoordinators>());
         services.AddSingleton<ConsensusCalls>().AddSingleton<AnswerPages>().AddSingleton<Registers>().AddSingleton<LinearizableRequests>();
-        services.AddSingleton<TableChoice>().AddSingleton<TransactionRunner>().AddSingleton<ClientTransactions>();
-        services.AddSingleton<ITransactionRunner>(static provider => provider.GetRequiredService<TransactionRunner>());
+        services.AddSingleton<TableChoice>().AddSingleton<LockQueue>().AddSingleton<TransactionRunner>().AddSingleton<ClientTransactions>();
+        services.AddSingleton<ITransactionRunner>(static provider => provider.GetRequiredService<OwnCoordinators>());
         services.AddSingleton<IScriptRecords, ScriptRecords>().TryAddSingleton<ScriptThreads>();
         services.AddLifecycle<Resignation>();
         services.AddSingleton<RequestRunner>();

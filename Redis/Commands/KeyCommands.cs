@@ -46,13 +46,20 @@ internal static class KeyCommands
             : (error ?? Reply.Error($"ERR '{row!.Name}' is not a command on one key")).Encode(key.Context.IsResp3);
     }
 
-    /// <summary>Whether Redis would refuse one of the commands when it is out of memory.</summary>
-    public static bool MayGrow(byte[][][] commands) => Array.Exists(commands, static command => ScriptCall.Is(command)
-        ? ScriptCall.MayGrow(command)
-        : CommandTable.Find(command, out _) is { } row && row.Flags.Contains("denyoom") && row.Needs(command) != CommandNeeds.Read);
+    public static bool MayGrow(byte[][][] commands) => EffectOf(commands) == CommandEffect.Grows;
 
-    /// <summary>Whether the commands leave every value as it is.</summary>
-    public static bool OnlyRead(byte[][][] commands) => !Array.Exists(commands, static command => ScriptCall.Is(command)
-        ? ScriptCall.MayWrite(command)
-        : CommandTable.Find(command, out _) is { IsWrite: true } row && row.Needs(command) != CommandNeeds.Read);
+    public static bool OnlyRead(byte[][][] commands) => EffectOf(commands) == CommandEffect.Reads;
+
+    /// <summary>The strongest effect of commands that came in a message.</summary>
+    public static CommandEffect EffectOf(byte[][][] commands)
+    {
+        var most = CommandEffect.Reads;
+        foreach (var command in commands)
+        {
+            if (ScriptCall.Is(command)) most |= ScriptCall.EffectOf(command);
+            else if (CommandTable.Find(command, out _) is { } row) most |= row.EffectOf(row.Needs(command));
+        }
+
+        return most;
+    }
 }

@@ -1,8 +1,5 @@
 namespace OrleansKv.Redis;
 
-/// <summary>A command on keys, or a <see cref="ScriptCall"/>, which names its database itself.</summary>
-internal readonly record struct DatabaseCommand(int Database, byte[][] Command);
-
 internal readonly record struct KeySetLimits(int Databases, int MaxKeys, int MaxKeyBytes);
 
 /// <summary>
@@ -46,7 +43,7 @@ internal sealed record KeySetBatch
     /// may choose keys, so a run repeats those of the earlier one.
     /// </summary>
     public static KeySetBatch Run(
-        IReadOnlyDictionary<ScriptKey, StoredValue?> values, IReadOnlyList<DatabaseCommand> commands, CommandContext context,
+        IReadOnlyDictionary<ScriptKey, StoredValue?> values, IReadOnlyList<ParsedCommand> commands, CommandContext context,
         KeySetLimits limits, KeySetBatch? earlier = null)
     {
         var seed = earlier?.Seed ?? context.Random.Next();
@@ -80,17 +77,17 @@ internal sealed record KeySetBatch
         private bool _hasGuessed, _hasFailedOnGuess;
         private long _steps, _firstTime;
 
-        public KeySetBatch Run(IReadOnlyList<DatabaseCommand> commands)
+        public KeySetBatch Run(IReadOnlyList<ParsedCommand> commands)
         {
             var budget = new Budget(Math.Max(context.MaxValueBytes, values.Values.Max(static value => value?.Bytes.Length) ?? 0));
             var replies = new byte[commands.Count][];
             for (var i = 0; i < replies.Length; i++)
             {
-                var (database, command) = commands[i];
-                if (!ScriptCall.Is(command)) replies[i] = RunCommand(database, command, budget);
-                else if (RunScript(ScriptCall.Of(command), budget) is { } reply) replies[i] = reply;
+                var script = commands[i].Script;
+                if (script is null) replies[i] = RunCommand(commands[i], budget);
+                else if (RunScript(script, budget) is { } reply) replies[i] = reply;
                 else if (!_hasGuessed) return new() { Keys = [.. _used.Keys], FirstTime = _firstTime };
-                if (!(ScriptCall.Is(command) || (i + 1) % CommandsBetweenChecks == 0) || !HoldsTooMuch()) continue;
+                if (!(script is not null || (i + 1) % CommandsBetweenChecks == 0) || !HoldsTooMuch()) continue;
                 if (_hasGuessed) break;
                 return new() { IsTooLarge = true };
             }
@@ -118,18 +115,16 @@ internal sealed record KeySetBatch
             (_open?.ChangedBytes ?? 0) + _used.Values.Sum(static used => used.IsChanged ? used.Value?.Bytes.LongLength : 0)
             > Math.Max(Budget.ReplyBytes, 4L * context.MaxValueBytes);
 
-        private IEnumerable<ScriptKey> DeclaredKeys(DatabaseCommand each) =>
-            ScriptCall.Is(each.Command) && ScriptCall.Of(each.Command) is var call && call.Rights[call.Database] != 0
+        private IEnumerable<ScriptKey> DeclaredKeys(ParsedCommand each) =>
+            each.Script is { } call && call.Rights[call.Database] != 0
                 ? call.Arguments.Take(call.KeyCount).Where(name => name.Length <= limits.MaxKeyBytes)
                     .Select(name => new ScriptKey(call.Database, name))
                 : [];
 
-        private byte[] RunCommand(int database, byte[][] command, Budget budget)
+        private byte[] RunCommand(ParsedCommand command, Budget budget)
         {
-            var row = CommandTable.Find(command, out var error);
-            if (row?.Run is null) return (error ?? Reply.Error($"ERR '{row!.Name}' is not a command on keys")).Encode(context.IsResp3);
             _open ??= new(key => RefusalOf(key) is { } reason ? throw new CommandException(reason) : Read(key), limits.Databases, budget);
-            return _open.Run(row, command, database, context);
+            return _open.Run(command.Spec, command.Words, command.Database, context);
         }
 
         /// <summary>Null if the effort is too small.</summary>

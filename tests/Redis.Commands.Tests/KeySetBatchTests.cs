@@ -58,7 +58,9 @@ public sealed class KeySetBatchTests
     public void A_batch_that_needs_more_effort_changes_nothing(string code)
     {
         var call = Call($"{code} return redis.call('incr', 'a')");
-        var batch = _store.Run([new(0, CommandOf("INCR", "a")), new(0, (call with { Effort = ScriptEffort.Small }).ToCommand())], _context);
+        var batch = _store.Run(
+            [KeySetStore.Parse(0, CommandOf("INCR", "a")), KeySetStore.Parse(0, (call with { Effort = ScriptEffort.Small }).ToCommand())],
+            _context);
         Assert.True(batch.NeedsEffort);
         Assert.Equal("1", Run(call));
     }
@@ -123,7 +125,7 @@ public sealed class KeySetBatchTests
     [Theory, InlineData(64, false), InlineData(80, true)]
     public void A_run_is_given_up_soon_after_64_MiB_of_changes(int keys, bool isTooLarge)
     {
-        var commands = Enumerable.Range(0, keys).Select(i => new DatabaseCommand(0, CommandOf("SETRANGE", $"{i}", "1048575", "x")));
+        var commands = Enumerable.Range(0, keys).Select(i => KeySetStore.Parse(0, CommandOf("SETRANGE", $"{i}", "1048575", "x")));
         Assert.Equal(isTooLarge, _store.Run([.. commands], _context).IsTooLarge);
     }
 
@@ -173,7 +175,7 @@ public sealed class KeySetBatchTests
 
     private string[] Run(byte[][][] commands)
     {
-        _last = _store.Run(Array.ConvertAll(commands, command => new DatabaseCommand(0, command)), _context);
+        _last = _store.Run(Array.ConvertAll(commands, command => KeySetStore.Parse(0, command)), _context);
         return Array.ConvertAll(_last.Replies!, reply => string.Join(' ', Resp.Parse(reply).Leaves.Select(leaf => leaf.Text)));
     }
 }

@@ -99,9 +99,11 @@ public sealed class KeySetDifferentialTests(ReferenceServer server) : IClassFixt
             [["SELECT", "0"], ["WATCH", watched], ["SELECT", $"{database}"], .. steps.Select(step => step.ForRedis), ["MULTI"], ["EXEC"]]);
         var commands = steps.Select(step => ScriptTests.CommandOf(step.Words)).Select(command => !ScriptCall.Is(command) ? command
             : (ScriptCall.Of(command) with { Database = database, Rights = [.. Enumerable.Repeat<byte>(7, 16)] }).ToCommand()).ToArray();
-        var ours = _store.Run(
-            [.. commands.Select(each => new DatabaseCommand(database, each))], new(Comparison.Now, 1 << 20, _isResp3, _random));
-        for (var i = 0; i < steps.Length; i++) _comparison.Check(steps[i], theirs[i + 3], Resp.Parse(ours.Replies![i]));
+        var errors = Array.ConvertAll(commands, each => !ScriptCall.Is(each) && CommandTable.Find(each, out var why) is null ? why : null);
+        var accepted = commands.Where((_, i) => errors[i] is null).Select(each => KeySetStore.Parse(database, each));
+        var ours = _store.Run([.. accepted], new(Comparison.Now, 1 << 20, _isResp3, _random));
+        for (var (i, next) = (0, 0); i < steps.Length; i++)
+            _comparison.Check(steps[i], theirs[i + 3], Resp.Parse(errors[i]?.Encode(_isResp3) ?? ours.Replies![next++]));
         if (ours.Changes.Count > 0 && KeyCommands.OnlyRead(commands)) _comparison.Fail("A read has changed a key.");
         var isChanged = ours.Changes.Any(change => change.Key == new ScriptKey(0, Resp.Bytes([watched])[0]));
         // With OVERFLOW FAIL, Redis may lengthen a string and tell no watcher.

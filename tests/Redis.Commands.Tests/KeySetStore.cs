@@ -8,7 +8,10 @@ internal sealed class KeySetStore
     /// <summary>How often the last batch asked for keys.</summary>
     public int Reads { get; private set; }
 
-    public KeySetBatch Run(DatabaseCommand[] commands, CommandContext context)
+    public static ParsedCommand Parse(int database, byte[][] command) =>
+        ScriptCall.Is(command) ? new(ScriptCall.Of(command)) : new(CommandTable.Find(command, out _)!, command, database);
+
+    public KeySetBatch Run(ParsedCommand[] commands, CommandContext context)
     {
         KeySetBatch? batch = null;
         for (Reads = 0; ; Reads++)

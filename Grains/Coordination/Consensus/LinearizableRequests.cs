@@ -71,8 +71,8 @@ internal sealed class LinearizableRequests(Registers registers, CurrentRing ring
     public async Task<DataResult> DeleteCounterAsync(DataTarget target, string? id) =>
         CounterOf(await RunAsync(target, new(RegisterAction.Delete), id, isRepeat: false), null);
 
-    public Task<RegisterResult> RunCommandsAsync(DataTarget target, CommandBatch batch) => registers.RunAsync(
-        target, new(KeyCommands.OnlyRead(batch.ToArrays()) ? RegisterAction.Read : RegisterAction.Commands) { Commands = batch });
+    public Task<RegisterResult> RunCommandsAsync(DataTarget target, CommandBatch batch, CommandEffect effect) => registers.RunAsync(
+        target, new(effect == CommandEffect.Reads ? RegisterAction.Read : RegisterAction.Commands) { Commands = batch });
 
     private static long MillisecondsOf(TimeSpan? ttl) => (long)(ttl?.TotalMilliseconds ?? 0);
 

@@ -3,7 +3,6 @@ using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
-using OrleansKv.Usage;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.DataTypes;
@@ -11,8 +10,7 @@ namespace OrleansKv.DataTypes;
 /// <summary>
 /// Carries out operations on values of data types, and reads them: each operation on a cell is a write of a key of its own.
 /// </summary>
-internal sealed class DataValues(
-    Peers peers, QuorumReader reader, QuorumWriter writer, DataTypeOptions options, OperationIds ids, Quotas quotas)
+internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter writer, DataTypeOptions options, OperationIds ids)
 {
     /// <summary>So many cells are written at once for one request.</summary>
     private const int WritesAtOnce = 32;
@@ -65,23 +63,25 @@ internal sealed class DataValues(
             error is null && ValueBuilder.Of(cells, field) is { } value ? value with { ExpiresAt = read.Lifetime.ExpiresAt } : null);
     }
 
+    public OperationPlan PlanOf(DataOperation operation, string? id)
+    {
+        var plan = new OperationPlan(options, peers.Options.MaxValueBytes, IdOf(id));
+        plan.TryAdd(operation);
+        return plan;
+    }
+
     /// <summary>Carries out an operation; returns the value after it where that is wanted.</summary>
     public async Task<(RequestError? Error, DataValue? Value)> UpdateAsync(
-        DataTarget target, DataOperation operation, string? id, bool withValue, TimeSpan? ttl)
+        DataTarget target, OperationPlan plan, bool withValue, TimeSpan? ttl)
     {
-        var own = IdOf(id);
-        var plan = new OperationPlan(options, peers.Options.MaxValueBytes, own);
-        if (!plan.TryAdd(operation)) return (plan.Refusal, null);
-        if (target.Bucket.QuotaBytes is not null && plan.Writes.Exists(static write => write.Operation.Adds)
-            && await quotas.CheckAsync(target, OperationPlan.BytesOf(operation) + (plan.Writes.Count * Quotas.RecordBytes)) is { } full)
-            return (full, null);
+        if (plan.Refusal is not null) return (plan.Refusal, null);
         if (await FieldTypes.CheckAsync(reader, target, plan) is { } otherType) return (otherType, null);
         var written = withValue ? new Dictionary<string, VersionSet>(StringComparer.Ordinal) : null;
         var (error, done, window) = await WriteInWindowAsync(target, plan.Writes, ttl, written);
         foreach (var prefix in plan.Removals)
         {
             if (error is not null) break;
-            (error, var removed) = await RemoveAsync(target, prefix, own, written);
+            (error, var removed) = await RemoveAsync(target, prefix, plan.Id, written);
             done += removed;
         }
 

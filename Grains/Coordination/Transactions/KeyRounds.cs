@@ -34,7 +34,7 @@ internal static class KeyRounds
         if (Array.Find(results, static result => result.Error?.Outcome == FailureOutcome.NotDone).Error is { } failure)
             return new(failure, []);
         if (Array.Exists(results, static result => result.Error is not null || result.Answer?.Kind == AnswerKind.Outdated)) return null;
-        if (!Array.Exists(results, NeedsRoom)) return new(Error: null, answers);
+        if (!Array.Exists(results, NeedsRoom) && BytesOf(results) <= maxBytes) return new(Error: null, answers);
         var detail = $"The transaction would read {BytesOf(results)} bytes, and the limit is {maxBytes}.";
         return new(new RequestError(KvErrorCode.ValueTooLarge, detail).NotDone(), []) { NeededBytes = BytesOf(results) };
     }

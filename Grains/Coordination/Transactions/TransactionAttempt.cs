@@ -35,7 +35,7 @@ internal sealed class TransactionAttempt(TransactionRun run, TransactionId id)
         _time.GetUtcNow() + (run.Left > run.Peers.Options.RequestTimeout ? run.Left : run.Peers.Options.RequestTimeout);
 
     /// <summary>Null if it was aborted, and another attempt may succeed.</summary>
-    public async Task<PlanResult?> RunAsync()
+    public async Task<PlanResult?> RunAsync(IDisposable? place)
     {
         var preparing = PrepareAllAsync();
         var renewing = Untouched;
@@ -53,6 +53,8 @@ internal sealed class TransactionAttempt(TransactionRun run, TransactionId id)
             return result;
         }
 
+        // The next transaction's begin shares the round of this commit, and its prepares share those of the settles.
+        place?.Dispose();
         var committing = CommitAsync(result!);
         return await Waits.EndsWithinAsync(committing, run.Left, _time) ? await committing : Unknown("The commit did not end in time.");
     }

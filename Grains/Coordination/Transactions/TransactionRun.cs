@@ -41,17 +41,35 @@ internal sealed class TransactionRun(Peers peers, Registers registers, TableChoi
     /// <summary>The rest of the time is for the commit. So a transaction that waits too long fails with a known outcome.</summary>
     public DateTimeOffset PrepareDeadline => peers.Time.GetUtcNow() + Left - (Timeout / 5);
 
+    /// <summary>False for a Redis client, which expects to wait under load.</summary>
+    public bool HasDeadline => plan.NotAfter is not null;
+
+    /// <summary>How long it may wait for others of its node.</summary>
+    public TimeSpan Patience => TimeSpan.FromTicks(Math.Max(0, Left.Ticks / 2));
+
+    public bool OnlyReads => plan.Then is null && plan.Keys.All(static key => !key.Steps.Any(static step => step.Writes()));
+
     private TimeSpan Timeout { get; } = targets[0].Deadline - peers.Time.GetUtcNow();
 
-    public async Task<PlanResult> RunAsync()
+    /// <summary>A run whose time begins now.</summary>
+    public TransactionRun Anew(TransactionPlan next, IEnumerable<DataTarget> keys)
     {
-        if (plan.Then is null && plan.Keys.All(static key => !key.Steps.Any(static step => step.Writes())))
-        {
-            for (var i = 0; i < ReadsWithoutLocks; i++)
-                if (await ReadAsync() is { } read) return read;
-            if (plan.AvoidsLocks) return new(Error: null, []) { NeedsLocks = true };
-        }
+        var deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
+        return new(peers, registers, tables, next, [.. keys.Select(key => key with { Deadline = deadline })]);
+    }
 
+    /// <summary>Null if the plan needs locks. It has changed nothing then.</summary>
+    public async ValueTask<PlanResult?> TryWithoutLocksAsync()
+    {
+        if (!OnlyReads) return plan is { Then: null, Keys.Length: 1 } ? await WriteOneKeyAsync() : null;
+        for (var i = 0; i < ReadsWithoutLocks; i++)
+            if (await ReadAsync() is { } read) return read;
+        return null;
+    }
+
+    /// <summary>Runs two-phase commit. It gives up its place in the <see cref="LockQueue"/> when all keys are prepared.</summary>
+    public async Task<PlanResult> LockAsync(IDisposable? place)
+    {
         // Reads without locks do not count toward the age. Otherwise each such transaction would abort all that came meanwhile.
         var started = peers.Time.GetUtcNow().UtcTicks;
         for (var pause = Retry.First; Left > Timeout / 5; pause = Retry.After(pause))
@@ -59,13 +77,21 @@ internal sealed class TransactionRun(Peers peers, Registers registers, TableChoi
             var (error, id) = await BeginAsync(started);
             if (id is null) return new(error, []);
             var attempt = new TransactionAttempt(this, id);
-            if (await attempt.RunAsync() is { } result) return result;
+            if (await attempt.RunAsync(place) is { } result) return result;
             TransactionMetrics.Retries.Add(1);
             // Each such attempt leaves an entry for the sweep, and its cause may last.
             if (attempt.IsInDoubt) await Task.Delay(pause, peers.Time);
         }
 
         return new(OutOfTime, []);
+    }
+
+    /// <summary>One round of consensus is atomic by itself. Null if the proposer runs d18e6e84, and only tried the steps.</summary>
+    private async Task<PlanResult?> WriteOneKeyAsync()
+    {
+        var result = await registers.RunAsync(targets[0], new(RegisterAction.Commands) { Part = new(plan.Keys[0].Steps, plan.MaxBytes) });
+        if (result.Error is { Outcome: FailureOutcome.Unknown }) return new(result.Error, []);
+        return result.Answer is { Kind: AnswerKind.Done, Number: not KeyPart.Applied } ? null : KeyRounds.ResultOf([result], plan.MaxBytes);
     }
 
     /// <summary>

@@ -28,7 +28,7 @@ internal sealed partial class Register
         (_content, _written, Notes.Revision, Notes.RestoredFrom) = (staged.Content, TimeOf(staged.Written), staged.Revision, 0);
 
     /// <summary>Runs the steps on a copy of the state. A prepare keeps the result in an intent, and answers its revision, or 0.</summary>
-    private RegisterAnswer RunPart(KeyPart part, long revision, long now)
+    private RegisterAnswer RunPart(KeyPart part, RegisterAction action, long revision, long now)
     {
         if (part.Stamp is { } stamp && HasChangedSince(stamp)) return new(AnswerKind.Outdated);
         // Its writes would count as deleted by a range delete whose effect it has seen.
@@ -49,6 +49,12 @@ internal sealed partial class Register
         }
 
         if (bytes > part.MaxBytes) return new(AnswerKind.NeedsRoom, Number: bytes);
+        if (action == RegisterAction.Commands)
+        {
+            if (copy.Changes > 0) Set(copy._content, revision, now);
+            return new(AnswerKind.Done, Notes.Revision, KeyPart.Applied) { Steps = answers.MoveToImmutable() };
+        }
+
         if (part.Owner is not null)
         {
             if (copy.Changes > 0) staged = new(copy._content, revision, part.Written);

@@ -124,7 +124,7 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
     private RegisterAnswer Change(RegisterOperation operation, long revision, long now)
     {
         if (operation.Commands is { } batch) return Run(batch, revision, now);
-        if (operation.Part is { } part) return RunPart(part, revision, now);
+        if (operation.Part is { } part) return RunPart(part, operation.Action, revision, now);
         var exists = !_content.IsTombstone;
         if (operation.Condition is { } condition && !PreconditionCheck.Holds(condition, exists ? TagOf(Notes.Revision) : null))
             return new RegisterAnswer(AnswerKind.ConditionFailed);

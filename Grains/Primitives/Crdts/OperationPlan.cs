@@ -20,6 +20,10 @@ internal sealed class OperationPlan(DataTypeOptions options, int maxJsonBytes, u
     /// <summary>No setting allows more maps in each other.</summary>
     private const int MostDepth = 32;
 
+    public ulong Id => id;
+
+    public bool Adds => Refusal is null && Writes.Exists(static write => write.Operation.Adds);
+
     /// <summary>Operations on single cells.</summary>
     public List<CellWrite> Writes { get; } = [];
 

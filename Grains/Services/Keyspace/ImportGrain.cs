@@ -11,7 +11,7 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Redis;
 
 /// <summary>Stores imported Redis keys. Each is one write, with its value and its expiry.</summary>
-internal sealed class ImportGrain(IServiceProvider services, Peers peers, RequestRunner runner, Registers registers, Quotas quotas)
+internal sealed class ImportGrain(IServiceProvider services, Peers peers, RequestRunner runner, Registers registers)
     : WorkerGrain, IImportGrain, IOpenToClients
 {
     private const int KeysAtOnce = 64;
@@ -39,10 +39,9 @@ internal sealed class ImportGrain(IServiceProvider services, Peers peers, Reques
         // A scan refuses a plain bucket as the creation would, and creates nothing.
         if (batch.Keys.IsEmpty) return new(found.Names.IsEmpty ? (await Keyspace.ScanAsync(bucket, 0, 1)).Error : null, []);
         if (found.Names.IsEmpty && await Keyspace.CreateAsync(bucket) is { } missing) return Refused(missing);
-        var (refusal, target) = await runner.PrepareAsync(new ObjectKey(bucket, "*"), r: null, w: null, timeout: null, sloppy: null);
-        if (target is null) return Refused(refusal!);
         var bytes = batch.Keys.Sum(static key => (long)Quotas.RecordBytes + key.Key.Length + key.Value.Length);
-        if (target.Bucket.QuotaBytes is not null && await quotas.CheckAsync(target, bytes) is { } full) return Refused(full);
+        var (refusal, target) = await runner.PrepareAsync(new(bucket, "*"), r: null, w: null, timeout: null, sloppy: null, adds: bytes);
+        if (target is null) return Refused(refusal!);
 
         // A key that began later could run into the deadline.
         var lastStart = target.Deadline - ((target.Deadline - peers.Time.GetUtcNow()) / 2);

@@ -75,11 +75,13 @@ internal sealed record ScriptCall(byte[] Source, int KeyCount, byte[][] Argument
 
     public static ScriptEffort EffortOf(byte[][] command) => (ScriptEffort)Read(command, Field.Effort);
 
-    public static bool MayWrite(byte[][] command) =>
-        Read(command, Field.IsReadOnly) == 0 && (ScriptBan)Read(command, Field.Ban) != ScriptBan.Writes
-        && Array.Exists(command[3], static rights => ((CommandNeeds)rights & (CommandNeeds.Write | CommandNeeds.Delete)) != 0);
-
-    public static bool MayGrow(byte[][] command) => MayWrite(command) && (ScriptBan)Read(command, Field.Ban) == ScriptBan.None;
+    public static CommandEffect EffectOf(byte[][] command)
+    {
+        var ban = (ScriptBan)Read(command, Field.Ban);
+        var mayWrite = Read(command, Field.IsReadOnly) == 0 && ban != ScriptBan.Writes
+            && Array.Exists(command[3], static rights => ((CommandNeeds)rights & (CommandNeeds.Write | CommandNeeds.Delete)) != 0);
+        return !mayWrite ? CommandEffect.Reads : ban == ScriptBan.None ? CommandEffect.Grows : CommandEffect.Writes;
+    }
 
     public static ScriptCall Of(byte[][] command) => new(command[2], (int)Read(command, Field.KeyCount), command[6..], command[3])
     {

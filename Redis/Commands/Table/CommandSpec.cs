@@ -28,6 +28,10 @@ internal enum CommandNeeds
     Delete = 4,
 }
 
+/// <summary>What commands may do to values. Redis refuses those that grow one when it is out of memory.</summary>
+[Flags]
+internal enum CommandEffect { Reads = 0, Writes = 1, Grows = Writes | 2 }
+
 /// <summary>A row of <see cref="CommandTable"/>.</summary>
 internal sealed class CommandSpec
 {
@@ -74,9 +78,10 @@ internal sealed class CommandSpec
     public byte[][] KeysOf(byte[][] command) => HasOneKeyPlace && Run is not null ? [command[KeySpecs[0].Index]] : AllKeysOf(command);
 
     /// <summary>With repeats, and with the key that MOVE or COPY writes in another database. Without those of SORT's patterns.</summary>
-    public ScriptKey[] KeysOf(byte[][] command, int database, int databases) => TargetDatabase(command, databases) is { } target
-        ? [new(database, command[1]), new(target, command[Name == "move" ? 1 : 2])]
-        : Array.ConvertAll(KeysOf(command), name => new ScriptKey(database, name));
+    public ScriptKey[] KeysOf(byte[][] command, int database, int databases, byte[][]? names = null) =>
+        TargetDatabase(command, databases) is { } target
+            ? [new(database, command[1]), new(target, command[Name == "move" ? 1 : 2])]
+            : Array.ConvertAll(names ?? KeysOf(command), name => new ScriptKey(database, name));
 
     /// <summary>The database that MOVE or COPY names, if it exists. The caller needs the right to write there.</summary>
     public int? TargetDatabase(byte[][] command, int databases)
@@ -91,12 +96,12 @@ internal sealed class CommandSpec
     }
 
     /// <summary>Whether one key's proposer can run the command, also one from before transactions.</summary>
-    public bool StaysOnOneKey(byte[][] command) => HasOneKeyPlace || Name switch
+    public bool StaysOnOneKey(byte[][] command, byte[][]? keys = null) => HasOneKeyPlace || Name switch
     {
         "move" => false,
         "copy" when Has(command.AsSpan(3), "DB") => false,
         "sort" or "sort_ro" when SortOptions.KeysOf(command).HasPattern => false,
-        _ => AreSame(KeysOf(command)),
+        _ => AreSame(keys ?? KeysOf(command)),
     };
 
     /// <summary>In the selected database. See also <see cref="TargetDatabase"/>.</summary>
@@ -112,6 +117,9 @@ internal sealed class CommandSpec
             _needs | CommandNeeds.Delete,
         _ => _needs,
     };
+
+    public CommandEffect EffectOf(CommandNeeds needs) => !IsWrite || needs == CommandNeeds.Read ? CommandEffect.Reads
+        : Flags.Contains("denyoom") ? CommandEffect.Grows : CommandEffect.Writes;
 
     /// <summary>The needs of the command's plain form, or of its widest one where options narrow them.</summary>
     public CommandNeeds UsualNeeds()

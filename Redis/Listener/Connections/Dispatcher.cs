@@ -1,25 +1,31 @@
+using OrleansKv.Transactions;
+
 namespace OrleansKv.Redis;
 
 /// <summary>Checks a command, and hands it to whatever runs it.</summary>
 internal sealed class Dispatcher(
     Permissions permissions, ServerCommands server, ServerInfo info, Sessions sessions, Channels channels, NodeLimits limits,
-    EvalCommands eval, ScriptCommands scripts, JointCommands joint, RedisOptions options)
+    EvalCommands eval, ScriptCommands scripts, RedisOptions options)
 {
+    /// <summary>What RESP and a message add to a value, at most.</summary>
+    private const int FramingBytes = 32;
+
     /// <summary>Returns when the next command may begin. A command on a key is only queued by then.</summary>
     public async ValueTask RunAsync(Session session, byte[][] command)
     {
         info.CountCommand();
         var spec = CommandTable.Find(command, out var refusal);
+        var parsed = spec is null ? null : new ParsedCommand(spec, command, session.Transaction.Database);
         try
         {
-            if (await session.Barrier.CheckAsync(spec, command) is { } stopped)
+            if (await session.Barrier.CheckAsync(parsed, command) is { } stopped)
             {
                 refusal = stopped;
             }
-            else if (spec is not null && (refusal = await permissions.CheckAsync(session, spec, command)) is null)
+            else if (parsed is not null && (refusal = await permissions.CheckAsync(session, parsed)) is null)
             {
-                session.LastCommand = spec.Name;
-                if (await StartAsync(session, spec, command) is { } reply) session.Reply(reply);
+                session.LastCommand = parsed.Spec.Name;
+                if (await StartAsync(session, parsed) is { } reply) session.Reply(reply);
             }
         }
         catch (CommandException refused)
@@ -33,8 +39,9 @@ internal sealed class Dispatcher(
     }
 
     /// <summary>Returns the reply, or null if that is sent in another way.</summary>
-    private async ValueTask<Reply?> StartAsync(Session session, CommandSpec spec, byte[][] command)
+    private async ValueTask<Reply?> StartAsync(Session session, ParsedCommand parsed)
     {
+        var (spec, command, transaction) = (parsed.Spec, parsed.Words, session.Transaction);
         if (!session.IsResp3 && session.IsSubscriber && !CommandGroups.IsSubscription(spec)
             && spec.Name is not ("ping" or "quit" or "reset"))
         {
@@ -43,30 +50,49 @@ internal sealed class Dispatcher(
                 + "only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
         }
 
-        var (transaction, keys) = (session.Transaction, spec.KeysOf(command));
-        foreach (var key in keys) Check(key);
-        var isJoint = spec.Kind == CommandKind.OneKey && !spec.StaysOnOneKey(command);
-        if (isJoint && !session.Keys.HasTransactions) return transaction.Refuse(spec, command, CommandTable.CrossSlot);
+        foreach (var key in parsed.Names) Check(key);
         if (transaction.IsOpen && spec.Name is not ("exec" or "discard" or "multi" or "watch" or "quit" or "reset"))
-            return transaction.Queue(spec, command);
+            return transaction.Queue(parsed);
 
-        if (spec.Kind == CommandKind.EachKey && keys.Length > 1) await joint.StartEachKeyAsync(session, spec, command, keys.Length);
-        else if (isJoint) return await joint.StartAsync(session, spec, command);
-        else if (spec.Kind != CommandKind.Server) Queue(session, spec, command, keys[0]);
+        if (spec.Kind == CommandKind.EachKey && parsed.Names.Length > 1) await QueueEachKeyAsync(session, parsed);
+        else if (spec.Kind != CommandKind.Server) return await QueueAsync(session, parsed);
         else if (CommandGroups.IsSubscription(spec)) await SubscribeAsync(session, command);
-        else if (spec.IsScript) return await eval.StartAsync(session, spec, command);
+        else if (spec.IsScript) return await eval.StartAsync(session, parsed);
         else if (spec.Name == "script|load") await scripts.StartLoadAsync(session, command[2]);
         else if (spec.Name == "exec") return await transaction.ExecuteAsync(server, eval);
         else return await server.RunAsync(session, spec, command);
         return null;
     }
 
-    private static void Queue(Session session, CommandSpec spec, byte[][] command, byte[] key)
+    private async ValueTask<Reply?> QueueAsync(Session session, ParsedCommand command)
     {
-        var isSmall = !spec.Needs(command).HasFlag(CommandNeeds.Read) || spec.Name is "incr" or "incrby" or "decr" or "decrby" or "hincrby";
-        var batch = CommandBatch.Of([command], session.IsResp3);
-        session.Keys.Add(session.KeyOf(key), new(batch, session.ReplyLater().Send) { HasSmallReply = isSmall });
+        var batch = BatchOf(session, command);
+        if (!command.StaysOnOneKey && batch.Refusal() is { } refusal) return refusal;
+        var isAlone = command.HasPattern;
+        if (isAlone) await session.Keys.WhenIdle();
+        session.Keys.Add(new(batch, session.ReplyLater().Send));
+        if (isAlone) await session.Keys.WhenIdle();
+        return null;
     }
+
+    /// <summary>For MGET and its kin, which are atomic within the limits of a transaction, and run key by key beyond them.</summary>
+    internal ValueTask QueueEachKeyAsync(Session session, ParsedCommand command)
+    {
+        if (KeyByKey.RefusalOf(command, limits.MaxValueBytes) is { } refusal) throw refusal;
+        var (reply, keys) = (session.ReplyLater(), command.Names.Length);
+        var singly = new KeyByKey(command, reply, session, options.MaxOutputBytes);
+        var batch = keys <= KeyBatch.MaxKeys ? BatchOf(session, command) : null;
+        if (batch is not { Keys.Length: <= TransactionRequest.MaxOperations } || batch.Refusal() is not null)
+            return singly.StartAsync(session.Keys);
+        if (command.Spec.Name == "mget")
+            batch = batch with { MaxReadBytes = Math.Min(TransactionRequest.MaxBytes + (keys * FramingBytes), options.MaxOutputBytes) };
+        session.Keys.Add(new(batch, reply.Send) { Fallback = singly });
+        return default;
+    }
+
+    private KeyBatch BatchOf(Session session, ParsedCommand command) => new(
+        [command], command.StaysOnOneKey ? [new(command.Database, command.Names[0])] : [.. command.KeysAmong(options.Databases).Distinct()],
+        session.IsResp3);
 
     private async Task SubscribeAsync(Session session, byte[][] command)
     {

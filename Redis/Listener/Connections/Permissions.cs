@@ -32,23 +32,24 @@ internal sealed class Permissions(INodeAccess access, ClientLimits limits, Datab
         : [.. databases.Buckets.Select(bucket => (byte)NeedsMetBy(session.Key?.RightsOn(bucket) ?? AccessRights.None))];
 
     /// <summary>Returns why the command may not run, or null.</summary>
-    public async ValueTask<Reply?> CheckAsync(Session session, CommandSpec spec, byte[][] command)
+    public async ValueTask<Reply?> CheckAsync(Session session, ParsedCommand parsed)
     {
+        var (spec, command) = (parsed.Spec, parsed.Words);
         if (spec.Name is "auth" or "hello" or "quit" or "reset") return null;
         // Pipelined commands go on after a refusal. So a passing condition must not refuse what decides where and how they run.
         var setsState = spec.Name is "select" or "multi" or "exec" or "discard" or "unwatch" or "client|reply";
-        var rights = RightsOf(spec, command);
+        var rights = RightsOf(spec, parsed.Needs);
         var isScript = spec.IsScript || (spec.Kind == CommandKind.Server && CommandGroups.IsAboutScripts(spec));
         var isCounted = rights != AccessRights.None || isScript || (spec.Name == "info" && ServerInfo.AsksForKeyspace(command));
-        var request = new ClientRequest(session.KeyText, session.Remote?.Address, NeededBy(spec, rights, session.Transaction.Database));
+        var request = new ClientRequest(session.KeyText, session.Remote?.Address, NeededBy(spec, rights, parsed.Database));
         var (denial, _, budget) = await _gate.AdmitAsync(request, isCounted, CancellationToken.None);
         if (denial?.Kind == DenialKind.NoKey) (session.KeyText, session.Key, session.Parser.IsTrusted) = (null, null, false);
         if (denial is { Kind: not DenialKind.NoRight })
             return denial.Kind == DenialKind.NotReady && setsState ? null : ReplyOf(denial, NoAuth);
         session.Budget = budget;
         if (budget is not null) session.Spend(command.Sum(static argument => argument.Length));
-        if (budget is not null && (spec.Kind == CommandKind.EachKey || spec.Name == "watch" || !StaysOnOneKey(spec, command)))
-            limits.SpendRequests(budget, spec.KeysOf(command).Length - 1);
+        if (budget is not null && (spec.Kind == CommandKind.EachKey || spec.Name == "watch" || !parsed.StaysOnOneKey))
+            limits.SpendRequests(budget, parsed.Names.Length - 1);
         if (spec.TargetDatabase(command, databases.Buckets.Length) is { } target
             && !((CommandNeeds)RightsOfScripts(session)[target]).HasFlag(CommandNeeds.Write))
             denial = Denial.NoRight;
@@ -81,16 +82,13 @@ internal sealed class Permissions(INodeAccess access, ClientLimits limits, Datab
         session.Parser.IsTrusted = IsAuthenticated(session);
     }
 
-    private static bool StaysOnOneKey(CommandSpec spec, byte[][] command) => spec.Kind == CommandKind.Server || spec.StaysOnOneKey(command);
-
     private static CommandNeeds NeedsMetBy(AccessRights rights) => (rights.HasFlag(AccessRights.Read) ? CommandNeeds.Read : 0)
         | (rights.HasFlag(AccessRights.Write) ? CommandNeeds.Write : 0) | (rights.HasFlag(AccessRights.Delete) ? CommandNeeds.Delete : 0);
 
-    private static AccessRights RightsOf(CommandSpec spec, byte[][] command)
+    private static AccessRights RightsOf(CommandSpec spec, CommandNeeds needs)
     {
         if (spec.Kind != CommandKind.Server)
         {
-            var needs = spec.Needs(command);
             return (needs.HasFlag(CommandNeeds.Read) ? AccessRights.Read : 0) | (needs.HasFlag(CommandNeeds.Write) ? AccessRights.Write : 0)
                 | (needs.HasFlag(CommandNeeds.Delete) ? AccessRights.Delete : 0);
         }

@@ -80,8 +80,6 @@ internal sealed class Session
     public bool IsAborted => _aborted.IsCancellationRequested;
     public long HeldBytes => Parser.HeldBytes + Transaction.HeldBytes + Keys.HeldBytes + Replies.HeldBytes;
 
-    public DatabaseKey KeyOf(byte[] name) => new(Database, KeyNames.ToKey(name));
-
     public void Reply(Reply reply) => ReplyLater().Send(reply);
 
     /// <summary>Takes the current command's place among the replies.</summary>

@@ -15,7 +15,7 @@ internal static class RedisServices
         services.AddKeyspace();
         services.AddPubSub();
         services.AddSingleton<KeyStore>().AddSingleton<IKeyStore, ScriptKeyStore>().AddSingleton<ScriptHabits>();
-        services.AddSingleton<JointCommands>().AddSingleton<JointStore>().AddSingleton<StoredValues>();
+        services.AddSingleton<JointStore>().AddSingleton<StoredValues>();
         services.AddSingleton<EvalCommands>().AddSingleton<ScriptCommands>().AddSingleton<ScriptCache>().AddSingleton<ScriptLanes>();
         services.AddSingleton<Permissions>().AddSingleton<Sessions>().AddSingleton<Dispatcher>().AddSingleton<RedisHandler>();
         services.AddSingleton<ServerCommands>().AddSingleton<ClientCommands>().AddSingleton<ServerInfo>().AddSingleton<ServerConfig>();

@@ -12,18 +12,18 @@ internal static class FailedWrites
     private static readonly string[] StoreErrorStarts =
     [
         "TRYAGAIN ", "UNKNOWN ", "OOM ", "READONLY ", "LOADING ", "CROSSSLOT ", "ERR the key exceeds ", "ERR too much work ",
-        $"ERR {JointBatch.TooLargeStart}", "ERR a transaction may use ",
+        $"ERR {KeyBatch.TooLargeStart}", "ERR a transaction may use ",
     ];
 
     private static readonly string[] StoreErrorParts = ["Kv:", "(MaxValueBytes)", Encoding.ASCII.GetString(ScriptRun.StoppedEnd).Trim()];
 
-    /// <summary>Takes no row for a command that the table has refused.</summary>
-    public static bool MayWrite(CommandSpec? spec, byte[][] command)
+    /// <summary>Takes null for a command that the table has refused.</summary>
+    public static bool MayWrite(ParsedCommand? parsed, byte[][] command)
     {
         // An unknown command may be a write of a later Redis. But clients send these few on their own, to learn what the server is.
-        if ((spec ?? CommandTable.Named(command[0])) is not { Refusal: null } row)
+        if ((parsed?.Spec ?? CommandTable.Named(command[0])) is not { Refusal: null } row)
             return OneOf(command[0], "sentinel", "module", "debug") is null;
-        return row.IsWrite ? spec?.Needs(command) != CommandNeeds.Read : row.MayWrite || CommandGroups.IsPublish(row);
+        return row.IsWrite ? parsed?.Needs != CommandNeeds.Read : row.MayWrite || CommandGroups.IsPublish(row);
     }
 
     /// <summary>Whether the cause is a fault or a limit of the store. The error of a configurable limit names its setting.</summary>

@@ -3,11 +3,11 @@ using System.Text;
 namespace OrleansKv.Redis;
 
 /// <summary>An MGET, MSET, DEL, UNLINK, EXISTS or TOUCH that is not atomic: runs a command for each key, and joins the replies.</summary>
-internal sealed class KeyByKey(CommandSpec spec, byte[][] command, LaterReply reply, Session session, int maxReplyBytes)
+internal sealed class KeyByKey(ParsedCommand command, LaterReply reply, Session session, int maxReplyBytes)
 {
     private readonly Lock _lock = new();
-    private readonly Reply[] _values = new Reply[spec.Name == "mget" ? command.Length - 1 : 0];
-    private readonly int _count = (command.Length - 1) / StepOf(spec), _database = session.Database;
+    private readonly Reply[] _values = new Reply[command.Spec.Name == "mget" ? command.Names.Length : 0];
+    private readonly int _count = command.Names.Length;
     private readonly bool _isResp3 = session.IsResp3;
     private volatile string? _error;
     private string? _reason;
@@ -16,13 +16,13 @@ internal sealed class KeyByKey(CommandSpec spec, byte[][] command, LaterReply re
     private long _sum, _bytes;
 
     /// <summary>A bad pair of an MSET must not leave the others written.</summary>
-    public static CommandException? RefusalOf(CommandSpec spec, byte[][] command, int maxValueBytes)
+    public static CommandException? RefusalOf(ParsedCommand command, int maxValueBytes)
     {
-        if (spec.Name != "mset") return null;
-        if (command.Length % 2 == 0) return Operands.ArityError("mset");
-        for (var i = 2; i < command.Length; i += 2)
+        if (command.Spec.Name != "mset") return null;
+        if (command.Words.Length % 2 == 0) return Operands.ArityError("mset");
+        for (var i = 2; i < command.Words.Length; i += 2)
         {
-            if (command[i].Length > maxValueBytes)
+            if (command.Words[i].Length > maxValueBytes)
                 return new($"ERR value exceeds maximum allowed size of {maxValueBytes} bytes (MaxValueBytes)");
         }
 
@@ -30,9 +30,10 @@ internal sealed class KeyByKey(CommandSpec spec, byte[][] command, LaterReply re
     }
 
     /// <summary>The same command for each of its keys.</summary>
-    public static IEnumerable<byte[][]> PartsOf(CommandSpec spec, byte[][] command)
+    public static IEnumerable<byte[][]> PartsOf(ParsedCommand command)
     {
-        for (var (at, step) = (1, StepOf(spec)); at < command.Length; at += step) yield return [command[0], .. command.AsSpan(at, step)];
+        var (words, step) = (command.Words, command.Spec.Name == "mset" ? 2 : 1);
+        for (var at = 1; at < words.Length; at += step) yield return [words[0], .. words.AsSpan(at, step)];
     }
 
     public static Reply ValueOf(byte[] partReply) => Reply.Encoded(partReply["*1\r\n".Length..]);
@@ -42,7 +43,7 @@ internal sealed class KeyByKey(CommandSpec spec, byte[][] command, LaterReply re
     /// <summary>Returns when the last key is queued. The reply is sent when all have finished.</summary>
     public async ValueTask StartAsync(KeyQueues queues)
     {
-        foreach (var (index, part) in PartsOf(spec, command).Index())
+        foreach (var (index, part) in PartsOf(command).Index())
         {
             await queues.WhenRoom();
             // Each further key could wait for a timeout, and the reply is an error anyway.
@@ -52,12 +53,10 @@ internal sealed class KeyByKey(CommandSpec spec, byte[][] command, LaterReply re
                 return;
             }
 
-            var work = new KeyWork(CommandBatch.Of([part], _isResp3), result => Add(index, result)) { HasSmallReply = spec.Name != "mget" };
-            queues.Add(new(_database, KeyNames.ToKey(part[1])), work);
+            var batch = new KeyBatch([new(command.Spec, part, command.Database)], [new(command.Database, part[1])], _isResp3);
+            queues.Add(new(batch, result => Add(index, result)));
         }
     }
-
-    private static int StepOf(CommandSpec spec) => spec.Name == "mset" ? 2 : 1;
 
     private void Add(int index, CommandResult result)
     {
@@ -87,7 +86,7 @@ internal sealed class KeyByKey(CommandSpec spec, byte[][] command, LaterReply re
         }
 
         _succeeded++;
-        _mayHaveChanged |= spec.IsWrite;
+        _mayHaveChanged |= command.Spec.IsWrite;
         if (part[0] == ':') _sum += CountOf(part);
         if (_values.Length == 0) return;
         session.Replies.Hold(part.Length);
@@ -99,7 +98,8 @@ internal sealed class KeyByKey(CommandSpec spec, byte[][] command, LaterReply re
     {
         if (Interlocked.Add(ref _finished, keys) < _count) return;
         session.Replies.Hold(-_bytes);
-        if (_error is null) reply.Send(spec.Name switch { "mget" => Reply.Array(_values), "mset" => Reply.Ok, _ => Reply.Integer(_sum) });
+        if (_error is null)
+            reply.Send(command.Spec.Name switch { "mget" => Reply.Array(_values), "mset" => Reply.Ok, _ => Reply.Integer(_sum) });
         else reply.Send(Reply.Error(_mayHaveChanged ? StoreErrors.Unknown($"{_succeeded} of {_count} keys are done. {_reason}") : _error));
     }
 }

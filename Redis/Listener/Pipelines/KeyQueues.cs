@@ -1,22 +1,26 @@
+using OrleansKv.Coordination;
+using OrleansKv.Transactions;
+
 namespace OrleansKv.Redis;
 
 /// <summary>
 /// Runs one connection's commands: concurrently where their keys differ, and in order for one key. Commands that wait for the same key go
-/// to the store together.
+/// to the store together. Work runs when it is the first in the queues of all its keys. They have one order, so there is no deadlock.
 /// </summary>
-internal sealed partial class KeyQueues(IKeyStore store, StoreCaller caller, RedisOptions options)
+internal sealed class KeyQueues(IKeyStore store, StoreCaller caller, RedisOptions options)
 {
     private const int MaxWorkers = 128;
     private const int MaxBatchCommands = 128;
+    private const int MaxJointCommands = 16;
     private const int MaxBatchBytes = 256 * 1024;
     private const int MaxBatchReadBytes = 16 << 20;
     private const int MaxWaitingBytes = 8 << 20;
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<DatabaseKey, Queue<QueuedWork>> _waiting = [];
+    private readonly Dictionary<ScriptKey, Queue<QueuedWork>> _waiting = [];
 
-    /// <summary>The keys that have work, and no worker. One key stands for all those of a <see cref="JointWork"/>.</summary>
-    private readonly Queue<DatabaseKey> _ready = new();
+    /// <summary>Work that may run, and has no worker.</summary>
+    private readonly Queue<QueuedWork> _ready = new();
     private TaskCompletionSource? _room, _idle;
     private int _workers, _count;
     private long _bytes;
@@ -27,12 +31,14 @@ internal sealed partial class KeyQueues(IKeyStore store, StoreCaller caller, Red
     public long ArrivedAt { get; set; }
 
     /// <summary>Queues work until <see cref="Start"/>, so that commands which arrived together can go together.</summary>
-    public void Add(DatabaseKey key, KeyWork work)
+    public void Add(QueuedWork work)
     {
         lock (_lock)
         {
-            Enqueue(key, work);
-            Count(work);
+            (work.ArrivedAt, work.BusyKeys) = (ArrivedAt, work.Keys.Length);
+            foreach (var key in work.Keys) Enqueue(key, work);
+            _count++;
+            _bytes += work.Bytes;
         }
     }
 
@@ -43,10 +49,10 @@ internal sealed partial class KeyQueues(IKeyStore store, StoreCaller caller, Red
         for (; more > 0; more--) _ = WorkAsync();
     }
 
-    public Task<CommandResult> RunAsync(DatabaseKey key, CommandBatch batch)
+    public Task<CommandResult> RunAsync(KeyBatch batch)
     {
         var result = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-        Add(key, new(batch, result.SetResult));
+        Add(new(batch, result.SetResult));
         Start();
         return result.Task;
     }
@@ -67,101 +73,123 @@ internal sealed partial class KeyQueues(IKeyStore store, StoreCaller caller, Red
         lock (_lock) return _count == 0 ? Task.CompletedTask : Signal.Wait(ref _idle);
     }
 
-    /// <summary>False if the store has refused the batch for a reason that some of its commands may not share.</summary>
-    private static bool TryFinish(IReadOnlyList<QueuedWork> taken, CommandResult result)
+    private async Task WorkAsync()
     {
-        if (result.Error is { } error && !StoreErrors.IsUnknown(error) && !StoreErrors.IsTemporary(error)) return false;
+        for (var taken = new List<QueuedWork>(1); TryTake(taken) is { } keys; taken.Clear())
+        {
+            await caller.Replies.WhenNotFull();
+            if (taken.Count == 1 || !await TryTogetherAsync(taken, keys))
+                foreach (var work in taken) await FinishAsync(work, await store.RunAsync(work.Batch, work.ArrivedAt, caller));
+            lock (_lock)
+            {
+                foreach (var key in keys) Release(key);
+                Discount(taken);
+            }
+
+            // Several keys may be ready now. Not on this stack, which would grow with each transaction that fails at once.
+            if (keys.Length > 1) ThreadPool.UnsafeQueueUserWorkItem(static queues => queues.Start(), this, preferLocal: true);
+        }
+    }
+
+    /// <summary>False if the store has refused the batch for a reason that some of its commands may not share.</summary>
+    private async Task<bool> TryTogetherAsync(List<QueuedWork> taken, ScriptKey[] keys)
+    {
+        var batch = taken[0].Batch with { Commands = [.. taken.Select(static work => work.Batch.Commands[0])], Keys = keys };
+        var result = await store.RunAsync(batch, taken.Max(static work => work.ArrivedAt), caller);
+        if (result.Error is { } error && !StoreErrors.IsUnknown(error))
+        {
+            // A command that lacks one of the keys may not share the outage.
+            if (!StoreErrors.IsTemporary(error) || taken.Exists(work => work.Keys.Length < keys.Length)) return false;
+        }
+
         for (var i = 0; i < taken.Count; i++)
             taken[i].Finish(result.Error is null ? new(null, ByteStrings.Of([result.Replies.Items[i]])) : result);
         return true;
     }
 
-    private async Task WorkAsync()
+    private async Task FinishAsync(QueuedWork work, CommandResult result)
     {
-        var taken = new List<KeyWork>(1);
-        while (TryTake(taken, out var key, out var joint))
+        if (work.Fallback is null || result.Error is not { Code: KvErrorCode.InvalidArgument, Outcome: FailureOutcome.NotDone })
         {
-            await caller.Replies.WhenNotFull();
-            if (joint is not null)
-            {
-                await RunAsync(joint);
-                continue;
-            }
-
-            if (taken.Count == 1 || !await TryTogetherAsync(key, taken))
-                foreach (var work in taken) work.Finish(await store.RunAsync(key, work.Batch, work.ArrivedAt, caller));
-            lock (_lock)
-            {
-                Release(key);
-                Discount(taken);
-            }
-
-            taken.Clear();
+            work.Finish(result);
+            return;
         }
+
+        // Queues of its own, because it keeps its place in these.
+        var own = new KeyQueues(store, caller, options) { ArrivedAt = work.ArrivedAt };
+        await work.Fallback.StartAsync(own);
+        await own.WhenIdle();
     }
 
-    private async Task<bool> TryTogetherAsync(DatabaseKey key, List<KeyWork> taken)
-    {
-        var batch = new CommandBatch([.. taken.Select(static work => work.Batch.Commands[0])], taken[0].Batch.IsResp3);
-        return TryFinish(taken, await store.RunAsync(key, batch, taken[^1].ArrivedAt, caller));
-    }
-
-    private bool TryTake(List<KeyWork> taken, out DatabaseKey key, out JointWork? joint)
+    /// <summary>Returns the keys of the work that it took. Null ends the worker.</summary>
+    private ScriptKey[]? TryTake(List<QueuedWork> taken)
     {
         lock (_lock)
         {
-            if (!_ready.TryDequeue(out key))
-            {
-                _workers--;
-                joint = null;
-                return false;
-            }
-
-            var (queue, bytes, readBytes) = (_waiting[key], 0L, 0L);
-            joint = queue.Peek() as JointWork;
-            while (taken.Count < MaxBatchCommands && queue.TryPeek(out var head) && head is KeyWork next)
-            {
-                bytes += next.Bytes;
-                readBytes += next.HasSmallReply ? 0 : store.MaxValueBytes;
-                if (taken.Count > 0 && (bytes > MaxBatchBytes || readBytes > MaxBatchReadBytes || !taken[0].GoesWith(next))) break;
-                taken.Add(next);
-                queue.Dequeue();
-            }
-
-            return true;
+            if (_ready.TryDequeue(out var first)) return first.IsJoint ? TakeJoint(first, taken) : TakeOnOneKey(first, taken);
+            _workers--;
+            return null;
         }
     }
 
-    private void Enqueue(DatabaseKey key, QueuedWork work)
+    private ScriptKey[] TakeOnOneKey(QueuedWork first, List<QueuedWork> taken)
+    {
+        var (queue, bytes, readBytes) = (_waiting[first.Keys[0]], 0L, 0L);
+        while (taken.Count < MaxBatchCommands && queue.TryPeek(out var next))
+        {
+            bytes += next.Bytes;
+            readBytes += next.HasSmallReply ? 0 : store.MaxValueBytes;
+            if (taken.Count > 0 && (bytes > MaxBatchBytes || readBytes > MaxBatchReadBytes || !first.GoesWith(next))) break;
+            taken.Add(queue.Dequeue());
+        }
+
+        return first.Keys;
+    }
+
+    /// <summary>Also takes like commands that wait only for these. Each would otherwise need a transaction of its own, in turn.</summary>
+    private ScriptKey[] TakeJoint(QueuedWork first, List<QueuedWork> taken)
+    {
+        var (held, bytes) = (new HashSet<ScriptKey>(first.Keys.Length), 0L);
+        for (var next = first; next is not null; next = taken.Count < MaxJointCommands ? held.Select(Head).FirstOrDefault(Fits) : null)
+        {
+            taken.Add(next);
+            bytes += next.Bytes;
+            held.UnionWith(next.Keys);
+            foreach (var key in next.Keys) _waiting[key].Dequeue();
+        }
+
+        return [.. held];
+
+        QueuedWork? Head(ScriptKey key) => _waiting[key].TryPeek(out var head) ? head : null;
+
+        bool Fits(QueuedWork? work) => work is not null && first.GoesWith(work) && bytes + work.Bytes <= MaxBatchBytes
+            && held.Count + work.Keys.Length - work.BusyKeys <= TransactionRequest.MaxOperations
+            && work.Keys.Count(key => held.Contains(key) && Head(key) == work) == work.BusyKeys;
+    }
+
+    private void Enqueue(ScriptKey key, QueuedWork work)
     {
         if (!_waiting.TryGetValue(key, out var queue))
         {
             _waiting.Add(key, queue = new(1));
-            Give(key, work);
+            Give(work);
         }
 
         queue.Enqueue(work);
     }
 
-    private void Release(DatabaseKey key)
+    private void Release(ScriptKey key)
     {
-        if (_waiting[key].TryPeek(out var next)) Give(key, next);
+        if (_waiting[key].TryPeek(out var next)) Give(next);
         else _waiting.Remove(key);
     }
 
-    private void Give(DatabaseKey key, QueuedWork next)
+    private void Give(QueuedWork next)
     {
-        if (next is not JointWork joint || --joint.BusyKeys == 0) _ready.Enqueue(key);
+        if (--next.BusyKeys == 0) _ready.Enqueue(next);
     }
 
-    private void Count(QueuedWork work)
-    {
-        work.ArrivedAt = ArrivedAt;
-        _count++;
-        _bytes += work.Bytes;
-    }
-
-    private void Discount(IReadOnlyList<QueuedWork> done)
+    private void Discount(List<QueuedWork> done)
     {
         _count -= done.Count;
         for (var i = 0; i < done.Count; i++) _bytes -= done[i].Bytes;

@@ -7,7 +7,7 @@ using OrleansKv.Transactions;
 namespace OrleansKv.Redis;
 
 /// <summary>A batch's <see cref="TransactionPlan"/>, on the keys of databases.</summary>
-internal sealed record KeysPlan((ScriptKey Key, ImmutableArray<RegisterOperation> Steps)[] Keys, JointBatch Batch)
+internal sealed record KeysPlan((ScriptKey Key, ImmutableArray<RegisterOperation> Steps)[] Keys, KeyBatch Batch)
 {
     /// <summary>If the batch only reads, this runs after the transaction, which then needs no locks.</summary>
     public Func<ImmutableArray<RegisterAnswer?>, ValueTask<ImmutableArray<KeySteps>?>>? Then { get; init; }
@@ -15,15 +15,14 @@ internal sealed record KeysPlan((ScriptKey Key, ImmutableArray<RegisterOperation
 
 internal sealed partial class KeyStore
 {
-    private readonly SharedReads _reads = new(transactions, limits.RequestTimeout / 5, time);
-
     /// <summary>For what a transaction reads and stages. A low limit of output must not refuse the largest write.</summary>
     private readonly long _maxJointBytes = Math.Max(
         Math.Min(Budget.ReplyBytes, options.MaxOutputBytes), 2 * Math.Max(TransactionRequest.MaxBytes, 2L * limits.MaxValueBytes));
 
-    public bool HasTransactions => transactions.IsEnabled;
-
     public ObjectKey KeyOf(ScriptKey key) => new(databases.BucketOf(key.Database), KeyNames.ToKey(key.Name));
+
+    public ValueTask<IDisposable> QueueAsync(KeyBatch batch, StoreCaller caller) =>
+        transactions.QueueAsync(Array.ConvertAll(batch.KeysAndWatched(), KeyOf), caller.Aborted);
 
     public async ValueTask<PlanResult> RunAsync(KeysPlan plan, long arrivedAt, StoreCaller caller)
     {
@@ -48,24 +47,20 @@ internal sealed partial class KeyStore
 
     private async ValueTask<PlanResult> RunInRoomAsync(KeysPlan plan, ImmutableArray<KeySteps> keys, long arrivedAt, StoreCaller caller)
     {
-        var onlyReads = KeyCommands.OnlyRead(plan.Batch.ToArrays());
-        // An EXEC that only watches may still have something to publish.
-        var isForReply = onlyReads && plan.Batch.Commands is not [];
-        var (needed, pause) = (plan.Batch.Commands.Sum(static each => ByteStrings.Of(each.Command).Bytes()), TimeSpan.Zero);
-        var most = Math.Min(_room.MaxBytes, Math.Min(_maxJointBytes, plan.Batch.MaxReadBytes));
+        var onlyReads = plan.Batch.OnlyReads;
+        var (needed, pause) = (plan.Batch.Commands.Sum(static each => ByteStrings.Of(each.Words).Bytes()), TimeSpan.Zero);
+        var most = Math.Min(_room.MaxBytes, Math.Min(_maxJointBytes, plan.Batch.MaxReadBytes ?? long.MaxValue));
         // Not the name of one key, whose own small commands would then queue as large ones.
         var name = new ObjectKey(keys[0].Key.Key, keys[^1].Key.Key);
         for (var reserved = Math.Max(needed, _room.NeedOf(name)); needed <= most;)
         {
             using var bytes = await _room.ReserveIfLargeAsync(reserved, caller);
             using var places = await _room.ReserveKeysAsync(keys.Length, caller);
-            if (!places.IsAcquired || caller.Aborted.IsCancellationRequested || (isForReply && caller.Replies.IsBroken))
-                return new(Closed.Error, []);
+            if (!places.IsAcquired || !caller.Wants(plan.Batch)) return new(Closed.Error, []);
             if (OutageOf(keys, arrivedAt) is { } shared) return shared;
             var room = Math.Min(_room.AllowanceOf(reserved, keys.Length), most);
-            var bounded = new TransactionPlan(keys) { MaxBytes = room, Then = onlyReads ? null : plan.Then };
-            var running = onlyReads ? _reads.RunAsync(bounded) : transactions.RunAsync(bounded, CancellationToken.None);
-            var result = await running.AsTask().WaitAsync(_stopped.Token);
+            var bounded = new TransactionPlan(keys) { MaxBytes = room, Then = onlyReads ? null : plan.Then, Place = caller.Place };
+            var result = await transactions.RunAsync(bounded, CancellationToken.None).AsTask().WaitAsync(_stopped.Token);
             if (onlyReads && result.Error is null && plan.Then is { } then) await then(result.Answers);
             if (result.Error is { Code: KvErrorCode.QuorumNotMet, Needed: > 0 }) FindOutage(plan, arrivedAt, caller);
             if (result.NeededBytes is { } need) (needed, reserved) = (need, _room.NoteNeed(name, Math.Min(need, most)));
@@ -73,7 +68,7 @@ internal sealed partial class KeyStore
             else return result;
         }
 
-        return new(most == _room.MaxBytes ? NoRoom() : NoRoom() with { Detail = JointBatch.TooManyBytesOf(most) }, []);
+        return new(most == _room.MaxBytes ? NoRoom() : NoRoom() with { Detail = KeyBatch.TooManyBytesOf(most) }, []);
     }
 
     private PlanResult? OutageOf(ImmutableArray<KeySteps> keys, long arrivedAt)
@@ -87,6 +82,6 @@ internal sealed partial class KeyStore
     private void FindOutage(KeysPlan plan, long arrivedAt, StoreCaller caller)
     {
         foreach (var (key, _) in plan.Keys.Take(TransactionRequest.MaxOperations))
-            _ = RunAsync(DatabaseKey.Of(key), new([]), arrivedAt, caller).AsTask();
+            _ = RunAsync(new KeyBatch([], [key], IsResp3: false), arrivedAt, caller).AsTask();
     }
 }

@@ -1,6 +1,5 @@
 using OrleansKv.Access;
 using OrleansKv.Coordination;
-using OrleansKv.Replicas;
 using OrleansKv.Transactions;
 
 namespace OrleansKv.Redis;
@@ -10,13 +9,8 @@ internal interface IKeyStore
 {
     int MaxValueBytes { get; }
 
-    /// <summary>False until all nodes can run a <see cref="JointBatch"/>.</summary>
-    bool HasTransactions { get; }
-
     /// <summary>Takes the timestamp of the last command's arrival.</summary>
-    ValueTask<CommandResult> RunAsync(DatabaseKey key, CommandBatch batch, long arrivedAt, StoreCaller caller);
-
-    ValueTask<CommandResult> RunAsync(JointBatch batch, long arrivedAt, StoreCaller caller);
+    ValueTask<CommandResult> RunAsync(KeyBatch batch, long arrivedAt, StoreCaller caller);
 }
 
 /// <summary>The connection that a batch comes from.</summary>
@@ -26,15 +20,15 @@ internal sealed record StoreCaller(ReplyQueue Replies, CancellationToken Aborted
 
     public SemaphoreSlim ScriptTurn { get; } = new(1);
 
-    /// <summary>The batch's place in <see cref="KeyTurns"/>. Give it up before waiting for the client.</summary>
-    public IDisposable? KeyTurn { get; init; }
+    /// <summary>The batch's place in the coordinators' lock queue. Give it up before waiting for the client.</summary>
+    public IDisposable? Place { get; init; }
 
     /// <summary>Charges the client's rate limit, if the count is positive.</summary>
     public Action<int>? SpendRequests { get; init; }
 
-    /// <summary>A client may leave without waiting for its writes.</summary>
-    public bool Wants(CommandBatch batch) =>
-        !Aborted.IsCancellationRequested && !(Replies.IsBroken && batch.Commands is not [] && KeyCommands.OnlyRead(batch.ToArrays()));
+    /// <summary>A client may leave without waiting for its writes. An EXEC that only watches may have something to publish.</summary>
+    public bool Wants(KeyBatch batch) =>
+        !Aborted.IsCancellationRequested && !(Replies.IsBroken && batch.Commands is not [] && batch.OnlyReads);
 }
 
 /// <summary>The node's limits of client requests, and whether its store has a disk.</summary>
@@ -58,22 +52,25 @@ internal sealed partial class KeyStore(
 
     public int MaxValueBytes => limits.MaxValueBytes;
 
-    public async ValueTask<CommandResult> RunAsync(DatabaseKey key, CommandBatch batch, long arrivedAt, StoreCaller caller)
+    /// <summary>Runs a batch at the proposer of its first key.</summary>
+    public async ValueTask<CommandResult> RunAsync(KeyBatch batch, long arrivedAt, StoreCaller caller)
     {
         try
         {
-            var stored = new ObjectKey(databases.BucketOf(key.Database), key.Key);
+            var key = batch.KeysAndWatched()[0];
+            var stored = KeyOf(key);
             if (outages.Since(arrivedAt, stored) is { } known) return known;
             if (await databases.EnsureAsync(key.Database, _stopped.Token) is { } missing)
                 return outages.Note(stored, new(missing.NotDone()));
             for (var i = 0; hot.IsCounting && i < batch.Commands.Length; i++) hot.Note(stored);
-            var (needed, pause) = (batch.Bytes(), TimeSpan.Zero);
+            var sent = CommandBatch.Of(Array.ConvertAll(batch.Commands, static each => each.Words), batch.IsResp3, batch.StampOf(key));
+            var (needed, pause) = (sent.Bytes(), TimeSpan.Zero);
             for (var reserved = Math.Max(needed, _room.NeedOf(stored)); needed <= _room.MaxBytes;)
             {
                 using var lease = await _room.ReserveAsync(reserved, caller);
                 if (!lease.IsAcquired || !caller.Wants(batch)) return Closed;
                 if (outages.Since(arrivedAt, stored) is { } shared) return shared;
-                var bounded = batch with { MaxBytes = _room.AllowanceOf(reserved) };
+                var bounded = sent with { MaxBytes = _room.AllowanceOf(reserved) };
                 var result = await commands.RunAsync(stored, bounded, CancellationToken.None).AsTask().WaitAsync(_stopped.Token);
                 var isRefused = IsOverloaded(result.Error);
                 if (result.NeededBytes is { } need) (needed, reserved) = (need, _room.NoteNeed(stored, need));

@@ -1,62 +1,38 @@
 namespace OrleansKv.Redis;
 
-internal readonly record struct DatabaseKey(int Database, string Key)
-{
-    public static DatabaseKey Of(ScriptKey key) => new(key.Database, KeyNames.ToKey(key.Name));
-}
-
-/// <summary>One command, or one transaction, that waits in <see cref="KeyQueues"/>.</summary>
+/// <summary>One command, or one transaction, that waits in <see cref="KeyQueues"/>. It has a place in the queue of each key.</summary>
+/// <param name="batch">What to run.</param>
 /// <param name="done">Gets the result, on any thread.</param>
-/// <param name="bytes">The memory of its commands.</param>
-internal abstract class QueuedWork(Action<CommandResult> done, long bytes)
-{
-    public long Bytes => bytes;
-
-    public long ArrivedAt { get; set; }
-
-    public void Finish(CommandResult result) =>
-        done(result.Error is { } error && KeyCommands.OnlyRead(Commands()) ? new(error.NotDone()) : result);
-
-    protected abstract byte[][][] Commands();
-}
-
-/// <summary>Work on one key.</summary>
-internal sealed class KeyWork(CommandBatch batch, Action<CommandResult> done) : QueuedWork(
-    done, batch.Commands.Aggregate(batch.Bytes(), static (sum, command) => sum + (RequestParser.ArgumentOverhead * command.Items.Length)))
-{
-    public CommandBatch Batch { get; } = batch;
-
-    /// <summary>False if the reply may be as large as the value.</summary>
-    public bool HasSmallReply { get; init; }
-
-    public bool GoesWith(KeyWork other) => IsSingle && other.IsSingle && Batch.IsResp3 == other.Batch.IsResp3;
-
-    private bool IsSingle => Batch is { Commands.Length: 1, Watched: null };
-
-    protected override byte[][][] Commands() => Batch.ToArrays();
-}
-
-/// <summary>Work on several keys. It has a place in the queue of each.</summary>
-internal sealed class JointWork(JointBatch batch, Action<CommandResult> done)
-    : QueuedWork(done, batch.Commands.Sum(static each => RequestParser.SizeOf(each.Command)) + (PlaceBytes * batch.Keys.Length))
+internal sealed class QueuedWork(KeyBatch batch, Action<CommandResult> done)
 {
     /// <summary>About the memory of a key's queue.</summary>
     private const int PlaceBytes = 192;
 
-    public JointBatch Batch { get; } = batch;
+    public KeyBatch Batch { get; } = batch;
 
-    public DatabaseKey[] Keys { get; } = Array.ConvertAll(batch.KeysAndWatched(), DatabaseKey.Of);
+    public ScriptKey[] Keys { get; } = batch.KeysAndWatched();
+
+    public bool IsJoint { get; } = batch.IsJoint;
+
+    public long Bytes { get; } = batch.Commands.Sum(static each => RequestParser.SizeOf(each.Words)) + (PlaceBytes * batch.Keys.Length);
+
+    public long ArrivedAt { get; set; }
 
     /// <summary>How many of its keys have earlier work.</summary>
     public int BusyKeys { get; set; }
 
-    /// <summary>Of its only command. Null for an EXEC.</summary>
-    public CommandSpec? Spec { get; init; }
-
     /// <summary>Runs in its place if the store refuses it as a transaction.</summary>
     public KeyByKey? Fallback { get; init; }
 
-    public bool GoesWith(JointWork other) => Spec is not null && Spec == other.Spec && Batch.IsResp3 == other.Batch.IsResp3;
+    /// <summary>False if the reply may be as large as the value.</summary>
+    public bool HasSmallReply => Batch.Commands is [{ Script: null } only] && (!only.Needs.HasFlag(CommandNeeds.Read)
+        || only.Spec.Name is "incr" or "incrby" or "decr" or "decrby" or "hincrby" or "exists" or "touch");
 
-    protected override byte[][][] Commands() => Batch.ToArrays();
+    private bool IsSingle => Batch is { Commands: [{ Script: null or { IsInTransaction: false } }], Watched.Count: 0 };
+
+    /// <summary>On several keys, only like commands go together. Others could make a read take locks, or make values travel.</summary>
+    public bool GoesWith(QueuedWork other) => IsSingle && other.IsSingle && IsJoint == other.IsJoint && Batch.IsResp3 == other.Batch.IsResp3
+        && (!IsJoint || (Batch.Commands[0].Spec == other.Batch.Commands[0].Spec && Batch.OnlyReads == other.Batch.OnlyReads));
+
+    public void Finish(CommandResult result) => done(result.Error is { } error && Batch.OnlyReads ? new(error.NotDone()) : result);
 }

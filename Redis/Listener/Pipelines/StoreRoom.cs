@@ -55,11 +55,11 @@ internal sealed class StoreRoom(NodeLimits limits, TimeProvider time) : IDisposa
     /// <summary>A connection has one place in the queue, so connections take turns.</summary>
     private async ValueTask<RateLimitLease> ReserveLargeAsync(long bytes, StoreCaller caller)
     {
-        if (caller.Replies.IsFull) caller.KeyTurn?.Dispose();
+        if (caller.Replies.IsFull) caller.Place?.Dispose();
         await caller.Turn.WaitAsync(caller.Aborted);
         try
         {
-            if (caller.Replies.IsFull) caller.KeyTurn?.Dispose();
+            if (caller.Replies.IsFull) caller.Place?.Dispose();
             await caller.Replies.WhenNotFull();
             return await AcquireAsync(_large, bytes, caller);
         }

@@ -27,11 +27,11 @@ internal sealed class WriteBarrier(Session session, RedisOptions options)
     public byte[][]? Write { get; private set; }
 
     /// <summary>Call it before each command. Returns why that may not run, or null.</summary>
-    public ValueTask<Reply?> CheckAsync(CommandSpec? spec, byte[][] command)
+    public ValueTask<Reply?> CheckAsync(ParsedCommand? parsed, byte[][] command)
     {
         // Also where the command itself is refused: its sender still counts on the order.
-        var isWait = spec is null ? OneOf(command[0], "wait", "waitaof") is not null : spec.Name == "wait";
-        var isWrite = !isWait && FailedWrites.MayWrite(spec, command);
+        var isWait = parsed is null ? OneOf(command[0], "wait", "waitaof") is not null : parsed.Spec.Name == "wait";
+        var isWrite = !isWait && FailedWrites.MayWrite(parsed, command);
         Write = !_isClosed && (isWrite || session.Transaction.IsOpen) ? command : null;
         return isWait ? PassAsync() : new(_isClosed && isWrite ? NotRun : null);
     }

@@ -1,7 +1,7 @@
 namespace OrleansKv.Redis;
 
 /// <summary>A script that is to run on keys as a command, or one that has ended without a key.</summary>
-internal sealed record PreparedScript(byte[]? Reply, byte[][]? Command = null)
+internal sealed record PreparedScript(byte[]? Reply, ParsedCommand? Command = null)
 {
     public IReadOnlyList<byte[]> Messages { get; init; } = [];
 
@@ -28,27 +28,23 @@ internal sealed class EvalCommands(
     private readonly Func<long> _clock = threads.ReadClock;
 
     /// <summary>Returns the reply, or null if that is sent later.</summary>
-    public async ValueTask<Reply?> StartAsync(Session session, CommandSpec spec, byte[][] command)
+    public async ValueTask<Reply?> StartAsync(Session session, ParsedCommand command)
     {
-        var script = await PrepareAsync(session, spec, command, session.Database, isInTransaction: false);
+        var script = await PrepareAsync(session, command, isInTransaction: false);
         if (script.Command is null) return await FinishAsync(session, script);
         if (script.RunsAlone) await session.Keys.WhenIdle();
-        Action<CommandResult> done = session.ReplyLater().Send;
-        if (script is { Keys: [var key], Habit: not ScriptHabit.UndeclaredKeys })
-            session.Keys.Add(DatabaseKey.Of(key), new(CommandBatch.Of([script.Command], session.IsResp3), done));
-        else session.Keys.Add(new(new([new(session.Database, script.Command)], script.Keys, session.IsResp3), done) { Spec = spec });
+        session.Keys.Add(new(new([script.Command], script.Keys, session.IsResp3), session.ReplyLater().Send));
         if (script.RunsAlone) await session.Keys.WhenIdle();
         return null;
     }
 
     /// <summary>Changes no key, and publishes nothing.</summary>
-    public async ValueTask<PreparedScript> PrepareAsync(
-        Session session, CommandSpec spec, byte[][] command, int database, bool isInTransaction)
+    public async ValueTask<PreparedScript> PrepareAsync(Session session, ParsedCommand command, bool isInTransaction)
     {
         try
         {
-            var call = await CallOfAsync(session, spec, command);
-            return await FindKeyAsync(session, call with { Database = database, IsInTransaction = isInTransaction });
+            var call = await CallOfAsync(session, command.Spec, command.Words);
+            return await FindKeyAsync(session, call with { Database = command.Database, IsInTransaction = isInTransaction });
         }
         catch (CommandException refused)
         {
@@ -76,7 +72,8 @@ internal sealed class EvalCommands(
     private PreparedScript OnKey(ScriptCall call, ScriptKey key)
     {
         call = call with { Key = key };
-        return new(null, call.ToCommand()) { Keys = habits.KeysOf(call), Habit = habits.Of(call) };
+        var habit = habits.Of(call);
+        return new(null, new(call) { StaysOnOneKey = habit != ScriptHabit.UndeclaredKeys }) { Keys = habits.KeysOf(call), Habit = habit };
     }
 
     private static CommandException NoScript() => new("NOSCRIPT No matching script. Please use EVAL.");

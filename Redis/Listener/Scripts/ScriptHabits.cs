@@ -42,7 +42,7 @@ internal sealed class ScriptHabits(NodeLimits limits)
         var first = call.Key!.Value;
         if (call.KeyCount <= 1 || call.Rights[call.Database] == 0) return [first];
         var names = call.Arguments.Take(call.KeyCount).Where(name => KeyNames.Fits(name, limits.MaxKeyBytes));
-        return [.. names.Select(name => new ScriptKey(call.Database, name)).Prepend(first).Distinct().Take(JointBatch.MaxKeys)];
+        return [.. names.Select(name => new ScriptKey(call.Database, name)).Prepend(first).Distinct().Take(KeyBatch.MaxKeys)];
     }
 
     private static int HashOf(ScriptCall call)

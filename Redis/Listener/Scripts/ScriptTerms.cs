@@ -21,8 +21,11 @@ internal static class ScriptTerms
     public static bool MustRunSingly(ScriptCall first, int commands) =>
         first is { Effort: ScriptEffort.Large, IsInTransaction: false } && commands > 1;
 
-    public static byte[][] Apply(ScriptCall first, byte[][] command) => ScriptCall.Is(command)
-        ? (ScriptCall.Of(command) with { Effort = first.Effort, Ban = first.Ban, BanReason = first.BanReason }).ToCommand()
+    public static KeyBatch Apply(ScriptCall first, KeyBatch batch) =>
+        batch with { Commands = Array.ConvertAll(batch.Commands, command => Apply(first, command)) };
+
+    private static ParsedCommand Apply(ScriptCall first, ParsedCommand command) => command.Script is { } call
+        ? new(call with { Effort = first.Effort, Ban = first.Ban, BanReason = first.BanReason })
         : command;
 
     /// <summary>The store refuses what may write. But the script may only read or delete, as when it releases a lock.</summary>

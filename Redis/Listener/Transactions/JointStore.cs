@@ -6,7 +6,7 @@ using OrleansKv.Transactions;
 namespace OrleansKv.Redis;
 
 /// <summary>
-/// Runs a <see cref="JointBatch"/>. Unless that can be split, the listener locks and reads the keys, runs the commands, and commits their
+/// Runs a <see cref="KeyBatch"/>. Unless that can be split, the listener locks and reads the keys, runs the commands, and commits their
 /// changes. A run that needs more keys or effort rolls back, and starts again.
 /// </summary>
 internal sealed class JointStore(
@@ -19,18 +19,15 @@ internal sealed class JointStore(
     private static readonly CommandResult KeysNotFound = new(
         new RequestError(KvErrorCode.Overloaded, "Each run asked for other keys. Pass a script's keys in KEYS.").NotDone());
 
-    private readonly KeyTurns _turns = new(limits.RequestTimeout / 5, time);
-
     /// <summary>A move between two values of the largest size always fits.</summary>
     private long MaxWrittenBytes => Math.Max(TransactionRequest.MaxBytes, 2L * limits.MaxValueBytes);
 
-    public async ValueTask<CommandResult> RunAsync(JointBatch batch, long arrivedAt, StoreCaller caller)
+    public async ValueTask<CommandResult> RunAsync(KeyBatch batch, long arrivedAt, StoreCaller caller)
     {
-        var commands = batch.ToArrays();
-        var scripts = Array.ConvertAll(Array.FindAll(commands, ScriptCall.Is), ScriptCall.Of);
-        using var turn = KeyCommands.OnlyRead(commands) ? null : await _turns.EnterAsync(batch.KeysAndWatched(), caller.Aborted);
-        if (turn is not null) caller = caller with { KeyTurn = turn };
-        if (SplitBatch.Of(batch, limits.MaxValueBytes) is not { } split) return await ComputeAsync(batch, scripts, arrivedAt, caller);
+        // One place for all runs. Otherwise each script whose keys follow from a counter would spoil the keys that the others have found.
+        using var place = batch.OnlyReads ? null : await store.QueueAsync(batch, caller);
+        if (place is not null) caller = caller with { Place = place };
+        if (SplitBatch.Of(batch, limits.MaxValueBytes) is not { } split) return await ComputeAsync(batch, arrivedAt, caller);
         var (error, answers) = await store.RunAsync(new KeysPlan([.. split.Steps()], batch), arrivedAt, caller);
         return error is null ? new(null, ByteStrings.Of(split.RepliesOf(answers))) : new(error);
     }
@@ -38,7 +35,7 @@ internal sealed class JointStore(
     private static RequestError Refusal(string reason) => new RequestError(KvErrorCode.InvalidArgument, reason).NotDone();
 
     /// <summary>The batch's own keys come first, and the last step of each reads it.</summary>
-    private static IEnumerable<(ScriptKey, ImmutableArray<RegisterOperation>)> ReadsOf(JointBatch batch)
+    private static IEnumerable<(ScriptKey, ImmutableArray<RegisterOperation>)> ReadsOf(KeyBatch batch)
     {
         foreach (var (i, key) in batch.KeysAndWatched().Index())
         {
@@ -49,12 +46,12 @@ internal sealed class JointStore(
         }
     }
 
-    private async Task<CommandResult> ComputeAsync(JointBatch batch, ScriptCall[] scripts, long arrivedAt, StoreCaller caller)
+    private async Task<CommandResult> ComputeAsync(KeyBatch batch, long arrivedAt, StoreCaller caller)
     {
-        var (named, began, terms) = (batch.Keys, time.GetTimestamp(), scripts.FirstOrDefault());
+        var (named, began, terms) = (batch.Keys, time.GetTimestamp(), batch.FirstScript);
         KeySetBatch? earlier = null;
         // On arrival a script counted as one request, since it might use only one key.
-        var paid = batch.Commands.Sum(static each => CommandTable.RowOf(each.Command)?.KeysOf(each.Command).Length ?? 1);
+        var paid = batch.Commands.Sum(static each => Math.Max(1, each.Names.Length));
         for (var runs = 1; ; runs++)
         {
             caller.SpendRequests?.Invoke(batch.Keys.Length - paid);
@@ -62,7 +59,7 @@ internal sealed class JointStore(
             var effort = terms?.Effort ?? ScriptEffort.Small;
             if (effort != ScriptEffort.Small)
             {
-                caller.KeyTurn?.Dispose();
+                caller.Place?.Dispose();
                 await caller.Replies.WhenNotFull();
             }
 
@@ -70,29 +67,30 @@ internal sealed class JointStore(
             if (terms is not null && ScriptTerms.After(terms, error, ran is { NeedsEffort: true }) is { } next)
             {
                 if (ScriptTerms.MustRunSingly(terms = next, batch.Commands.Length)) return ScriptTerms.TooMuch;
-                batch = batch with { Commands = [.. batch.Commands.Select(c => c with { Command = ScriptTerms.Apply(next, c.Command) })] };
+                batch = ScriptTerms.Apply(next, batch);
                 continue;
             }
 
             if (ran is null) return new(error);
+            var scripts = batch.Commands.Select(static each => each.Script).OfType<ScriptCall>();
             foreach (var (script, used) in scripts.Zip(ran.KeysOfScripts)) habits.Note(script, used);
             if (!ran.NeedsKeys) return await FinishAsync(batch, ran);
             if (runs >= AssuredRuns && time.GetElapsedTime(began) > limits.RequestTimeout) return KeysNotFound;
-            (batch, earlier) = (batch with { Keys = [.. ran.Keys.Union(named).Take(JointBatch.MaxKeys)] }, ran);
+            (batch, earlier) = (batch with { Keys = [.. ran.Keys.Union(named).Take(KeyBatch.MaxKeys)] }, ran);
         }
     }
 
-    private async Task<CommandResult> FinishAsync(JointBatch batch, KeySetBatch ran)
+    private async Task<CommandResult> FinishAsync(KeyBatch batch, KeySetBatch ran)
     {
         foreach (var (each, reply) in batch.Commands.Zip(ran.Replies!))
-            if (ScriptCall.Is(each.Command)) RedisMeter.CountScript(reply);
+            if (each.Script is not null) RedisMeter.CountScript(reply);
         await channels.PublishAsync(ran.Messages);
         return new(null, ByteStrings.Of(ran.Replies!));
     }
 
     /// <summary>Returns an error or a run. A run that has replies has committed.</summary>
     private async Task<(RequestError? Error, KeySetBatch? Ran)> RunOnceAsync(
-        JointBatch batch, ScriptEffort effort, KeySetBatch? earlier, long arrivedAt, StoreCaller caller)
+        KeyBatch batch, ScriptEffort effort, KeySetBatch? earlier, long arrivedAt, StoreCaller caller)
     {
         using var lane = effort == ScriptEffort.Small ? null : await lanes.EnterAsync(effort, caller);
         if (lane is null && effort != ScriptEffort.Small) return (ScriptTerms.Busy.Error, null);
@@ -102,14 +100,16 @@ internal sealed class JointStore(
 
         async ValueTask<ImmutableArray<KeySteps>?> ThenAsync(ImmutableArray<RegisterAnswer?> answers)
         {
+            // Leaves the coordinator's turn, which other requests need meanwhile.
+            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             try
             {
                 var values = batch.Keys.Index().ToDictionary(key => key.Item, key => stored.Read(answers[key.Index]!.Steps!.Value[^1]));
                 var ran = await RunCommandsAsync(batch, values, effort, earlier);
                 var fits = !ran.IsTooLarge && ran.Changes.Sum(static change => change.Value?.Bytes.LongLength) <= MaxWrittenBytes;
-                last = fits ? (null, ran) : (Refusal(JointBatch.TooManyBytesOf(MaxWrittenBytes)), null);
+                last = fits ? (null, ran) : (Refusal(KeyBatch.TooManyBytesOf(MaxWrittenBytes)), null);
                 if (last.Ran?.Replies is null) return null;
-                var mayGrow = KeyCommands.MayGrow(batch.ToArrays());
+                var mayGrow = Array.Exists(batch.Commands, static each => each.Effect == CommandEffect.Grows);
                 return [.. ran.Changes.Select(to => new KeySteps(store.KeyOf(to.Key), stored.Write(values[to.Key], to.Value, mayGrow)))];
             }
             catch (Exception exception)
@@ -123,10 +123,10 @@ internal sealed class JointStore(
     }
 
     private ValueTask<KeySetBatch> RunCommandsAsync(
-        JointBatch batch, Dictionary<ScriptKey, StoredValue?> values, ScriptEffort effort, KeySetBatch? earlier)
+        KeyBatch batch, Dictionary<ScriptKey, StoredValue?> values, ScriptEffort effort, KeySetBatch? earlier)
     {
         var context = new CommandContext(threads.ReadClock() / 1_000, limits.MaxValueBytes, batch.IsResp3, Random.Shared);
-        var bounds = new KeySetLimits(options.Databases, JointBatch.MaxKeys, limits.MaxKeyBytes);
+        var bounds = new KeySetLimits(options.Databases, KeyBatch.MaxKeys, limits.MaxKeyBytes);
         // A long script ends early enough for its writes and the commit.
         return effort == ScriptEffort.Small ? new(Run(null)) : new(threads.RunAsync(effort, limits.RequestTimeout * 3 / 5, Run));
 

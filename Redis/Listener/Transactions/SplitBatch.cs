@@ -4,24 +4,24 @@ using OrleansKv.Consensus;
 namespace OrleansKv.Redis;
 
 /// <summary>A batch in which no data flows between keys. Each key's proposer runs its own commands, so no value has to travel.</summary>
-internal sealed class SplitBatch(JointBatch batch)
+internal sealed class SplitBatch(KeyBatch batch)
 {
-    private readonly OrderedDictionary<ScriptKey, List<byte[][]>> _ofKeys = new(batch.Keys.Length);
+    private readonly OrderedDictionary<ScriptKey, List<(byte[][] Words, CommandEffect Effect)>> _ofKeys = new(batch.Keys.Length);
 
     /// <summary>For each command, where its parts are.</summary>
     private readonly List<(CommandSpec Spec, (int Key, int Index)[] Parts)> _commands = new(batch.Commands.Length);
 
     /// <summary>Null if a command needs the values of several keys.</summary>
-    public static SplitBatch? Of(JointBatch batch, int maxValueBytes)
+    public static SplitBatch? Of(KeyBatch batch, int maxValueBytes)
     {
         var split = new SplitBatch(batch);
-        foreach (var (database, command) in batch.Commands)
+        foreach (var command in batch.Commands)
         {
-            if (CommandTable.RowOf(command) is not { } spec) return null;
-            if (spec.StaysOnOneKey(command))
-                split._commands.Add((spec, [split.Add(new(database, spec.KeysOf(command)[0]), command)]));
-            else if (spec.Kind == CommandKind.EachKey && KeyByKey.RefusalOf(spec, command, maxValueBytes) is null)
-                split._commands.Add((spec, [.. KeyByKey.PartsOf(spec, command).Select(part => split.Add(new(database, part[1]), part))]));
+            if (command.Script is not null) return null;
+            if (command.StaysOnOneKey)
+                split._commands.Add((command.Spec, [split.Add(command, command.Names[0], command.Words)]));
+            else if (command.Spec.Kind == CommandKind.EachKey && KeyByKey.RefusalOf(command, maxValueBytes) is null)
+                split._commands.Add((command.Spec, [.. KeyByKey.PartsOf(command).Select(part => split.Add(command, part[1], part))]));
             else return null;
         }
 
@@ -33,9 +33,9 @@ internal sealed class SplitBatch(JointBatch batch)
     {
         foreach (var (key, parts) in _ofKeys)
         {
-            byte[][][] commands = [.. parts];
-            var own = CommandBatch.Of(commands, batch.IsResp3, batch.Watched.TryGetValue(key, out var stamp) ? stamp : null);
-            yield return (key, [new(KeyCommands.OnlyRead(commands) ? RegisterAction.Read : RegisterAction.Commands) { Commands = own }]);
+            var own = CommandBatch.Of([.. parts.Select(static part => part.Words)], batch.IsResp3, batch.StampOf(key));
+            var onlyReads = parts.TrueForAll(static part => part.Effect == CommandEffect.Reads);
+            yield return (key, [new(onlyReads ? RegisterAction.Read : RegisterAction.Commands) { Commands = own }]);
         }
     }
 
@@ -55,11 +55,11 @@ internal sealed class SplitBatch(JointBatch batch)
         _ => Reply.Integer(parts.Sum(KeyByKey.CountOf)).Encode(batch.IsResp3),
     };
 
-    private (int Key, int Index) Add(ScriptKey key, byte[][] command)
+    private (int Key, int Index) Add(ParsedCommand command, byte[] name, byte[][] part)
     {
-        _ofKeys.TryAdd(key, [], out var index);
+        _ofKeys.TryAdd(new(command.Database, name), [], out var index);
         var commands = _ofKeys.GetAt(index).Value;
-        commands.Add(command);
+        commands.Add((part, command.Effect));
         return (index, commands.Count - 1);
     }
 }

@@ -60,17 +60,16 @@ internal sealed class Transaction(Session session, RedisOptions options)
     public async ValueTask<Reply> WatchAsync(byte[][] command)
     {
         if (IsOpen) return Reply.Error("ERR WATCH inside MULTI is not allowed");
-        var (watched, hasTransactions) = (_watched ??= [], session.Keys.HasTransactions);
-        var (most, tooMany) = hasTransactions ? (JointBatch.MaxKeys, JointBatch.TooManyKeys) : (1, CommandTable.CrossSlot);
+        var watched = _watched ??= [];
         var keys = command.Skip(1).Select(name => new ScriptKey(session.Database, name)).Where(key => !watched.ContainsKey(key))
-            .Distinct().Take(most + 1).ToList();
-        if (watched.Count + keys.Count > most) return _refusal = tooMany;
-        var results = await Task.WhenAll(keys.Select(key => session.Keys.RunAsync(DatabaseKey.Of(key), new([]))));
+            .Distinct().Take(KeyBatch.MaxKeys + 1).ToList();
+        if (watched.Count + keys.Count > KeyBatch.MaxKeys) return _refusal = KeyBatch.TooManyKeys;
+        var results = await Task.WhenAll(keys.Select(key => session.Keys.RunAsync(new([], [key], session.IsResp3))));
         if (Array.Find(results, static result => result.Error is not null) is { Error: { } error })
             return _refusal = StoreErrors.ReplyOf(error);
         // Clients put a connection back in their pool after a failed WATCH, without UNWATCH. Its next user must be able to start afresh.
         // Other failures stay: a correct pipeline may have read a key between the WATCH that failed and this one.
-        if (watched.Count == 0 && (_refusal == CommandTable.CrossSlot || _refusal == JointBatch.TooManyKeys)) _refusal = null;
+        if (watched.Count == 0 && _refusal == KeyBatch.TooManyKeys) _refusal = null;
         foreach (var (key, result) in keys.Zip(results))
         {
             watched[key] = result.Stamp;
@@ -81,8 +80,9 @@ internal sealed class Transaction(Session session, RedisOptions options)
     }
 
     /// <exception cref="CommandException">The command cannot be part of the transaction.</exception>
-    public Reply Queue(CommandSpec spec, byte[][] command)
+    public Reply Queue(ParsedCommand parsed)
     {
+        var (spec, command) = (parsed.Spec, parsed.Words);
         if (spec.Name is "auth" or "hello" or "client|reply" || CommandGroups.IsSubscription(spec))
             throw new CommandException("ERR Command not allowed inside a transaction");
         var size = RequestParser.SizeOf(command);
@@ -90,7 +90,7 @@ internal sealed class Transaction(Session session, RedisOptions options)
         if (CommandGroups.IsKeyspace(spec)) _refusal ??= CommandTable.CrossSlot;
         if (spec.Name == "select" && Operands.TryInteger(command[1], out var index) && index >= 0 && index < options.Databases)
             _database = (int)index;
-        _queued!.Add(new(spec, command, _database));
+        _queued!.Add(new(parsed));
         HeldBytes += size;
         return Queued;
     }
@@ -99,15 +99,13 @@ internal sealed class Transaction(Session session, RedisOptions options)
     public async ValueTask<Reply?> ExecuteAsync(ServerCommands server, EvalCommands eval)
     {
         if (_queued is not { } queued) return Reply.Error("ERR EXEC without MULTI");
-        if (queued.Exists(static step => step.Spec.IsScript)) await PrepareScriptsAsync(queued, server, eval);
+        if (queued.Exists(static step => step.Command.Spec.IsScript)) await PrepareScriptsAsync(queued, server, eval);
         var onKeys = queued.FindAll(static step => step.HasKey);
         var (batch, refusal) = (BatchOf(onKeys), _refusal);
         Clear();
-        var keys = batch.KeysAndWatched();
-        var isJoint = keys.Length > 1 || !onKeys.TrueForAll(static step => step.StaysOnOneKey);
-        if (isJoint) refusal ??= session.Keys.HasTransactions ? batch.Refusal() : CommandTable.CrossSlot;
+        if (batch.IsJoint) refusal ??= batch.Refusal();
         if (refusal is not null) return refusal;
-        if (keys.Length == 0) return await FinishAsync(queued, new(Error: null), server, eval);
+        if (batch.KeysAndWatched() is []) return await FinishAsync(queued, new(Error: null), server, eval);
         if (onKeys.Exists(static step => step.RunsAlone))
         {
             await session.Keys.WhenIdle();
@@ -115,28 +113,18 @@ internal sealed class Transaction(Session session, RedisOptions options)
         else if (onKeys.Count == queued.Count)
         {
             var later = session.ReplyLater();
-            Add(done => later.Send(FailureOf(done) ?? Reply.Array(done.Replies.Items.Select(Reply.Encoded))));
+            session.Keys.Add(new(batch, done => later.Send(FailureOf(done) ?? Reply.Array(done.Replies.Items.Select(Reply.Encoded)))));
             return null;
         }
 
-        var result = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
-        Add(result.SetResult);
-        session.Keys.Start();
-        return await FinishAsync(queued, await result.Task, server, eval);
-
-        void Add(Action<CommandResult> done)
-        {
-            long? stamp = batch.Watched.TryGetValue(keys[0], out var watched) ? watched : null;
-            if (isJoint) session.Keys.Add(new(batch, done));
-            else session.Keys.Add(DatabaseKey.Of(keys[0]), new(CommandBatch.Of(batch.ToArrays(), batch.IsResp3, stamp), done));
-        }
+        return await FinishAsync(queued, await session.Keys.RunAsync(batch), server, eval);
     }
 
-    private JointBatch BatchOf(List<Step> steps)
+    private KeyBatch BatchOf(List<Step> steps)
     {
-        var commands = steps.Select(static step => new DatabaseCommand(step.Database, step.Script?.Command ?? step.Command));
-        var keys = steps.SelectMany(step => step.Script?.Keys ?? step.Spec.KeysOf(step.Command, step.Database, options.Databases));
-        return new([.. commands], [.. keys.Distinct().Take(JointBatch.MaxKeys + 1)], session.IsResp3) { Watched = _watched ?? [] };
+        var commands = steps.Select(static step => step.Script?.Command ?? step.Command);
+        var keys = steps.SelectMany(step => step.Script?.Keys ?? step.Command.KeysAmong(options.Databases));
+        return new([.. commands], [.. keys.Distinct().Take(KeyBatch.MaxKeys + 1)], session.IsResp3) { Watched = _watched ?? [] };
     }
 
     /// <summary>Runs the commands without a key, and puts their replies among the others.</summary>
@@ -154,7 +142,8 @@ internal sealed class Transaction(Session session, RedisOptions options)
         return Reply.Array(replies);
 
         ValueTask<Reply> RunAsync(Step step) =>
-            step.Script is { } script ? eval.FinishAsync(session, script) : server.RunAsync(session, step.Spec, step.Command);
+            step.Script is { } script ? eval.FinishAsync(session, script)
+            : server.RunAsync(session, step.Command.Spec, step.Command.Words);
     }
 
     /// <summary>Finds the keys of each script.</summary>
@@ -162,13 +151,13 @@ internal sealed class Transaction(Session session, RedisOptions options)
     {
         for (var i = 0; i < queued.Count && _refusal is null && !session.IsAborted; i++)
         {
-            var (spec, command, database, _) = queued[i];
+            var (spec, command) = (queued[i].Command.Spec, queued[i].Command.Words);
             // For an EVALSHA after it. Its reply comes from a second run, in its turn.
             if (spec.Name == "script|load") await server.RunAsync(session, spec, command);
             if (!spec.IsScript) continue;
-            var script = await eval.PrepareAsync(session, spec, command, database, isInTransaction: true);
+            var script = await eval.PrepareAsync(session, queued[i].Command, isInTransaction: true);
             queued[i] = queued[i] with { Script = script };
-            var grown = RequestParser.SizeOf(script.Command ?? [script.Reply!, .. script.Messages]) - RequestParser.SizeOf(command);
+            var grown = RequestParser.SizeOf(script.Command?.Words ?? [script.Reply!, .. script.Messages]) - RequestParser.SizeOf(command);
             if ((HeldBytes += grown) > options.MaxRequestBytes) _refusal = TooLarge().Reply;
             session.Grew(grown);
         }
@@ -185,12 +174,10 @@ internal sealed class Transaction(Session session, RedisOptions options)
         var error => StoreErrors.ReplyOf(error),
     };
 
-    private readonly record struct Step(CommandSpec Spec, byte[][] Command, int Database, PreparedScript? Script = null)
+    private readonly record struct Step(ParsedCommand Command, PreparedScript? Script = null)
     {
-        public bool HasKey => Spec.Kind != CommandKind.Server || Script?.Command is not null;
+        public bool HasKey => Command.Spec.Kind != CommandKind.Server || Script?.Command is not null;
 
-        public bool RunsAlone => Script?.RunsAlone ?? JointCommands.HasPattern(Spec, Command);
-
-        public bool StaysOnOneKey => Script is null ? Spec.StaysOnOneKey(Command) : Script.Habit != ScriptHabit.UndeclaredKeys;
+        public bool RunsAlone => Script?.RunsAlone ?? Command.HasPattern;
     }
 }

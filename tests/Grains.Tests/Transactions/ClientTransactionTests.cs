@@ -43,6 +43,20 @@ public sealed partial class ClientTransactionTests(LinearizableCluster cluster) 
     }
 
     [Fact]
+    public async Task A_transaction_on_one_key_is_atomic_without_a_transaction_table()
+    {
+        cluster.Refuses = static (_, key) => RegisterRecords.IsTransactions(key.Bucket);
+
+        Assert.Equal([new(null)], (await DoneAsync(Delete(_a))).AsEnumerable());
+        var results = await DoneAsync(Put(_a, "4"), Add(_a, 3), Get(_a));
+        AssertRefused(await RunAsync(Add(_a, 1), Get(_a) with { AtMost = 7 }), KvErrorCode.PreconditionFailed, 1);
+
+        var stored = Assert.Single(await DoneAsync(Get(_a)));
+        Assert.Equal(("7", "7"), (TextOf(results[2]), TextOf(stored)));
+        Assert.All(results, result => Assert.Equal(stored.Revision, result.Revision));
+    }
+
+    [Fact]
     public async Task A_refusal_names_the_lowest_failed_operation_and_changes_nothing()
     {
         var (text, missing) = (new ObjectKey(_b.Bucket, "text"), new ObjectKey(_b.Bucket, "missing"));

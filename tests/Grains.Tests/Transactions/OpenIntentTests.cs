@@ -171,14 +171,14 @@ public sealed partial class OpenIntentTests(IntentCluster cluster) : IClassFixtu
         var doomed = RunPlanAsync(keys);
         await Eventually.TrueAsync(() => Task.FromResult(_kv.Service<TransactionSweep>().Intents >= 2), "both hold a key");
 
-        Assert.Null((await RunPlanAsync(new KeySteps(Added, [Put("new")]))).Error);
+        Assert.Null((await RunPlanAsync(new(Added, [Put("new")]), new(Missing, [RegisterOperation.Read]))).Error);
 
         Assert.False(doomed.IsCompleted);
         await older.EndAsync();
         Assert.Equal(KvErrorCode.PreconditionFailed, (await doomed).Error?.Code);
 
         Task<PlanResult> RunPlanAsync(params KeySteps[] steps) =>
-            _kv.Service<TransactionRunner>().RunAdmittedAsync(new([.. steps]) { Timeout = TimeSpan.FromSeconds(60) });
+            _kv.Service<TransactionRunner>().RunAsync(new([.. steps]) { Timeout = TimeSpan.FromSeconds(60) });
     }
 
     private static async Task<List<KeyspaceStep>> StepsAsync(Func<long, ValueTask<KeyspaceStep>> run)

@@ -21,40 +21,6 @@ public sealed class OverloadTests
     }
 
     [Fact]
-    public async Task Transactions_take_turns_where_they_share_a_key_and_a_stuck_one_loses_its_turn()
-    {
-        var turns = new KeyTurns(TimeSpan.FromSeconds(1), _time);
-        var (first, stuck, last, other) = (Enter("ab"), Enter("bc"), Enter("cd"), Enter("xy"));
-        Assert.Equal((false, true), (stuck.IsCompleted, other.IsCompleted));
-
-        (await first).Dispose();
-        await stuck;
-        Assert.False(last.IsCompleted);
-        _time.Advance(TimeSpan.FromSeconds(1));
-        await last;
-
-        Task<IDisposable> Enter(string keys) =>
-            turns.EnterAsync([.. keys.Select(static key => new ScriptKey(0, [(byte)key]))]).AsTask().WaitAsync(TimeSpan.FromSeconds(60));
-    }
-
-    [Theory, InlineData(true), InlineData(false)]
-    public async Task Waiting_for_a_turn_ends_with_an_abort_or_when_the_queue_is_stuck_but_not_when_it_is_slow(bool isStuck)
-    {
-        var (turns, patience) = (new KeyTurns(TimeSpan.FromSeconds(1), _time), TimeSpan.FromSeconds(60));
-        var queue = Enumerable.Range(0, 9).Select(_ => turns.EnterAsync([new(0, [])]).AsTask().WaitAsync(patience)).ToList();
-        await turns.EnterAsync([new(0, [])], new(canceled: true)).AsTask().WaitAsync(patience);
-        for (var i = 0; i < (isStuck ? 3 : 7); i++)
-        {
-            var turn = await queue[i];
-            _time.Advance(TimeSpan.FromSeconds(1));
-            if (!isStuck) turn.Dispose();
-        }
-
-        await queue[isStuck ? 8 : 7];
-        Assert.Equal(isStuck, queue[8].IsCompleted);
-    }
-
-    [Fact]
     public void A_habit_decays_after_1000_runs_without_it()
     {
         var (habits, key) = (new ScriptHabits(new(1_024, 1, 1, 1, default, false)), new ScriptKey(0, [1]));

@@ -28,8 +28,6 @@ public sealed class SessionTests : IKeyStore
 
     public int MaxValueBytes => 4 << 20;
 
-    public bool HasTransactions => true;
-
     [Fact]
     public async Task Commands_on_several_keys_keep_the_order_of_each_key_and_like_ones_go_together()
     {
@@ -121,7 +119,7 @@ public sealed class SessionTests : IKeyStore
     public async Task A_command_that_fails_for_one_of_its_keys_says_whether_others_changed(string name, string reply)
     {
         var command = CommandOf($"{name} a b");
-        await new KeyByKey(CommandTable.RowOf(command)!, command, _session.ReplyLater(), _session, 1).StartAsync(_session.Keys);
+        await new KeyByKey(Parse(command), _session.ReplyLater(), _session, 1).StartAsync(_session.Keys);
         _session.Keys.Start();
         (await NextAsync($"{name} a")).SetResult(new(NoQuorum.NotDone()));
         (await NextAsync($"{name} b")).SetResult(Done(1));
@@ -138,7 +136,7 @@ public sealed class SessionTests : IKeyStore
     {
         var command = CommandOf("DEL a b");
         Assert.Null(await CheckAsync("DEL a b"));
-        await new KeyByKey(CommandTable.RowOf(command)!, command, _session.ReplyLater(), _session, 1).StartAsync(_session.Keys);
+        await new KeyByKey(Parse(command), _session.ReplyLater(), _session, 1).StartAsync(_session.Keys);
         var barrier = CheckAsync("WAIT 0 1");
         foreach (var key in "ab")
         {
@@ -151,7 +149,7 @@ public sealed class SessionTests : IKeyStore
         _session.Barrier.Open();
         Assert.True(FailedWrites.IsOfStore((await _replies.ReadLineAsync())![1..]));
 
-        ValueTask<Reply?> CheckAsync(string text) => _session.Barrier.CheckAsync(CommandTable.RowOf(CommandOf(text)), CommandOf(text));
+        ValueTask<Reply?> CheckAsync(string text) => _session.Barrier.CheckAsync(Parse(CommandOf(text)), CommandOf(text));
     }
 
     [Fact]
@@ -162,7 +160,7 @@ public sealed class SessionTests : IKeyStore
         (await NextAsync("")).SetResult(new(NoQuorum));
         Assert.StartsWith("-TRYAGAIN", $"{await watch}");
         transaction.Begin();
-        transaction.Queue(CommandTable.RowOf(command)!, command);
+        transaction.Queue(Parse(command));
         Assert.StartsWith("-TRYAGAIN", $"{await transaction.ExecuteAsync(null!, null!)}");
         Assert.True(_session.Keys.WhenIdle().IsCompleted);
     }
@@ -190,22 +188,17 @@ public sealed class SessionTests : IKeyStore
     {
         using var databases = new Databases(new(), null!, null!, TimeProvider.System, null!);
         var (permissions, command) = (new Permissions(new Unready(), new(0, 0, TimeProvider.System), databases), CommandOf(text));
-        Assert.Matches(refusal, $"{await permissions.CheckAsync(_session, CommandTable.RowOf(command)!, command)}");
+        Assert.Matches(refusal, $"{await permissions.CheckAsync(_session, Parse(command))}");
     }
 
     [Fact]
     public void The_listener_does_not_use_the_HTTP_project() =>
         Assert.DoesNotContain(typeof(Session).Assembly.GetReferencedAssemblies(), static used => used.Name == "OrleansKv.Client.Api");
 
-    ValueTask<CommandResult> IKeyStore.RunAsync(DatabaseKey key, CommandBatch batch, long arrivedAt, StoreCaller caller) =>
-        CallAsync(batch.ToArrays());
-
-    ValueTask<CommandResult> IKeyStore.RunAsync(JointBatch batch, long arrivedAt, StoreCaller caller) => CallAsync(batch.ToArrays());
-
-    private ValueTask<CommandResult> CallAsync(byte[][][] batch)
+    ValueTask<CommandResult> IKeyStore.RunAsync(KeyBatch batch, long arrivedAt, StoreCaller caller)
     {
         var answer = new TaskCompletionSource<CommandResult>();
-        var commands = batch.Select(static command => string.Join(' ', command.Select(Encoding.ASCII.GetString)));
+        var commands = batch.Commands.Select(static command => string.Join(' ', command.Words.Select(Encoding.ASCII.GetString)));
         _calls.Writer.TryWrite((string.Join("; ", commands), answer));
         return new(answer.Task);
     }
@@ -215,18 +208,20 @@ public sealed class SessionTests : IKeyStore
 
     private static byte[][] CommandOf(string text) => Array.ConvertAll(text.Split(' '), Encoding.ASCII.GetBytes);
 
+    private static ParsedCommand Parse(byte[][] command) => new(CommandTable.RowOf(command)!, command, 0);
+
     private async Task SendEachKeyAsync(string text)
     {
-        var (command, joint) = (CommandOf(text), new JointCommands(new(1_024, MaxValueBytes, 1, 1, default, false), new()));
-        var spec = CommandTable.RowOf(command)!;
-        await joint.StartEachKeyAsync(_session, spec, command, spec.KeysOf(command).Length);
+        var limits = new NodeLimits(1_024, MaxValueBytes, 1, 1, default, false);
+        var dispatcher = new Dispatcher(null!, null!, null!, null!, null!, limits, null!, null!, new());
+        await dispatcher.QueueEachKeyAsync(_session, Parse(CommandOf(text)));
         _session.Keys.Start();
     }
 
     private void Send(params string[] commands)
     {
         foreach (var command in commands.Select(CommandOf))
-            _session.Keys.Add(_session.KeyOf(command[1]), new(CommandBatch.Of([command]), _session.ReplyLater().Send));
+            _session.Keys.Add(new(new([Parse(command)], [new(0, command[1])], false), _session.ReplyLater().Send));
         _session.Keys.Start();
     }
 

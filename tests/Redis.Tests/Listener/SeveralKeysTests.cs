@@ -118,20 +118,6 @@ public sealed class SeveralKeysTests(RedisCluster cluster)
         Assert.DoesNotContain('-', await RunAsync($"MULTI; {Each(33, "GET @a; GET @b;")} EXEC; DEL @a @b"));
     }
 
-    [Fact]
-    public async Task At_feature_level_1_commands_run_key_by_key_or_are_refused()
-    {
-        await using var own = await RedisCluster.StartAsync(
-            1, static up => up with { Configure = static node => node with { Coordination = new() { MaxFeatureLevel = 1 } } });
-        using var client = await own.ConnectAsync();
-        Assert.Equal("+OK; *2 $1 1 $1 2", await client.RunAsync("MSET a 1 b 2; MGET a b"));
-        Assert.Matches("QUEUED; -CROSSSLOT .*; -EXECABORT", await client.RunAsync("MULTI; DEL a; RENAME a b; EXEC"));
-        Assert.Matches("QUEUED; -CROSSSLOT ", await client.RunAsync("MULTI; DEL a; DEL b; EXEC"));
-        Assert.Matches("^-CROSSSLOT .*QUEUED; -CROSSSLOT ", await client.RunAsync("WATCH a b; MULTI; DEL a; EXEC"));
-        Assert.Matches(@"\+OK; \+OK; -CROSSSLOT ", await client.RunAsync("WATCH a; WATCH b; WATCH a; MULTI; EXEC"));
-        Assert.EndsWith("*1 :1; :3", await client.RunAsync("WATCH a b; WATCH c; MULTI; INCR c; EXEC; DEL a b c"));
-    }
-
     /// <summary>A # stands for the numbers from 0.</summary>
     internal static string Each(int count, string text) =>
         string.Join(' ', Enumerable.Range(0, count).Select(i => text.Replace("#", $"{i}")));

@@ -1,7 +1,10 @@
+using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Redis;
 using OrleansKv.Replicas;
 using OrleansKv.Simulation.World;
+using OrleansKv.Transactions;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Costs;
@@ -24,6 +27,11 @@ internal sealed record RequestKind(string Name, BucketProperties Bucket, Func<Si
     private static readonly BucketProperties Lww = Siblings with { Conflict = ConflictPolicy.LastWriteWins };
     private static readonly BucketProperties Linearizable = Lww with { Consistency = Consistency.Linearizable };
 
+    private static readonly RegisterOperation Set =
+        new(RegisterAction.Commands) { Commands = CommandBatch.Of([[[.. "SET"u8], [.. "k"u8], [.. Value]]]) };
+
+    private static readonly RegisterOperation Get = new(RegisterAction.Read) { Commands = CommandBatch.Of([[[.. "GET"u8], [.. "k"u8]]]) };
+
     public static ImmutableArray<RequestKind> All { get; } =
     [
         new("insert", Siblings, static (node, number) => PutAsync(node, number)),
@@ -34,6 +42,20 @@ internal sealed record RequestKind(string Name, BucketProperties Bucket, Func<Si
         new("read-linearizable", Linearizable, FillOrGetAsync),
         new("counter", Siblings with { Conflict = ConflictPolicy.Merge, Type = DataType.Counter }, IncrementAsync),
         new($"bulk-of-{BulkKeys}", Siblings, PutManyAsync) { Requests = 64 },
+        new("redis-set", Linearizable, static (node, number) => RunAsync(node, number, Set)),
+        new("redis-get", Linearizable, static (node, number) => RunAsync(node, number, number < Keys ? Set : Get)),
+        new("redis-mset-of-4", Linearizable, static (node, number) => RunOnFourAsync(node, number, Set)) { Requests = Keys / 4 },
+        new("redis-mget-of-4", Linearizable, static (node, number) => RunOnFourAsync(node, number, number < Keys / 4 ? Set : Get))
+        {
+            Requests = Keys / 4,
+        },
+        new("transaction-of-1", Linearizable, static (node, number) => TransactAsync(node, KeysOf(number, 1))),
+        new("transaction-of-2", Linearizable, static (node, number) => TransactAsync(node, KeysOf(number, 2))) { Requests = Keys / 2 },
+        new("transaction-with-id", Linearizable, static (node, number) => TransactAsync(node, KeysOf(number, 2), $"{number}"))
+        {
+            Requests = Keys / 2,
+        },
+        new("transaction-hot", Linearizable, static (node, _) => TransactAsync(node, KeysOf(0, 2))) { Requests = Keys / 2 },
     ];
 
     /// <summary>How many requests a figure is the mean of.</summary>
@@ -45,6 +67,25 @@ internal sealed record RequestKind(string Name, BucketProperties Bucket, Func<Si
     }
 
     private static ObjectKey Key(int number) => new(BucketName, $"{number}");
+
+    private static ObjectKey[] KeysOf(int number, int count) =>
+        [.. Enumerable.Range(number * count, count).Select(static key => Key(key % Keys))];
+
+    private static async Task RunAsync(SimulatedNode node, int number, RegisterOperation command) =>
+        Check((await node.Service<ICommandRunner>().RunAsync(Key(number % Keys), command.Commands!, default)).Error);
+
+    /// <summary>The listener splits such a command into one for each key.</summary>
+    private static async Task RunOnFourAsync(SimulatedNode node, int number, RegisterOperation command)
+    {
+        var plan = new TransactionPlan([.. KeysOf(number, 4).Select(key => new KeySteps(key, [command]))]);
+        Check((await node.Service<ITransactionRunner>().RunAsync(plan, default)).Error);
+    }
+
+    private static async Task TransactAsync(SimulatedNode node, ObjectKey[] keys, string? id = null)
+    {
+        var puts = keys.Select(static key => new TransactionOperation(TransactionAction.Put, key) { Value = Value });
+        Check((await node.Service<OwnCoordinators>().TransactAsync(new([.. puts]) { IdempotencyKey = id }, default)).Error);
+    }
 
     private static async Task PutAsync(SimulatedNode node, int key, Precondition? condition = null) =>
         Check((await node.Service<OwnCoordinators>().PutAsync(new(Key(key), Value, null, null, condition, null, null), default)).Error);

@@ -29,7 +29,9 @@ internal sealed class ListClient(SimulatedWorld world, ListSender sender, Func<R
     {
         var path = _random.Pick(Enum.GetValues<TransactionPath>());
         var (count, appendShare) = (path == TransactionPath.OneKey ? 1 : _random.Next(2, 6), _random.Pick([0, 0.4, 0.6, 0.8]));
-        var transaction = sender.New(path, Enumerable.Range(0, count).Select(_ => pickKey(_random))
+        // A transaction on one key skips the two-phase commit.
+        var only = _random.Chance(0.15) ? pickKey(_random) : (ObjectKey?)null;
+        var transaction = sender.New(path, Enumerable.Range(0, count).Select(_ => only ?? pickKey(_random))
             .Select(key => _random.Chance(appendShare) ? sender.Append(key) : new(key)));
         await (path == TransactionPath.Grain && transaction.Writes ? CommitOptimisticallyAsync(transaction.Steps) : CallAsync(transaction));
     }

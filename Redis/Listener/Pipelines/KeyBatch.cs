@@ -3,11 +3,11 @@ using OrleansKv.Transactions;
 
 namespace OrleansKv.Redis;
 
-/// <summary>Commands that run on several keys as one transaction of the store.</summary>
+/// <summary>Commands that run as one atomic step of the store, on one key or on several.</summary>
 /// <param name="Commands">Commands on keys, and scripts.</param>
 /// <param name="Keys">Those that the commands name, each once. A script or a pattern of SORT may ask for more.</param>
 /// <param name="IsResp3">The protocol of the replies.</param>
-internal sealed record JointBatch(DatabaseCommand[] Commands, ScriptKey[] Keys, bool IsResp3)
+internal sealed record KeyBatch(ParsedCommand[] Commands, ScriptKey[] Keys, bool IsResp3)
 {
     /// <summary>More than over HTTP, because cache libraries put their bulk writes into one MULTI.</summary>
     public const int MaxKeys = 1_000;
@@ -22,20 +22,28 @@ internal sealed record JointBatch(DatabaseCommand[] Commands, ScriptKey[] Keys, 
     public IReadOnlyDictionary<ScriptKey, long> Watched { get; init; } = ImmutableDictionary<ScriptKey, long>.Empty;
 
     /// <summary>Lowers the limit that all transactions have for what they read.</summary>
-    public long MaxReadBytes { get; init; } = long.MaxValue;
+    public long? MaxReadBytes { get; init; }
+
+    /// <summary>False if one key's proposer can run it.</summary>
+    public bool IsJoint =>
+        KeysAndWatched().Length > 1 || MaxReadBytes is not null || !Array.TrueForAll(Commands, static each => each.StaysOnOneKey);
+
+    public bool OnlyReads => Array.TrueForAll(Commands, static each => each.Effect == CommandEffect.Reads);
+
+    public ScriptCall? FirstScript => Array.Find(Commands, static each => each.Script is not null)?.Script;
 
     public static string TooManyBytesOf(long limit) => $"{TooLargeStart}{limit} bytes of values on several keys";
 
     public ScriptKey[] KeysAndWatched() => Watched.Count == 0 ? Keys : [.. Keys.Union(Watched.Keys)];
 
-    public byte[][][] ToArrays() => Array.ConvertAll(Commands, static each => each.Command);
+    public long? StampOf(ScriptKey key) => Watched.Count > 0 && Watched.TryGetValue(key, out var stamp) ? stamp : null;
 
     /// <summary>Null if it is within the limits. What a script writes is checked when it has run.</summary>
     public Reply? Refusal() => KeysAndWatched().Length > MaxKeys ? TooManyKeys
-        : Commands.Sum(static each => ValueBytesOf(each.Command)) > TransactionRequest.MaxBytes ? TooManyBytes
+        : Commands.Sum(ValueBytesOf) > TransactionRequest.MaxBytes ? TooManyBytes
         : null;
 
-    private static long ValueBytesOf(byte[][] command) => CommandTable.RowOf(command) is { IsWrite: true } spec
-        ? command.Skip(1).Sum(static word => word.LongLength) - spec.KeysOf(command).Sum(static key => key.LongLength)
+    private static long ValueBytesOf(ParsedCommand command) => command.Spec.IsWrite
+        ? command.Words.Skip(1).Sum(static word => word.LongLength) - command.Names.Sum(static key => key.LongLength)
         : 0;
 }
