@@ -17,6 +17,7 @@ internal sealed class CatalogImport(
 {
     private static readonly TimeSpan WaitForLast = TimeSpan.FromSeconds(5), WarnAfter = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ExportTimeout = TimeSpan.FromMinutes(1), LongestStart = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100);
 
     private long? _waitingSince;
     private long? _oneAbsentSince;
@@ -28,6 +29,10 @@ internal sealed class CatalogImport(
     public async Task StartAsync()
     {
         var areAllThere = peers.Catalog.AwaitsImport && await catalog.InTurnAsync(FindAbsentAsync) is [];
+        // A new store's first attempt to join may have timed out. The ring grain repeats it.
+        long? since = null;
+        while (oldPeers is { Unclear: not null, Refusal: null } && !peers.Catalog.Known.IsCompleted && !HasLasted(ref since, LongestStart))
+            await Task.Delay(Poll, peers.Time);
         oldPeers.ThrowIfMet();
         if (areAllThere) await Waits.EndsWithinAsync(peers.Catalog.Known, LongestStart, peers.Time);
     }

@@ -104,7 +104,7 @@ internal sealed class ClusterCatalog(
     {
         var reach = await sync.RunAsync(Now + peers.Options.ReplicaTimeout, waitsForAll: !journal.WasWhole);
         var isCurrent = journal.State.Version >= agreement.State.CatalogVersion;
-        if (peers.Catalog.State.Version > 0 ? journal.WasWhole || isCurrent : reach.HasMajority && await IsNewClusterAsync())
+        if (peers.Catalog.State.Version > 0 ? journal.WasWhole || isCurrent : await IsNewClusterAsync() && reach.HasMajority)
             peers.Catalog.SetKnown();
         BeginConfirming();
     }
@@ -134,15 +134,14 @@ internal sealed class ClusterCatalog(
     private ValueTask<bool> AwaitCopyAsync(DateTimeOffset deadline) =>
         peers.Catalog.State.Version > 0 ? new(true) : Waits.EndsWithinAsync(peers.Catalog.Known, deadline - Now, peers.Time);
 
-    /// <summary>Nodes of release d18e6e84 also lack a catalog if they are held at feature level 1. Only their introduction tells.</summary>
+    /// <summary>Nodes of release d18e6e84 also lack a catalog if they are held at feature level 1.</summary>
     private async Task<bool> IsNewClusterAsync()
     {
         if (agreement.State.Catalog is not null) return false;
         var nodes = await peers.AskAllAsync(
             peers.MembersAndSpares, static (IRingAgreementGrain node) => node.IntroduceAsync(), peers.Options.ReplicaTimeout,
             (node, exception) => logger.CatalogNotSynced(node, exception.Reason()));
-        foreach (var (name, node) in nodes)
-            if (node is { ClusterLevel: FeatureLevel.BeforeCatalog } or { AllowedLevel: FeatureLevel.BeforeCatalog }) oldPeers.Refuse(name);
+        foreach (var (name, node) in nodes) oldPeers.Judge(name, node);
         var ring = peers.Ring.Snapshot.Ring;
         return 2 * nodes.Keys.Count(ring.Contains) > ring.Members.Length
             && agreement.State.Catalog is null && !peers.Catalog.AwaitsImport && oldPeers.Refusal is null;

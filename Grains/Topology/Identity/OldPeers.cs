@@ -20,11 +20,25 @@ internal sealed class OldPeers(RingJournal journal, NodeCatalog catalog, TimePro
     /// <summary>Why this node must not go on; null if it may.</summary>
     public string? Refusal => _last is { } last && time.GetElapsedTime(last.At) < Memory && LacksCatalog ? last.Reason : null;
 
-    /// <summary>Judges a node of release d18e6e84 by its ring. One without any catalog may also be new, if this node is.</summary>
-    public bool IsOld(RingState peer) =>
-        LacksCatalog && !CatalogRules.IsInForce(peer.Catalog) && (peer.Catalog is not null || catalog.AwaitsImport);
+    /// <summary>A peer without a catalog that may be new, or held at level 1. Only its introduction tells.</summary>
+    public string? Unclear { get; private set; }
 
-    /// <summary>Notes such a peer, and returns the reason to refuse it.</summary>
+    /// <summary>Judges a node of release d18e6e84 by its ring. Returns the reason to refuse it, or null.</summary>
+    public string? Judge(string node, RingState ring)
+    {
+        if (!LacksCatalog || CatalogRules.IsInForce(ring.Catalog)) return null;
+        if (ring.Catalog is not null || catalog.AwaitsImport) return Refuse(node);
+        Unclear = node;
+        return null;
+    }
+
+    public void Judge(string node, NodeIntroduction said)
+    {
+        if (said is { ClusterLevel: FeatureLevel.BeforeCatalog } or { AllowedLevel: FeatureLevel.BeforeCatalog }) Refuse(node);
+        if (node == Unclear) Unclear = null;
+    }
+
+    /// <summary>Notes a peer at level 1, and returns the reason to refuse it.</summary>
     public string Refuse(string node)
     {
         var reason = $"Node '{node}' runs at feature level 1, and this release needs level 2 for a rolling upgrade. Stop all nodes, and "

@@ -102,7 +102,7 @@ internal sealed class Handshakes(
         try
         {
             var answer = await other.SyncAsync(await MessageAsync(node));
-            if (answer.Card is null && oldPeers.IsOld(answer.Agreed)) return oldPeers.Refuse(node);
+            if (answer.Card is null && oldPeers.Judge(node, answer.Agreed) is { } tooOld) return tooOld;
             var refusal = await HearAsync(answer.Card ?? NodeCards.Of(node, answer.Agreed), answer.Marks);
             // A request under way here may have counted the node's own answer. It must not complete its quorum with this peer.
             return marks.WasFoundLate(within: options.RequestTimeout) ? throw new IOException("This node's store is old.") : refusal;

@@ -7,6 +7,8 @@ namespace OrleansKv.Cluster.Catalog;
 [Trait("Part", "slow")]
 public sealed class FeatureLevelUpgradeTests(ITestOutputHelper output) : ServedClusterTest(output)
 {
+    private const string ReplicaTimeout = "Kv__Coordination__ReplicaTimeout";
+
     [ReleaseFact(UpgradeTests.Last)]
     [Trait("Part", "real")]
     public async Task The_last_release_held_at_level_1_refuses_a_rolling_upgrade_and_keeps_all_after_a_full_stop()
@@ -45,6 +47,8 @@ public sealed class FeatureLevelUpgradeTests(ITestOutputHelper output) : ServedC
     private async Task<(string Released, Metadata Metadata)> UpgradeAsync(string release)
     {
         var (released, metadata) = (await UpgradeTests.BuildAsync(release), new Metadata(Far));
+        // Level 1 fails a change of metadata if a cold process misses one time-out.
+        foreach (var node in Nodes) node.Settings[ReplicaTimeout] = "00:00:04";
         await StartAllAsync(released);
         Key = (await Apis[0].AddKeyAsync("admin")).Key;
         await metadata.ChangeAsync(Apis[0]);
@@ -58,6 +62,7 @@ public sealed class FeatureLevelUpgradeTests(ITestOutputHelper output) : ServedC
         await Task.WhenAll(Nodes[..2].Select(static node => node.StopAsync()));
 
         foreach (var node in Nodes) node.Released = null;
+        foreach (var node in Nodes) node.Settings.Remove(ReplicaTimeout);
         await Nodes[2].StartAsync();
         foreach (var key in (string?[])[null, revoked.Key])
             Assert.Equal(HttpStatusCode.ServiceUnavailable, await (Apis[2] with { Key = key }).StatusAsync("buckets/emptied/keys/k?r=1"));
