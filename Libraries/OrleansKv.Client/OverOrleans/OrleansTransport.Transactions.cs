@@ -1,5 +1,4 @@
 using OrleansKv.Client.Transport;
-using OrleansKv.Coordination;
 using OrleansKv.Transactions;
 
 namespace OrleansKv.Client.OverOrleans;
