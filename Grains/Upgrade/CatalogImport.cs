@@ -53,7 +53,7 @@ internal sealed class CatalogImport(
         if (CatalogRules.IsInForce(agreement.State.Catalog)) return null;
         if (oldPeers.Refusal is { } refusal) return refusal;
         if (!MayDoWithout(absent)) return Lacks(absent);
-        if (old.IsWhole && !completeness.IsOld)
+        if (old.IsWhole)
         {
             // Stores of the first releases pass for copies, which vote only if all members do. But there was no catalog to forget.
             completeness.CaughtUp(completeness.Lapses);

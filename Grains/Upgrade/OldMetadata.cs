@@ -1,8 +1,10 @@
 using System.Text.Json.Serialization;
 using OrleansKv.Access;
+using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Pinning;
+using OrleansKv.Replication;
 using OrleansKv.Ring;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
@@ -15,14 +17,16 @@ namespace OrleansKv.Upgrade;
 /// Reads the metadata of a store from before the catalog. Bucket properties and access keys were objects of a reserved bucket, and each
 /// node cached them in a state. Deletions and links had their own states, which the node has loaded by now.
 /// </summary>
-internal sealed class OldMetadata(Peers peers, INodeStore store, NodeIndex index, NodeStates states, RingJournal agreed)
+internal sealed class OldMetadata(
+    Peers peers, INodeStore store, NodeIndex index, NodeStates states, RingJournal agreed, ReplicationJournal links,
+    RangeCompleteness completeness)
 {
     private const string AccessObject = "$access";
 
     private Cache _cache = new();
 
-    /// <summary>False for a new or damaged store, which may lack changes that its node has acknowledged.</summary>
-    public bool IsWhole => _cache.IsAll && store.Losses.Count == 0;
+    /// <summary>False for a new, damaged or copied store, which may lack changes that its node has acknowledged.</summary>
+    public bool IsWhole => _cache.IsAll && store.Losses.Count == 0 && !links.IsCopy && !completeness.IsOld;
 
     /// <summary>Finds out whether the store needs an import. It runs before the node meets any other.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>

@@ -20,7 +20,8 @@ internal sealed class AccessLookup(Peers peers, ClusterCatalog catalog, AccessOp
     private bool IsOn => _configured is not null || !Keys.IsEmpty;
 
     /// <summary>Whether keys are in force. A node that starts first asks what it has missed.</summary>
-    public AccessState State => !peers.Catalog.Known.IsCompleted ? AccessState.Unknown : IsOn ? AccessState.On : AccessState.Off;
+    public AccessState State =>
+        !peers.Catalog.Known.IsCompleted || peers.Catalog.AwaitsImport ? AccessState.Unknown : IsOn ? AccessState.On : AccessState.Off;
 
     private ImmutableSortedDictionary<string, AccessKey> Keys => peers.Catalog.State.Keys;
 

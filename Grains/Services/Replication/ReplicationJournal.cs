@@ -52,7 +52,7 @@ internal sealed class ReplicationJournal(
         _wasLinked = !table.IsEmpty;
     }
 
-    private sealed record Kept
+    internal sealed record Kept
     {
         public ReplicationState State { get; init; } = ReplicationState.Empty;
 

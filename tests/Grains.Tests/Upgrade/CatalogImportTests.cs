@@ -94,9 +94,11 @@ public sealed class CatalogImportTests
     [Theory]
     [InlineData(2, new[] { 0, 1, 2 })]
     [InlineData(1, new[] { 1, 2 })]
-    public async Task A_majority_serves_nothing_while_two_stores_are_absent_or_new(int absent, int[] old)
+    [InlineData(1, new[] { 0, 1, 2 }, true)]
+    public async Task A_majority_serves_nothing_while_two_stores_are_absent_new_or_copied(int absent, int[] old, bool hasCopy = false)
     {
         await MakeOldAsync(old);
+        if (hasCopy) await SaveAsync(1, "replication", new ReplicationJournal.Kept { IsCopy = true }, "replicator");
         await using var kv = await StartAsync(3, absent);
         // Longer than the wait for a last node.
         var error = await kv.Service<ClusterCatalog>().ChangeAsync(static _ => new CatalogChange(), DateTimeOffset.UtcNow.AddSeconds(8));
@@ -130,11 +132,11 @@ public sealed class CatalogImportTests
     private Task MakeOldAsync(params int[] nodes) => Task.WhenAll(nodes.Select(node =>
         SaveAsync(node, "buckets", new OldMetadata.Cache { IsAll = true, Buckets = [new("locks", Locks, 1)], AccessKeys = [Key] })));
 
-    private async Task SaveAsync<T>(int node, string name, T state) where T : class, new()
+    private async Task SaveAsync<T>(int node, string name, T state, string grain = "ring") where T : class, new()
     {
         var clock = new HybridLogicalClock(TimeProvider.System, TimeSpan.FromMinutes(1));
         var states = new NodeStates(StoreOf($"Silo_{node}"), clock, TimeProvider.System, NullLogger<NodeStates>.Instance);
-        Assert.True(await states.KeeperOf<T>(name, GrainId.Create("ring", $"Silo_{node}")).SaveAsync(_ => state));
+        Assert.True(await states.KeeperOf<T>(name, GrainId.Create(grain, $"Silo_{node}")).SaveAsync(_ => state));
     }
 
     private MemoryNodeStore StoreOf(string node) => _stores.GetOrAdd(node, static node => new(new Actor(node, 1)));
