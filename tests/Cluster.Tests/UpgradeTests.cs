@@ -31,6 +31,7 @@ public sealed class UpgradeTests
         {
             await cluster.AwaitWholeAsync();
             await metadata.ChangeAsync(new(cluster.FrontDoor));
+            await new Api(cluster.FrontDoor).PutAsync("buckets/counts", new { consistency = "linearizable" });
             // Only feature level 2 has quotas.
             await new Api(cluster.FrontDoor).PutAsync("buckets/limited", new { quota = 1_000_000_000 });
             cluster.Released = null;
@@ -132,10 +133,26 @@ public sealed class UpgradeTests
             Assert.Empty(await load.StopAndFindLostAsync(cluster.UrlOf(process)));
             Assert.True(load.Errors.Count == 0, string.Join('\n', load.Errors));
             written.AddRange(load.Acknowledged);
+            await CountByTransactionsAsync(cluster);
         }
 
         Assert.Empty(await Load.FindLostAsync(written, cluster.FrontDoor));
         return written;
+    }
+
+    /// <summary>Each node increments each key alone and all together, so coordinators and proposers of both releases meet.</summary>
+    private static async Task CountByTransactionsAsync(ProcessCluster cluster)
+    {
+        var steps = Enumerable.Range(0, 12).Select(static _ => new { op = "increment", bucket = "counts", key = Guid.NewGuid(), by = 1 })
+            .ToArray();
+        for (var node = 1; node <= cluster.Size; node++)
+        {
+            foreach (var operations in steps.Chunk(1).Append(steps))
+                await new Api(cluster.UrlOf(node)).PostAsync("transactions", new { operations });
+        }
+
+        foreach (var step in steps)
+            Assert.Equal($"{2 * cluster.Size}", await new Api(cluster.FrontDoor).GetAsync($"buckets/counts/keys/{step.key}"));
     }
 
     /// <summary>Builds the programs of a release from the repository's history. Returns where they are.</summary>
