@@ -43,7 +43,7 @@ run_job() {
     ${chosen:+--filter "$chosen"} >"$log" 2>&1 || grep -q '^Failed! ' "$log" || echo "Failed! $1 was aborted. Failed: 1" >>"$log"
   sed -E '/^(VSTest version|Starting test execution|Test run for|A total of|No test matches|$)/d' "$log"
   if [ "$KV_TEST_SUITE" = in-turn ] && grep -q '^Passed! ' "$log" && ! grep -q '^Failed! ' "$log"; then
-    cp "$log" "$KV_TEST_PASSED/$1.passed"
+    { cat "$log"; git describe --always --dirty || echo unknown; } >"$KV_TEST_PASSED/$1.passed"
   fi
   mv "$log" "$KV_TEST_LOGS/ended"
 }
@@ -65,6 +65,9 @@ resume() {
   local all job
   mkdir -p "$KV_TEST_PASSED"
   all=$(slow_jobs)
+  if compgen -G "$KV_TEST_PASSED/*.passed" >/dev/null; then
+    echo "kv: earlier passes count. They are of: $(tail -qn 1 "$KV_TEST_PASSED"/*.passed | sort -u | xargs)."
+  fi
   for job in $all; do
     if [ -f "$KV_TEST_PASSED/$job.passed" ]; then cp "$KV_TEST_PASSED/$job.passed" "$KV_TEST_LOGS/ended"; else alone+=("$job"); fi
   done
