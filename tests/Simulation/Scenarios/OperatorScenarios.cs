@@ -3,7 +3,6 @@ using OrleansKv.Drill.Linearizability;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Simulation.Faults;
-using OrleansKv.Simulation.Runs;
 using OrleansKv.Simulation.World;
 using static OrleansKv.Simulation.Scenarios.Stage;
 
