@@ -86,8 +86,9 @@ internal sealed class RangeListing(
             if (read < unread.Count) end = unread[read];
         }
 
-        var unsure = names.Take(properties.Consistency == Consistency.Linearizable ? end : 0).Where(name => !name.IsSame || IsUnread(name));
-        if (!await registers.TryReadEachAsync(bucket, unsure.Select(static name => name.Name), properties.N, () => deadline, Take))
+        var unsure = names.Take(end).Where(name => !name.IsSame || IsUnread(name)).Select(static name => name.Name);
+        if (properties.Consistency == Consistency.Linearizable
+            && !await registers.TryReadEachAsync(bucket, unsure, properties.N, () => deadline, Take))
             return null;
 
         // A key that those who listed it no longer have is damaged there, or was forgotten since. An ordinary read tells which.
