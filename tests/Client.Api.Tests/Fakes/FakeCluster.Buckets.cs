@@ -9,7 +9,8 @@ public sealed partial class FakeCluster : IBucketGrain
 
     async ValueTask<ChangedBucket> IBucketGrain.ChangeAsync(string bucket, BucketChangeRequest request, CancellationToken token)
     {
-        if (LacksBucketGrain) throw new TypeLoadException(nameof(IBucketGrain));
+        // The endpoints get null from the gateway of such a node.
+        if (LacksBucketGrain) return null!;
         var (change, former) = (request.ToChange(), _buckets.GetValueOrDefault(bucket, Defaults));
         return change.IfMatch?.Contains(BucketChange.TagOf(former)) == false
             ? new(new(new(KvErrorCode.PreconditionFailed, "The tag differs."), null), null)
