@@ -32,8 +32,8 @@ public sealed record RequestError(
     [Id(7)]
     internal bool IsLocked { get; init; }
 
-    /// <summary>A read found all copies damaged, so no retry helps. Only the coordinator's node knows this.</summary>
-    [field: NonSerialized]
+    /// <summary>A read found all copies damaged, so no retry helps.</summary>
+    [Id(8)]
     internal bool IsLost { get; init; }
 
     internal RequestError NotDone() => this with { Outcome = FailureOutcome.NotDone };
