@@ -72,7 +72,9 @@ public sealed class MessageSizeTests
     [Fact]
     public void Every_kind_of_message_that_can_carry_a_value_is_measured() =>
         Assert.Equal(
-            MessageContract.MessagesWithBytes(typeof(ICoordinatorGrain).Assembly).Select(static type => type.Name).Order(StringComparer.Ordinal),
+            MessageContract.MessagesWithBytes(typeof(ICoordinatorGrain).Assembly).Select(static type => type.Name)
+                // These travel only over the link, so no grain method names them.
+                .Concat([nameof(BulkMint), nameof(BulkMinted), nameof(BulkMerge)]).Order(StringComparer.Ordinal),
             Messages.Select(static message => message.GetType().Name).Order(StringComparer.Ordinal));
 
     private static ImmutableArray<byte> ValueIn(object message) => message switch
