@@ -15,7 +15,7 @@ public sealed class SharedTypeTests
 
     /// <summary>
     /// Messages, and what the generated serializers of earlier releases make of them. Where a bucket has no time to live or no type, nothing is
-    /// said of it: releases differ in which of the two they know. An error ends with its outcome (C101: none) and its quota flag
+    /// said of it: releases differ in which of the two they know. An error ends with its outcome (C101: none) and its three flags
     /// (0101: false), which they skip. They also skip the flag that ends the result of a bucket.
     /// </summary>
     public static TheoryData<object, string> Written => new()
@@ -29,7 +29,7 @@ public sealed class SharedTypeTests
         { Down, "3001A7E7F6CE236B762E5265706C6963614F7574636F6D65E8400D6E6F64652D31010DC101E0" },
         { new GetRequest(new ObjectKey("b", "b"), QuorumSize.Quorum, null), "3001B95919FF1B6B762E47657452657175657374E820E8400362C107E021E800010101E0C101C101C101E0" },
         { new BucketResult(null, Bucket), "300105DB7F3B1F6B762E4275636B6574526573756C74E8C00121E8000D21E8000D0109E021E800090101E001050105810068C46108000000E00101E0" },
-        { new RequestError(KvErrorCode.QuorumNotMet, "node-1", 2, 1, [Down, Down, new("node-1", ReplicaStatus.Failed, "node-1")]), "3001413639621F6B762E526571756573744572726F72E80011410D6E6F64652D31010901052120000721E8C007010DC101E0C01320E8C0070111C107E0E0E0C10101010101E0" },
+        { new RequestError(KvErrorCode.QuorumNotMet, "node-1", 2, 1, [Down, Down, new("node-1", ReplicaStatus.Failed, "node-1")]), "3001413639621F6B762E526571756573744572726F72E80011410D6E6F64652D31010901052120000721E8C007010DC101E0C01320E8C0070111C107E0E0E0C101010101010101E0" },
     };
 
     [Theory]
