@@ -205,8 +205,9 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
 
         var (error, known) = await ReadAsync(target.WithReadsOfWrite(), cell);
         if (error is not null) return new WriteOutcome(error);
-        // Nothing to remove, as far as its sender can have seen.
-        return CellExpiry.EndOf(known!) <= Now ? default : await WriteAsync(target, cell, removal, known);
+        // A removed cell is written again: that removal may be an attempt that reached fewer than W replicas.
+        var hasExpired = CellExpiry.EndOf(known!) is > 0 and var end && end <= Now;
+        return known!.IsNothing || hasExpired ? default : await WriteAsync(target, cell, removal, known);
     }
 
     /// <summary>
