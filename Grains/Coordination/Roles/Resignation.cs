@@ -80,7 +80,13 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
             if (needed == 0 || _hadResigned == false) break;
         }
         peers.Nodes.Resigned.Remove(peers.Node);
-        await TellAllAsync(call with { IsReady = true });
+        // Now the node compiles the code of its roles. If it opened its ports meanwhile, writes would wait for that code too, and time out.
+        began = peers.Time.GetTimestamp();
+        for (var needed = CalmRounds; peers.Time.GetElapsedTime(began) < LongestCatchUp; await Task.Delay(Quiet, peers.Time))
+        {
+            needed = await TellAllAsync(call with { IsReady = true }) ? needed - 1 : CalmRounds;
+            if (needed == 0 || _hadResigned != true) break;
+        }
     }
 
     /// <summary>Answers when no request of this node depends on the resigning one any more.</summary>

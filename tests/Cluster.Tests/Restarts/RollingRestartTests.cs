@@ -80,7 +80,10 @@ public sealed partial class RollingRestartTests(ITestOutputHelper output) : IAsy
             if ((await ReadAsync(_nodes[0], path)).Number is var found && found != count) _errors.Enqueue($"{path}: {found}, not {count}");
         var log = string.Join('\n', _nodes.SelectMany(static node => node.Log));
         output.WriteLine($"{_counts.Values.Sum()} updates\n{log}\n{string.Join('\n', _door.Log)}");
-        Assert.True(_errors.IsEmpty, string.Join('\n', _errors.Distinct().Take(20)));
+        var errors = string.Join('\n', _errors.Distinct().Take(20));
+        // CI keeps only the end of the output.
+        output.WriteLine(errors);
+        Assert.True(_errors.IsEmpty, errors);
         Assert.False(Warning().IsMatch(log), string.Join('\n', Warning().Matches(log)));
     }
 
