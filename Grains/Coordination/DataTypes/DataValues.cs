@@ -129,6 +129,8 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
     private async Task<(RequestError? Error, int Done)> RemoveAsync(
         DataTarget target, string prefix, ulong id, Dictionary<string, VersionSet>? written)
     {
+        // Replicas do not list removed cells. Only if W of them lack a cell has an earlier attempt removed it durably.
+        if (target.R.Count < target.W.Count) target = target with { Bucket = target.Bucket with { R = target.Bucket.W } };
         var (pages, done) = (new CellPages(peers, target.WithReadsOfWrite(), prefix, withContent: false), 0);
         var removal = new CellOperation(CellOperationKind.Remove, id, 0, []);
         while (!pages.IsLast)

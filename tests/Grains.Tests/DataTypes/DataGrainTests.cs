@@ -209,31 +209,35 @@ public sealed class DataGrainTests(DataGrainTests.ThreeNodes nodes) : IClassFixt
         }
     }
 
-    /// <summary>The limit of elements, and an add to a large set that costs no more bytes than one to a small set.</summary>
-    [Fact]
-    public async Task A_repeated_removal_succeeds_only_when_enough_replicas_have_it()
+    [Theory]
+    [InlineData(3, false)]
+    [InlineData(1, false)]
+    [InlineData(1, true)]
+    public async Task A_repeated_removal_succeeds_only_when_enough_replicas_have_it(int r, bool isWhole)
     {
         var stores = new ConcurrentDictionary<string, FaultyNodeStore>(StringComparer.Ordinal);
         await using var kv = await KvTestCluster.StartAsync(
             3, static options => options, node => stores[node] = new FaultyNodeStore(new Actor(node, 1)));
-        var properties = Merging with { Type = DataType.Set, R = 3, W = 3 };
+        var properties = Merging with { Type = DataType.Set, R = r, W = 3 };
         Assert.Null((await kv.Coordinator.PutBucketAsync("sets", properties, CancellationToken.None)).Error);
         var (key, data) = (new ObjectKey("sets", "k"), kv.Grains.GetGrain<IDataGrain>(0));
         Assert.Null(await ChangeAsync(["a"], []));
 
         stores["Silo_2"].BeforeWrite = static (cell, _) =>
             cell.Bucket == "$data:sets" ? throw new IOException("No space.") : Task.CompletedTask;
-        for (var i = 0; i < 3; i++) Assert.NotNull(await ChangeAsync([], ["a"]));
+        for (var i = 0; i < 6; i++) Assert.NotNull(await ChangeAsync([], ["a"]));
         stores["Silo_2"].BeforeWrite = static (_, _) => Task.CompletedTask;
         await Eventually.TrueAsync(async () => await ChangeAsync([], ["a"]) is null, "the removal succeeds");
 
         async Task<RequestError?> ChangeAsync(string[] add, string[] remove)
         {
+            if (isWhole && add is []) return (await data.DeleteAsync(new DataDelete(key), CancellationToken.None)).Error;
             var change = DataOperation.ChangeSet([.. add], [.. remove]);
             return (await data.UpdateAsync(new DataUpdate(key, change, W: 3), CancellationToken.None)).Error;
         }
     }
 
+    /// <summary>The limit of elements, and an add to a large set that costs no more bytes than one to a small set.</summary>
     [Fact]
     public async Task An_add_to_a_large_set_writes_one_small_cell_on_each_replica_and_the_limit_of_elements_holds()
     {
