@@ -129,9 +129,7 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
     private async Task<(RequestError? Error, int Done)> RemoveAsync(
         DataTarget target, string prefix, ulong id, Dictionary<string, VersionSet>? written)
     {
-        // Replicas do not list removed cells. Only if W of them lack a cell has an earlier attempt removed it durably.
-        if (target.R.Count < target.W.Count) target = target with { Bucket = target.Bucket with { R = target.Bucket.W } };
-        var (pages, done) = (new CellPages(peers, target.WithReadsOfWrite(), prefix, withContent: false), 0);
+        var (pages, done) = (new CellPages(peers, WithReadsOfRemoval(target), prefix, withContent: false), 0);
         var removal = new CellOperation(CellOperationKind.Remove, id, 0, []);
         while (!pages.IsLast)
         {
@@ -145,6 +143,10 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
 
         return (null, done);
     }
+
+    /// <summary>A removal that finds nothing succeeds. So it asks W replicas: an earlier attempt may have reached fewer.</summary>
+    private static DataTarget WithReadsOfRemoval(DataTarget target) =>
+        target.R.Count < target.W.Count ? target with { Bucket = target.Bucket with { R = target.Bucket.W } } : target.WithReadsOfWrite();
 
     /// <summary>Writes cells with their value's expiry. Without a ttl, it is looked up only if a replica says that there is one.</summary>
     private async Task<(RequestError? Error, int Done, long Window)> WriteInWindowAsync(
@@ -205,7 +207,7 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
             if (removed.Error is null) return removed;
         }
 
-        var (error, known) = await ReadAsync(target.WithReadsOfWrite(), cell);
+        var (error, known) = await ReadAsync(WithReadsOfRemoval(target), cell);
         if (error is not null) return new WriteOutcome(error);
         // A removed cell is written again: that removal may be an attempt that reached fewer than W replicas.
         var hasExpired = CellExpiry.EndOf(known!) is > 0 and var end && end <= Now;
