@@ -66,6 +66,7 @@ internal static class StructLibrary
         var format = new StructFormat(call);
         var (record, offset) = (call.String(2), call.Long(3, 1) - 1);
         if (offset == -1) throw call.BadArgument(3, "offset must be 1 or greater");
+        if (offset > record.Length && call.String(1).Length > 0) throw TooShort(call);
         foreach (var field in format)
         {
             offset += field.PaddingAt(offset);
