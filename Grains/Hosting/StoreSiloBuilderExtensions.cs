@@ -33,18 +33,13 @@ public static class StoreSiloBuilderExtensions
         var settings = options ?? new LogStoreOptions();
         settings.Validate();
         IndexMemory.Request(settings.IndexMemoryBytes);
-        return silo.UseNodeStore(async provider =>
-        {
-            var store = await LogNodeStore.OpenAsync(
-                directory,
-                provider.GetRequiredService<ILocalSiloDetails>().Name,
-                settings,
-                provider.GetRequiredService<TimeProvider>(),
-                provider.GetRequiredService<Random>(),
-                provider.GetRequiredService<ILogger<LogNodeStore>>());
-            if (provider.GetService<StoreFailure>() is { } failure) store.FilesLost = failure.Report;
-            return store;
-        });
+        return silo.UseNodeStore(async provider => await LogNodeStore.OpenAsync(
+            directory,
+            provider.GetRequiredService<ILocalSiloDetails>().Name,
+            settings,
+            provider.GetRequiredService<TimeProvider>(),
+            provider.GetRequiredService<Random>(),
+            provider.GetRequiredService<ILogger<LogNodeStore>>()));
     }
 
     /// <summary>Keeps the node's data in a PostgreSQL database, in a schema of the node's own, of which it has sole use while it runs.</summary>
@@ -81,7 +76,12 @@ public static class StoreSiloBuilderExtensions
     /// <param name="open">Opens the store; what it throws ends the silo's start.</param>
     internal static ISiloBuilder UseNodeStore(this ISiloBuilder silo, Func<IServiceProvider, ValueTask<INodeStore>> open)
     {
-        silo.Services.AddSingleton(provider => new OpenedNodeStore(() => open(provider)));
+        silo.Services.AddSingleton(provider => new OpenedNodeStore(async () =>
+        {
+            var store = await open(provider);
+            if (provider.GetService<StoreFailure>() is { } failure) store.OnFailure(failure.Report);
+            return store;
+        }));
         silo.Services.AddSingleton<INodeStore>(static provider => provider.GetRequiredService<OpenedNodeStore>());
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static provider => provider.GetRequiredService<OpenedNodeStore>());
         return silo;

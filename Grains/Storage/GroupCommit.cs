@@ -30,6 +30,9 @@ internal sealed class GroupCommit<TWrite>(
     /// <summary>Why the store takes no more writes; null while it does.</summary>
     internal Exception? Failure => Volatile.Read(ref _failure);
 
+    /// <summary>Is told when the store fails. If that happens in background work, no request would tell an idle node.</summary>
+    internal Action<StoreFailedException>? OnFailure { get; set; }
+
     /// <summary>Completes with the write's digest when it is as durable as the policy says. To be awaited once.</summary>
     /// <exception cref="StoreOverloadedException">Too much waits; nothing was written.</exception>
     /// <exception cref="StoreFullException">No space is left; nothing was written.</exception>
@@ -78,11 +81,10 @@ internal sealed class GroupCommit<TWrite>(
     /// <summary>Ends the store. The first reason counts.</summary>
     internal StoreFailedException Fail(Exception failure)
     {
-        lock (_lock)
-        {
-            _failure ??= failure;
-            return Failed(_failure);
-        }
+        StoreFailedException failed;
+        lock (_lock) failed = Failed(_failure ??= failure);
+        OnFailure?.Invoke(failed);
+        return failed;
     }
 
     /// <summary>For reads of a store that must not go on either.</summary>

@@ -50,6 +50,11 @@ public interface INodeStore
     /// <summary>How full its disk is; null if the store does not watch that.</summary>
     internal DiskReserve? Disk => null;
 
+    /// <summary>Asks the store to report when it fails for good, whichever call or background work finds that out.</summary>
+    internal void OnFailure(Action<StoreFailedException> report)
+    {
+    }
+
     /// <summary>Asks the store to free space soon, because many keys may have been removed.</summary>
     internal void Shrink()
     {

@@ -90,9 +90,6 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     /// <summary>Why the store takes no more writes; null while it does.</summary>
     public Exception? Failure => _commits.Failure;
 
-    /// <summary>Hears that maintenance has found the files gone. An idle node has no write that would tell it.</summary>
-    internal Action<StoreFailedException>? FilesLost { get; set; }
-
     /// <summary>What the store holds, and what it wrote since it was opened.</summary>
     public LogStoreStatistics Statistics =>
         new(_log.Count, _log.DataBytes, _recovered.Usage.LiveBytes, _log.WrittenBytes, _epochs.FoundDamage, _compaction.CopiedBytes);
@@ -226,6 +223,8 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
         }
     }
 
+    void INodeStore.OnFailure(Action<StoreFailedException> report) => _commits.OnFailure = report;
+
     void INodeStore.Shrink() => Volatile.Write(ref _isShrinkDue, true);
 
     async ValueTask INodeStore.RaiseFormatAsync()
@@ -254,9 +253,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
         catch (IOException exception)
         {
             if (Failure is null) _logger.StoreFailed(_directory.Name, exception);
-            var failed = _commits.Fail(exception);
-            FilesLost?.Invoke(failed);
-            throw failed;
+            throw _commits.Fail(exception);
         }
     }
 

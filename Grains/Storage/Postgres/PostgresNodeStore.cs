@@ -134,6 +134,8 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
     /// <inheritdoc/>
     public ValueTask<IReadOnlyList<int>> ListRangesAsync() => AskAsync(Reader.ListRangesAsync);
 
+    void INodeStore.OnFailure(Action<StoreFailedException> report) => Writes.OnFailure = report;
+
     async ValueTask INodeStore.RaiseFormatAsync() => _raisedTo ??= await SchemaFormat.RaiseAsync(_readers, Schema);
 
     bool INodeStore.TryAttach(IBatchPrefix prefix) =>
