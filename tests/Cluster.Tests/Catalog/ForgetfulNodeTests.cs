@@ -15,6 +15,7 @@ public sealed class ForgetfulNodeTests(ITestOutputHelper output) : ServedCluster
     {
         await StartAllAsync(released: null);
         await WriteAsync(Apis[0], "buckets/plain/keys/old?w=all", 1);
+        await Apis[2].AwaitAsync("cluster", "\"featureLevel\":2");
         await Nodes[2].StopAsync();
         await WriteAsync(Apis[0], "buckets/one", new { consistency = "linearizable" });
         await WriteAsync(Apis[0], Lock, 17);
@@ -35,8 +36,8 @@ public sealed class ForgetfulNodeTests(ITestOutputHelper output) : ServedCluster
                 AssertRefusedAsync(api, HttpMethod.Delete, "buckets/plain/keys/missed"),
                 AssertRefusedAsync(api, HttpMethod.Post, Lock, new { increment = 1 }),
             ]);
-            Assert.Equal(HttpStatusCode.ServiceUnavailable, await api.StatusAsync("/health/majority"));
             await api.AwaitAsync("cluster", "may have forgotten");
+            Assert.Equal(HttpStatusCode.ServiceUnavailable, await api.StatusAsync("/health/majority"));
             string[] commands = ["GET k", "SET k 9", "DBSIZE", "SCAN 0"];
             var replies = await Task.WhenAll(commands.Select(command => RedisPortTests.CallAsync(node.RedisPort, command)));
             Assert.All(replies, static reply => Assert.StartsWith("-", reply));

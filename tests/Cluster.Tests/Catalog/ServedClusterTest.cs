@@ -46,9 +46,11 @@ public abstract class ServedClusterTest : IAsyncLifetime
         await AwaitWholeAsync();
     }
 
-    /// <summary>Waits until each node can read from all, and all count in quorums.</summary>
+    /// <summary>Waits until each node can read from all and write to all, and all count in quorums.</summary>
     private protected Task AwaitWholeAsync() => Task.WhenAll(Apis.Select(static api => ProcessCluster.EventuallyAsync(
-        $"{api.Url} reaches all", async () => await api.StatusAsync("buckets/b/keys/none?r=all&sloppy=false") == HttpStatusCode.NotFound)));
+        $"{api.Url} reaches all", async () => await api.StatusAsync("buckets/b/keys/none?r=all&sloppy=false") == HttpStatusCode.NotFound
+            && await api.SendAsync(HttpMethod.Put, $"buckets/b/keys/{Guid.NewGuid()}?w=all&sloppy=false", 1)
+                is { Status: < HttpStatusCode.MultipleChoices })));
 
     private protected Task<string> RunAsync(int node, string command, params string[] arguments) =>
         new ChildProgram(["dotnet", ProcessCluster.Program("Tool", "kv"), command, "--url", $"{Apis[node].Url}", .. arguments])

@@ -77,9 +77,10 @@ public sealed class OperatorSlipTests(ITestOutputHelper output) : ServedClusterT
     {
         foreach (var path in Paths)
         {
+            (HttpStatusCode Status, string) answer = default;
             await ProcessCluster.EventuallyAsync(
-                $"{path} is served", async () => await api.StatusAsync(path) < HttpStatusCode.InternalServerError);
-            Assert.Equal(path.Contains("/one/") ? $"\"{value}\"" : "\"production\"", await api.GetAsync(path));
+                $"{path} is served", async () => (answer = await api.SendAsync(HttpMethod.Get, path)).Status < (HttpStatusCode)500);
+            Assert.Equal((HttpStatusCode.OK, path.Contains("/one/") ? $"\"{value}\"" : "\"production\""), answer);
         }
     }
 }

@@ -25,7 +25,8 @@ public sealed class RestoredDiskTests
         await up.SucceedAsync("PUT strong/keys/k?w=all", "plain");
         // B hears nothing after the copy, so only C's store can tell.
         await up.Cluster.KillAsync(B);
-        await ShellAsync($"cp -a {C} copy");
+        // The running node may delete a file that the copy has listed.
+        if (isRestored) await ShellAsync($"for i in 1 2 3; do rm -rf copy; cp -a {C} copy && exit; done");
         await AwaitAsync("PUT names/keys/k", "v2");
         await up.Cluster.KillAsync(C);
         if (isRestored) await ShellAsync($"rm -r {C} && mv copy {C}");

@@ -88,8 +88,8 @@ public sealed class WrongSettingTests : IAsyncLifetime
         var coordinator = _nodes.Service<ICoordinatorGrain>(2);
         if (written == "bucket")
             Assert.Null((await coordinator.PutBucketAsync("b", BucketLookup.Linearizable with { N = 1 }, default)).Error);
-        if (written == "key")
-            Assert.Null((await coordinator.PutAsync(new(new ObjectKey("b", "k"), [1], null, null, null, null, null), default)).Error);
+        var put = new PutRequest(new ObjectKey("b", "k"), [1], null, null, null, null, null);
+        if (written == "key") await Eventually.TrueAsync(async () => (await coordinator.PutAsync(put, default)).Error is null, "a writes");
         if (written == "nothing, but restarted")
         {
             await _nodes.StopAsync(2, isInOrder: true);
