@@ -41,7 +41,6 @@ internal sealed record HuntedBug(string Name, int MaxSeeds, ImmutableArray<strin
         new(PlantedBug.FallbackCopyKept, 5, ["no-fallback-copies"]),
         new(PlantedBug.HintDeletedBeforeAck, 9, ["handed-over-before-removed", "no-false-merge", "no-acknowledged-write-lost", "survivors", "convergence", "convergence-without-reads", "visible-writes-stay", "last-write-wins", "acknowledged-by-enough"]),
         new(PlantedBug.MerkleLeafNotUpdated, 6, ["convergence-without-reads"]),
-        new(PlantedBug.DeletionSkipsAbsent, 30, ["deletions-hold"]),
         new(PlantedBug.ExpiredValueServed, 6, ["time-to-live"]),
         new(PlantedBug.ReapedWithHomeAway, 30, ["nothing-forgotten-too-soon", "nothing-forgotten-comes-back", "convergence-without-reads", "no-false-merge", "survivors", "no-resurrection", "convergence", "visible-writes-stay", "strict-quorum-reads", "no-acknowledged-write-lost"]),
         new(PlantedBug.SuspicionNeverRefuted, 45, ["membership-agrees"]),

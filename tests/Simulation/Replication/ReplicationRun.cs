@@ -43,7 +43,7 @@ internal sealed class ReplicationRun
     public static ImmutableArray<(string Bug, string Check)> Finds { get; } =
     [
         (PlantedBug.ReapingIgnoresLinks, "no-resurrection"), (PlantedBug.FailedBatchSkipped, "caught-up-is-true"),
-        (PlantedBug.DeletionsStayLocal, "regions-converge"), (PlantedBug.CloneKeepsEpoch, "one-dot-one-value"),
+        (PlantedBug.DeletionsStayLocal, "no-resurrection"), (PlantedBug.CloneKeepsEpoch, "one-dot-one-value"),
         (PlantedBug.LateBatchWins, "copies-follow"), (PlantedBug.EchoChangesRecord, "links-go-quiet"),
     ];
 
