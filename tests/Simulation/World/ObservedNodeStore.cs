@@ -54,6 +54,8 @@ internal sealed class ObservedNodeStore : INodeStore
 
     DiskReserve? INodeStore.Disk => _store.Disk;
 
+    void INodeStore.OnFailure(Action<StoreFailedException> report) => _store.OnFailure(report);
+
     void INodeStore.Shrink() => _store.Shrink();
 
     ValueTask INodeStore.RaiseFormatAsync() => _store.RaiseFormatAsync();
