@@ -1,3 +1,4 @@
+using System.Buffers;
 using OrleansKv.Hosting;
 using OrleansKv.Ring;
 using OrleansKv.Simulation.Engine;
@@ -45,6 +46,14 @@ internal sealed class CostMeasurement(SimulatedWorld world, RequestKind kind)
         return new SimulatedWorld(plan, null) { RecordsStores = false };
     }
 
+    /// <summary>.NET trims the shared pool by real time. A slow run would allocate buffers that a fast one finds there.</summary>
+    private static void FillSharedPool()
+    {
+        for (var length = 16; length <= 4 << 20; length *= 2)
+            foreach (var buffer in Enumerable.Repeat(length, 8).Select(ArrayPool<byte>.Shared.Rent).ToList())
+                ArrayPool<byte>.Shared.Return(buffer);
+    }
+
     private string MeasureRows()
     {
         foreach (var node in world.Nodes) node.Disk.IsSteady = true;
@@ -67,6 +76,7 @@ internal sealed class CostMeasurement(SimulatedWorld world, RequestKind kind)
 
     private string MeasureRow(int callers)
     {
+        FillSharedPool();
         var (bytes, turns) = (Bytes, Turns);
         Send(kind.Requests, callers);
         return $"{kind.Name,-20}{callers,8}{(Bytes - bytes) / kind.Requests,10}{(double)(Turns - turns) / kind.Requests,10:0.00}\n";
