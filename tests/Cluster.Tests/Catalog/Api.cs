@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace OrleansKv.Cluster.Catalog;
 
-/// <summary>Calls one node's HTTP API, without retries.</summary>
+/// <summary>Calls one node's HTTP API, and retries only in the methods that await something.</summary>
 internal sealed record Api(Uri Url, string? Key = null)
 {
     public async Task<(HttpStatusCode Status, string Body)> SendAsync(HttpMethod method, string path, object? body = null)
@@ -41,6 +41,10 @@ internal sealed record Api(Uri Url, string? Key = null)
 
     public Task AwaitAsync(string path, string text) => ProcessCluster.EventuallyAsync($"{path} at {Url} has {text}", async () =>
         await SendAsync(HttpMethod.Get, path) is (HttpStatusCode.OK, var body) && body.Contains(text, StringComparison.Ordinal));
+
+    /// <summary>A new process may be late with its first answers.</summary>
+    public Task AwaitPutAsync(string path, object body) => ProcessCluster.EventuallyAsync(
+        $"{Url} takes {path}", async () => (await SendAsync(HttpMethod.Put, path, body)).Status < HttpStatusCode.MultipleChoices);
 
     private async Task<string> SucceedAsync(HttpMethod method, string path, object? body)
     {

@@ -14,12 +14,12 @@ public sealed class ForgetfulNodeTests(ITestOutputHelper output) : ServedCluster
     public async Task A_new_disk_and_a_node_that_was_away_refuse_what_only_the_absent_node_knows()
     {
         await StartAllAsync(released: null);
-        await WriteAsync(Apis[0], "buckets/plain/keys/old?w=all", 1);
+        await Apis[0].AwaitPutAsync("buckets/plain/keys/old?w=all", 1);
         await Apis[2].AwaitAsync("cluster", "\"featureLevel\":2");
         await Nodes[2].StopAsync();
-        await WriteAsync(Apis[0], "buckets/one", new { consistency = "linearizable" });
-        await WriteAsync(Apis[0], Lock, 17);
-        await WriteAsync(Apis[0], "buckets/plain/keys/missed", 2);
+        await Apis[0].AwaitPutAsync("buckets/one", new { consistency = "linearizable" });
+        await Apis[0].AwaitPutAsync(Lock, 17);
+        await Apis[0].AwaitPutAsync("buckets/plain/keys/missed", 2);
         await ProcessCluster.EventuallyAsync(
             "Redis takes a write", async () => await RedisPortTests.CallAsync(Nodes[0].RedisPort, "SET k 1") == "+OK");
 
@@ -41,7 +41,7 @@ public sealed class ForgetfulNodeTests(ITestOutputHelper output) : ServedCluster
             string[] commands = ["GET k", "SET k 9", "DBSIZE", "SCAN 0"];
             var replies = await Task.WhenAll(commands.Select(command => RedisPortTests.CallAsync(node.RedisPort, command)));
             Assert.All(replies, static reply => Assert.StartsWith("-", reply));
-            await WriteAsync(api, $"buckets/plain/keys/{node.Name}", 3);
+            await api.AwaitPutAsync($"buckets/plain/keys/{node.Name}", 3);
         }
 
         await Nodes[0].StartAsync();
@@ -54,7 +54,7 @@ public sealed class ForgetfulNodeTests(ITestOutputHelper output) : ServedCluster
     public async Task They_open_no_bucket_to_a_withdrawn_key_and_still_show_the_cluster_to_an_administrator()
     {
         await StartAllAsync(released: null);
-        await WriteAsync(Apis[0], "buckets/plain/keys/old?w=all", 1);
+        await Apis[0].AwaitPutAsync("buckets/plain/keys/old?w=all", 1);
         Key = (await Apis[0].AddKeyAsync("admin")).Key;
         var (id, withdrawn) = await Apis[0].AddKeyAsync("former");
         await Apis[2].AwaitAsync("keys", "former");
@@ -77,10 +77,6 @@ public sealed class ForgetfulNodeTests(ITestOutputHelper output) : ServedCluster
             Assert.Equal(HttpStatusCode.Unauthorized, await (api with { Key = withdrawn }).StatusAsync("buckets/plain/keys/old"));
         }
     }
-
-    /// <summary>A new process may be late with its first answers.</summary>
-    private static Task WriteAsync(Api api, string path, object body) => ProcessCluster.EventuallyAsync(
-        $"{api.Url} takes {path}", async () => (await api.SendAsync(HttpMethod.Put, path, body)).Status < HttpStatusCode.MultipleChoices);
 
     /// <summary>A repeated write leaves siblings.</summary>
     private static Task FindAsync(Api api, string path) => ProcessCluster.EventuallyAsync(

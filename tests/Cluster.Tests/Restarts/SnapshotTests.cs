@@ -1,4 +1,3 @@
-using System.Net;
 using OrleansKv.Cluster.Catalog;
 using Xunit.Abstractions;
 
@@ -40,9 +39,8 @@ public sealed class SnapshotTests(ITestOutputHelper output) : ServedClusterTest(
         Assert.DoesNotContain("is a copy", Log, StringComparison.Ordinal);
     }
 
-    private Task WriteAsync(string key) => Task.WhenAll(Buckets.Select(bucket => ProcessCluster.EventuallyAsync(
-        $"{bucket}/{key} is written",
-        async () => (await Apis[0].SendAsync(HttpMethod.Put, $"buckets/{bucket}/keys/{key}", "value")).Status < HttpStatusCode.Ambiguous)));
+    private Task WriteAsync(string key) =>
+        Task.WhenAll(Buckets.Select(bucket => Apis[0].AwaitPutAsync($"buckets/{bucket}/keys/{key}", "value")));
 
     private static Dictionary<string, byte[]> TakeSnapshot(string store)
     {

@@ -17,8 +17,6 @@ public sealed class RocksIndexTests : IDisposable
     public void A_read_that_may_not_block_answers_only_from_the_shared_cache()
     {
         Save(_root, 1);
-        // An open index deletes obsolete files in the background.
-        Assert.InRange(ReadFiles().Values.Sum(static file => file.Length), 1, 100_000);
         using var index = RocksIndex.Open(_root);
 
         Assert.False(index.TryGet(Key(0), out _));
@@ -29,6 +27,9 @@ public sealed class RocksIndexTests : IDisposable
         // The filter answers for keys that are not there.
         Assert.InRange(Enumerable.Range(500, 100).Count(i => index.TryGet([.. Key(i), 0], out var none) && none is null), 90, 100);
         Assert.InRange(RocksLibrary.UsedBytes, 1, IndexMemory.LimitBytes);
+        // An open index deletes obsolete files in the background. A FileInfo answers both questions from one look.
+        var files = Directory.GetFiles(Folder).Select(static path => new FileInfo(path));
+        Assert.InRange(files.Sum(static file => file.Exists ? file.Length : 0), 1, 100_000);
     }
 
     [Theory]
