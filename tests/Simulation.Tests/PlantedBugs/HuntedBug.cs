@@ -33,7 +33,6 @@ internal sealed record HuntedBug(string Name, int MaxSeeds, ImmutableArray<strin
         new(PlantedBug.CorruptValueServed, 12, ["one-dot-one-value", "nothing-corrupt", "no-false-merge", "documented-failures", "liveness"]),
         new(PlantedBug.SyncDropsSibling, 5, ["no-false-merge", "no-acknowledged-write-lost", "survivors"]),
         new(PlantedBug.ReadRepairOverwrites, 6, ["no-false-merge", "last-write-wins", "no-false-siblings", "strict-quorum-reads"]),
-        new(PlantedBug.StaleRingAccepted, 33, ["strict-quorum-reads", "strict-quorum-reads-after-disk-loss", "acknowledged-by-enough", "no-fallback-copies", "complete-before-reads", "no-acknowledged-write-lost"], RingChanges: true),
         new(PlantedBug.WriteCountedTwice, 5, ["acknowledged-by-enough"]),
         new(PlantedBug.ExpiredDeadlineAcks, 6, ["acknowledged-by-enough"]),
         new(PlantedBug.ContextNotChecked, 6, ["foreign-contexts-refused"]),

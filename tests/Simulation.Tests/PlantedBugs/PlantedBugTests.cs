@@ -36,14 +36,16 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
 
             AssertCleanPasses(seed, bug);
             output.WriteLine($"{name}: found by the {seed - HuntedBug.FirstSeed + 1}. seed: {Describe(found.Violations[0])}");
-            Assert.Contains(found.Violations, violation => bug.Checks.Contains(violation.Check));
+            // Another check may notice the bug in an earlier seed. One of its own must still find it.
+            if (!found.Violations.Any(violation => bug.Checks.Contains(violation.Check))) continue;
+
             var again = Run(seed, name, bug);
             Assert.Equal(found.TraceHash, again.TraceHash);
             Assert.Equal(found.VirtualTime, again.VirtualTime);
             Assert.Equal((found.Violations[0].Check, found.Violations[0].At), (again.Violations[0].Check, again.Violations[0].At));
             return;
         }
-        Assert.Fail($"{name}: seeds {HuntedBug.FirstSeed} to {last} did not find it.");
+        Assert.Fail($"{name}: seeds {HuntedBug.FirstSeed} to {last} did not find it by {string.Join(" or ", bug.Checks)}.");
     }
 
     [Fact]

@@ -45,6 +45,7 @@ internal sealed class ReplicationRun
         (PlantedBug.ReapingIgnoresLinks, "no-resurrection"), (PlantedBug.FailedBatchSkipped, "caught-up-is-true"),
         (PlantedBug.DeletionsStayLocal, "no-resurrection"), (PlantedBug.CloneKeepsEpoch, "one-dot-one-value"),
         (PlantedBug.LateBatchWins, "copies-follow"), (PlantedBug.EchoChangesRecord, "links-go-quiet"),
+        (PlantedBug.FailedBatchSkipped, "regions-converge"),
     ];
 
     private SimulatedWorld[] Regions => [_east, _west];
