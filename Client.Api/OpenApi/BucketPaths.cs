@@ -17,8 +17,8 @@ internal static class BucketPaths
         var put = Change(operations, "putBucket", "Replaces a bucket's properties; a field that is left out takes the cluster's default.");
         put.RequestBody = operations.JsonBody("BucketChange", options.MaxDocumentBytes);
         var patch = Change(operations, "patchBucket", "Changes the given properties atomically; null resets one. All others stay.");
-        patch.RequestBody = operations.JsonBody("BucketPatch", options.MaxDocumentBytes);
-        patch.RequestBody.Content![JsonBody.MergePatch] = operations.MediaType("BucketPatch");
+        patch.RequestBody = operations.JsonBody("BucketPatch", options.MaxDocumentBytes)
+            .With(JsonBody.MergePatch, operations.MediaType("BucketPatch"));
         return OperationBuilder.Path((HttpMethod.Get, get), (HttpMethod.Put, put), (HttpMethod.Patch, patch));
     }
 
