@@ -53,6 +53,15 @@ public sealed class DeletionsHoldTests
         AssertBreach("n0 still stores");
     }
 
+    [Fact]
+    public void A_bucket_may_keep_its_properties_when_it_is_emptied_but_not_when_it_is_dropped()
+    {
+        Seen.WithTtl.Add(Key.Bucket);
+        Assert.Empty(_builder.Judge<DeletionsHold>());
+        Seen.Calls[0] = Seen.Calls[0] with { Answer = Seen.Calls[0].Answer! with { Scope = DeletionScope.Bucket } };
+        AssertBreach("has its properties");
+    }
+
     private static TimeSpan At(int seconds) => TimeSpan.FromSeconds(seconds);
 
     private void AssertBreach(string detail) => Assert.Contains(detail, Assert.Single(_builder.Judge<DeletionsHold>()).Detail);

@@ -22,7 +22,6 @@ internal sealed record HuntedBug(string Name, int MaxSeeds, ImmutableArray<strin
     /// <summary>True for a bug that few seeds meet.</summary>
     public bool IsRare => MaxSeeds > MostOfCommon;
 
-    /// <summary>The bug of a name: each is hunted.</summary>
     public static HuntedBug Of(string name) => All.Single(bug => bug.Name == name);
 
     public static ImmutableArray<HuntedBug> All { get; } =

@@ -35,10 +35,10 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
             if (found.Violations.IsEmpty) continue;
 
             AssertCleanPasses(seed, bug);
-            output.WriteLine($"{name}: found by the {seed - HuntedBug.FirstSeed + 1}. seed: {Describe(found.Violations[0])}");
             // Another check may notice the bug in an earlier seed. One of its own must still find it.
             if (!found.Violations.Any(violation => bug.Checks.Contains(violation.Check))) continue;
 
+            output.WriteLine($"{name}: found by the {seed - HuntedBug.FirstSeed + 1}. seed: {Describe(found.Violations[0])}");
             var again = Run(seed, name, bug);
             Assert.Equal(found.TraceHash, again.TraceHash);
             Assert.Equal(found.VirtualTime, again.VirtualTime);

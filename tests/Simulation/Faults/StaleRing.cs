@@ -5,7 +5,7 @@ namespace OrleansKv.Simulation.Faults;
 
 /// <summary>
 /// Restarts a node with the ring as it was before some of the other members joined, as if it had come back from a long absence, and
-/// after a while once more with the right one. It coordinates by the old ring meanwhile: all replicas but its own must refuse that.
+/// after a while once more with the right one. It uses the old ring until it reaches a peer. Other replicas must refuse that.
 /// </summary>
 internal sealed class StaleRing : IFault
 {

@@ -2,6 +2,7 @@ using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Simulation.Replication;
+using OrleansKv.Simulation.Runs;
 
 namespace OrleansKv.Simulation.Scenarios;
 
@@ -28,7 +29,8 @@ internal static class RingScenarios
         var put = await world.AskAsync(
             stale, (ICoordinatorGrain node) => node.PutAsync(new(key, [1], null, null, null, null, null, Sloppy: false), default));
         var read = await world.AskAsync(home, (ICoordinatorGrain node) => node.GetAsync(new(key, null, null, Sloppy: false), default));
-        stage.Expect(put is { Error: not null } || read is { Siblings.Length: 1 }, "a strict read misses a strict write");
+        if (put is null || read is not { Error: null }) throw new SimulationStalledException("The write or the read has no answer.");
+        stage.Expect(put.Error is not null || read.Siblings.Length == 1, "a strict read misses a strict write");
         stage.Isolate();
     }
 }
