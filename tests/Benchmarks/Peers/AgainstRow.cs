@@ -16,6 +16,7 @@ internal sealed record AgainstRow(string Name, string Bucket, Operation Operatio
         new("write-linearizable", PeerRow.Linearizable, Operation.Put) { IsOptional = true },
         new("read-linearizable", PeerRow.Linearizable, Operation.Read) { IsOptional = true },
         new("bulk", PeerRow.Siblings, Operation.Put) { IsOptional = true, HasNewKeys = true, Connections = 6, KeysAtOnce = 100 },
+        new("transaction", PeerRow.Linearizable, Operation.IncrementAccounts) { IsOptional = true },
         new("redis-set", PeerRow.Linearizable, Operation.Put) { IsOptional = true, SpeaksResp = true },
         new("redis-get", PeerRow.Linearizable, Operation.Read) { IsOptional = true, SpeaksResp = true },
         new("redis-mget", PeerRow.Linearizable, Operation.ReadMany) { IsOptional = true, SpeaksResp = true },
@@ -46,6 +47,7 @@ internal sealed record AgainstRow(string Name, string Bucket, Operation Operatio
     public string Script(int run)
     {
         if (KeysAtOnce > 1) return BulkScript(run);
+        if (Operation == Operation.IncrementAccounts) return TransactionScript(run);
         var condition = Operation == Operation.Create ? @"If-None-Match: *\r\n" : "";
         var (method, rest) = Operation == Operation.Read ? ("GET", @"\r\n")
             : ("PUT", $@"Content-Type: text/plain\r\nContent-Length: {Workload.ValueBytes}\r\n\r\n{new string('v', Workload.ValueBytes)}");
@@ -59,6 +61,18 @@ internal sealed record AgainstRow(string Name, string Bucket, Operation Operatio
             end
             """;
     }
+
+    /// <summary>Three runs in a row load the three nodes together. Each has its own accounts, so transactions seldom conflict.</summary>
+    private string TransactionScript(int run) => $$"""
+        local n, headers = 0, {["Content-Type"] = "application/json"}
+        local function increment(by)
+          n = (n + 1) % {{Workload.Keys}}
+          return '{"op":"increment","bucket":"{{Name}}","key":"{{run % 3}}-' .. n .. '","by":' .. by .. '}'
+        end
+        request = function()
+          return wrk.format("POST", "/v1/transactions", headers, '{"operations":[' .. increment(-1) .. ',' .. increment(1) .. ']}')
+        end
+        """;
 
     /// <summary>The answer is 200 even if some puts failed, so the script counts their statuses.</summary>
     private string BulkScript(int run) => $$"""
