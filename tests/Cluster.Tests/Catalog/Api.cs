@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace OrleansKv.Cluster.Catalog;
 
-/// <summary>Calls one node's HTTP API, and retries only in the methods that await something.</summary>
+/// <summary>Calls one node's HTTP API. Only the methods whose names begin with Await retry.</summary>
 internal sealed record Api(Uri Url, string? Key = null)
 {
     public async Task<(HttpStatusCode Status, string Body)> SendAsync(HttpMethod method, string path, object? body = null)

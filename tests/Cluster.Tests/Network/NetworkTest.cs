@@ -169,7 +169,7 @@ public abstract class NetworkTest : IAsyncLifetime
         return _servers[^1];
     }
 
-    private Task AwaitAsync(string what, Func<Task<bool>> holds) => ProcessCluster.EventuallyAsync(what, () =>
+    internal Task AwaitAsync(string what, Func<Task<bool>> holds) => ProcessCluster.EventuallyAsync(what, () =>
     {
         foreach (var server in _watched) server.AssertNotEnded();
         return holds();

@@ -58,7 +58,7 @@ public sealed class OutageTests(ITestOutputHelper output) : NetworkTest(output)
 
         // Names lag behind until each node has looked them up, so that a node that resolves them only once finds nobody.
         foreach (var node in Nodes)
-            await ProcessCluster.EventuallyAsync($"{node.Name} listens", async () => await ProcessCluster.StatusAsync(node.Http) != null);
+            await AwaitAsync($"{node.Name} listens", async () => await ProcessCluster.StatusAsync(node.Http) != null);
         PublishNames();
         // Nodes that run already need less than the whole grace to find each other.
         foreach (var node in Nodes) node.Writer.CountAfter(TimeSpan.FromSeconds(7));
