@@ -133,6 +133,17 @@ public sealed record MemberFacts(
     /// <summary>The version of its catalog.</summary>
     [Id(6)]
     internal long CatalogVersion { get; init; }
+
+    /// <summary>Why it leaves its roles to others; null if it is well and not drained.</summary>
+    [Id(7)]
+    internal NodeCondition? Condition { get; init; }
+
+    /// <summary>
+    /// How many members it knows to have checkups, itself included; 0 from release d18e6e84. That release drops new fields when it relays
+    /// facts. A count changes with each upgraded node, so the whole facts are then sent again.
+    /// </summary>
+    [Id(8)]
+    internal int MembersWithCheckups { get; init; }
 }
 
 /// <summary>A node's opinion that another one may be down.</summary>
