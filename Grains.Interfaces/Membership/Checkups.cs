@@ -1,3 +1,5 @@
+using OrleansKv.Replicas;
+
 namespace OrleansKv.Membership;
 
 /// <summary>Watches a node's health, and hands its roles over and back. Key: the node's name; pinned to it.</summary>
@@ -8,25 +10,41 @@ internal interface ICheckupGrain : IGrainWithStringKey
     [Alias("Start")]
     ValueTask StartAsync();
 
-    /// <summary>Takes a neighbor's findings. The neighbor times the call.</summary>
-    [Alias("Check")]
-    ValueTask CheckAsync(Checkup checkup);
+    /// <summary>Takes a neighbor's findings. The neighbor times the call, and compares its own figures with the answer.</summary>
+    [Alias("Check"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
+    ValueTask<Vitals> CheckAsync(Checkup checkup);
+
+    /// <summary>Takes a node's new condition. Answers true when no write of this node depends on a role that the other gives up.</summary>
+    [Alias("Hear"), ResponseTimeout(IKeyRangeGrain.LongestCall)]
+    ValueTask<bool> HearAsync(MemberRecord record);
 
     /// <summary>Drains the node, or undoes that. Answers within 15 seconds, once the others go by it.</summary>
     [Alias("SetDrained"), ResponseTimeout("00:00:20")]
     ValueTask<DrainOutcome> SetDrainedAsync(bool isDrained);
 }
 
+/// <summary>The same grain as <see cref="IGossipGrain"/>, for news that cannot wait for a round. A node calls its own.</summary>
+[Alias("kv.IGossipNewsGrain")]
+internal interface IGossipNewsGrain : IGrainWithStringKey
+{
+    /// <summary>Sets the node's condition, and returns its new record.</summary>
+    [Alias("Tell")]
+    ValueTask<MemberRecord> TellAsync(NodeCondition? condition);
+
+    /// <summary>Takes a record. The node's coordinators go by it when this returns.</summary>
+    [Alias("Hear")]
+    ValueTask HearAsync(MemberRecord record);
+}
+
 /// <summary>What a node tells a neighbor with each probe.</summary>
 /// <param name="From">The sender.</param>
 /// <param name="Findings">The sender's probes of the receiver that have ended since the last one.</param>
-/// <param name="Vitals">The sender's latest figures.</param>
 /// <param name="IsHurried">The sender has clients or has seen a late answer, so the receiver should probe often too.</param>
 /// <param name="WantsDisk">The sender's disk seems slow, and it needs fresh figures of other disks to compare.</param>
 [GenerateSerializer, Immutable, Alias("kv.Checkup")]
 internal sealed record Checkup(
-    [property: Id(0)] string From, [property: Id(1)] ImmutableArray<Finding> Findings, [property: Id(2)] Vitals Vitals,
-    [property: Id(3)] bool IsHurried, [property: Id(4)] bool WantsDisk);
+    [property: Id(0)] string From, [property: Id(1)] ImmutableArray<Finding> Findings, [property: Id(2)] bool IsHurried,
+    [property: Id(3)] bool WantsDisk);
 
 /// <summary>The round trip of one probe, beside the median and the p95 of the sender's other neighbors.</summary>
 [GenerateSerializer, Immutable, Alias("kv.Finding")]
@@ -68,7 +86,7 @@ internal enum Ailment
 /// <param name="Since">When it gave up its roles.</param>
 /// <param name="Measured">The latency for which it was called sick.</param>
 /// <param name="Usual">The other nodes' latency at that time.</param>
-/// <param name="Handover">The number of its completed handover; 0 while writes may still depend on it.</param>
+/// <param name="Handover">Its tenure since the handover was completed; 0 while writes may still depend on it.</param>
 [GenerateSerializer, Immutable, Alias("kv.NodeCondition")]
 internal sealed record NodeCondition(
     [property: Id(0)] Ailment Cause, [property: Id(1)] bool IsDrained, [property: Id(2)] DateTimeOffset Since,

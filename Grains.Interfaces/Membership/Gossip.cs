@@ -138,12 +138,9 @@ public sealed record MemberFacts(
     [Id(7)]
     internal NodeCondition? Condition { get; init; }
 
-    /// <summary>
-    /// How many members it knows to have checkups, itself included; 0 from release d18e6e84. That release drops new fields when it relays
-    /// facts. A count changes with each upgraded node, so the whole facts are then sent again.
-    /// </summary>
+    /// <summary>False from release d18e6e84, and in the facts that such a node has relayed.</summary>
     [Id(8)]
-    internal int MembersWithCheckups { get; init; }
+    internal bool HasCheckups { get; init; }
 }
 
 /// <summary>A node's opinion that another one may be down.</summary>

@@ -101,7 +101,12 @@ internal sealed record MintDone([property: Id(0)] WriteReply Reply, [property: I
 
 /// <summary>A node asks for a range's mint lock. Of two requests, the one with the lower ticket goes first.</summary>
 [GenerateSerializer, Immutable, Alias("kv.YieldCall")]
-internal sealed record YieldCall([property: Id(0)] string Node, [property: Id(1)] int Range, [property: Id(2)] long Ticket) : LinkMessage;
+internal sealed record YieldCall([property: Id(0)] string Node, [property: Id(1)] int Range, [property: Id(2)] long Ticket) : LinkMessage
+{
+    /// <summary>The caller's tenure. It shows whether the caller asks after it has handed over its roles.</summary>
+    [Id(3)]
+    public long Tenure { get; init; }
+}
 
 /// <summary>A node has started. It takes its roles back when it is ready.</summary>
 [GenerateSerializer, Immutable, Alias("kv.ReturnCall")]

@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.Changes;
 using OrleansKv.Coordination;
 using OrleansKv.Handoff;
+using OrleansKv.Membership;
 using OrleansKv.Pacing;
 using OrleansKv.Pinning;
 using OrleansKv.Reminders;
@@ -266,12 +267,12 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
 
     private bool Fills(ExchangePair pair) => pair.Copies < int.MaxValue || _filling.Lacks(pair);
 
-    private bool IsUp(string node) => _peers.IsReachable(node) && Now >= _failing.GetValueOrDefault(node).Until;
+    private Standing StandingOf(string node) => Now < _failing.GetValueOrDefault(node).Until ? Standing.Doubtful : _peers.StandingOf(node);
 
     private void BeginDue()
     {
         Follow();
-        while (!IsPaused && _running.Count < options.MaxConcurrent && _schedule.TakeNext(Now, IsUp) is { } pair)
+        while (!IsPaused && _running.Count < options.MaxConcurrent && _schedule.TakeNext(Now, StandingOf) is { } pair)
             _ = ExchangeAsync(pair);
     }
 

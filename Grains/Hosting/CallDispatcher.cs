@@ -36,8 +36,8 @@ internal sealed class CallDispatcher(
                 BulkCall bulk => await new BulkReplicas(peers).ServeAsync(bulk),
                 ScanCall keys => await scan.ServeAsync(keys),
                 BroadcastCall command => await broadcast.ServeAsync(command),
-                YieldCall(var node, var range, var ticket) =>
-                    new RoleReply(await (await peers.OpenOwnAsync(range)).MintLock!.YieldAsync(node, ticket) || hints.HasAnyFor(node)),
+                YieldCall(var node, var range, var ticket) { Tenure: var tenure } => new RoleReply(
+                    await (await peers.OpenOwnAsync(range)).MintLock!.YieldAsync(node, ticket, tenure) || hints.HasAnyFor(node)),
                 ReturnCall back => await resignation.ServeAsync(back, hints.HasAnyFor(back.Member.Node)),
                 _ => await resignation.ServeAsync((ResignCall)call),
             });

@@ -57,7 +57,7 @@ internal sealed class ClusterGrain(
             > beliefs.Members.Count(static member => member.Status == MemberStatus.Suspect);
         var nodes = members.Concat(others).Select(node =>
         {
-            var isDown = hasMajority ? peers.Nodes.IsDown(node.Node) : peers.Nodes.IsAway(node.Node);
+            var isDown = hasMajority ? peers.StandingOf(node.Node) == Standing.Down : peers.StandingOf(node.Node) >= Standing.Away;
             var address = isDown ? null : peers.Nodes.AddressOf(node.Node);
             return new NodeView(
                 node.Node, node.Zone, node.Weight, address is null ? NodeStatus.Down : NodeStatus.Up, address?.ToParsableString(), BeliefOf(beliefs, node.Node, age))
@@ -126,7 +126,7 @@ internal sealed class ClusterGrain(
             homes.Select(home => AskAsync(home, key, new KeyRangeId(range, home.Node), ring.VersionOf(range), deadline, isTyped)));
         var fallbacks = ring.LayoutOf(range).PreferenceList.Skip(homes.Length)
             .Select(node => new ReplicaView(
-                node, IsHome: false, peers.Nodes.IsAway(node) ? ReplicaState.Unreachable : ReplicaState.NotAsked, null, 0));
+                node, IsHome: false, peers.StandingOf(node) >= Standing.Away ? ReplicaState.Unreachable : ReplicaState.NotAsked, null, 0));
         return new LocateResult(null, key, RingViews.Position(hash), range, homes.Length, [.. asked, .. fallbacks]);
     }
 
@@ -142,7 +142,7 @@ internal sealed class ClusterGrain(
     private async Task<ReplicaView> AskAsync(
         ReplicaReference home, ObjectKey key, KeyRangeId id, long ringVersion, DateTimeOffset deadline, bool isTyped)
     {
-        if (peers.Nodes.IsAway(home.Node)) return WithoutValue(home.Node, ReplicaState.Unreachable);
+        if (peers.StandingOf(home.Node) >= Standing.Away) return WithoutValue(home.Node, ReplicaState.Unreachable);
         try
         {
             if (isTyped) return await AskForCellsAsync(id, key, ringVersion, deadline);

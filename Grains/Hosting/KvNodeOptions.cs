@@ -42,6 +42,9 @@ public sealed record KvNodeOptions
     /// <summary>How nodes gossip about members.</summary>
     public GossipOptions Gossip { get; init; } = new();
 
+    /// <summary>When a node counts as sick.</summary>
+    public HealthOptions Health { get; init; } = new();
+
     /// <summary>How writes are kept for nodes that cannot be reached.</summary>
     public HandoffOptions Handoff { get; init; } = new();
 
@@ -74,6 +77,7 @@ public sealed record KvNodeOptions
         Coordination.Validate();
         AntiEntropy.Validate();
         Gossip.Validate();
+        Health.Validate();
         Handoff.Validate();
         Reaping.Validate();
         Changes.Validate();

@@ -58,7 +58,7 @@ public static class KvSiloBuilderExtensions
             typeof(MembershipMetrics), typeof(ReplicaMetrics), typeof(CoordinationMetrics), typeof(ListMetrics), typeof(HandoffMetrics),
             typeof(AntiEntropyMetrics), typeof(ReapMetrics), typeof(ConsensusMetrics), typeof(DeletionMetrics), typeof(TransferMetrics),
             typeof(ChangeMetrics), typeof(ReplicationMetrics), typeof(CatalogMetrics), typeof(UsageMetrics), typeof(BackupMetrics),
-            typeof(TransactionMetrics), typeof(SweepMetrics));
+            typeof(TransactionMetrics), typeof(SweepMetrics), typeof(HealthMetrics), typeof(DiskMeter));
         silo.Services.AddNode(options);
         silo.Services.AddCoordination(options);
         silo.Services.AddChanges(options.Changes);
@@ -104,6 +104,7 @@ public static class KvSiloBuilderExtensions
         var (grains, node) = (provider.GetRequiredService<IGrainFactory>(), NodeOf(provider));
         return Task.WhenAll(
             grains.GetGrain<IGossipGrain>(node).StartAsync().AsTask(),
+            grains.GetGrain<ICheckupGrain>(node).StartAsync().AsTask(),
             // The ring that the node starts with is noted whether anybody asks or not.
             grains.GetGrain<IRingGrain>(node).GetTokensAsync().AsTask(),
             grains.GetGrain<IAntiEntropyGrain>(node).StartAsync().AsTask(),
@@ -179,6 +180,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<ITransactionRunner>(static provider => provider.GetRequiredService<OwnCoordinators>());
         services.AddSingleton<IScriptRecords, ScriptRecords>().TryAddSingleton<ScriptThreads>();
         services.AddLifecycle<Resignation>();
+        services.AddSingleton(options.Health).TryAddSingleton<IProcessorTime, ProcessorTime>();
         services.AddSingleton<RequestRunner>();
         services.AddSingleton<BucketRequests>().AddSingleton<FewerCopies>();
         services.AddSingleton<BucketCounter>().AddSingleton<Quotas>().AddLifecycle<BucketShares>();

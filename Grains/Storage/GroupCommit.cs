@@ -12,8 +12,9 @@ namespace OrleansKv.Storage;
 /// <param name="run">Runs work on a batch, where it may block and whatever becomes of those who wait for it.</param>
 /// <param name="write">Writes a batch and makes it durable.</param>
 /// <param name="options">How much may wait, and go into one batch.</param>
+/// <param name="meter">Times the batches.</param>
 internal sealed class GroupCommit<TWrite>(
-    Func<Func<ValueTask>, ValueTask> run, Func<IReadOnlyList<TWrite>, ValueTask> write, NodeStoreOptions options)
+    Func<Func<ValueTask>, ValueTask> run, Func<IReadOnlyList<TWrite>, ValueTask> write, NodeStoreOptions options, DiskMeter? meter = null)
     where TWrite : QueuedWrite
 {
     /// <summary>A backlog of many batches is not to make each as large as itself.</summary>
@@ -109,8 +110,9 @@ internal sealed class GroupCommit<TWrite>(
     /// <summary>Takes what waits by now, writes it, tells those who wait for it, and has the next batch begin.</summary>
     private async ValueTask CommitAsync()
     {
-        var batch = TakeBatch();
+        var batch = TakeBatch(out var bytes);
         Exception? failure = null;
+        var began = meter?.Writes.Begin() ?? 0;
         try
         {
             await _write(batch);
@@ -120,6 +122,7 @@ internal sealed class GroupCommit<TWrite>(
             failure = exception is StoreFullException or StoreUnavailableException ? exception : Fail(exception);
         }
 
+        meter?.EndBatch(began, bytes);
         Release(batch, failure);
         foreach (var append in batch)
         {
@@ -142,9 +145,9 @@ internal sealed class GroupCommit<TWrite>(
         _ => new StoreFailedException(failure.Message, failure),
     };
 
-    private List<TWrite> TakeBatch()
+    private List<TWrite> TakeBatch(out long bytes)
     {
-        long bytes = 0;
+        bytes = 0;
         lock (_lock)
         {
             var batch = new List<TWrite>(Math.Min(_queue.Count, UsualBatch));

@@ -50,6 +50,9 @@ public interface INodeStore
     /// <summary>How full its disk is; null if the store does not watch that.</summary>
     internal DiskReserve? Disk => null;
 
+    /// <summary>How long its disk or database takes; null if it has none.</summary>
+    internal DiskMeter? Meter => null;
+
     /// <summary>Asks the store to report when it fails for good, whichever call or background work finds that out.</summary>
     internal void OnFailure(Action<StoreFailedException> report)
     {

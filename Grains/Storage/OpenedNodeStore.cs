@@ -32,6 +32,8 @@ internal sealed class OpenedNodeStore(Func<ValueTask<INodeStore>> open) : INodeS
 
     DiskReserve? INodeStore.Disk => Store.Disk;
 
+    DiskMeter? INodeStore.Meter => Store.Meter;
+
     void INodeStore.OnFailure(Action<StoreFailedException> report) => Store.OnFailure(report);
 
     void INodeStore.Shrink() => Store.Shrink();

@@ -1,3 +1,4 @@
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Telemetry;
@@ -70,10 +71,10 @@ internal sealed class BulkWrite(QuorumWriter writer, DataTarget target, ILogger 
     private Route? RouteOf(int range)
     {
         var homes = _table.HomeReplicas(range, target.Bucket.N);
-        if (_table.Ring.Moves(range) || _peers.HasResigned(homes[0].Node)) return null;
+        if (_table.Ring.Moves(range) || _peers.RoleOf(homes[0].Node) > RoleRank.Holds) return null;
         // As in a read: fallbacks may keep writes for home replicas that were away.
         var probed = target.IsSloppy && homes.Count(_peers.MayLag) > 0 ? homes.AddRange(FallbacksOf(range, homes).Keepers()) : homes;
-        return probed.All(each => _peers.IsReachable(each.Node)) ? new Route(homes, probed) : null;
+        return probed.All(each => _peers.StandingOf(each.Node) < Standing.Far) ? new Route(homes, probed) : null;
     }
 
     private FallbackList FallbacksOf(int range, ImmutableArray<ReplicaReference> homes) =>

@@ -1,5 +1,6 @@
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
+using OrleansKv.Membership;
 
 namespace OrleansKv.Catalog;
 
@@ -67,7 +68,8 @@ internal sealed class CatalogDoubt(Peers peers, RangeCompleteness completeness, 
                 + $"and access keys. No answer came from: {string.Join(", ", absent)}. Start them, or use 'kv recover' if they are lost.",
         };
         // A node that has gone again helps with no request.
-        foreach (var node in _forgetful.Except(forgetful).Where(peers.Nodes.IsAway)) Note(node, isWitness: true);
+        foreach (var node in _forgetful.Except(forgetful))
+            if (peers.StandingOf(node) >= Standing.Away) Note(node, isWitness: true);
         // A forgetful node soon has copies of the writes that a witness took alone.
         if (IsInDoubt) _finding = new(error, [.. witnesses.Length > 0 ? witnesses : forgetful], [.. absent]);
         return error;

@@ -1,5 +1,6 @@
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
+using OrleansKv.Membership;
 using OrleansKv.Ring;
 
 namespace OrleansKv.Catalog;
@@ -26,15 +27,16 @@ internal sealed class CatalogSync(
         {
             if (await Fallible.FailureOfAsync(() => ExchangeAsync(node)) is { } reason) logger.CatalogNotSynced(node, reason);
         });
-        var hasHope = 2 * Members().Count(node => !peers.Nodes.IsAway(node)) > Members().Count();
+        var hasHope = 2 * Members().Count(node => peers.StandingOf(node) < Standing.Away) > Members().Count();
         await WaitAsync(Task.WhenAny(majority.Task, Task.WhenAll(calls.Values)), hasHope ? TimeSpan.MaxValue : grace);
         if (version == 0 && HasMajority() && !confirmed.Task.IsCompleted)
         {
-            var wait = Members().Except(reached).All(peers.Nodes.IsAway) ? grace : 2 * peers.Options.ReplicaTimeout;
+            var areAway = Members().Except(reached).All(node => peers.StandingOf(node) >= Standing.Away);
+            var wait = areAway ? grace : 2 * peers.Options.ReplicaTimeout;
             await WaitAsync(Task.WhenAny(confirmed.Task, Task.WhenAll(calls.Values)), wait);
         }
 
-        var expected = calls.Keys.Where(node => waitsForAll && !peers.Nodes.IsSilent(node) && !IsLate(node)).ToList();
+        var expected = calls.Keys.Where(node => waitsForAll && peers.StandingOf(node) < Standing.Silent && !IsLate(node)).ToList();
         await WaitAsync(Task.WhenAll(expected.Select(node => calls[node])), grace);
         foreach (var node in expected.Except(reached)) _late[node] = (peers.Nodes.AddressOf(node), peers.Time.GetTimestamp());
         var present = Members().Where(reached.Contains).ToLookup(IsWitness);

@@ -2,6 +2,7 @@ using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Identity;
+using OrleansKv.Membership;
 using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 
@@ -201,7 +202,7 @@ internal sealed class RingAgreement(
         var voters = state.Target().Members.Select(static member => member.Node).Except(dead).ToImmutableArray();
         var votes = new List<RingVote>();
         var most = new TaskCompletionSource();
-        await Task.WhenAny(most.Task, Task.WhenAll(voters.Where(voter => !peers.Nodes.IsDown(voter)).Select(async voter =>
+        await Task.WhenAny(most.Task, Task.WhenAll(voters.Where(voter => peers.StandingOf(voter) < Standing.Down).Select(async voter =>
         {
             try
             {
@@ -215,7 +216,7 @@ internal sealed class RingAgreement(
             catch (Exception exception)
             {
                 // Nobody needs the vote of one that is late.
-                if (isOfRing && !most.Task.IsCompleted && !peers.HasResigned(voter)) logger.NoVote(voter, exception.Reason());
+                if (isOfRing && !most.Task.IsCompleted && peers.RoleOf(voter) < RoleRank.Resigned) logger.NoVote(voter, exception.Reason());
                 else logger.CatalogNotSynced(voter, exception.Reason());
             }
         })));

@@ -1,4 +1,5 @@
 using OrleansKv.Coordination;
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Replication;
 using OrleansKv.Ring;
@@ -76,7 +77,7 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
                 for (var i = 0; i < Math.Min(n, layout.ReadList.Length) && Left > TimeSpan.Zero; i++)
                 {
                     var node = layout.ReadList[i];
-                    if (peers.HasResigned(node) && links.IsUp(node) && layout.ReadList.Take(n).Any(MayTakeOver)) continue;
+                    if (peers.RoleOf(node) is > RoleRank.Holds and var role && links.IsUp(node) && HasBetter(layout, role)) continue;
                     var reply = await AskAsync(node, range, layout.Version, peers.Time.GetUtcNow().ToUnixTimeMilliseconds());
                     // The proposer's clock is ahead: it gets the deadline by its own time.
                     if (reply.Status == ConsensusStatus.Late && Left > TimeSpan.Zero)
@@ -130,8 +131,10 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
         private bool AreMostFull(int homes) => Register.AddsValue(operation)
             && _refusals!.Values.Count(static status => status == ConsensusStatus.StoreFull) >= QuorumArithmetic.Majority(homes);
 
-        private bool MayTakeOver(string node) => links.IsUp(node) && !peers.HasResigned(node)
-            && _refusals?.GetValueOrDefault(node) is null or ConsensusStatus.Ok or ConsensusStatus.Conflict;
+        /// <summary>Whether a home replica with a better claim to the role may take the operation.</summary>
+        private bool HasBetter(RangeLayout layout, RoleRank role) => layout.ReadList.Take(n).Any(node =>
+            links.IsUp(node) && peers.RoleOf(node) < role
+            && _refusals?.GetValueOrDefault(node) is null or ConsensusStatus.Ok or ConsensusStatus.Conflict);
 
         private Task<ConsensusReply> AskAsync(string node, int range, long ringVersion, long now)
         {

@@ -1,4 +1,5 @@
 using OrleansKv.Coordination;
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.Consensus;
@@ -42,6 +43,9 @@ internal sealed class Term
 
     /// <summary>The highest ballot of another proposer that this term has met; 0 for none.</summary>
     public long Rival { get; private set; }
+
+    /// <summary>To store a state again then costs less than to wait for all acceptors.</summary>
+    private bool HasLateAcceptor => _quorums.Nodes.Skip(1).Any(node => _peers.StandingOf(node).IsLate());
 
     /// <summary>Takes unused ballots and returns the first. Null if the term has too few left, which ends it.</summary>
     public long? Take(int count)
@@ -105,7 +109,7 @@ internal sealed class Term
 
         var round = Begin(query with { Known = own.Ballot });
         if (await round.Task is not ConsensusStatus.Ok and var failure) return new Found(failure);
-        if (!_moves && round.Same == round.Yes && onlyReads(own.Accepted))
+        if (!_moves && round.Same == round.Yes && !HasLateAcceptor && onlyReads(own.Accepted))
             await Waits.EndsWithinAsync(round.AllReplied, _peers.Options.ReplicaTimeout / 2, _peers.Time);
         // A later state may have reached all replicas and been reaped between two answers. The earlier one would then pass for the last.
         if (round.IsMissingSomewhere && (own.Accepted ?? round.Highest) is not null && _range.Acceptor.Confirmations > confirmations + 1)

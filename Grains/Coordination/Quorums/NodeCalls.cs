@@ -26,6 +26,9 @@ internal sealed class NodeCalls(CoordinationOptions options, long stoodInForAt =
     /// <summary>The writes that the node mints or proposes. Its orderly stop waits for them.</summary>
     public WorkUnderWay Entrusted { get; } = new(int.MaxValue, long.MaxValue);
 
+    /// <summary>Whether this node's probes have lately waited much longer for the node than for others.</summary>
+    public bool IsSlow { get; set; }
+
     /// <summary>The latency of answers with small values or none, or of those with large ones.</summary>
     public ReadLatency Latency(bool isLarge) => isLarge ? _large : _small;
 

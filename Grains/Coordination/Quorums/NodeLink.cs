@@ -65,7 +65,7 @@ internal sealed class NodeLink(
         {
             // After an idle time, gossip knows better. Calls under way get a ping first: to end them leaves their outcome unknown.
             if (!_isPinging && _calls.Count == 0 && !(Now - _knownAt < 2 * options.ReplicaTimeout))
-                _failure = nodes.IsSilent(node) ? CallFailed.TimedOut : null;
+                _failure = nodes.ContactWith(node) >= Standing.Silent ? CallFailed.TimedOut : null;
             if (_failure is null) return true;
         }
         _ = PingAsync(PingInterval);
@@ -84,7 +84,7 @@ internal sealed class NodeLink(
         TaskCompletionSource<CallFailed?> answer;
         lock (_lock)
         {
-            if (Now < _proveAgainAt || nodes.IsAway(node)) return false;
+            if (Now < _proveAgainAt || nodes.ContactWith(node) >= Standing.Away) return false;
             (_proveAgainAt, _proof) = (Now + options.ReplicaTimeout, (answer = new()).Task);
         }
         _ = PingOnceAsync(answer);
@@ -98,7 +98,7 @@ internal sealed class NodeLink(
         Task proof;
         TimeSpan left;
         lock (_lock) (proof, left) = (_proof, _proveAgainAt - Now);
-        if (!nodes.IsSilent(node)) await Waits.EndsWithinAsync(proof, Waits.Whole(left), time);
+        if (nodes.ContactWith(node) < Standing.Silent) await Waits.EndsWithinAsync(proof, Waits.Whole(left), time);
         return IsProven();
     }
 

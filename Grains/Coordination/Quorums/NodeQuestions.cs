@@ -1,5 +1,6 @@
 using OrleansKv.AntiEntropy;
 using OrleansKv.Listing;
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Storage;
 
@@ -44,7 +45,7 @@ internal static class NodeQuestions
         where TGrain : IGrainWithStringKey
     {
         var answers = new Dictionary<string, T>(StringComparer.Ordinal);
-        await Task.WhenAll(nodes.Where(node => node == peers.Node || !peers.Nodes.IsAway(node)).Select(async node =>
+        await Task.WhenAll(nodes.Where(node => node == peers.Node || peers.StandingOf(node) < Standing.Away).Select(async node =>
         {
             try
             {

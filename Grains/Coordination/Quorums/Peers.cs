@@ -21,6 +21,7 @@ internal sealed record Peers(
         new(StringComparer.Ordinal) { [Zone.Node] = new NodeCalls(Options, stoodInForAt: Time.GetTimestamp()) };
     private readonly ConcurrentDictionary<int, ReplicaReference> _own = new();
     private volatile ReplicaTable? _replicas;
+    private long _tenure = Time.GetUtcNow().UtcTicks;
 
     public DeletionTable Deletions { get; } = Deletions ?? new();
 
@@ -32,13 +33,36 @@ internal sealed record Peers(
     public bool IsFirstMember =>
         Ring.Snapshot.State.Target().Members.FirstOrDefault(member => member.Node == Node || IsReachable(member.Node))?.Node == Node;
 
-    /// <summary>True for a node that is worth a call: it has a silo, answers what it is asked, and nothing is heard against it.</summary>
-    public bool IsReachable(string node) =>
-        Nodes.IsActive(node) && !Nodes.IsSilent(node) && Members.IsReachable(node) && !CallsTo(node).Unanswered.IsFull
-        && (!Nodes.Resigned.IsStopping(node) || node == Node);
+    /// <summary>
+    /// Rises when the node hands over its roles, and when it takes them back. A mint lock's permissions last for one tenure. It begins
+    /// with a higher number in each process.
+    /// </summary>
+    public long Tenure => Volatile.Read(ref _tenure);
 
-    /// <summary>True for a node that should neither mint nor propose, because it stops or has not caught up since.</summary>
-    public bool HasResigned(string node) => Nodes.Resigned.Contains(node, Time);
+    /// <summary>Whether this node's requests should use other replicas than its own.</summary>
+    public bool SparesOwnDisk => PeerRanks.SparesOwnDisk(ConditionOf(Node));
+
+    /// <summary>The one view of a peer: gossip, its report of itself, and this node's calls to it.</summary>
+    public Standing StandingOf(string node)
+    {
+        var calls = CallsTo(node);
+        var isDoubtful = !Members.IsReachable(node) || calls.Unanswered.IsFull || (node != Node && Nodes.Resigned.IsStopping(node));
+        var condition = node != Node || SparesOwnDisk ? ConditionOf(node) : null;
+        return PeerRanks.Of(Nodes.ContactWith(node), isDoubtful, condition, calls.IsSlow);
+    }
+
+    /// <summary>True for a node that is worth a call, even if it is slow: it answers, and nothing is heard against it.</summary>
+    public bool IsReachable(string node) => StandingOf(node) < Standing.Doubtful;
+
+    /// <summary>The first home replica of the best rank mints and proposes.</summary>
+    public RoleRank RoleOf(string node) => PeerRanks.RoleOf(Nodes.Resigned.Contains(node, Time), ConditionOf(node));
+
+    public NodeCondition? ConditionOf(string node) => Members.Current.Find(node)?.Record.Facts.Condition;
+
+    /// <summary>False for a node of an earlier release, and for one that gossip has not heard of yet.</summary>
+    public bool HasCheckups(string node) => Members.Current.Find(node)?.Record.Facts.HasCheckups == true;
+
+    public long BeginTenure() => Interlocked.Increment(ref _tenure);
 
     /// <summary>True for a node that was away a moment ago, has restarted or has refuted a suspicion.</summary>
     public bool MayLag(ReplicaReference home) =>
@@ -46,10 +70,10 @@ internal sealed record Peers(
 
     /// <summary>True for a home replica that is to be asked. A suspected or silent one is, unless fallbacks make up for it.</summary>
     public bool IsWorthAsking(string node, FallbackList? fallbacks, int needed) =>
-        IsReachable(node) || (!Nodes.IsDown(node) && !CallsTo(node).Unanswered.IsFull && fallbacks?.AreEnough(needed) != true);
+        IsReachable(node) || (StandingOf(node) < Standing.Down && !CallsTo(node).Unanswered.IsFull && fallbacks?.AreEnough(needed) != true);
 
     /// <summary>The nodes of the ring, and the others that are not away. A spare that was killed keeps its active silo for good.</summary>
-    public IEnumerable<string> MembersAndSpares => Replicas.Ring.Nodes.Union(Nodes.Names.Where(node => !Nodes.IsAway(node)));
+    public IEnumerable<string> MembersAndSpares => Replicas.Ring.Nodes.Union(Nodes.Names.Where(node => StandingOf(node) < Standing.Away));
 
     /// <summary>This node's name.</summary>
     public string Node => Zone.Node;

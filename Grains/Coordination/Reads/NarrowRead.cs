@@ -1,3 +1,4 @@
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Versioning;
@@ -112,33 +113,40 @@ internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
         return patience;
     }
 
-    /// <summary>This node's own replica, then those that are about as fast as the fastest of the others, by turns, then the rest.</summary>
+    /// <summary>
+    /// The replicas of the best standing. Among those, this node's own, then the ones that are about as fast as the fastest of the others,
+    /// by turns, then the rest.
+    /// </summary>
     private ImmutableArray<ReplicaReference> Choose(ImmutableArray<ReplicaReference> homes, int count, uint turn)
     {
+        Span<(Standing Standing, int Speed, int Turn, int Place)> ranks = stackalloc (Standing, int, int, int)[homes.Length];
         var (own, fastest) = (-1, TimeSpan.MaxValue);
         for (var i = 0; i < homes.Length; i++)
         {
+            ranks[i] = (_peers.StandingOf(homes[i].Node), 0, 0, i);
             if (homes[i].Node == _peers.Node) own = i;
-            else if (homes[i].Calls.Latency(isLarge: false).Median is var median && median < fastest) fastest = median;
+            else if (MedianOf(i) is var median && median < fastest && ranks[i].Standing == Standing.Well) fastest = median;
         }
 
-        var chosen = ImmutableArray.CreateBuilder<ReplicaReference>(count);
-        if (own >= 0) chosen.Add(homes[own]);
-        var others = homes.Length - chosen.Count;
+        var others = own < 0 ? homes.Length : homes.Length - 1;
         // A read that joins a batch costs no message.
         for (var i = 0; i < homes.Length; i++)
-            if (i != own && homes[i].IsGathering) turn = (uint)(own >= 0 && i > own ? i - 1 : i);
-        foreach (var isSlow in (ReadOnlySpan<bool>)[false, true])
+            if (i != own && homes[i].IsGathering) turn = (uint)AmongOthers(i);
+        for (var i = 0; i < homes.Length; i++)
         {
-            for (var i = 0; i < others && chosen.Count < count; i++)
-            {
-                var place = (int)((turn + (uint)i) % (uint)others);
-                var home = homes[own >= 0 && place >= own ? place + 1 : place];
-                if (home.Calls.Latency(isLarge: false).Median > fastest * 2 == isSlow) chosen.Add(home);
-            }
+            if (i == own) continue;
+            ranks[i].Speed = MedianOf(i) / 2 > fastest ? 2 : 1;
+            ranks[i].Turn = (AmongOthers(i) + others - (int)(turn % others)) % others;
         }
 
+        ranks.Sort();
+        var chosen = ImmutableArray.CreateBuilder<ReplicaReference>(count);
+        foreach (var rank in ranks[..count]) chosen.Add(homes[rank.Place]);
         return chosen.MoveToImmutable();
+
+        TimeSpan MedianOf(int place) => homes[place].Calls.Latency(isLarge: false).Median;
+
+        int AmongOthers(int place) => own >= 0 && place > own ? place - 1 : place;
     }
 
     /// <summary>Null when the replica fails: the read of all home replicas finds out what there is to say of it.</summary>

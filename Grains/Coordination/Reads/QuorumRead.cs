@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Versioning;
@@ -185,12 +186,13 @@ internal sealed partial class QuorumRead
     private int ChooseSource()
     {
         if (_homes.Length < 2 || !_isLarge) return -1;
-        var source = -1;
+        var (source, best) = (-1, default((Standing, TimeSpan)));
         for (var i = 0; i < _homes.Length; i++)
         {
             var latency = _homes[i].Calls.Latency(isLarge: true);
             if (latency.P99 is null || !Quorum.Counts(i) || !_peers.IsWorthAsking(_homes[i].Node, _fallbacks, Quorum.Needed)) continue;
-            if (source < 0 || latency.Median < _homes[source].Calls.Latency(isLarge: true).Median) source = i;
+            var rank = (_peers.StandingOf(_homes[i].Node), latency.Median);
+            if (source < 0 || rank.CompareTo(best) < 0) (source, best) = (i, rank);
         }
         return source;
     }
@@ -205,11 +207,16 @@ internal sealed partial class QuorumRead
         var table = peers.Replicas;
         var homes = table.HomeReplicas(KeySpace.RangeOf(target.Key.Bucket, target.Key.Key, table.Ring.KeyRanges), target.Bucket.N);
         var minters = new List<ReplicaReference>(homes.Length);
-        foreach (var home in homes)
+        foreach (var role in (ReadOnlySpan<RoleRank>)[RoleRank.Holds, RoleRank.Far, RoleRank.Yields, RoleRank.Resigned])
         {
-            var isMinter = peers.IsReachable(home.Node);
-            foreach (var earlier in minters) isMinter &= table.ZoneOf(earlier) != table.ZoneOf(home);
-            if (isMinter) minters.Add(home);
+            foreach (var home in homes)
+            {
+                var isMinter = peers.RoleOf(home.Node) == role && peers.IsReachable(home.Node);
+                // Its zone's writes are minted elsewhere now.
+                if (isMinter && role == RoleRank.Yields) isMinter = peers.ConditionOf(home.Node) is not { Handover: > 0 };
+                foreach (var earlier in minters) isMinter &= table.ZoneOf(earlier) != table.ZoneOf(home);
+                if (isMinter) minters.Add(home);
+            }
         }
 
         return minters.Count > 1 ? [.. CollectionsMarshal.AsSpan(minters)[1..]] : [];

@@ -3,6 +3,7 @@ using OrleansKv.Catalog;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Membership;
 using OrleansKv.Telemetry;
 using OrleansKv.Versioning;
 
@@ -116,9 +117,10 @@ internal sealed class RangeReplicas(
         }
 
         // One that is merely suspected, or was away a moment ago, is asked where it takes its answer.
-        var homes = Homes.Where(home => Counts(home) && !peers.Nodes.IsDown(home.Node))
+        var homes = Homes.Where(home => Counts(home) && peers.StandingOf(home.Node) < Standing.Down)
             .OrderByDescending(home => peers.IsReachable(home.Node)).ThenBy(home => home.Calls.MayLag(peers.Time))
-            .ThenByDescending(home => home.Node == peers.Node).ThenBy(static home => home.Calls.Latency(isLarge: false).Median).ToList();
+            .ThenBy(home => peers.StandingOf(home.Node)).ThenByDescending(home => home.Node == peers.Node)
+            .ThenBy(static home => home.Calls.Latency(isLarge: false).Median).ToList();
         foreach (var home in Homes.Where(Counts).Except(homes)) Failed(home.Node, ReplicaStatus.Down, null);
         var asked = homes.Take(Needed.Count).Select(home => AskAsync(home, request, withCells, isHome: true)).ToList();
         await Waits.EndsWithinAsync(Task.WhenAll(asked), Patience, peers.Time);

@@ -1,3 +1,4 @@
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
@@ -16,7 +17,7 @@ internal sealed class MintLock(int range, Peers peers) : IMintLock
 
     private readonly Turns _turns = new();
     private readonly Dictionary<string, Permission> _permissions = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, SiloAddress?> _askers = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (SiloAddress? Silo, long Tenure)> _askers = new(StringComparer.Ordinal);
 
     /// <summary>Who last said that it may have more. It outlasts a permission, for the writes that were let in under that.</summary>
     private readonly HashSet<string> _ahead = new(StringComparer.Ordinal);
@@ -27,9 +28,14 @@ internal sealed class MintLock(int range, Peers peers) : IMintLock
     private Task _acquiring = Task.CompletedTask;
     private long _highestTicket;
     private long _ticket;
+    private long _repairedIn;
     private TimeSpan? _mintedAt;
 
-    public bool IsRepaired { get; set; }
+    public bool IsRepaired
+    {
+        get => _repairedIn == peers.Tenure;
+        set => _repairedIn = value ? peers.Tenure : 0;
+    }
 
     private TimeSpan Now => peers.Time.GetElapsedTime(0);
 
@@ -39,6 +45,7 @@ internal sealed class MintLock(int range, Peers peers) : IMintLock
     public async Task<WriteReply> MintAsync(WriteCommand command, Func<WriteCommand, Task<WriteReply>> mint)
     {
         await _turns;
+        var began = Now;
         if (_acquiring.IsCompleted && Array.Exists(Rivals(), IsToBeAsked)) _acquiring = AcquireAsync();
         var (ended, acquiring) = (new TaskCompletionSource(), _acquiring);
         _writes.Add(ended.Task, acquiring);
@@ -47,7 +54,9 @@ internal sealed class MintLock(int range, Peers peers) : IMintLock
             await acquiring;
             // No read comes before a custom merge, so it cannot do without the writes that this node missed while it was away.
             var asksAll = !IsRepaired && command.Conflict == ConflictPolicy.Merge;
-            if (asksAll || _ahead.Count > 0) command = await CatchUpAsync(command, asksAll);
+            // A silent replica gets its time once, or the coordinator would give this one up too.
+            var wait = Waits.Whole(TimeSpan.FromTicks(Math.Max((Patience - (Now - began)).Ticks, Patience.Ticks / 5)));
+            if (asksAll || _ahead.Count > 0) command = await CatchUpAsync(command, asksAll, wait);
             return await mint(command);
         }
         finally
@@ -58,14 +67,14 @@ internal sealed class MintLock(int range, Peers peers) : IMintLock
         }
     }
 
-    public async Task<bool> YieldAsync(string node, long ticket)
+    public async Task<bool> YieldAsync(string node, long ticket, long tenure)
     {
         await _turns;
         _highestTicket = Math.Max(_highestTicket, ticket);
         // A request waits only for earlier ones, so there is no deadlock.
         if (_ticket < ticket || (_ticket == ticket && string.CompareOrdinal(peers.Node, node) < 0)) await _acquiring;
         _permissions.Remove(node);
-        _askers[node] = peers.Nodes.AddressOf(node);
+        _askers[node] = (peers.Nodes.AddressOf(node), tenure);
         var writes = Task.WhenAll(_writes.Where(static write => write.Value.IsCompleted).Select(static write => write.Key));
         return !await Waits.EndsWithinAsync(writes, Patience, peers.Time) || Now - _mintedAt < peers.Options.CatchUpTime;
     }
@@ -81,13 +90,20 @@ internal sealed class MintLock(int range, Peers peers) : IMintLock
         return _rivals.Value.Nodes;
     }
 
-    /// <summary>A node that still catches up is slow to answer. It has minted nothing, unless it has asked for the lock.</summary>
-    private bool MayMint(string node) => peers.Links.To(node).IsUp()
-        && (!peers.HasResigned(node) || peers.Nodes.Resigned.IsStopping(node)
-            || Equals(_askers.GetValueOrDefault(node), peers.Nodes.AddressOf(node)));
+    /// <summary>
+    /// A node that still catches up, or has handed over its roles, is slow to answer. It holds no permission and mints nothing, unless it
+    /// has asked for the lock since.
+    /// </summary>
+    private bool MayMint(string node)
+    {
+        if (!peers.Links.To(node).IsUp()) return false;
+        var (silo, tenure) = _askers.GetValueOrDefault(node);
+        if (peers.ConditionOf(node)?.Handover is > 0 and var handover) return tenure >= handover;
+        return peers.RoleOf(node) < RoleRank.Resigned || peers.Nodes.Resigned.IsStopping(node) || Equals(silo, peers.Nodes.AddressOf(node));
+    }
 
     private bool IsToBeAsked(string node) =>
-        (_permissions.GetValueOrDefault(node) is not { } held || Now >= held.Until) && MayMint(node);
+        (_permissions.GetValueOrDefault(node) is not { } held || Now >= held.Until || held.Tenure != peers.Tenure) && MayMint(node);
 
     private async Task AcquireAsync()
     {
@@ -99,26 +115,27 @@ internal sealed class MintLock(int range, Peers peers) : IMintLock
 
     private async Task AskAsync(string node)
     {
-        var permission = _permissions[node] = new Permission { Until = Now + peers.Options.ReplicaTimeout + Patience };
+        var permission = _permissions[node] = new Permission(peers.Tenure) { Until = Now + peers.Options.ReplicaTimeout + Patience };
         var link = peers.Links.To(node);
         if (!await link.ProveAsync()) return;
-        if (await link.CallAsync(new YieldCall(peers.Node, range, _ticket), peers.Options.RequestTimeout) is not RoleReply reply) return;
+        var call = new YieldCall(peers.Node, range, _ticket) { Tenure = permission.Tenure };
+        if (await link.CallAsync(call, peers.Options.RequestTimeout) is not RoleReply reply) return;
         if (reply.IsAhead) _ahead.Add(node);
         else _ahead.Remove(node);
         permission.Until = reply.IsAhead ? permission.Until + peers.Options.CatchUpTime : TimeSpan.MaxValue;
     }
 
     /// <summary>The coordinator has read before the lock came here, and may have missed the last holder's last version.</summary>
-    private async Task<WriteCommand> CatchUpAsync(WriteCommand command, bool asksAll)
+    private async Task<WriteCommand> CatchUpAsync(WriteCommand command, bool asksAll, TimeSpan wait)
     {
         // A version that no replica refuses as stale: what they hold counts by any ring.
         var sets = await Task.WhenAll(Rivals().Where(node => (asksAll || _ahead.Contains(node)) && MayMint(node))
-            .Select(node => peers.Replicas.Fallback(range, node).ReadBesideAsync(command.Key, long.MaxValue, Patience, peers.Time)));
+            .Select(node => peers.Replicas.Fallback(range, node).ReadBesideAsync(command.Key, long.MaxValue, wait, peers.Time)));
         var known = sets.Aggregate(command.Known ?? VersionSet.Empty, (all, set) => VersionSets.Sync(all, set, command.Conflict));
         return command with { Known = known };
     }
 
-    private sealed class Permission
+    private sealed record Permission(long Tenure)
     {
         /// <summary>When a replica that was ahead, or gave no answer, is asked again.</summary>
         public TimeSpan Until { get; set; }

@@ -94,9 +94,15 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
     {
         peers.Nodes.Resigned.Add(call.From.Node, call.From.Generation);
         _resigned.Add(call.From.Node);
-        var (began, entrusted) = (peers.Time.GetTimestamp(), peers.CallsTo(call.From.Node).Entrusted);
-        while (entrusted.Pieces > 0 && peers.Time.GetElapsedTime(began) < LongestStep) await Task.Delay(Poll, peers.Time);
+        await AwaitEntrustedAsync(call.From.Node);
         return ConsensusReply.Ok;
+    }
+
+    /// <summary>Waits for the writes that this node has given to another one as their minter or proposer.</summary>
+    public async Task AwaitEntrustedAsync(string node)
+    {
+        var (began, entrusted) = (peers.Time.GetTimestamp(), peers.CallsTo(node).Entrusted);
+        while (entrusted.Pieces > 0 && peers.Time.GetElapsedTime(began) < LongestStep) await Task.Delay(Poll, peers.Time);
     }
 
     /// <summary>Answers whether the returning node should wait before it takes its roles back.</summary>
@@ -124,7 +130,7 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
             // A node that restarts behind a partition must not wait until gossip suspects the others.
             if (call is ReturnCall && _answeredAt is { } at && peers.Time.GetElapsedTime(at) >= LongestStep && !link.HasAnswered)
                 return true;
-            if (!await link.ProveAsync()) return peers.Nodes.IsAway(node);
+            if (!await link.ProveAsync()) return peers.StandingOf(node) >= Standing.Away;
             _answeredAt ??= peers.Time.GetTimestamp();
             if (await link.CallAsync(call, LongestStep) is not RoleReply reply) return false;
             _hadResigned = reply.HadResigned || _hadResigned == true;

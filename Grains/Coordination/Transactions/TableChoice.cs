@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 
@@ -24,6 +25,7 @@ internal sealed class TableChoice(Peers peers, ConsensusCalls links)
     /// <summary>The first table that this node proposes for. All its transactions then share rounds, and save messages.</summary>
     public int? Own(int n)
     {
+        if (peers.RoleOf(peers.Node) > RoleRank.Holds) return null;
         var ring = peers.Ring.Snapshot;
         for (var range = 0; range < ring.KeyRanges; range++)
         {

@@ -1,3 +1,4 @@
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
@@ -73,7 +74,7 @@ internal sealed class LateMints(
         var repair = new MergeCommand(
             target.Key, new VersionSet(context, siblings), target.Bucket.Conflict, peers.Replicas.Ring.VersionOf(range));
         foreach (var replica in replicas)
-            if (!peers.Nodes.IsDown(replica.Node)) repairs.Start(replica, repair, yields: false);
+            if (peers.StandingOf(replica.Node) < Standing.Down) repairs.Start(replica, repair, yields: false);
     }
 
     private static VersionedValue VersionOf(WriteReply minted) => minted.Set!.Siblings.First(sibling => sibling.Dot == minted.Dot);

@@ -1,3 +1,4 @@
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Versioning;
@@ -66,10 +67,10 @@ internal sealed class QuorumWrite
         else if (!_quorum.IsWithinReach()) return await MissedAsync("Too few of the key's replicas are up; nothing was written.", syncWait);
 
         var minter = (Minter)Math.Max((int)_policy.MinterOf(_target), (int)MinterOfRequest());
-        var (first, storesFirst) = (minter == Minter.Nearest ? OwnPlace() : 0, minter >= Minter.FirstDurably);
+        var (own, storesFirst) = (minter == Minter.Nearest ? OwnPlace() : -1, minter >= Minter.FirstDurably);
         // The read before a condition waits for the minter of every zone.
         var isInZone = _quorum.IsLocal && minter < Minter.FirstOfAllZones && HasRoomFor(_quorum.Homes.DistinctBy(_table.ZoneOf).Count());
-        while (_minted is null && _quorum.IsWithinReach() && NextMinter(first, isInZone) is >= 0 and var i)
+        while (_minted is null && _quorum.IsWithinReach() && NextMinter(own, isInZone) is >= 0 and var i)
         {
             var wait = Waits.Replica(_peers, _target.Deadline);
             var content = _mayBeMinted ? _policy.Repeat(_intent.Content) : _intent.Content;
@@ -149,25 +150,30 @@ internal sealed class QuorumWrite
         place < _table.HomeReplicas(_range, _target.Bucket.N).Length && _table.IsLocal(_places[place].Replica.Node);
 
     /// <summary>The place that is asked to mint next; -1 if none is left. Of equal ones the earlier in the preference list wins.</summary>
-    private int NextMinter(int first, bool isInZone)
+    private int NextMinter(int own, bool isInZone)
     {
-        var next = -1;
+        var (next, best) = (-1, default((bool, bool, RoleRank, bool, RoleRank)));
         for (var i = 0; i < _places.Count; i++)
-            if (_quorum.IsOpen(i) && (next < 0 || Rank(i).CompareTo(Rank(next)) < 0)) next = i;
-        return next;
+        {
+            if (!_quorum.IsOpen(i)) continue;
+            var node = _places[i].Replica.Node;
+            var (role, isNear) = (_peers.RoleOf(node), isInZone ? IsInZone(i) : i == own);
+            // A far replica is near to its own zone, and a stalling one delays its own requests anyway.
+            var claim = isNear && role < (isInZone ? RoleRank.Yields : RoleRank.Resigned) ? RoleRank.Holds : role;
+            // A silent node would cost each write a time-out, and each fallback that mints takes room in the key's vector.
+            var rank = (_peers.StandingOf(node) >= Standing.Silent, i >= _homes, claim, !isNear, role);
+            if (next < 0 || rank.CompareTo(best) < 0) (next, best) = (i, rank);
+        }
 
-        // A silent node would cost each write a time-out, and each fallback that mints takes room in the key's vector.
-        (bool IsSilent, bool IsFallback, bool HasResigned, bool IsOther) Rank(int i) => (
-            _peers.Nodes.IsSilent(_places[i].Replica.Node), i >= _homes, _peers.HasResigned(_places[i].Replica.Node),
-            isInZone ? !IsInZone(i) : i != first);
+        return next;
     }
 
-    /// <summary>The place of this node's replica, which mints without a message. The first place if the node has none.</summary>
+    /// <summary>The place of this node's replica, which mints without a message; -1 if the node has none, or spares its disk.</summary>
     private int OwnPlace()
     {
         for (var i = 0; i < _homes; i++)
-            if (_places[i].Replica.Node == _peers.Node) return i;
-        return 0;
+            if (_places[i].Replica.Node == _peers.Node) return _peers.SparesOwnDisk ? -1 : i;
+        return -1;
     }
 
     /// <summary>Goes on by the ring of the replicas that go by another one, unless it is not known whether a version was minted.</summary>

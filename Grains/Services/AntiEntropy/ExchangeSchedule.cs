@@ -1,4 +1,5 @@
 using OrleansKv.Coordination;
+using OrleansKv.Membership;
 using OrleansKv.Ring;
 using OrleansKv.Transfer;
 
@@ -75,12 +76,13 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
         return Round = new RepairRoundStatus(id, part.Count, 0, 0, 0, 0);
     }
 
-    /// <summary>Takes the next pair whose exchange is to begin now; null when there is none.</summary>
-    public ExchangePair? TakeNext(TimeSpan now, Func<string, bool> isUp)
+    /// <summary>Takes the next pair whose exchange is to begin now; null when there is none. Sick and far peers come last.</summary>
+    public ExchangePair? TakeNext(TimeSpan now, Func<string, Standing> standingOf)
     {
         ExchangePair? next = null;
         var running = _pairs.Where(static pair => pair.Running is not null).Select(static pair => pair.Range).ToHashSet();
-        var down = Array.FindAll(_peers, peer => !isUp(peer));
+        var down = Array.FindAll(_peers, peer => standingOf(peer) >= Standing.Doubtful);
+        var late = Array.FindAll(_peers, peer => standingOf(peer).IsLate());
         foreach (var pair in _pairs)
         {
             // One at a time: two would bring the same.
@@ -93,7 +95,8 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
             }
 
             if (!pair.IsInRound && pair.Due > now) continue;
-            if (next is null || IsBefore(pair, next)) next = pair;
+            var isLate = late.Contains(pair.Peer);
+            if (next is null || (isLate == late.Contains(next.Peer) ? IsBefore(pair, next) : !isLate)) next = pair;
         }
 
         if (next is not null) next.Running = new ExchangeResult();

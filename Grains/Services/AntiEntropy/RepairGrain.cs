@@ -41,7 +41,7 @@ public sealed class RepairGrain(
     {
         if (percent is < 1 or > 100) throw new ArgumentOutOfRangeException(nameof(percent), percent, "The pace is 1 to 100 percent.");
         // Also nodes that leave, or are about to join.
-        var all = ring.Snapshot.Nodes.Union(nodes.Names.Where(node => !nodes.IsAway(node)));
+        var all = ring.Snapshot.Nodes.Union(nodes.Names.Where(node => nodes.ContactWith(node) < Standing.Away));
         var asked = await AskAsync(asked: all, ask: async grain =>
         {
             if ((await grain.GetSummaryAsync()).Transfer is null) return false;
@@ -61,7 +61,7 @@ public sealed class RepairGrain(
         Func<IAntiEntropyGrain, ValueTask<T>> ask, IEnumerable<string>? asked = null) =>
         Task.WhenAll((asked ?? ring.Snapshot.Ring.Members.Select(static member => member.Node)).Select(async node =>
         {
-            if (nodes.IsAway(node) || nodes.Resigned.IsStopping(node)) return (node, default(T), "the node is down");
+            if (nodes.ContactWith(node) >= Standing.Away || nodes.Resigned.IsStopping(node)) return (node, default(T), "the node is down");
             try
             {
                 var call = ask(GrainFactory.GetGrain<IAntiEntropyGrain>(node)).AsTask();

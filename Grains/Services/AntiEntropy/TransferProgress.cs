@@ -1,4 +1,5 @@
 using OrleansKv.Coordination;
+using OrleansKv.Membership;
 using OrleansKv.Ring;
 using OrleansKv.Telemetry;
 using OrleansKv.Transfer;
@@ -41,8 +42,8 @@ internal sealed class TransferProgress(Peers peers, TransferPace pace)
         var isBehind = ranges.Sum(static range => range.Sum(static pair => pair.OutOfDate + (pair.Running?.Differing ?? 0))) >= ManyKeys;
         var behind = RangesWhere(range => isBehind && range.All(static pair => pair.LastSuccess is null));
         var fetched = RangesWhere(range => range.Any(fills) || behind.Contains(range.Key));
-        var degraded = RangesWhere(range => range.Any(pair => peers.Nodes.IsAway(pair.Peer))
-            && range.All(pair => peers.Nodes.IsAway(pair.Peer) || string.CompareOrdinal(peers.Node, pair.Peer) < 0));
+        var degraded = RangesWhere(range => range.Any(pair => peers.StandingOf(pair.Peer) >= Standing.Away)
+            && range.All(pair => peers.StandingOf(pair.Peer) >= Standing.Away || string.CompareOrdinal(peers.Node, pair.Peer) < 0));
         _awaited = node.Paused ? [] : RangesWhere(range => range.All(fills) || behind.Contains(range.Key));
 
         var lacking = fetched.Union(degraded).ToList();

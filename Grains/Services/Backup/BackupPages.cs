@@ -6,6 +6,7 @@ using OrleansKv.Configuration;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
 using OrleansKv.Transfer;
@@ -64,7 +65,7 @@ internal sealed class BackupPages(Peers peers, BucketLookup buckets, ILogger<Bac
     {
         var silo = peers.Nodes.AddressOf(node);
         var isLate = _late.TryGetValue(node, out var late) && Equals(late.Silo, silo) && peers.Time.GetElapsedTime(late.At) < SkippedFor;
-        if (isLate || (node != peers.Node && (silo is null || peers.Nodes.IsSilent(node)))) return null;
+        if (isLate || (node != peers.Node && peers.StandingOf(node) >= Standing.Silent)) return null;
         try
         {
             return await peers.Grains.Replica<IReplicaBackupGrain>(cursor.Range, node)

@@ -1,4 +1,5 @@
 using OrleansKv.Coordination;
+using OrleansKv.Membership;
 
 namespace OrleansKv.Changes;
 
@@ -11,12 +12,13 @@ internal sealed class JournalCalls(Peers peers, ILogger<JournalGrain> logger)
     public bool IsUp(string node) => node == peers.Node || peers.IsReachable(node);
 
     /// <summary>
-    /// The default if the node does not answer. A node that has failed is not waited for while all others are well, so that it does not
-    /// delay each page until gossip suspects it.
+    /// The default if the node does not answer. A node that has failed or is sick is not waited for while all others are well, so that it
+    /// does not delay each page.
     /// </summary>
     public async Task<T?> AskAsync<T>(string node, FeedQuery query, Func<IJournalGrain, ValueTask<T>> ask)
     {
         if (!IsUp(node)) return default;
+        if (peers.StandingOf(node) == Standing.Sick && CanSpare(node, query.Properties)) return default;
         if (!_failing.TryGetValue(node, out var probe) || !CanSpare(node, query.Properties)) return await CallAsync(node, ask);
         if (probe.IsCompleted) _failing[node] = CallAsync(node, ask);
         return default;
@@ -27,7 +29,7 @@ internal sealed class JournalCalls(Peers peers, ILogger<JournalGrain> logger)
         () => call().AsTask().WaitAsync(wait + peers.Options.ReplicaTimeout, peers.Time), reason => logger.JournalNotRead(node, reason));
 
     private bool CanSpare(string node, BucketProperties bucket) => peers.Ring.Snapshot.ReplicasOf(bucket.N) > 2
-        && peers.Ring.Snapshot.Nodes.All(other => other == node || (IsUp(other) && !_failing.ContainsKey(other)));
+        && peers.Ring.Snapshot.Nodes.All(other => other == node || (peers.StandingOf(other) < Standing.Sick && !_failing.ContainsKey(other)));
 
     private async Task<T?> CallAsync<T>(string node, Func<IJournalGrain, ValueTask<T>> ask)
     {

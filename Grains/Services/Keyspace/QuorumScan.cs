@@ -1,5 +1,6 @@
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.Redis;
@@ -41,12 +42,14 @@ internal sealed class QuorumScan(Peers peers, NodeLinks links, string bucket, in
     public async Task<(List<RangeVotes> Ranges, long Next)?> AskAsync(long from, long to, int maxKeys, ScanDetail detail)
     {
         var (began, first) = (peers.Time.GetTimestamp(), ScanPosition.RangeOf(from));
+        var sparesLate = true;
         do
         {
             var layouts = Enumerable.Range(first, Math.Min(MaxRanges, ScanPosition.RangeOf(to) - first))
                 .Select(peers.Ring.Snapshot.LayoutOf).ToList();
             var call = new ScanCall(bucket, n, from, [.. layouts.Select(static layout => layout.Version)], maxKeys, detail);
-            var nodes = layouts.SelectMany(layout => layout.ReadList.Take(n)).Distinct().ToList();
+            var nodes = layouts.SelectMany(layout => layout.ReadList.Take(n)).Distinct()
+                .Where(node => !sparesLate || !peers.StandingOf(node).IsLate()).ToList();
             var (held, next) = (new Dictionary<(string Node, int Range), ScannedRange>(), ScanPosition.Of(first + layouts.Count));
             foreach (var (node, reply) in nodes.Zip(await Task.WhenAll(nodes.Select(node => CallAsync(node, call)))))
             {
@@ -61,9 +64,10 @@ internal sealed class QuorumScan(Peers peers, NodeLinks links, string bucket, in
             var lacking = ranges.FindIndex(static votes => votes.Answers.Count < votes.Majority);
             if (lacking != 0) return lacking < 0 ? (ranges, next) : (ranges[..lacking], ScanPosition.Of(first + lacking));
 
+            sparesLate = false;
             // The replicas may have another version of the ring.
             foreach (var node in layouts[0].ReadList.Take(n).Where(node => node != peers.Node && !held.ContainsKey((node, first))))
-                if (links.To(node).IsUp()) _ = peers.Sync?.WithAsync(node);
+                if (peers.IsReachable(node)) _ = peers.Sync?.WithAsync(node);
             await Task.Delay(Pause, peers.Time);
         }
         while (peers.Time.GetElapsedTime(began) < peers.Options.RequestTimeout);

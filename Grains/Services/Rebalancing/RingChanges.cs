@@ -73,7 +73,7 @@ internal sealed class RingChanges(
     private void CheckMajority()
     {
         var voters = ring.Snapshot.Ring.Members;
-        var absent = voters.Select(static member => member.Node).Where(peers.Nodes.IsAway).ToList();
+        var absent = voters.Select(static member => member.Node).Where(other => peers.StandingOf(other) >= Standing.Away).ToList();
         if (2 * absent.Count < voters.Length) return;
         throw new RingChangeRefusedException(
             $"A majority of the {voters.Length} members must agree, and these do not answer: {string.Join(", ", absent)}. "
@@ -88,7 +88,7 @@ internal sealed class RingChanges(
     {
         var voters = ring.Snapshot.Ring;
         var suspecting = members.Current.Find(node)?.SuspectedBy.Count(voters.Contains) ?? 0;
-        return !peers.Nodes.IsDown(node) && !(peers.Nodes.IsAway(node) && suspecting * 2 > voters.Members.Length);
+        return peers.StandingOf(node) < (suspecting * 2 > voters.Members.Length ? Standing.Away : Standing.Down);
     }
 
     private void Remember() => _known = agreement.State.Ranges.Select(static run => run.Version).Distinct()

@@ -50,7 +50,7 @@ internal sealed class RingRecovery(RingAgreement agreement, Peers peers, ILogger
     {
         for (var deadline = Now + Patience; ; await Task.Delay(LookInterval, peers.Time))
         {
-            await Task.WhenAll(peers.Nodes.Names.Where(node => !peers.Nodes.IsAway(node)).Select(node =>
+            await Task.WhenAll(peers.Nodes.Names.Where(node => peers.StandingOf(node) < Standing.Away).Select(node =>
                 Fallible.TryAsync(() => agreement.ExchangeAsync(node), reason => logger.RingNotTold(node, reason))));
             var ring = peers.Ring.Snapshot;
             var reports = await peers.AskAllAsync(

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
+using OrleansKv.Membership;
 using OrleansKv.Pinning;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
@@ -89,7 +90,7 @@ internal sealed class ReplicatorGrain(
         if (table.IsEmpty && _running.Count == 0) return Task.CompletedTask;
 
         // Now and then one node is asked for all, in case this one cannot hear a sender.
-        var others = peers.Nodes.Names.Where(node => node != peers.Node && !peers.Nodes.IsSilent(node)).ToList();
+        var others = peers.Nodes.Names.Where(node => node != peers.Node && peers.StandingOf(node) < Standing.Silent).ToList();
         var asked = isRound && others.Count > 0 ? others[(int)(_ticks / TicksPerSave % others.Count)] : null;
         foreach (var node in others)
             _ = _calling.RunAsync(node, () => TellAsync(node, isWhole: node == asked), reason => logger.LinksNotSynced(node, reason));

@@ -57,7 +57,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
         var storeId = recovered.StoreId ?? (ulong)random.NextInt64(long.MinValue, long.MaxValue);
         _log = new SegmentLog(directory, node, storeId, options, _epochs, time, logger);
         foreach (var segment in segments) _log.Add(segment);
-        _commits = new GroupCommit<PendingRecord>(directory.RunAsync, WriteAsync, options);
+        _commits = new GroupCommit<PendingRecord>(directory.RunAsync, WriteAsync, options, _log.Meter);
         var pace = new BandwidthLimit(() => options.CompactionBytesPerSecond, time);
         _upkeep = new IndexUpkeep(directory, _log, _commits, recovered, options, logger);
         _compaction = new Compaction(directory, _log, _commits, RangeOf, _upkeep, _epochs, recovered, options, pace, logger);
@@ -243,6 +243,8 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     bool INodeStore.IsRelaxed => _options.Fsync.IsRelaxed;
 
     DiskReserve INodeStore.Disk => _log.Disk;
+
+    DiskMeter INodeStore.Meter => _log.Meter;
 
     private async ValueTask CheckFilesAsync()
     {

@@ -10,16 +10,22 @@ internal sealed class SegmentLog(
 {
     private const int FirstSegmentBytes = 1024 * 1024;
 
+    /// <summary>A longer read takes time for its size, and says little about the disk's latency.</summary>
+    private const int LongestTimedRead = 256 * 1024;
+
     private readonly ConcurrentDictionary<int, Segment> _segments = new();
     private volatile Segment? _newest;
     private SegmentPreparation? _preparation;
     private volatile bool _hasUnsynced;
     private long _lastSync = time.GetTimestamp();
     private long _writtenBytes;
+    private uint _probes;
 
     public ulong StoreId { get; } = storeId;
 
     internal DiskReserve Disk { get; } = new(directory, options.DiskReserveBytes, logger);
+
+    internal DiskMeter Meter => field ??= new(node, time, ProbeReadAsync);
 
     /// <inheritdoc cref="SegmentHeader.LastCopied"/>
     internal int LastCopied { get; private set; }
@@ -61,6 +67,7 @@ internal sealed class SegmentLog(
     internal async ValueTask<int> ReadAsync(int number, int offset, Memory<byte> buffer)
     {
         if (!_segments.TryGetValue(number, out var segment)) return 0;
+        long? began = buffer.Length <= LongestTimedRead ? Meter.Reads.Begin() : null;
         try
         {
             return await segment.File.ReadAsync(buffer, offset);
@@ -69,6 +76,19 @@ internal sealed class SegmentLog(
         {
             return 0;
         }
+        finally
+        {
+            if (began is { } at) Meter.Reads.End(at, buffer.Length);
+        }
+    }
+
+    /// <summary>Reads at another place each time, spread by the golden ratio. So it is as likely to be cached as a client's read.</summary>
+    private async Task ProbeReadAsync()
+    {
+        var (segments, spread) = (_segments.Values.OrderBy(static segment => segment.Number).ToList(), ++_probes * 2_654_435_769);
+        if (segments.Count == 0) return;
+        var segment = segments[(int)(_probes % segments.Count)];
+        await ReadAsync(segment.Number, (int)(spread % segment.End), new byte[1]);
     }
 
     /// <summary>The segments to which nothing is appended any more, in ascending order.</summary>

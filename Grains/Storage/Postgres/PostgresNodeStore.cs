@@ -49,8 +49,9 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
         _readers = options.CreateReaders();
         Reader = new RecordReader(_readers, Schema, owner => { if (owner != _owner) IsInDoubt = true; });
         Known = new KnownSets(options.CacheBytes);
+        Meter = new DiskMeter(node, time, () => ReadRecordAsync(0, (SyncedWrites.States, "probe"), [0]));
         // Not in the turn of a writer: its silo may end in the middle, and with it the turns that a batch of all writers would wait for.
-        Writes = new GroupCommit<PendingWrite>(static work => new(BlockingCalls.RunInPoolAsync(work)), WriteAsync, options);
+        Writes = new GroupCommit<PendingWrite>(static work => new(BlockingCalls.RunInPoolAsync(work)), WriteAsync, options, Meter);
         _scratch = ScratchIndex.Open(logger: logger);
         _listed = new ListedIndex(new KeyIndex(_scratch));
     }
@@ -79,6 +80,25 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
     internal KnownSets Known { get; }
 
     internal GroupCommit<PendingWrite> Writes { get; }
+
+    private DiskMeter Meter { get; }
+
+    DiskMeter INodeStore.Meter => Meter;
+
+    /// <summary>Reads one record from the server.</summary>
+    internal async Task<(VersionSet? Set, int Bytes)> ReadRecordAsync(int range, ObjectKey key, byte[] keyBytes)
+    {
+        var (began, bytes) = (Meter.Reads.Begin(), 0);
+        try
+        {
+            (var set, bytes) = await AskAsync(() => Reader.ReadAsync(range, key, keyBytes));
+            return (set, bytes);
+        }
+        finally
+        {
+            Meter.Reads.End(began, bytes);
+        }
+    }
 
     /// <summary>The store's epoch and the mark of its counters.</summary>
     internal DotEpochs Epochs { get; private set; } = null!;

@@ -104,7 +104,7 @@ internal sealed class PostgresRangeStore(int range, PostgresNodeStore store, int
         {
             try
             {
-                return await store.AskAsync(() => store.Reader.ReadAsync(range, key, keyBytes));
+                return await store.ReadRecordAsync(range, key, keyBytes);
             }
             finally
             {

@@ -26,14 +26,8 @@ public sealed class ActiveNodes(IClusterMembershipService membership)
 
     internal ResignedNodes Resigned => field ?? Interlocked.CompareExchange(ref field, new(AddressOf), null) ?? field;
 
-    /// <summary>True when the node's silo did not answer the gossip grain's last call. Others may still reach it.</summary>
-    internal bool IsSilent(string node) => BeliefIfSilent(node) is not null;
-
-    /// <summary>True for a node without a silo, or a silent one that gossip does not have alive. This needs no majority.</summary>
-    internal bool IsAway(string node) => !IsActive(node) || BeliefIfSilent(node) > MemberStatus.Alive;
-
-    /// <summary>True for a node without a silo, or a silent one that gossip has down or does not know.</summary>
-    internal bool IsDown(string node) => !IsActive(node) || BeliefIfSilent(node) >= MemberStatus.Down;
+    /// <summary>A node's standing by gossip alone: well, silent, away or down. Requests go by <c>Peers.StandingOf</c>.</summary>
+    internal Standing ContactWith(string node) => PeerRanks.OfContact(IsActive(node), BeliefIfSilent(node));
 
     /// <summary>The active silos that belong to another cluster, or have other fixed settings. They count as absent.</summary>
     internal IEnumerable<ClusterMember> Strangers =>

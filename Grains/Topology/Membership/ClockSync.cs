@@ -43,7 +43,7 @@ internal sealed class ClockSync(
     public ClockReading Read() => _clock?.Read() ?? new ClockReading(time.GetUtcNow(), TimeSpan.Zero, ClockTrust.Alone);
 
     /// <summary>For work that should not rest on an unchecked time. It waits for a vote if any member answers gossip.</summary>
-    public Task CheckAsync() => Others().Any(node => !nodes.IsSilent(node)) ? JoinVoteAsync() : Task.CompletedTask;
+    public Task CheckAsync() => Others().Any(Answers) ? JoinVoteAsync() : Task.CompletedTask;
 
     /// <summary>Waits for the vote that is under way, or for a new one.</summary>
     public Task JoinVoteAsync()
@@ -96,13 +96,15 @@ internal sealed class ClockSync(
 
     private IEnumerable<string> Others() => nodes.Names.Where(node => node != silo.Name && ring.Snapshot.Ring.Contains(node));
 
+    private bool Answers(string node) => nodes.ContactWith(node) < Standing.Silent;
+
     private async Task VoteAsync()
     {
         var members = ring.Snapshot.Ring;
         var (voters, hasVote) = (Math.Min(members.Members.Length, MaxVoters), members.Contains(silo.Name));
-        var asked = _asked = [.. Others().OrderBy(nodes.IsSilent).Take(hasVote ? voters - 1 : voters)];
+        var asked = _asked = [.. Others().OrderByDescending(Answers).Take(hasVote ? voters - 1 : voters)];
         // A silent node is not waited for while others answer.
-        var calls = asked.Where(node => !nodes.IsSilent(node) || nodes.IsSilent(asked[0])).Select(AskAsync).ToList();
+        var calls = asked.Where(node => Answers(node) || !Answers(asked[0])).Select(AskAsync).ToList();
         var samples = new List<ClockSample>();
         while (!_clock!.Vote(samples, (voters / 2) + 1, hasVote, isComplete: calls.Count == 0))
         {

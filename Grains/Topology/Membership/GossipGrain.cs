@@ -18,7 +18,7 @@ internal sealed class GossipGrain(
     CurrentRing ring, ActiveNodes nodes, RangeCompleteness completeness, MemberStates beliefs, NodeCatalog catalog,
     NodeStates states, ILocalSiloDetails silo, TimeProvider time, ClockSync clocks, NodeMarks marks, MarkExchange exchange,
     Random random, ILogger<GossipGrain> logger)
-    : PinnedGrain, IGossipGrain, IDisposable
+    : PinnedGrain, IGossipGrain, IGossipNewsGrain, IDisposable
 {
     private readonly int _n = coordination.DefaultBucketAmong(ring.Snapshot.Ring.Members.Length).N;
 
@@ -34,6 +34,7 @@ internal sealed class GossipGrain(
     private RingSnapshot? _toldRing;
     private ImmutableArray<int> _homes = [];
     private IGrainTimer? _timer;
+    private Task _keeping = Task.CompletedTask;
 
     private string Node => silo.Name;
 
@@ -48,6 +49,7 @@ internal sealed class GossipGrain(
         // One that is not in the ring gossips too: so the others hear of it, and it hears of the ring.
         if (!ring.Snapshot.Ring.Contains(Node)) members = members.Add(own.Configured);
         _state = new GossipState(Node, incarnation, members, options, _random, Now);
+        _state.Tell(condition: null);
         logger.Started(Node, incarnation);
         Settle(isRound: true);
         _timer = this.RegisterGrainTimer(
@@ -85,20 +87,37 @@ internal sealed class GossipGrain(
         return ValueTask.CompletedTask;
     }
 
+    public ValueTask<MemberRecord> TellAsync(NodeCondition? condition)
+    {
+        _state.Tell(condition);
+        Settle(isRound: true);
+        return new(_state.Own);
+    }
+
+    public ValueTask HearAsync(MemberRecord record)
+    {
+        _state.Receive(new GossipDelta([record]), Now);
+        Settle(isRound: true);
+        return ValueTask.CompletedTask;
+    }
+
     public ValueTask<ImmutableArray<MembershipEvent>> GetHistoryAsync() => ValueTask.FromResult(_history.Events);
 
     /// <summary>A heartbeat and an exchange. Exchanges are not waited for: a peer that is dead must not make this node's rounds late.</summary>
-    private async Task RoundAsync()
+    private Task RoundAsync()
     {
         var jitter = ((2 * _random.NextDouble()) - 1) * options.Jitter;
         _timer!.Change(options.Round * (1 + jitter), options.Round);
         TellOfRing();
+        _state.Tell(_state.Own.Facts.Condition);
         _state.Tick(Now);
         clocks.Tick();
         foreach (var peer in _state.ChoosePeers(IsCallable)) _ = ExchangeAsync(peer);
         Settle(isRound: true);
         foreach (var peer in nodes.Names.Where(IsInDoubt)) _ = ProbeAsync(peer);
-        await KeepAsync();
+        // Nor must a disk that hangs.
+        if (_keeping.IsCompleted) _keeping = KeepAsync();
+        return Task.CompletedTask;
     }
 
     /// <summary>
@@ -113,8 +132,8 @@ internal sealed class GossipGrain(
     private bool IsCallable(string node) => nodes.IsActive(node) && !_inExchange.Contains(node);
 
     /// <summary>True when gossip and the last call disagree about a node. Its next exchange may be many rounds away.</summary>
-    private bool IsInDoubt(string node) => nodes.IsSilent(node)
-        ? !nodes.IsAway(node)
+    private bool IsInDoubt(string node) => nodes.ContactWith(node) is var contact && contact > Standing.Well
+        ? contact == Standing.Silent
         : beliefs.Current.Find(node) is not { Status: MemberStatus.Alive, Record.Incarnation: > 0 };
 
     /// <summary>Finds out whether a node answers this one, by a call that does nothing.</summary>

@@ -60,7 +60,7 @@ internal sealed class MarkExchange(
 
     private void Spread(bool toAll)
     {
-        var peers = nodes.Names.Where(peer => peer != silo.Name && !nodes.IsSilent(peer)).ToList();
+        var peers = nodes.Names.Where(peer => peer != silo.Name && nodes.ContactWith(peer) < Standing.Silent).ToList();
         for (var i = 0; i < peers.Count && (toAll || i < Fanout); i++) _ = TellAsync(peers[_nextPeer = (_nextPeer + 1) % peers.Count]);
     }
 

@@ -129,10 +129,10 @@ internal sealed class NodeDiscovery(
 
             if (_syncing.IsCompleted) _syncing = SyncAsync();
             // A killed member may be back with an empty disk, and know nobody.
-            var silent = Book.Others.Values.Where(other => ring.Snapshot.Contains(other.Node) && nodes.IsSilent(other.Node)).Shuffle();
+            var silent = Book.Others.Values.Where(other => ring.Snapshot.Contains(other.Node) && SeemsKilled(other.Node)).Shuffle();
             var unmet = Unmet().Union(silent.Select(static other => other.Silo)).Take(Fanout).ToList();
             var lacksMember = ring.Snapshot.Nodes.Any(node => node != Book.Own.Node
-                && (nodes.IsSilent(node) || !Book.Others.TryGetValue(node, out var other) || !exchange.HasMet(other)));
+                && (SeemsKilled(node) || !Book.Others.TryGetValue(node, out var other) || !exchange.HasMet(other)));
             if (!lacksMember && round % QuietRounds != 0) continue;
             var met = Book.Others.Values.Where(exchange.HasMet).Shuffle().Take(1).Select(static other => other.Silo).ToList();
             foreach (var target in unmet.Concat(met)) _ = exchange.AskAsync(target, _stopping.Token);
@@ -191,4 +191,7 @@ internal static partial class SeedLog
 
     [LoggerMessage(5304, LogLevel.Debug, "An address exchange failed. {Reason}")]
     public static partial void ExchangeFailed(this ILogger logger, string reason);
+
+    /// <summary>True for a node whose silo has not stopped in order, and does not answer. It may only be cut off.</summary>
+    private bool SeemsKilled(string node) => nodes.AddressOf(node) is not null && nodes.ContactWith(node) >= Standing.Silent;
 }

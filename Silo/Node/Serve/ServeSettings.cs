@@ -73,6 +73,9 @@ internal sealed record ServeSettings
     /// <summary>How buckets are sent to other clusters.</summary>
     public ReplicationOptions Replication { get; init; } = new();
 
+    /// <summary>When a node counts as sick.</summary>
+    public HealthOptions Health { get; init; } = new();
+
     /// <summary>When keys that were deleted or have expired are forgotten.</summary>
     public ReapingOptions Reaping { get; init; } = new();
 
@@ -90,6 +93,7 @@ internal sealed record ServeSettings
         Coordination = Coordination,
         AntiEntropy = AntiEntropy,
         Gossip = Gossip,
+        Health = Health,
         Replication = Replication,
         Handoff = Handoff,
         Reaping = Reaping,

@@ -45,7 +45,10 @@ internal sealed record UpSettings(int Nodes, int Port, StoreSettings Store)
 internal static class UpVariables
 {
     private static readonly string[] NodeSections =
-        ["Ring", "Versioning", "Coordination", "AntiEntropy", "Gossip", "Handoff", "Reaping", "DataTypes", "Changes", "Replication"];
+    [
+        "Ring", "Versioning", "Coordination", "AntiEntropy", "Gossip", "Health", "Handoff", "Reaping", "DataTypes", "Changes",
+        "Replication",
+    ];
 
     /// <summary>Whether a variable applies to all nodes.</summary>
     public static bool IsForNodes(string variable) => NodeSections.Any(section => IsIn(section, variable));

@@ -1,3 +1,4 @@
+using OrleansKv.Membership;
 using OrleansKv.Ring;
 
 namespace OrleansKv.AntiEntropy;
@@ -19,8 +20,25 @@ public sealed class ExchangeScheduleTests
     {
         var schedule = new ExchangeSchedule("n0", Options, new Random(1));
         schedule.Follow(new RingSnapshot(1, new HashRing(Ring.Members.Take(3), Ring.Parameters)), 3, _now);
-        var first = Enumerable.Range(0, 32).Select(_ => schedule.TakeNext(_now, static _ => true)!.Peer);
+        var first = Enumerable.Range(0, 32).Select(_ => schedule.TakeNext(_now, static _ => Standing.Well)!.Peer);
         Assert.Equal([16, 16], first.CountBy(static peer => peer).Select(static peer => peer.Value));
+    }
+
+    [Theory]
+    [InlineData((int)Standing.Far)]
+    [InlineData((int)Standing.Sick)]
+    public void A_late_peer_gets_all_its_exchanges_after_the_others(int standing)
+    {
+        List<string> peers = [];
+        while (_schedule.TakeNext(_now, node => node == "n1" ? (Standing)standing : Standing.Well) is { } pair)
+        {
+            peers.Add(pair.Peer);
+            _schedule.Ended(pair, new ExchangeResult(), failure: null, _now);
+        }
+
+        Assert.Equal(_schedule.Pairs.Count(), peers.Count);
+        Assert.Equal(peers.OrderBy(static peer => peer == "n1"), peers);
+        Assert.Equal("n1", peers[^1]);
     }
 
     [Fact]
@@ -40,7 +58,7 @@ public sealed class ExchangeScheduleTests
     [Fact]
     public void A_bucket_with_more_home_replicas_brings_more_peers_and_keeps_what_is_known()
     {
-        var first = _schedule.TakeNext(_now, static _ => true)!;
+        var first = _schedule.TakeNext(_now, static _ => Standing.Well)!;
         _schedule.Ended(first, new ExchangeResult { Differing = 3 }, null, _now);
         var before = _schedule.Pairs.Count();
         _schedule.Follow(Snapshot, 5, _now);
@@ -83,7 +101,7 @@ public sealed class ExchangeScheduleTests
     [Fact]
     public void A_failed_exchange_is_tried_again_later_and_later_but_within_the_interval()
     {
-        var pair = _schedule.TakeNext(_now, static _ => true)!;
+        var pair = _schedule.TakeNext(_now, static _ => Standing.Well)!;
         var waits = new List<TimeSpan>();
         for (var i = 0; i < 12; i++)
         {
@@ -103,7 +121,7 @@ public sealed class ExchangeScheduleTests
     public void A_peer_that_is_down_is_left_out_and_overdue_when_it_is_back()
     {
         var isUp = false;
-        for (var count = 0; _schedule.TakeNext(_now, node => node != "n1" || isUp) is { } pair; count++)
+        for (var count = 0; _schedule.TakeNext(_now, node => StandingOf(node != "n1" || isUp)) is { } pair; count++)
         {
             Assert.NotEqual("n1", pair.Peer);
             _schedule.Ended(pair, new ExchangeResult(), null, _now);
@@ -111,7 +129,7 @@ public sealed class ExchangeScheduleTests
 
         Assert.All(_schedule.Pairs.Where(static pair => pair.Peer == "n1"), static pair => Assert.Equal("the node is down", pair.Failure));
         isUp = true;
-        Assert.Equal("n1", _schedule.TakeNext(_now, _ => isUp)!.Peer);
+        Assert.Equal("n1", _schedule.TakeNext(_now, _ => StandingOf(isUp))!.Peer);
     }
 
     [Fact]
@@ -130,10 +148,10 @@ public sealed class ExchangeScheduleTests
         var round = _schedule.BeginRound("a", range);
         Assert.Equal((part, false), (round.Total, round.HasEnded));
 
-        var first = _schedule.TakeNext(_now, static _ => true)!;
+        var first = _schedule.TakeNext(_now, static _ => Standing.Well)!;
         Assert.Equal(range, first.Range);
         _schedule.Ended(first, new ExchangeResult { Pulled = 2, Pushed = 1, Bytes = 10 }, null, _now);
-        var second = _schedule.TakeNext(_now, static _ => true)!;
+        var second = _schedule.TakeNext(_now, static _ => Standing.Well)!;
         Assert.Equal(range, second.Range);
         _schedule.Ended(second, new ExchangeResult { Pulled = 1, Bytes = 5 }, "because", _now);
         Assert.Equal(new RepairRoundStatus("a", part, 1, 1, 4, 15), _schedule.Round);
@@ -144,7 +162,7 @@ public sealed class ExchangeScheduleTests
     public void A_round_does_not_wait_for_nodes_that_are_down_nor_forget_what_was_interrupted()
     {
         var round = _schedule.BeginRound("a", null);
-        var pair = _schedule.TakeNext(_now, static node => node == "n1")!;
+        var pair = _schedule.TakeNext(_now, static node => StandingOf(node == "n1"))!;
         Assert.Equal(round.Total - _schedule.Pairs.Count(static each => each.Peer == "n1"), _schedule.Round!.Failed);
         _schedule.Interrupted(pair);
         Assert.True(pair.IsInRound);
@@ -156,7 +174,9 @@ public sealed class ExchangeScheduleTests
     private int RunDue(Func<string, bool>? isUp = null)
     {
         var count = 0;
-        for (; _schedule.TakeNext(_now, isUp ?? (static _ => true)) is { } pair; count++) _schedule.Ended(pair, new ExchangeResult(), null, _now);
+        for (; _schedule.TakeNext(_now, node => StandingOf(isUp?.Invoke(node) ?? true)) is { } pair; count++) _schedule.Ended(pair, new ExchangeResult(), null, _now);
         return count;
     }
+
+    private static Standing StandingOf(bool isUp) => isUp ? Standing.Well : Standing.Down;
 }

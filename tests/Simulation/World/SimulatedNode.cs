@@ -202,6 +202,7 @@ internal sealed class SimulatedNode(SimulatedWorld world, string name)
             silo.Services.AddSingleton(random);
             silo.Services.AddSingleton<Redis.ScriptThreads>(new SimulatedScriptThreads(clock));
             silo.Services.AddSingleton<IHeap>(Heap);
+            silo.Services.AddSingleton<OrleansKv.Membership.IProcessorTime, NoProcessorTime>();
             if (world.Links is { } links) silo.Services.AddSingleton(links(clock));
             // By the wall clock: the supervisor has a limit by the world's.
             silo.Services.Configure<HostOptions>(static options => options.ShutdownTimeout = Timeout.InfiniteTimeSpan);

@@ -1,0 +1,53 @@
+using OrleansKv.Storage;
+
+namespace OrleansKv.Membership;
+
+/// <summary>The processor time of the node's process.</summary>
+internal interface IProcessorTime
+{
+    TimeSpan Used { get; }
+}
+
+internal sealed class ProcessorTime : IProcessorTime
+{
+    public TimeSpan Used => Environment.CpuUsage.TotalTime;
+}
+
+/// <summary>Measures the node's disk and processor time, period by period. Used in the turns of one grain.</summary>
+internal sealed class OwnVitals(DiskMeter? disk, IProcessorTime processor, TimeProvider time)
+{
+    /// <summary>Neighbors compare with the worst of so many periods, because theirs begin at other times.</summary>
+    private const int Shown = 3;
+
+    private readonly Queue<Vitals> _last = new();
+    private long _began = time.GetTimestamp();
+    private TimeSpan _used = processor.Used;
+    private TimeSpan _pause;
+
+    public TimeSpan PeriodAge => time.GetElapsedTime(_began);
+
+    /// <summary>The last period's figures.</summary>
+    public Vitals Latest { get; private set; }
+
+    /// <summary>What a neighbor compares itself with. It includes the period under way.</summary>
+    public Vitals Show() => Latest with
+    {
+        Write = _last.Select(static each => each.Write).Append(disk?.Writes.Latency).Max(),
+        Read = _last.Select(static each => each.Read).Append(disk?.Reads.Latency).Max(),
+    };
+
+    /// <summary>Notes that a timer was late. A disk call that spans a pause of the process says nothing about the disk.</summary>
+    public void NotePause(TimeSpan pause) => _pause = pause > _pause ? pause : _pause;
+
+    /// <summary>Returns the figures by which the node judges itself.</summary>
+    public Vitals EndPeriod()
+    {
+        var (length, used, pause) = (PeriodAge, processor.Used, _pause);
+        var (writes, reads) = disk is null ? default : (disk.Writes.Take(), disk.Reads.Take());
+        Latest = new(writes.Latency, reads.Latency, (writes.Bytes + reads.Bytes) / length.TotalSeconds, (used - _used) / length);
+        (_began, _used, _pause) = (time.GetTimestamp(), used, TimeSpan.Zero);
+        if (_last.Count == Shown) _last.Dequeue();
+        _last.Enqueue(Latest);
+        return Latest with { Write = Latest.Write - pause, Read = Latest.Read - pause };
+    }
+}

@@ -1,0 +1,88 @@
+using System.Diagnostics.Metrics;
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.Storage;
+
+/// <summary>Times a store's calls to its disk or database, so that the node can tell when those are slow or hang.</summary>
+/// <param name="node">The node's name.</param>
+/// <param name="time">The clock.</param>
+/// <param name="probeRead">Makes one small read that counts in <see cref="Reads"/>.</param>
+internal sealed class DiskMeter(string node, TimeProvider time, Func<Task> probeRead)
+{
+    private static readonly Histogram<double> SyncDuration = KvMetrics.Meter.CreateHistogram(
+        "kv.store.sync.duration", "s", "Time that the store took to write a batch and to sync it, by node.", null,
+        new InstrumentAdvice<double> { HistogramBucketBoundaries = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 10] });
+
+    public CallTimes Writes { get; } = new(time);
+
+    /// <summary>The reads that memory could not answer.</summary>
+    public CallTimes Reads { get; } = new(time);
+
+    /// <exception cref="IOException">The read failed.</exception>
+    public Task ProbeReadAsync() => probeRead();
+
+    public void EndBatch(long began, long bytes) => SyncDuration.Record(Writes.End(began, bytes).TotalSeconds, KvMetrics.Of(node));
+}
+
+/// <summary>The latency of one kind of call, period by period. Safe on any thread.</summary>
+internal sealed class CallTimes(TimeProvider time)
+{
+    private readonly Lock _lock = new();
+
+    /// <summary>When each unfinished call began, the oldest first.</summary>
+    private readonly List<long> _open = [];
+    private double _seconds;
+    private double _squares;
+    private long _bytes;
+    private bool _hasEnded;
+
+    /// <summary>
+    /// The latency in this period; null without a call. Each call weighs as much as it lasted, because that many requests waited for it. An
+    /// unfinished call counts with its age, which shows a hang.
+    /// </summary>
+    public TimeSpan? Latency
+    {
+        get
+        {
+            lock (_lock)
+            {
+                var mean = TimeSpan.FromSeconds(_seconds > 0 ? _squares / _seconds : 0);
+                if (_open.Count == 0) return _hasEnded ? mean : null;
+                return time.GetElapsedTime(_open[0]) is var age && age > mean ? age : mean;
+            }
+        }
+    }
+
+    public long Begin()
+    {
+        lock (_lock)
+        {
+            _open.Add(time.GetTimestamp());
+            return _open[^1];
+        }
+    }
+
+    public TimeSpan End(long began, long bytes)
+    {
+        var taken = time.GetElapsedTime(began);
+        lock (_lock)
+        {
+            _open.Remove(began);
+            (_seconds, _squares) = (_seconds + taken.TotalSeconds, _squares + (taken.TotalSeconds * taken.TotalSeconds));
+            (_bytes, _hasEnded) = (_bytes + bytes, true);
+        }
+
+        return taken;
+    }
+
+    /// <summary>Returns this period's figures, and begins the next one.</summary>
+    public (TimeSpan? Latency, long Bytes) Take()
+    {
+        lock (_lock)
+        {
+            var figures = (Latency, _bytes);
+            (_seconds, _squares, _bytes, _hasEnded) = (0, 0, 0, false);
+            return figures;
+        }
+    }
+}

@@ -1,0 +1,9 @@
+using OrleansKv.Membership;
+
+namespace OrleansKv.Simulation.World;
+
+/// <summary>Simulated code takes no time.</summary>
+internal sealed class NoProcessorTime : IProcessorTime
+{
+    public TimeSpan Used => TimeSpan.Zero;
+}
