@@ -170,6 +170,9 @@ internal sealed class NodeDiscovery(
 
     private static string NameInUse(NodeAddress first) =>
         $"The name '{first.Node}' is in use: another process runs as that node at {first.Endpoint}. Stop it, or choose another name.";
+
+    /// <summary>True for a node whose silo has not stopped in order, and does not answer. It may only be cut off.</summary>
+    private bool SeemsKilled(string node) => nodes.AddressOf(node) is not null && nodes.ContactWith(node) >= Standing.Silent;
 }
 
 /// <summary>The log events of finding other nodes.</summary>
@@ -191,7 +194,4 @@ internal static partial class SeedLog
 
     [LoggerMessage(5304, LogLevel.Debug, "An address exchange failed. {Reason}")]
     public static partial void ExchangeFailed(this ILogger logger, string reason);
-
-    /// <summary>True for a node whose silo has not stopped in order, and does not answer. It may only be cut off.</summary>
-    private bool SeemsKilled(string node) => nodes.AddressOf(node) is not null && nodes.ContactWith(node) >= Standing.Silent;
 }

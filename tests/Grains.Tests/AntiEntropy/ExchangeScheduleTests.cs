@@ -174,7 +174,8 @@ public sealed class ExchangeScheduleTests
     private int RunDue(Func<string, bool>? isUp = null)
     {
         var count = 0;
-        for (; _schedule.TakeNext(_now, node => StandingOf(isUp?.Invoke(node) ?? true)) is { } pair; count++) _schedule.Ended(pair, new ExchangeResult(), null, _now);
+        for (; _schedule.TakeNext(_now, node => StandingOf(isUp?.Invoke(node) ?? true)) is { } pair; count++)
+            _schedule.Ended(pair, new ExchangeResult(), null, _now);
         return count;
     }
 

@@ -42,7 +42,7 @@ internal sealed class FakeReplicas
         Links = new NodeLinks(
             own, active, grains, new(() => Dispatcher!), Options, Time, new(Work), Requests, new(1),
             NullLogger<NodeLinks>.Instance, Process);
-        Services = new Peers(ring, active, new FakeMemberStates(Suspected), own, new(), grains, Links, Options, Time);
+        Services = new Peers(ring, active, Beliefs = new(Suspected), own, new(), grains, Links, Options, Time);
         Reader = new QuorumReader(Services, ReadRepairs());
         Writer = new QuorumWriter(Services, Reader.Repair, new VersioningOptions());
         if (justStarted) return;
@@ -58,6 +58,8 @@ internal sealed class FakeReplicas
 
     /// <summary>Nodes that gossip has something against.</summary>
     public HashSet<string> Suspected { get; } = [];
+
+    public FakeMemberStates Beliefs { get; }
 
     public CoordinationOptions Options { get; }
 
