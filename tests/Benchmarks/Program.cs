@@ -3,6 +3,7 @@ using OrleansKv.Benchmarks.Changes;
 using OrleansKv.Benchmarks.Http;
 using OrleansKv.Benchmarks.Peers;
 using OrleansKv.Benchmarks.Ring;
+using OrleansKv.Benchmarks.Sick;
 using OrleansKv.Benchmarks.Size;
 using OrleansKv.Benchmarks.Soak;
 using OrleansKv.Benchmarks.Store;
@@ -29,6 +30,7 @@ Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
     ["ring"] = args => AloneAsync(args, RingTable.RunAsync),
     ["expiry"] = ExpiryBenchmark.RunAsync,
     ["soak"] = SoakBenchmark.RunAsync,
+    ["sick"] = SickBenchmark.RunAsync,
 };
 
 if (args.Length > 0 && benchmarks.TryGetValue(args[0], out var benchmark)) return await benchmark(args[1..]);

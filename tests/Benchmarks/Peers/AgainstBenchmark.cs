@@ -44,7 +44,7 @@ internal sealed class AgainstBenchmark(AgainstRow[] rows, int rounds, int second
         return line.Errors.Count > 0 ? 2 : code;
     }
 
-    private static Option<string[]> Choice(string name, string description, string[] all, string[] usual) =>
+    internal static Option<string[]> Choice(string name, string description, string[] all, string[] usual) =>
         new Option<string[]>(name) { Description = description, AllowMultipleArgumentsPerToken = true, DefaultValueFactory = _ => usual }
             .AcceptOnlyFromAmong(all);
 

@@ -6,7 +6,7 @@ using System.Text.Json;
 namespace OrleansKv.Cluster.Network;
 
 /// <summary>A node or a front door, with a client on the same machine, which no fault cuts off. Nothing restarts it but the test.</summary>
-internal sealed class Server : IDisposable
+internal sealed class Server : IOnMachine, IDisposable
 {
     // The process group is killed when the input ends, so that not even a frozen server outlives the tests.
     private const string Script = """

@@ -4,7 +4,7 @@ using System.Diagnostics;
 using System.Runtime.InteropServices;
 using System.Text;
 
-namespace OrleansKv.Cluster.Network;
+namespace OrleansKv.Faults;
 
 /// <summary>A TUN device that returns each packet after a delay. It stands in for netem, which not every kernel has.</summary>
 internal sealed class DelayLine : IDisposable

@@ -1,12 +1,17 @@
 using System.Diagnostics;
 
-namespace OrleansKv.Cluster.Network;
+namespace OrleansKv.Faults;
 
 internal static class Shell
 {
     /// <summary>Starts a script. Its input ends when this process does, even by a kill: scripts wait for that to clean up.</summary>
     public static Process Start(string script, params string[] arguments) =>
-        new ChildProgram(["sh", "-ec", script, "sh", .. arguments]).Start();
+        Process.Start(new ProcessStartInfo("sh", ["-ec", script, "sh", .. arguments])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        })!;
 
     public static void Run(string script, params string[] arguments)
     {

@@ -1,4 +1,4 @@
-namespace OrleansKv.Cluster.Network;
+namespace OrleansKv.Faults;
 
 /// <summary>Joins machines, and leads nowhere else. Packets are dropped here, so that their senders get no error.</summary>
 internal sealed class Router : IDisposable
@@ -33,23 +33,37 @@ internal sealed class Router : IDisposable
         return machine;
     }
 
-    public void Drop(Server[] from, Server[] to) =>
+    public void Drop(IOnMachine[] from, IOnMachine[] to) =>
         _namespace.Run($"nft 'add rule ip faults cuts ip saddr {SetOf(from)} ip daddr {SetOf(to)} drop'");
 
-    public void Cut(Server[] these, Server[] those)
+    public void Cut(IOnMachine[] these, IOnMachine[] those)
     {
         Drop(these, those);
         Drop(those, these);
     }
 
+    /// <summary>Drops a share of the packets from a machine, and the same share of those to it.</summary>
+    public void Lose(Machine machine, int percent) => _namespace.Run($"""
+        nft 'add rule ip faults cuts ip saddr {machine.Address} numgen random mod 100 < {percent} drop'
+        nft 'add rule ip faults cuts ip daddr {machine.Address} numgen random mod 100 < {percent} drop'
+        """);
+
+    /// <summary>Ends cuts and losses.</summary>
     public void Heal() => _namespace.Run("nft flush chain ip faults cuts");
 
-    public void Delay(Server[] these, Server[] those, TimeSpan roundTrip)
+    public void Delay(IOnMachine[] these, IOnMachine[] those, TimeSpan roundTrip)
     {
         _delay = new DelayLine(_namespace, roundTrip / 2);
         _namespace.Run($"ip route add default dev {DelayLine.Device} table 1");
         foreach (var (one, other) in these.SelectMany(_ => those, static (one, other) => (one.Machine, other.Machine)))
             _namespace.Run($"ip rule add iif {one.Link} to {other.Address} table 1; ip rule add iif {other.Link} to {one.Address} table 1");
+    }
+
+    public void EndDelay()
+    {
+        _namespace.Run("ip rule flush table 1");
+        _delay?.Dispose();
+        _delay = null;
     }
 
     public void Dispose()
@@ -59,5 +73,6 @@ internal sealed class Router : IDisposable
         _namespace.Dispose();
     }
 
-    private static string SetOf(Server[] servers) => $"{{ {string.Join(',', servers.Select(static server => server.Machine.Address))} }}";
+    private static string SetOf(IOnMachine[] servers) =>
+        $"{{ {string.Join(',', servers.Select(static server => server.Machine.Address))} }}";
 }

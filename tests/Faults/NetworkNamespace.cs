@@ -4,13 +4,15 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 
-namespace OrleansKv.Cluster.Network;
+namespace OrleansKv.Faults;
 
 /// <summary>A network namespace without a name, so that the kernel removes it with its last process.</summary>
 internal sealed class NetworkNamespace : IDisposable
 {
     private const int CloseOnExec = 0x80000;
-    private readonly Process _holder = Shell.Start("exec unshare --net sh -ec 'ip link set lo up; echo made; read -r _'");
+
+    // The holder outlasts Ctrl-C, because what cleans up after that still has to enter the namespace.
+    private readonly Process _holder = Shell.Start("trap '' INT TERM; exec unshare --net sh -ec 'ip link set lo up; echo made; read -r _'");
 
     public NetworkNamespace()
     {
@@ -43,18 +45,23 @@ internal sealed class NetworkNamespace : IDisposable
     {
         using var outside = File.OpenHandle("/proc/thread-self/ns/net");
         using var inside = File.OpenHandle(Path);
-        if (SetNamespace(inside, 0) != 0) throw new Win32Exception();
+        Enter(inside);
         try
         {
             return open();
         }
         finally
         {
-            Assert.Equal(0, SetNamespace(outside, 0));
+            Enter(outside);
         }
     }
 
     public void Dispose() => Shell.End(_holder);
+
+    private static void Enter(SafeHandle space)
+    {
+        if (SetNamespace(space, 0) != 0) throw new Win32Exception();
+    }
 
     [DllImport("libc", EntryPoint = "setns", SetLastError = true)]
     private static extern int SetNamespace(SafeHandle file, int type);
