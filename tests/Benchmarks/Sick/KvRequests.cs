@@ -15,6 +15,7 @@ internal sealed class KvRequests : IDisposable
 {
     public const string Siblings = "siblings", Linearizable = "linearizable", Cold = "cold";
     private const string Context = "X-Kv-Context";
+    private const int CheckTries = 30;
 
     private readonly RedisConnections _redis = new();
     private readonly ConcurrentQueue<Key> _inserted = [];
@@ -50,7 +51,7 @@ internal sealed class KvRequests : IDisposable
         Task CheckAllAsync(Key[] keys, Func<Key, Task<long?>> read) =>
             Parallel.ForEachAsync(keys, new ParallelOptions { MaxDegreeOfParallelism = 16, CancellationToken = token }, async (key, _) =>
             {
-                if (await read(key) is not { } found)
+                if (await PersistAsync(() => read(key), token) is not { } found)
                 {
                     Interlocked.Increment(ref siblings);
                     return;
@@ -65,6 +66,22 @@ internal sealed class KvRequests : IDisposable
     }
 
     public void Dispose() => _redis.Dispose();
+
+    /// <summary>A node that was in trouble a moment ago may not answer yet.</summary>
+    private static async Task<long?> PersistAsync(Func<Task<long?>> read, CancellationToken token)
+    {
+        for (var tries = 1; ; tries++)
+        {
+            try
+            {
+                return await read();
+            }
+            catch (IOException) when (tries < CheckTries)
+            {
+                await Task.Delay(TimeSpan.FromSeconds(1), token);
+            }
+        }
+    }
 
     private static Key[] Keys(string prefix) => [.. Enumerable.Range(0, RequestKind.Keys).Select(number => new Key($"{prefix}-{number}"))];
 
