@@ -28,9 +28,10 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
         if (options.Doubts is { } doubts) logger.DoubtfulDuration(doubts);
         Time = time ??= TimeProvider.System;
         var unreachable = new UnreachableAddresses(options.UnreachableFor, time);
-        var ring = new RingCache(transport, options, unreachable, time, logger);
+        var slow = transport is Http.HttpTransport http ? new SlowAddresses(http.IsHealthyAsync, time, logger) : null;
+        var ring = new RingCache(transport, options, unreachable, slow, time, logger);
         _runner = new RequestRunner(
-            options, transport, ring, unreachable, new RetryPauses(options, random ?? Random.Shared.NextDouble), time, logger);
+            options, transport, ring, unreachable, slow, new RetryPauses(options, random ?? Random.Shared.NextDouble), time, logger);
         Bulk = new BulkPuts(this, transport as Http.HttpTransport, _runner, options, time);
         Recent = new RecentBuckets(this, time);
         Queues = new KeyQueues(time);
@@ -52,7 +53,7 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
         if (options.IsPartial) RequestCheck.Part([.. options.Field ?? [], options.Element ?? ""]);
         var sent = options with { Timeout = RequestCheck.Timeout(options.Timeout) };
         var result = await _runner.RunAsync(
-            new Call("get", name, sent.Timeout, IsWrite: false, MayRepeat: true),
+            new Call("get", name, sent.Timeout, IsWrite: false, MayRepeat: true) { IsTimed = true },
             (address, token) => _transport.GetAsync(address, name, sent, token), static result => result.RingVersion, cancellationToken);
         return result.HasSiblings && options.Resolver is { } resolver ? await ResolveAsync(name, result, resolver, options, cancellationToken) : result;
     }
@@ -74,7 +75,10 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
         };
 
         // A put with a context alone is not repeated: the first try's version is not in the context, and both would stay, as siblings with the same value.
-        var call = new Call("put", name, sent.Timeout, IsWrite: true, MayRepeat: options.Condition is { EndsWithWrite: true });
+        var call = new Call("put", name, sent.Timeout, IsWrite: true, MayRepeat: options.Condition is { EndsWithWrite: true })
+        {
+            IsTimed = value.Length <= SlowAddresses.LargeBytes,
+        };
         return await _runner.RunAsync(call, (address, token) => _transport.PutAsync(address, name, bytes, sent, token), static result => result.RingVersion, cancellationToken);
     }
 
@@ -93,7 +97,10 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
         };
 
         // With a context the same versions go, however often it is tried; without one a second try would take along what was written meanwhile.
-        var call = new Call("delete", name, sent.Timeout, IsWrite: true, MayRepeat: options.Condition?.EndsWithWrite ?? options.Context is not null);
+        var call = new Call("delete", name, sent.Timeout, IsWrite: true, MayRepeat: options.Condition?.EndsWithWrite ?? options.Context is not null)
+        {
+            IsTimed = true,
+        };
         return await _runner.RunAsync(call, (address, token) => _transport.DeleteAsync(address, name, sent, token), static result => result.RingVersion, cancellationToken);
     }
 
@@ -111,7 +118,7 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
         };
 
         // The second time the value lives long enough already.
-        var call = new Call("touch", name, sent.Timeout, IsWrite: true, MayRepeat: true);
+        var call = new Call("touch", name, sent.Timeout, IsWrite: true, MayRepeat: true) { IsTimed = true };
         return await _runner.RunAsync(
             call, (address, token) => _transport.TouchAsync(address, name, life, sent, token), static result => result?.RingVersion ?? 0, cancellationToken);
     }
@@ -132,7 +139,7 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
         };
 
         // All tries have the same name: however many of them are carried out, one counts.
-        var call = new Call("update", name, sent.Timeout, IsWrite: true, MayRepeat: true);
+        var call = new Call("update", name, sent.Timeout, IsWrite: true, MayRepeat: true) { IsTimed = true };
         return await _runner.RunAsync(
             call, (address, token) => _transport.UpdateAsync(address, name, operation, sent, token), static result => result.RingVersion,
             cancellationToken);

@@ -13,8 +13,8 @@ namespace OrleansKv.Client.Requests;
 /// the call may be repeated.
 /// </summary>
 internal sealed partial class RequestRunner(
-    KvClientOptions options, IKvTransport transport, RingCache ring, UnreachableAddresses unreachable, RetryPauses backoff,
-    TimeProvider time, ILogger logger)
+    KvClientOptions options, IKvTransport transport, RingCache ring, UnreachableAddresses unreachable, SlowAddresses? slow,
+    RetryPauses backoff, TimeProvider time, ILogger logger)
 {
     /// <summary>What an answer may take on its way, in addition to the time that the cluster may take for it.</summary>
     private static readonly TimeSpan Way = TimeSpan.FromSeconds(1);
@@ -64,11 +64,16 @@ internal sealed partial class RequestRunner(
         {
             var address = addresses.Next();
             var sent = time.GetTimestamp();
+            var timed = call.IsTimed && addresses.HasChoice
+                ? slow?.Begin(address, call.IsWrite, addresses.IsByKey ? call.Key : null)
+                : null;
+            long? answerBytes = null;
             KvException failure;
             try
             {
                 var left = limit - time.GetElapsedTime(started);
                 var result = await TryAsync(address, attempt, patience < limit ? patience : limit, left, cancellationToken);
+                if (timed is not null) answerBytes = BytesOf(result);
                 unreachable.Remove(address);
                 ring.Note(ringVersionOf(result), address);
                 if (call.Key is { } key) Buckets.Note(key.Bucket, result);
@@ -77,6 +82,10 @@ internal sealed partial class RequestRunner(
             catch (KvException exception)
             {
                 failure = exception;
+            }
+            finally
+            {
+                if (timed is not null) slow!.End(timed, answerBytes);
             }
 
             Note(failure, address);
@@ -105,6 +114,13 @@ internal sealed partial class RequestRunner(
             await Task.Delay(pause, time, cancellationToken);
         }
     }
+
+    private static long BytesOf<TResult>(TResult result) => result switch
+    {
+        KvGetResult found => found.Siblings.Sum(static value => (long)value.Bytes.Length),
+        KvUpdateResult updated => updated.Json?.Length ?? 0,
+        _ => 0,
+    };
 
     /// <summary>
     /// What the caller is told. Once a try of a write may have been carried out, what a later one was refused for says nothing of the write as a whole: the condition that no longer holds may be
@@ -155,7 +171,7 @@ internal sealed partial class RequestRunner(
     {
         if (transport is HttpTransport { Discovers: true } http) await DiscoverAsync(http, cancellationToken);
         var homes = call.Key is { } key && await ring.GetAsync(cancellationToken) is { } table ? table.HomesOf(key) : [];
-        return new RequestAddresses(transport, homes, Interlocked.Increment(ref _turn), unreachable);
+        return new RequestAddresses(transport, homes, Interlocked.Increment(ref _turn), unreachable, slow);
     }
 
     private async Task DiscoverAsync(HttpTransport http, CancellationToken cancellationToken)
@@ -216,6 +232,9 @@ internal sealed record Call(string Operation, ObjectKey? Key, TimeSpan? Timeout,
 {
     /// <summary>How long the cluster may wait on purpose, on top of the time-outs.</summary>
     public TimeSpan Wait { get; init; }
+
+    /// <summary>True when its time tells how fast an address is: it has one key, sends little, and does not wait on purpose.</summary>
+    public bool IsTimed { get; init; }
 }
 
 /// <summary>The pauses before retries, by the client's options and the server's wish.</summary>

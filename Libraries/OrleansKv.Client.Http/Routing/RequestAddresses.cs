@@ -5,7 +5,7 @@ namespace OrleansKv.Client.Routing;
 
 /// <summary>
 /// Where one call is tried, one address after the other and then from the beginning: at nodes of the key, in the order of preference, then at the endpoints, each call beginning with another one. What did not answer
-/// lately comes last.
+/// lately comes last, and what is slow just before that.
 /// </summary>
 internal sealed class RequestAddresses
 {
@@ -13,14 +13,23 @@ internal sealed class RequestAddresses
     private int _next;
 
     /// <remarks><paramref name="turn"/>: the endpoint to begin with.</remarks>
-    public RequestAddresses(IKvTransport transport, ImmutableArray<string> homes, uint turn, UnreachableAddresses unreachable)
+    public RequestAddresses(
+        IKvTransport transport, ImmutableArray<string> homes, uint turn, UnreachableAddresses unreachable, SlowAddresses? slow)
     {
         // The endpoints take turns for a node that is not known yet. That is how it is found.
         if (transport.LearnsNodes && homes is [var first, ..] && transport.AddressOf(first) is null) homes = [];
         var endpoints = transport.Endpoints;
         var inTurn = Enumerable.Range(0, endpoints.Length).Select(i => endpoints[(int)((turn + i) % endpoints.Length)]);
-        _addresses = [.. homes.Select(transport.AddressOf).OfType<string>().Union(inTurn).OrderBy(unreachable.Contains)];
+        var all = homes.Select(transport.AddressOf).OfType<string>().Union(inTurn);
+        _addresses = [.. all.OrderBy(address => unreachable.Contains(address) ? 2 : slow?.Contains(address) is true ? 1 : 0)];
+        IsByKey = !homes.IsEmpty;
     }
+
+    /// <summary>True when the order follows from the key, and not from whose turn it is.</summary>
+    public bool IsByKey { get; }
+
+    /// <summary>True when there is more than one address.</summary>
+    public bool HasChoice => _addresses.Count > 1;
 
     /// <summary>True while there is an address that this call has not tried.</summary>
     public bool HasUntried => _next < _addresses.Count;

@@ -9,7 +9,9 @@ namespace OrleansKv.Client.Routing;
 /// <summary>
 /// The ring that requests are routed by: read with the first request, which waits for it, and again beside others when it has come of age or an answer tells of a newer one.
 /// </summary>
-internal sealed class RingCache(IKvTransport transport, KvClientOptions options, UnreachableAddresses unreachable, TimeProvider time, ILogger logger)
+internal sealed class RingCache(
+    IKvTransport transport, KvClientOptions options, UnreachableAddresses unreachable, SlowAddresses? slow, TimeProvider time,
+    ILogger logger)
 {
     /// <summary>While key ranges move the ring gets new versions many times a second: this is how often they are read.</summary>
     private static readonly TimeSpan LeastGap = TimeSpan.FromSeconds(1);
@@ -117,7 +119,7 @@ internal sealed class RingCache(IKvTransport transport, KvClientOptions options,
         IEnumerable<string> all = [.. transport.Endpoints, .. (_table?.Nodes ?? []).Select(transport.AddressOf).OfType<string>()];
         if (teller is not null)
             all = all.Prepend(teller);
-        return [.. all.Distinct(StringComparer.Ordinal).OrderBy(unreachable.Contains)];
+        return [.. all.Distinct(StringComparer.Ordinal).OrderBy(unreachable.Contains).ThenBy(address => slow?.Contains(address))];
     }
 }
 

@@ -27,6 +27,15 @@ internal static partial class ClientLog
     [LoggerMessage(6006, LogLevel.Information, "A watch has resumed after {Failures} failed attempts.")]
     public static partial void WatchResumed(this ILogger logger, int failures);
 
+    [LoggerMessage(6007, LogLevel.Warning, "'{Address}' takes {Milliseconds} ms, much longer than the others, and is avoided.")]
+    public static partial void Slow(this ILogger logger, string address, long milliseconds);
+
+    [LoggerMessage(6008, LogLevel.Information, "'{Address}' is fast again, and gets requests.")]
+    public static partial void FastAgain(this ILogger logger, string address);
+
+    [LoggerMessage(6009, LogLevel.Debug, "The health check of '{Address}' failed.")]
+    public static partial void CheckFailed(this ILogger logger, Exception exception, string address);
+
     [LoggerMessage(6010, LogLevel.Warning, "The configuration has no {Setting}, so the client uses {Address}.")]
     public static partial void DefaultEndpoint(this ILogger logger, string setting, string address);
 
