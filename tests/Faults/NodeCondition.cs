@@ -9,7 +9,8 @@ internal sealed record NodeCondition(string Node, string? Cause, bool HandedOver
     public static async Task<NodeCondition[]> ReadAsync(HttpClient http, CancellationToken cancellationToken = default)
     {
         var cluster = JsonElement.Parse(await http.GetStringAsync("/v1/cluster", cancellationToken));
-        return [.. cluster.GetProperty("nodes").EnumerateArray().Select(Of).Where(static node => node.Cause is not null || node.HandedOver)];
+        var nodes = cluster.GetProperty("nodes").EnumerateArray().Select(Of);
+        return [.. nodes.Where(static node => node.Cause is not null || node.HandedOver)];
     }
 
     private static NodeCondition Of(JsonElement node)

@@ -6,7 +6,7 @@ namespace OrleansKv.Faults;
 internal sealed class SlowDisk : IDisposable
 {
     // The layout of the switch in slow-disk.c: each kind of call has a delay, and a count of the calls that met it.
-    private const int Writes = 0, Reads = 8, Syncs = 16, Count = 4, Bytes = 24;
+    private const int Writes = 0, Reads = 8, Syncs = 16, Count = 4, Uncached = 24, Bytes = 28;
     private const int Forever = -1;
 
     private readonly MemoryMappedFile _file;
@@ -26,6 +26,9 @@ internal sealed class SlowDisk : IDisposable
 
     /// <summary>How many calls have had to wait. It shows that a fault has reached the process.</summary>
     public int DelayedCalls => _switch.ReadInt32(Writes + Count) + _switch.ReadInt32(Reads + Count) + _switch.ReadInt32(Syncs + Count);
+
+    /// <summary>How many reads were told that the system's cache lacks their data.</summary>
+    public int UncachedReads => _switch.ReadInt32(Uncached);
 
     /// <summary>Builds the library in a directory, and returns its path.</summary>
     public static string Compile(string directory)

@@ -18,7 +18,7 @@ enum { FOREVER = -1, DESCRIPTORS = 65536 };
 
 struct calls { atomic_int delay_ms, delayed; };
 
-static struct { struct calls writes, reads, syncs; } unswitched, *disk = &unswitched;
+static struct { struct calls writes, reads, syncs; atomic_int uncached; } unswitched, *disk = &unswitched;
 static char directory[PATH_MAX];
 
 // Where each file was last written, plus one. The log reads that place before each append, and no real disk is asked for it.
@@ -116,6 +116,7 @@ ssize_t preadv2(int file, const struct iovec *parts, int count, off_t offset, in
     if (!(flags & RWF_NOWAIT)) delay_read(file, offset);
     else if (is_cold(file, offset) && is_slow(&disk->reads, file))
     {
+        disk->uncached++;
         errno = EAGAIN;
         return -1;
     }

@@ -14,6 +14,9 @@ internal sealed record Ailment(string Name, string Meaning, Func<Hosts, Host, Fu
         return token => hosts.RestartAsync(host, token);
     });
 
+    public static readonly Ailment SlowReads = new("slow-reads", "each disk read takes 100 ms", static (_, host) =>
+        OnDisks([host], static disk => disk.DelayReads(ReadDelay))) { IsOfDisk = true };
+
     public static readonly Ailment[] All =
     [
         Healthy,
@@ -24,8 +27,7 @@ internal sealed record Ailment(string Name, string Meaning, Func<Hosts, Host, Fu
             OnDisks([host], static disk => disk.DelayWrites(WriteDelay))) { IsOfDisk = true },
         new("disk-hangs", "no write, sync or read of its disk returns", static (_, host) =>
             OnDisks([host], static disk => disk.Hang())) { IsOfDisk = true },
-        new("slow-reads", "each disk read takes 100 ms", static (_, host) =>
-            OnDisks([host], static disk => disk.DelayReads(ReadDelay))) { IsOfDisk = true },
+        SlowReads,
         new("stalls", "it stands still for 400 of each 500 ms", static (_, host) => Ending(new Stutter(host.Server.Id).Dispose)),
         new("loss", "10% of its packets are lost, each way", static (hosts, host) =>
         {

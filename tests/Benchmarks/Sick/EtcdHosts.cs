@@ -26,7 +26,7 @@ internal sealed class EtcdHosts(int size, DirectoryInfo data, bool hitsLeader) :
     [
         new("insert", (host, number, token) => CallAsync(host, new(Operation.Put, Inserted + number), token)),
         new("overwrite", (host, number, token) => CallAsync(host, new(Operation.Put, Overwritten + (number % RequestKind.Keys)), token)),
-        new("conditional", CompareAsync, TakesTurns: true),
+        new("cas", CompareAsync, TakesTurns: true),
         new("read", (host, number, token) => CallAsync(host, new(Operation.Read, number % RequestKind.ColdKeys), token)),
         new("transaction", TransactAsync, TakesTurns: true),
     ];

@@ -79,8 +79,8 @@ internal abstract class Hosts : IAsyncDisposable
     /// <summary>Whom a server calls sick.</summary>
     public virtual Task<NodeCondition[]> AskAsync(Host host, CancellationToken token) => Task.FromResult<NodeCondition[]>([]);
 
-    /// <summary>Compares what is stored with what was acknowledged, while no load runs.</summary>
-    public virtual Task<Damage> CheckAsync(CancellationToken token) => Task.FromResult(new Damage());
+    /// <summary>Compares what is stored with what was acknowledged, while no load runs. Null if the store is not checked.</summary>
+    public virtual Task<Damage?> CheckAsync(CancellationToken token) => Task.FromResult<Damage?>(null);
 
     public virtual async ValueTask DisposeAsync()
     {

@@ -25,7 +25,7 @@ internal sealed class KvHosts : Hosts
 
     public override Task<NodeCondition[]> AskAsync(Host host, CancellationToken token) => NodeCondition.ReadAsync(host.Http, token);
 
-    public override Task<Damage> CheckAsync(CancellationToken token) => _requests.CheckAsync(All[0], token);
+    public override async Task<Damage?> CheckAsync(CancellationToken token) => await _requests.CheckAsync(All[0], token);
 
     public override ValueTask DisposeAsync()
     {
@@ -50,9 +50,9 @@ internal sealed class KvHosts : Hosts
     protected override async Task FillAsync(CancellationToken token)
     {
         const string Bucket = $"/v1/buckets/{KvRequests.Linearizable}", Kind = "\"consistency\":\"linearizable\"";
-        // A put that is repeated there leaves no sibling.
-        await All[0].Server.AwaitAsync(() => TakesAsync(HttpMethod.Put, $"/v1/buckets/{KvRequests.Cold}", """{"conflict":"lww"}"""), token);
+        await All[0].Server.AwaitAsync(() => TakesAsync(HttpMethod.Put, $"/v1/buckets/{KvRequests.Lww}", """{"conflict":"lww"}"""), token);
         await All[0].Server.AwaitAsync(() => TakesAsync(HttpMethod.Put, Bucket, $"{{{Kind}}}"), token);
+        // Changes arrive in order, so a node that shows the second has the first.
         foreach (var host in All)
             await host.Server.AwaitAsync(async () => (await host.Http.GetStringAsync(Bucket, token)).Contains(Kind), token);
 
@@ -61,7 +61,7 @@ internal sealed class KvHosts : Hosts
         {
             var puts = string.Join(',', keys.Select(key => $$"""{"key":"{{key}}","value":"{{value}}"}"""));
             await All[0].Server.AwaitAsync(
-                () => TakesAsync(HttpMethod.Post, $"/v1/buckets/{KvRequests.Cold}/keys?w=all&sloppy=false", $$"""{"puts":[{{puts}}]}"""),
+                () => TakesAsync(HttpMethod.Post, $"/v1/buckets/{KvRequests.Lww}/keys?w=all&sloppy=false", $$"""{"puts":[{{puts}}]}"""),
                 token);
         }
 

@@ -13,20 +13,20 @@ internal readonly record struct Damage(int Siblings, int Wrong);
 /// <summary>The requests to this store. Every value is a number, so it is known at any time what each key must hold.</summary>
 internal sealed class KvRequests : IDisposable
 {
-    public const string Siblings = "siblings", Linearizable = "linearizable", Cold = "cold";
-    private const string Context = "X-Kv-Context";
+    public const string Siblings = "siblings", Linearizable = "linearizable", Lww = "lww";
     private const int CheckTries = 30;
 
     private readonly RedisConnections _redis = new();
     private readonly ConcurrentQueue<Key> _inserted = [];
-    private readonly Key[] _overwritten = Keys("overwrite"), _compared = Keys("conditional"), _set = Keys("set");
-    private readonly Key[] _incremented = Keys("incr"), _firsts = Keys("first"), _seconds = Keys("second");
+    private readonly Key[] _overwritten = Keys("overwrite"), _conditional = Keys("conditional"), _compared = Keys("cas");
+    private readonly Key[] _set = Keys("set"), _incremented = Keys("incr"), _firsts = Keys("first"), _seconds = Keys("second");
 
     public KvRequests() => Kinds =
     [
         new("insert", InsertAsync),
         new("overwrite", OverwriteAsync, TakesTurns: true),
-        new("conditional", CompareAsync, TakesTurns: true),
+        new("conditional", (host, number, token) => RaiseAsync(host, Siblings, _conditional, number, token), TakesTurns: true),
+        new("cas", (host, number, token) => RaiseAsync(host, Linearizable, _compared, number, token), TakesTurns: true),
         new("read", ReadAsync),
         new("SET", SetAsync, TakesTurns: true),
         new("GET", GetAsync),
@@ -42,7 +42,8 @@ internal sealed class KvRequests : IDisposable
     {
         var (siblings, wrong) = (0, 0);
         // A sibling may be on one replica only.
-        await CheckAllAsync([.. _inserted, .. _overwritten], key => FetchAsync(host, Siblings, key, "?r=all&sloppy=false", token));
+        await CheckAllAsync([.. _inserted, .. _conditional], key => FetchAsync(host, Siblings, key, "?r=all&sloppy=false", token));
+        await CheckAllAsync(_overwritten, key => FetchAsync(host, Lww, key, "?r=all&sloppy=false", token));
         await CheckAllAsync([.. _compared, .. _firsts, .. _seconds], key => FetchAsync(host, Linearizable, key, "", token));
         await CheckAllAsync([.. _set, .. _incremented], async key => NumberOf(await _redis.CallAsync(host, $"GET {key.Name}", token)));
         _inserted.Clear();
@@ -95,11 +96,7 @@ internal sealed class KvRequests : IDisposable
         return answer.IsSuccessStatusCode ? body : throw new IOException($"{(int)answer.StatusCode} {body}");
     }
 
-    /// <summary>The context, or in a linearizable bucket the entity tag.</summary>
-    private static string? VersionOf(HttpResponseMessage answer) =>
-        answer.Headers.TryGetValues(Context, out var context) ? context.Single() : answer.Headers.ETag?.Tag;
-
-    /// <summary>Reads a key, and notes its version. Returns 0 if it is missing, and null if it has siblings.</summary>
+    /// <summary>Reads a key, and notes its entity tag. Returns 0 if it is missing, and null if it has siblings.</summary>
     private static async Task<long?> FetchAsync(Host host, string bucket, Key key, string query, CancellationToken token)
     {
         using var answer = await host.Http.GetAsync(PathOf(bucket, key) + query, token);
@@ -109,24 +106,23 @@ internal sealed class KvRequests : IDisposable
             HttpStatusCode.NotFound => 0,
             _ => NumberOf(await BodyOfAsync(answer, token)),
         };
-        (key.Version, key.Known) = (number == 0 ? null : VersionOf(answer), number);
+        (key.Tag, key.Known) = (number == 0 ? null : answer.Headers.ETag?.Tag, number);
         return number;
     }
 
-    private static async Task PutAsync(Host host, string bucket, Key key, long number, CancellationToken token)
+    private static async Task PutAsync(Host host, string bucket, Key key, long number, bool isConditional, CancellationToken token)
     {
         using var request = new HttpRequestMessage(HttpMethod.Put, PathOf(bucket, key)) { Content = new StringContent(ValueOf(number)) };
-        if (key.Version is not null) request.Headers.Add(bucket == Linearizable ? "If-Match" : Context, key.Version);
-        else if (bucket == Linearizable) request.Headers.Add("If-None-Match", "*");
+        if (isConditional) request.Headers.Add(key.Tag is null ? "If-None-Match" : "If-Match", key.Tag ?? "*");
         key.Known = null;
         using var answer = await host.Http.SendAsync(request, token);
         await BodyOfAsync(answer, token);
-        (key.Version, key.Known) = (VersionOf(answer), number);
+        (key.Tag, key.Known) = (answer.Headers.ETag?.Tag, number);
     }
 
     private static async Task ReadAsync(Host host, int number, CancellationToken token)
     {
-        if (await FetchAsync(host, Cold, new Key($"{number % RequestKind.ColdKeys}"), "", token) != 1)
+        if (await FetchAsync(host, Lww, new Key($"{number % RequestKind.ColdKeys}"), "", token) != 1)
             throw new IOException("A read did not find the value.");
     }
 
@@ -134,25 +130,24 @@ internal sealed class KvRequests : IDisposable
     {
         var key = new Key($"insert-{number}") { Most = 1 };
         _inserted.Enqueue(key);
-        await PutAsync(host, Siblings, key, 1, token);
+        await PutAsync(host, Siblings, key, 1, isConditional: false, token);
         key.Least = 1;
     }
 
     private async Task OverwriteAsync(Host host, int number, CancellationToken token)
     {
         var key = _overwritten[number % RequestKind.Keys];
-        // After a failure the context may be out of date, and a sibling would be the client's fault.
-        if (key.Known is null) await FetchAsync(host, Siblings, key, "", token);
-        await PutAsync(host, Siblings, key, ++key.Most, token);
+        await PutAsync(host, Lww, key, ++key.Most, isConditional: false, token);
         key.Least = key.Most;
     }
 
-    private async Task CompareAsync(Host host, int number, CancellationToken token)
+    private static async Task RaiseAsync(Host host, string bucket, Key[] counters, int number, CancellationToken token)
     {
-        var key = _compared[number % RequestKind.Keys];
-        var known = key.Known ?? await FetchAsync(host, Linearizable, key, "", token);
+        var key = counters[number % RequestKind.Keys];
+        // Siblings are replaced by the acknowledged count, so that they fail only the row that made them.
+        var known = key.Known ?? await FetchAsync(host, bucket, key, "", token) ?? key.Least;
         key.Most++;
-        await PutAsync(host, Linearizable, key, known!.Value + 1, token);
+        await PutAsync(host, bucket, key, known + 1, isConditional: true, token);
         key.Least++;
     }
 
@@ -201,6 +196,6 @@ internal sealed class KvRequests : IDisposable
         /// <summary>Its number by the last answer. Null after a failure.</summary>
         public long? Known { get; set; } = 0;
 
-        public string? Version { get; set; }
+        public string? Tag { get; set; }
     }
 }

@@ -67,7 +67,8 @@ internal sealed class SickBenchmark(TrialPlan[] plans, int rounds, DirectoryInfo
         foreach (var size in sizes)
         {
             var table = await MeasureAsync(
-                $"OrleansKv, {size} nodes", plans, data.CreateSubdirectory($"kv-{size}"), at => new KvHosts(size, at, tool, library), token);
+                $"OrleansKv, {size} nodes", plans, data.CreateSubdirectory($"kv-{size}"),
+                at => new KvHosts(size, at, tool, library), token);
             isWell &= table.Judge();
             Console.WriteLine();
             foreach (var member in etcdPlans.Length > 0 ? etcdMembers : [])

@@ -51,8 +51,8 @@ internal sealed class SickTable(string title, string[] kinds)
                 $"{row.Sum(static trial => Errors(trial.Early))}",
                 $"{row.Sum(static trial => Errors(trial.Counted))}",
                 $"{row.Sum(static trial => Errors(trial.Recovery))}",
-                $"{row.Sum(static trial => trial.Damage.Siblings)}",
-                $"{row.Sum(static trial => trial.Damage.Wrong)}",
+                row[0].Damage is null ? "" : $"{row.Sum(static trial => trial.Damage?.Siblings)}",
+                row[0].Damage is null ? "" : $"{row.Sum(static trial => trial.Damage?.Wrong)}",
                 Seconds(row, static trial => trial.NamedAfter?.TotalSeconds),
                 string.Join(", ", row.SelectMany(static trial => trial.Causes).Distinct()),
                 Seconds(row, static trial => trial.HandedOverAfter?.TotalSeconds),
@@ -92,11 +92,12 @@ internal sealed class SickTable(string title, string[] kinds)
         // A crash may fail the requests that are under way, and store a write twice.
         var isCrash = trial.Plan.Ailment == Ailment.Dead;
         if (Errors([.. trial.Before, .. isCrash ? [] : trial.Early, .. trial.Counted, .. trial.Recovery]) > 0) yield return "errors";
-        if (trial.Damage.Siblings > 0 && !isCrash) yield return "siblings";
-        if (trial.Damage.Wrong > 0) yield return "wrong values";
+        if (trial.Damage?.Siblings > 0 && !isCrash) yield return "siblings";
+        if (trial.Damage?.Wrong > 0) yield return "wrong values";
         if (trial.FalseAlarms.Count > 0) yield return "a false alarm";
         if (trial.HandbackSeconds is double.PositiveInfinity) yield return "the node did not get its roles back";
         if (trial.Plan.Ailment.IsOfDisk && trial.DelayedCalls == 0) yield return "no call met the slow disk";
+        if (trial.Plan.Ailment == Ailment.SlowReads && trial.UncachedReads == 0) yield return "values came from the system's cache";
     }
 
     private static int Errors(IEnumerable<Sample> samples) => samples.Count(static sample => sample.Error is not null);

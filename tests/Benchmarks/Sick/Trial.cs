@@ -37,9 +37,11 @@ internal sealed class Trial(Hosts hosts, TrialPlan plan)
     /// <summary>The nodes that were called sick although they were no worse than the others.</summary>
     public SortedSet<string> FalseAlarms { get; } = [];
 
-    public Damage Damage { get; private set; }
+    public Damage? Damage { get; private set; }
 
     public int DelayedCalls { get; private set; }
+
+    public int UncachedReads { get; private set; }
 
     public IEnumerable<Sample> Before => _samples.Where(static sample => sample.Ended < TimeSpan.Zero);
 
@@ -59,7 +61,7 @@ internal sealed class Trial(Hosts hosts, TrialPlan plan)
         await using var load = new ScheduledLoad(hosts.Kinds, doors, plan.Rate, token);
         await Task.Delay(Settling / 2, token);
 
-        var delayed = DelayedSoFar();
+        var before = DiskCalls();
         var began = load.Now;
         var heal = plan.Ailment.Begin(hosts, Sick);
         try
@@ -79,13 +81,13 @@ internal sealed class Trial(Hosts hosts, TrialPlan plan)
             await heal(token);
         }
 
-        DelayedCalls = DelayedSoFar() - delayed;
+        (DelayedCalls, UncachedReads) = (DiskCalls().Delayed - before.Delayed, DiskCalls().Uncached - before.Uncached);
         if (plan.AwaitsHandback && HandedOverAfter is not null) HandbackSeconds = await AwaitHandbackAsync(load, healthy[0], token);
         await Task.Delay(Settling, token);
         _samples = [.. (await load.EndAsync()).Select(sample => sample with { Due = sample.Due - began, Ended = sample.Ended - began })];
         Damage = await hosts.CheckAsync(token);
 
-        int DelayedSoFar() => Sick.Disk?.DelayedCalls ?? 0;
+        (int Delayed, int Uncached) DiskCalls() => Sick.Disk is { } disk ? (disk.DelayedCalls, disk.UncachedReads) : default;
     }
 
     /// <summary>All servers get requests, so that each has optimized its code.</summary>
