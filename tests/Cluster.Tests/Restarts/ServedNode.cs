@@ -26,6 +26,8 @@ internal sealed class ServedNode(int index, int firstPort, string data) : IAsync
 
     public string Store => Path.Combine(data, Name);
 
+    public int ProcessId => _process!.Id;
+
     public int RedisPort => Http.BaseAddress!.Port + 1;
 
     /// <summary>Rises when the node is ready, and when it is told to stop. So it is odd while every request must be answered.</summary>
