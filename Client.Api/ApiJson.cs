@@ -38,6 +38,7 @@ namespace OrleansKv.Client.Api;
 [JsonSerializable(typeof(KeysDocument))]
 [JsonSerializable(typeof(ClusterDocument))]
 [JsonSerializable(typeof(NodesDocument))]
+[JsonSerializable(typeof(DrainDocument))]
 [JsonSerializable(typeof(RingView))]
 [JsonSerializable(typeof(LocateDocument))]
 [JsonSerializable(typeof(HealthDocument))]

@@ -49,7 +49,15 @@ internal sealed record ClusterDocument(
 /// <param name="Tombstones">Keys that wait to be forgotten.</param>
 /// <param name="OldestExchangeSeconds">Age of the exchange that is the oldest; null when no node answered.</param>
 internal sealed record ClusterSummary(
-    int Up, int Suspected, int Down, ImmutableArray<string> Unanswered, int RangesOutOfDate, long Hints, long HintBytes, long Tombstones, double? OldestExchangeSeconds);
+    int Up, int Suspected, int Down, ImmutableArray<string> Unanswered, int RangesOutOfDate, long Hints, long HintBytes, long Tombstones,
+    double? OldestExchangeSeconds)
+{
+    /// <summary>Nodes that count as up, and are sick.</summary>
+    public int Sick { get; init; }
+
+    /// <summary>Nodes that count as up, and are drained.</summary>
+    public int Drained { get; init; }
+}
 
 /// <summary>The nodes as the API shows them.</summary>
 /// <param name="AnsweredBy">The node that answers.</param>
@@ -71,6 +79,9 @@ internal sealed record NodeDocument(string Node, string Zone, int Weight, NodeRo
 {
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public MemberView? Belief { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ConditionDocument? Condition { get; init; }
 
     /// <summary>What other nodes and itself believe of it, by their names.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -101,7 +112,11 @@ internal sealed record NodeDocument(string Node, string Zone, int Weight, NodeRo
     public double? ClockOffsetSeconds { get; init; }
 
     /// <summary>Makes the document of a view, without what nodes say.</summary>
-    public static NodeDocument Of(NodeView node) => new(node.Node, node.Zone, node.Weight, node.Role, node.Status, node.Address) { Belief = node.Belief };
+    public static NodeDocument Of(NodeView node) => new(node.Node, node.Zone, node.Weight, node.Role, node.Status, node.Address)
+    {
+        Belief = node.Belief,
+        Condition = node.Condition is { } condition ? ConditionDocument.Of(condition) : null,
+    };
 
     /// <summary>Makes the document of a view, with what nodes say.</summary>
     public static NodeDocument Of(NodeView node, NodeReports reports) => Of(node) with
@@ -163,14 +178,19 @@ internal sealed class NodeReports(ImmutableArray<NodeView> nodes)
 
     public ClusterSummary Summarize()
     {
-        var up = nodes.Count(static node => node is { Status: NodeStatus.Up, Belief: null or { Status: MemberStatus.Alive } });
+        var up = nodes.Where(static node => node is { Status: NodeStatus.Up, Belief: null or { Status: MemberStatus.Alive } }).ToList();
         var suspected = nodes.Count(static node => node is { Status: NodeStatus.Up, Belief.Status: MemberStatus.Suspect });
         var reports = nodes.Select(static node => node.Report).OfType<NodeReport>().ToList();
         return new ClusterSummary(
-            up, suspected, nodes.Length - up - suspected, [.. nodes.Where(static node => node.Report is null).Select(static node => node.Node)],
+            up.Count, suspected, nodes.Length - up.Count - suspected,
+            [.. nodes.Where(static node => node.Report is null).Select(static node => node.Node)],
             reports.SelectMany(static report => report.AntiEntropy.OutOfDate).Select(static pair => pair.Range).Distinct().Count(),
             reports.Sum(static report => report.Hints.Sum(static hints => hints.Count)), reports.Sum(static report => report.Hints.Sum(static hints => hints.Bytes)),
             reports.Sum(static report => report.Reaping.Pending),
-            reports.Count == 0 ? null : Math.Round(reports.Max(static report => report.AntiEntropy.Oldest).TotalSeconds, 3));
+            reports.Count == 0 ? null : Math.Round(reports.Max(static report => report.AntiEntropy.Oldest).TotalSeconds, 3))
+        {
+            Sick = up.Count(static node => node.Condition is { Cause: not Ailment.None }),
+            Drained = up.Count(static node => node.Condition is { IsDrained: true }),
+        };
     }
 }

@@ -10,7 +10,8 @@ namespace OrleansKv.Client.Api.Health;
 
 /// <summary>The checks that a supervisor asks: started, ready for requests, in reach of a quorum, alive.</summary>
 internal sealed class HealthEndpoints(
-    ClusterGrains grains, Lanes lanes, ApiOptions options, ClusteringState clustering, IHostApplicationLifetime lifetime, ProblemWriter problems, TimeProvider time, ILogger<HealthEndpoints> logger)
+    ClusterGrains grains, Lanes lanes, ApiOptions options, ClusteringState clustering, IHostApplicationLifetime lifetime,
+    ProblemWriter problems, TimeProvider time, ILogger<HealthEndpoints> logger, ILocalSiloDetails? silo = null)
 {
     private static readonly HealthDocument Ok = new("ok");
 
@@ -24,12 +25,12 @@ internal sealed class HealthEndpoints(
     public Task ReadyAsync(HttpContext context) => WhenReadyAsync(context, () => PassAsync(context, null));
 
     /// <summary>Passes while it is ready, and reaches enough nodes for a write with the default quorum.</summary>
-    public Task WritableAsync(HttpContext context) => WhenReadyAsync(
-        context, () => CheckAsync(context, static node => node.IsWritable, "Not writable: too few nodes can be reached."));
+    public Task WritableAsync(HttpContext context) => WhenReadyAsync(context, () => CheckAsync(
+        context, static node => (node.IsWritable, node.WriteTrouble), "Not writable: too few nodes can be reached."));
 
-    /// <summary>Passes while it is ready, and reaches more than half of the nodes.</summary>
-    public Task MajorityAsync(HttpContext context) => WhenReadyAsync(
-        context, () => CheckAsync(context, static node => node.HasMajority, "No majority: too few nodes can be reached."));
+    /// <summary>Passes while it is ready, and reaches more than half of the nodes with a vote.</summary>
+    public Task MajorityAsync(HttpContext context) => WhenReadyAsync(context, () => CheckAsync(
+        context, static node => (node.HasMajority, node.MajorityTrouble), "No majority: too few nodes can be reached."));
 
     /// <summary>Passes while the process answers at all.</summary>
     public Task LiveAsync(HttpContext context) => AnswerAsync(context, Ok);
@@ -51,7 +52,7 @@ internal sealed class HealthEndpoints(
     private Task PassAsync(HttpContext context, string? trouble) =>
         AnswerAsync(context, (trouble ?? clustering.Failure) is { } reason ? new HealthDocument("degraded", reason) : Ok);
 
-    private async Task CheckAsync(HttpContext context, Func<NodeHealth, bool> passes, string refusal)
+    private async Task CheckAsync(HttpContext context, Func<NodeHealth, (bool Passes, string? Trouble)> judge, string refusal)
     {
         // One gateway that fails, or is cut off, does not make a front door fail.
         for (var left = Math.Min(2, lanes.Count); left > 0; left--)
@@ -62,9 +63,17 @@ internal sealed class HealthEndpoints(
                 var cluster = grains.At<IClusterGrain>(lane);
                 var node = await (cluster as IHealthGrain ?? cluster.AsReference<IHealthGrain>()).GetHealthAsync().AsTask()
                     .WaitAsync(options.HealthTimeout, time, context.RequestAborted);
-                if (!passes(node)) continue;
+                var (passes, trouble) = judge(node);
+                // A front door outside a node serves through all nodes. That one of them is sick or drained says nothing of it.
+                var handicap = silo is null ? null : node.Handicap;
+                if (!passes || (handicap is not null && node.HasFitterPeer))
+                {
+                    refusal = (passes ? handicap : trouble) ?? refusal;
+                    continue;
+                }
+
                 // Full replicas refuse at every node alike. Failing would only take reads and deletes away too.
-                await PassAsync(context, node.IsFull ? "Writes are refused because disks or memory are full." : null);
+                await PassAsync(context, node.IsFull ? "Writes are refused because disks or memory are full." : trouble ?? handicap);
                 return;
             }
             catch (Exception exception) when (exception is TimeoutException or ClusterUnavailableException or OrleansException)

@@ -44,6 +44,10 @@ public static class KvApiEndpointRouteBuilderExtensions
         MapAdmin("/v1/cluster/nodes", Get, cluster.GetNodesAsync);
         Map(AccessNeed.Key, "/v1/cluster/ring", Get, WithoutQuery(cluster.GetRingAsync));
 
+        var drains = routes.ServiceProvider.GetRequiredService<DrainEndpoints>();
+        MapAdmin(DrainEndpoints.Path, Post, drains.DrainAsync);
+        MapAdmin(DrainEndpoints.Path, Delete, drains.UndoAsync);
+
         var repair = routes.ServiceProvider.GetRequiredService<RepairEndpoints>();
         MapAdmin("/v1/cluster/repair", Get, repair.GetAsync);
         Map(AccessNeed.AdministerCluster, "/v1/cluster/repair", Post, repair.StartAsync);

@@ -96,6 +96,7 @@ public static class KvApiServiceCollectionExtensions
         services.AddSingleton<ChangesEndpoint>();
         services.AddSingleton<ListEndpoints>();
         services.AddSingleton<ClusterEndpoints>();
+        services.AddSingleton<DrainEndpoints>();
         services.AddSingleton<RepairEndpoints>();
         services.AddSingleton<BackupEndpoints>();
         services.AddSingleton<RestoreEndpoint>();

@@ -13,6 +13,11 @@ internal static class NodeSchemas
         ("Nodes", WithFewerCopies(Object(("answeredBy", Text("The node that answers.")), ("nodes", Array(Reference("Node", document)))))),
         ("Node", Node(document)),
         ("Belief", Belief()),
+        ("NodeCondition", Condition()),
+        ("Drain", Object(
+            ("node", Text("The node's name.")),
+            ("drained", Truth("Whether it is drained now.")),
+            ("warnings", Array(Text("A sentence for the operator."))))),
         ("NodeHints", Hints()),
         ("NodeAntiEntropy", AntiEntropy(document)),
         ("NodeReaping", Reaping()),
@@ -48,6 +53,8 @@ internal static class NodeSchemas
             ("address", Nullable(Text("Its silo's address; null while it was never seen."))));
         // Not there before the answering node has begun to gossip.
         schema.Properties!["belief"] = Reference("Belief", document);
+        // Only of a node that is up, and sick or drained.
+        schema.Properties["condition"] = Reference("NodeCondition", document);
         // Only in the list of nodes.
         schema.Properties["seenBy"] = new OpenApiSchema
         {
@@ -64,6 +71,20 @@ internal static class NodeSchemas
         schema.Properties["load"] = Reference("NodeLoad", document);
         schema.Properties["transfer"] = Reference("NodeTransfer", document);
         schema.Properties["clockOffsetSeconds"] = Number("How far its own clock is ahead of the cluster time; negative if behind.");
+        return schema;
+    }
+
+    /// <summary>A node that is only drained has just the first three.</summary>
+    private static OpenApiSchema Condition()
+    {
+        var schema = Object(
+            ("drained", Truth("Whether an operator has drained it.")),
+            ("handedOver", Truth("True once no write depends on its roles.")),
+            ("since", Text("When it gave up its roles.", "date-time")));
+        schema.Properties!["cause"] = Choice("Why it is sick.", "disk-writes", "disk-reads", "stalls", "far");
+        schema.Properties["measuredSeconds"] = Number("The latency for which it was called sick.");
+        schema.Properties["usualSeconds"] = Number("The other nodes' latency at that time.");
+        schema.Properties["detail"] = Text("The cause and the figures in words.");
         return schema;
     }
 
@@ -109,6 +130,8 @@ internal static class NodeSchemas
 
     private static OpenApiSchema Summary() => Object(
         ("up", Whole("Nodes that are active and that the answering node has alive.")),
+        ("sick", Whole("Those of them that are sick.")),
+        ("drained", Whole("Those of them that are drained.")),
         ("suspected", Whole("Active nodes that it suspects.")),
         ("down", Whole("All other nodes.")),
         ("unanswered", Array(Text("A node that did not answer: the following numbers lack what it would add."))),

@@ -22,13 +22,16 @@ internal static class ResourcePaths
             ObjectPaths.Key(),
             [(200, operations.Json("Where the key lives.", "Location"))],
             ProblemKind.InvalidArgument, ProblemKind.QuorumNotMet, ProblemKind.Overloaded, ProblemKind.Internal, ProblemKind.ClusterUnavailable, ProblemKind.DeadlineExceeded)))),
+        (Cluster.DrainEndpoints.Path, OperationBuilder.Path(
+            (HttpMethod.Post, Drain(operations, "drainNode", "Has a node leave its roles to the others, also after a restart.")),
+            (HttpMethod.Delete, Drain(operations, "undrainNode", "Undoes a node's drain.")))),
         ("/health/startup", Health(operations, "getStartup", "Passes from the cluster's first answer on.", ProblemKind.Internal, ProblemKind.ClusterUnavailable)),
         ("/health/ready", Health(operations, "getReadiness", "Passes while the cluster answers.", ProblemKind.Internal, ProblemKind.ClusterUnavailable)),
         ("/health/writable", Health(
-            operations, "getWritable", "Passes while ready and in reach of a write quorum.",
+            operations, "getWritable", "Passes while ready and in reach of a write quorum, unless the node is sick or drained.",
             ProblemKind.Internal, ProblemKind.ClusterUnavailable)),
         ("/health/majority", Health(
-            operations, "getMajority", "Passes while ready and in reach of most nodes.",
+            operations, "getMajority", "Passes while ready and in reach of most votes, unless the node is sick or drained.",
             ProblemKind.Internal, ProblemKind.ClusterUnavailable)),
         ("/health/live", Health(operations, "getLiveness", "Passes while the process answers.")),
         ("/metrics", Plain(
@@ -40,6 +43,11 @@ internal static class ResourcePaths
     private static OpenApiPathItem Get(OperationBuilder operations, string id, string summary, string schema) =>
         OperationBuilder.Path((HttpMethod.Get, operations.Operation(
             id, summary, [], [(200, operations.Json(summary, schema))], ProblemKind.InvalidArgument, ProblemKind.Internal, ProblemKind.Overloaded, ProblemKind.ClusterUnavailable)));
+
+    private static OpenApiOperation Drain(OperationBuilder operations, string id, string summary) => operations.Operation(
+        id, summary, [OperationBuilder.InPath("name", "The node's name.", maxLength: 255)],
+        [(200, operations.Json("The node has stored it, and all nodes that are up go by it.", "Drain"))],
+        [.. OperationBuilder.Always, ProblemKind.NodeNotFound, ProblemKind.DrainRefused]);
 
     private static OpenApiPathItem Health(OperationBuilder operations, string id, string summary, params ProblemKind[] problems) =>
         OperationBuilder.Path((HttpMethod.Get, operations.Operation(id, summary, [], [(200, operations.Json(summary, "Health"))], problems)));

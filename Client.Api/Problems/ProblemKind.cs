@@ -14,6 +14,7 @@ internal sealed record ProblemKind(string Code, int Status, string Title)
     public static readonly ProblemKind PlanNotFound = new("plan-not-found", 404, "There is no such plan");
     public static readonly ProblemKind AccessKeyNotFound = new("access-key-not-found", 404, "There is no such access key");
     public static readonly ProblemKind LinkNotFound = new("link-not-found", 404, "There is no such link");
+    public static readonly ProblemKind NodeNotFound = new("node-not-found", 404, "There is no such node");
     public static readonly ProblemKind NotFound = new("not-found", 404, "There is no such resource");
     public static readonly ProblemKind MethodNotAllowed = new("method-not-allowed", 405, "The resource does not support the method");
     public static readonly ProblemKind RequestTimeout = new("request-timeout", 408, "The request arrived too slowly");
@@ -24,6 +25,7 @@ internal sealed record ProblemKind(string Code, int Status, string Title)
     public static readonly ProblemKind ChangesOff = new("changes-off", 409, "The bucket has no change feed");
     public static readonly ProblemKind ReadOnly = new("read-only", 409, "The bucket is a read-only copy");
     public static readonly ProblemKind LinkRefused = new("link-refused", 409, "The clusters cannot be linked so");
+    public static readonly ProblemKind DrainRefused = new("drain-refused", 409, "The node cannot hand over its roles");
     public static readonly ProblemKind CursorExpired = new("cursor-expired", 410, "The cursor is too old");
     public static readonly ProblemKind PreconditionFailed = new("precondition-failed", 412, "The condition of the request does not hold");
     public static readonly ProblemKind ValueTooLarge = new("value-too-large", 413, "The body is too large");
@@ -42,9 +44,9 @@ internal sealed record ProblemKind(string Code, int Status, string Title)
     /// <summary>Every kind, in the order of the statuses.</summary>
     public static readonly IReadOnlyList<ProblemKind> All =
     [
-        InvalidArgument, Unauthorized, Forbidden, KeyNotFound, PlanNotFound, AccessKeyNotFound, LinkNotFound, NotFound, MethodNotAllowed,
-        RequestTimeout, TooManySiblings, BucketInUse, PlanRefused, AccessKeyRefused, ChangesOff, ReadOnly, LinkRefused, CursorExpired,
-        PreconditionFailed, ValueTooLarge, UnsupportedMediaType,
+        InvalidArgument, Unauthorized, Forbidden, KeyNotFound, PlanNotFound, AccessKeyNotFound, LinkNotFound, NodeNotFound, NotFound,
+        MethodNotAllowed, RequestTimeout, TooManySiblings, BucketInUse, PlanRefused, AccessKeyRefused, ChangesOff, ReadOnly, LinkRefused,
+        DrainRefused, CursorExpired, PreconditionFailed, ValueTooLarge, UnsupportedMediaType,
         TooManyRequests, Internal, PartlyDone, ValueDamaged, QuorumNotMet, Overloaded, ClusterUnavailable, DeadlineExceeded, StoreFull,
     ];
 

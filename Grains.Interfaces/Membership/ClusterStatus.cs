@@ -98,6 +98,10 @@ public sealed record NodeView(
     /// <summary>What it is to the ring.</summary>
     [Id(7)]
     public NodeRole Role { get; init; }
+
+    /// <summary>Why it leaves its roles to others; null if it is well and not drained, or is down.</summary>
+    [Id(8)]
+    internal NodeCondition? Condition { get; init; }
 }
 
 /// <summary>A node's standing.</summary>

@@ -141,6 +141,10 @@ public sealed record MemberFacts(
     /// <summary>False from release d18e6e84, and in the facts that such a node has relayed.</summary>
     [Id(8)]
     internal bool HasCheckups { get; init; }
+
+    /// <summary>Where it is being refilled; null if nowhere, and from release d18e6e84.</summary>
+    [Id(9)]
+    internal RangeGaps? Gaps { get; init; }
 }
 
 /// <summary>A node's opinion that another one may be down.</summary>

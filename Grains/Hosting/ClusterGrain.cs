@@ -21,9 +21,9 @@ namespace OrleansKv.Membership;
 /// <summary>Answers questions about the cluster, and starts deletions, on the silo that took the call.</summary>
 internal sealed class ClusterGrain(
     CurrentRing currentRing, IOptions<ClusterOptions> cluster, IMemberStates states, Peers peers, BucketLookup buckets,
-    DeletionRequests deletions, AccessLookup access, RequestRunner runner, RangeCompleteness completeness, BucketCounter counter,
-    FewerCopies fewerCopies, CatalogDoubt doubt)
-    : WorkerGrain, IClusterGrain, IDeletionGrain, IHealthGrain, IUsageGrain, IOpenToClients
+    DeletionRequests deletions, BucketCounter counter, FewerCopies fewerCopies, CatalogDoubt doubt, HealthChecks health,
+    NodeDrains drains)
+    : WorkerGrain, IClusterGrain, IDeletionGrain, IHealthGrain, IDrainGrain, IUsageGrain, IOpenToClients
 {
     private static readonly string Release =
         typeof(ClusterGrain).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "unknown";
@@ -32,6 +32,8 @@ internal sealed class ClusterGrain(
         deletions.StartAsync(bucket, scope, prefix);
 
     ValueTask<DeletionsResult> IDeletionGrain.ListAsync(string bucket) => deletions.ListAsync(bucket);
+
+    ValueTask<DrainReply> IDrainGrain.SetDrainedAsync(string node, bool isDrained) => drains.SetAsync(node, isDrained);
 
     ValueTask<UsageResult> IUsageGrain.GetAsync(string bucket) => counter.CountAsync([bucket]);
 
@@ -63,6 +65,8 @@ internal sealed class ClusterGrain(
                 node.Node, node.Zone, node.Weight, address is null ? NodeStatus.Down : NodeStatus.Up, address?.ToParsableString(), BeliefOf(beliefs, node.Node, age))
             {
                 Role = node.Role,
+                // What a node said before it went down says nothing of it now.
+                Condition = address is null ? null : beliefs.Find(node.Node)?.Record.Facts.Condition,
             };
         });
         var view = new ClusterView(
@@ -90,23 +94,7 @@ internal sealed class ClusterGrain(
         };
     }
 
-    ValueTask<NodeHealth> IHealthGrain.GetHealthAsync()
-    {
-        // A new node refuses all requests until most others have told it whether access keys are in force.
-        if (access.State == AccessState.Unknown) return new(new NodeHealth(IsWritable: false, HasMajority: false, IsFull: false));
-        var (table, bucket) = (peers.Replicas, buckets.Defaults);
-        var reached = table.Ring.Nodes.Where(node => node == peers.Node || peers.IsReachable(node)).ToHashSet();
-        var isWritable = Enumerable.Range(0, table.Ring.KeyRanges).All(range =>
-        {
-            var homes = table.HomeReplicas(range, bucket.N);
-            var needed = NeededReplicas.Of(bucket.W, bucket.N).Among(homes, table);
-            var takers = bucket.Consistency == Consistency.Eventual ? reached : homes.Select(static home => home.Node);
-            return takers.Where(node => reached.Contains(node) && needed.Counts(node, table)).Skip(needed.Count - 1).Any();
-        });
-        // A new node has no vote until it has met most of the others, so two nodes of three cannot begin alone.
-        var hasVote = (completeness.IsRemembered || !table.Ring.Contains(peers.Node)) && doubt.Reason is null;
-        return new(new NodeHealth(isWritable, hasVote && reached.Count > table.Ring.Nodes.Count() / 2, runner.WasFull));
-    }
+    ValueTask<NodeHealth> IHealthGrain.GetHealthAsync() => new(health.Check());
 
     public ValueTask<RingView> GetRingAsync() => GrainFactory.GetGrain<IRingGrain>(peers.Node).GetRingAsync();
 

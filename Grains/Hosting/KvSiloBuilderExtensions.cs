@@ -183,6 +183,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton(options.Health).TryAddSingleton<IProcessorTime, ProcessorTime>();
         services.AddSingleton<RequestRunner>();
         services.AddSingleton<BucketRequests>().AddSingleton<FewerCopies>();
+        services.AddSingleton<HealthChecks>().AddSingleton<NodeDrains>();
         services.AddSingleton<BucketCounter>().AddSingleton<Quotas>().AddLifecycle<BucketShares>();
         services.AddSingleton<BackupPages>().AddLifecycle<BackupAge>();
         services.AddSingleton(options.DataTypes.For(options.Coordination, options.Versioning));

@@ -187,9 +187,13 @@ internal sealed class GossipGrain(
             _state.Forget(snapshot.State.Former.Where(static former => former.WasRemoved).Select(static former => former.Node));
         }
 
+        _state.TellGaps(RangeGaps.Of(Lacking(RecordKinds.Plain), Lacking(RecordKinds.Votes)));
         var complete = _homes.Count(
             range => !snapshot.LayoutOf(range).IsFilled(Node, _n) && completeness.CompleteUpTo(range, snapshot.VersionOf(range)) >= _n);
         _state.Tell(snapshot.Version, complete, catalog.State.Version);
+
+        IEnumerable<int> Lacking(RecordKinds kinds) =>
+            _homes.Where(range => completeness.CompleteUpTo(range, snapshot.VersionOf(range), kinds) < _n);
     }
 
     /// <summary>Passes on what changed, and once a round how things stand.</summary>

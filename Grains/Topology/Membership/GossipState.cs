@@ -78,6 +78,12 @@ public sealed partial class GossipState
         _oldMembers = old;
     }
 
+    /// <summary>States where the node is being refilled; gossiped from the next round on.</summary>
+    internal void TellGaps(RangeGaps? gaps)
+    {
+        if (gaps != Own.Facts.Gaps) _self.Record = Own with { Facts = Own.Facts with { Gaps = gaps, Version = Own.Facts.Version + 1 } };
+    }
+
     /// <summary>
     /// The peers of this round: one that is alive, now and then a seed, and now and then one that is suspected or is down. Without
     /// the latter, two groups that took each other for dead would never meet again.

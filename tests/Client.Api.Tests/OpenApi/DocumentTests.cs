@@ -107,6 +107,7 @@ public sealed partial class DocumentTests : ApiTest
         await ProvokeTransactionsAsync(provoked);
         await ProvokeImportAsync(provoked);
         await ProvokeRecoveryAsync(provoked);
+        await ProvokeDrainsAsync(provoked);
         await ProvokeRestoreAsync(provoked);
         await ProvokeReplicationAsync(provoked);
         await ProvokeAccessAsync(provoked);

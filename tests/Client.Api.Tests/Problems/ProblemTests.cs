@@ -128,9 +128,9 @@ public sealed class ProblemTests : ApiTest
     {
         Assert.Equal(
             "invalid-argument 400,unauthorized 401,forbidden 403,key-not-found 404,plan-not-found 404,access-key-not-found 404,"
-            + "link-not-found 404,not-found 404,method-not-allowed 405,"
+            + "link-not-found 404,node-not-found 404,not-found 404,method-not-allowed 405,"
             + "request-timeout 408,too-many-siblings 409,bucket-in-use 409,plan-refused 409,access-key-refused 409,"
-            + "changes-off 409,read-only 409,link-refused 409,cursor-expired 410,precondition-failed 412,"
+            + "changes-off 409,read-only 409,link-refused 409,drain-refused 409,cursor-expired 410,precondition-failed 412,"
             + "value-too-large 413,unsupported-media-type 415,too-many-requests 429,internal 500,partly-done 500,"
             + "value-damaged 500,quorum-not-met 503,overloaded 503,cluster-unavailable 503,"
             + "deadline-exceeded 504,store-full 507",
