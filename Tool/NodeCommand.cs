@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using OrleansKv.Silo;
 using OrleansKv.Silo.Data;
+using OrleansKv.Silo.Data.Status;
 using OrleansKv.Silo.Plans;
 using OrleansKv.Silo.Up;
 
@@ -23,13 +24,16 @@ internal static partial class NodeCommand
 
     public static Command Create(TextWriter output)
     {
-        var command = new Command("node", "Adds, removes and replaces nodes; see docs/operate/scaling.md. Also injects faults under `up`.");
+        var command = new Command(
+            "node", "Adds, removes, replaces and drains nodes; see docs/operate/scaling.md. Also injects faults under `up`.");
         var door = PlanCommand.AddSteps(command, "plan", output);
         var name = new Argument<string>("NAME") { Description = "The node." };
         name.Validators.Add(static result =>
         {
             if (result.Tokens is [var token] && !NodeName().IsMatch(token.Value)) result.AddError($"A node's name has letters, digits, dots, hyphens and _; it is '{token.Value}'.");
         });
+        command.Subcommands.Add(DrainCommand.Create(isDrained: true, name, door, output));
+        command.Subcommands.Add(DrainCommand.Create(isDrained: false, name, door, output));
         var weight = new Option<int?>("--weight") { Description = "The weight with which it joins later." };
         var zone = new Option<string?>("--zone") { Description = "The zone with which it joins later." };
         foreach (var (action, description) in Actions)

@@ -3,7 +3,7 @@
 import { cluster } from './cluster.js';
 import { el } from './dom.js';
 import { facts, link, table, way } from './parts.js';
-import { backlogOf, badge, hintsFor, repairOf, stateOf, sum } from './states.js';
+import { backlogOf, badge, hintsFor, repairOf, rolesOf, stateOf, sum } from './states.js';
 import { about, bytes, count, list, many, moment, span } from './words.js';
 
 export function nodeView(name) {
@@ -13,7 +13,7 @@ export function nodeView(name) {
   return [back, el('h1', null, name, ' ', badge(stateOf(node))), standing(node), load(node), hints(node), repair(node)];
 }
 
-function standing({ role, zone, weight, address, belief, seenBy }) {
+function standing({ role, zone, weight, address, belief, seenBy, condition }) {
   const doubters = Object.entries(seenBy ?? {})
     .filter(([, status]) => status !== 'alive')
     .map(([node, status]) => `${node} (${status})`);
@@ -23,6 +23,9 @@ function standing({ role, zone, weight, address, belief, seenBy }) {
       leaving: 'leaving: it hands over what it holds',
       spare: 'no member: it holds nothing of the ring',
     }[role],
+    Sick: condition?.detail,
+    Drained: condition?.drained ? "by an operator, until 'kv node undrain'" : null,
+    'Its roles': condition && `${rolesOf(condition)}; it gave them up at ${moment(condition.since)}`,
     Zone: zone,
     Weight: count(weight),
     Address: address,

@@ -45,8 +45,11 @@ function figures() {
   const members = cluster.nodes.filter(node => node.role === 'member');
   const answering = cluster.nodes.filter(node => node.antiEntropy);
   const stored = answering.filter(node => node.load?.storeBytes !== undefined && node.load?.storeBytes !== null);
+  const [sick, drained] = ['cause', 'drained'].map(field => members.filter(node => node.condition?.[field]).length);
   return facts({
     'Nodes up': `${count(members.filter(node => node.status === 'up').length)} of ${count(members.length)}`,
+    'Sick nodes': sick > 0 ? count(sick) : null,
+    'Drained nodes': drained > 0 ? count(drained) : null,
     'Requests running': count(answering.reduce((total, node) => total + (node.load?.running ?? 0), 0)),
     'On disk, all copies': stored.length > 0 ? bytes(stored.reduce((total, node) => total + node.load.storeBytes, 0)) : null,
     'Kept for other nodes': many(

@@ -7,8 +7,10 @@ import { bytes, many, some, span } from './words.js';
 export function stateOf(node) {
   if (node.role === 'spare') return node.status === 'up' ? { word: 'spare', level: 'calm' } : { word: 'gone', level: 'calm' };
   if (node.status === 'down') return { word: 'down', level: 'bad' };
+  if (node.condition?.cause) return { word: 'sick', level: node.condition.cause === 'far' ? 'watch' : 'bad' };
   if (!node.antiEntropy) return { word: 'silent', level: 'bad' };
   if (node.belief?.status === 'suspect') return { word: 'suspected', level: 'watch' };
+  if (node.condition?.drained) return { word: 'drained', level: 'watch' };
   return node.role === 'leaving' ? { word: 'leaving', level: 'watch' } : { word: 'up', level: 'good' };
 }
 
@@ -20,6 +22,9 @@ export const hintsFor = (nodes, target) => nodes.flatMap(node => node.hints ?? [
 
 const clockOf = ({ node, clockOffsetSeconds: seconds }) => `${node} (${span(Math.abs(seconds))} ${seconds > 0 ? 'ahead' : 'behind'})`;
 
+/** Where the roles of a sick or drained node are. */
+export const rolesOf = ({ handedOver }) => (handedOver ? 'handed over' : 'not handed over yet');
+
 /** What is wrong, the worst first; nothing where all is well. */
 export function troublesOf(nodes) {
   const names = word => nodes.filter(node => stateOf(node).word === word).map(node => node.node);
@@ -29,6 +34,15 @@ export function troublesOf(nodes) {
   };
   add('bad', names('down'), found => `${some(found)} ${found.length === 1 ? 'is' : 'are'} down. Other nodes take the writes.`);
   add('bad', names('silent'), found => `${some(found)} ${found.length === 1 ? 'runs, but does' : 'run, but do'} not answer in time.`);
+  for (const node of nodes.filter(each => stateOf(each).word === 'sick')) {
+    const text = `${node.node} is sick: ${node.condition.detail}. Its roles are ${rolesOf(node.condition)}.`;
+    troubles.push({ level: stateOf(node).level, text });
+  }
+  add(
+    'watch',
+    nodes.filter(node => node.condition?.drained).map(node => node.node),
+    found => `${some(found)} ${found.length === 1 ? 'is' : 'are'} drained, until 'kv node undrain'.`,
+  );
   add('watch', names('suspected'), found => `${some(found)} may be down: nothing was heard for a while.`);
   add(
     'watch',

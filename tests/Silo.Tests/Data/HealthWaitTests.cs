@@ -20,6 +20,8 @@ public sealed class HealthWaitTests
     {
         ["is down"] = Well with { Status = "down" },
         ["does not answer"] = Well with { AntiEntropy = null },
+        ["n1 is sick: its disk hangs"] = Well with { Condition = new("disk-writes", false, true, default, Detail: "its disk hangs") },
+        ["n1 is sick: it pauses"] = Well with { AntiEntropy = null, Condition = new("stalls", true, true, default, Detail: "it pauses") },
         ["not all nodes see"] = Well with { SeenBy = new() { ["n0"] = "suspect" } },
         ["paused"] = Well with { AntiEntropy = new(true, 0, 0.5) },
         ["leaving"] = Well with { Role = "leaving" },
@@ -42,6 +44,16 @@ public sealed class HealthWaitTests
     {
         for (var i = 0; i < 5; i++) Assert.NotNull(Look(Troubles[reason]));
         Assert.Contains(reason, Look(Troubles[reason]));
+    }
+
+    [Theory]
+    [InlineData("far", false)]
+    [InlineData(null, true)]
+    public void A_far_or_drained_node_is_no_reason_to_wait(string? cause, bool isDrained)
+    {
+        var node = Well with { Condition = new(cause, isDrained, HandedOver: false, default) };
+        for (var i = 0; i < 2; i++) Assert.NotNull(Look(node));
+        Assert.Null(Look(node));
     }
 
     [Fact]

@@ -23,6 +23,9 @@ internal sealed record NodeState(string Node, string Zone, string Role, string S
     /// <summary>What the answering node believes of it.</summary>
     public NodeBelief? Belief { get; init; }
 
+    /// <summary>Null unless it is sick or drained.</summary>
+    public ConditionDocument? Condition { get; init; }
+
     /// <summary>What it keeps for others; null when it did not answer.</summary>
     public ImmutableArray<NodeHints>? Hints { get; init; }
 

@@ -90,6 +90,8 @@ internal sealed class HealthWait
     private static string? TroubleOf(NodeState node) => node switch
     {
         { Status: not "up" } => $"{node.Node} is down",
+        // A drained or far node is a sound replica, and may stay so for good. A sick one cannot stand in for a node that stops.
+        { Condition: { Cause: not (null or "far") } sickness } => $"{node.Node} is sick: {sickness.Detail}",
         { AntiEntropy: null } => $"{node.Node} does not answer",
         _ when node.Belief?.Status != "alive" || node.SeenBy?.Values.Any(static seen => seen != "alive") == true =>
             $"not all nodes see {node.Node} alive",

@@ -13,6 +13,7 @@ namespace OrleansKv.Silo.Data.Status;
 internal static class StatusCommand
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+    private static readonly string[] JsonPaths = ["v1/cluster", "v1/cluster/nodes", "v1/cluster/plans"];
 
     public static Command Create(DataConsole console)
     {
@@ -49,12 +50,13 @@ internal static class StatusCommand
 
     private static async Task ShowAsync(HttpClient http, DataConsole console, bool isWatched, CancellationToken cancellationToken)
     {
-        var state = await GetAsync(http, "v1/cluster", cancellationToken).ReadAsync(StatusJson.Default.ClusterState);
-        var nodes = await GetAsync(http, "v1/cluster/nodes", cancellationToken).ReadAsync(StatusJson.Default.NodeStates);
-        var ring = await GetAsync(http, "v1/cluster/ring", cancellationToken).ReadAsync(StatusJson.Default.RingShares);
-        var plans = await GetAsync(http, "v1/cluster/plans", cancellationToken).ReadAsync(PlanJson.Default.PlanList);
-        var loads = new NodeLoads(await GetAsync(http, "metrics", cancellationToken));
-        var links = (await FindLinksAsync(http, cancellationToken))?.Deserialize(ApiJson.Default.ReplicationView);
+        var (answers, found) = await AskAsync(http, [.. JsonPaths, "v1/cluster/ring", "metrics"], cancellationToken);
+        var state = await answers["v1/cluster"].ReadAsync(StatusJson.Default.ClusterState);
+        var nodes = await answers["v1/cluster/nodes"].ReadAsync(StatusJson.Default.NodeStates);
+        var ring = await answers["v1/cluster/ring"].ReadAsync(StatusJson.Default.RingShares);
+        var plans = await answers["v1/cluster/plans"].ReadAsync(PlanJson.Default.PlanList);
+        var loads = new NodeLoads(await answers["metrics"]);
+        var links = found?.Deserialize(ApiJson.Default.ReplicationView);
         await console.ShowAsync(
             screen =>
             {
@@ -68,11 +70,29 @@ internal static class StatusCommand
 
     private static async Task WriteJsonAsync(HttpClient http, DataConsole console, CancellationToken cancellationToken)
     {
-        var cluster = JsonNode.Parse(await GetAsync(http, "v1/cluster", cancellationToken))!;
+        var (answers, links) = await AskAsync(http, JsonPaths, cancellationToken);
+        var cluster = JsonNode.Parse(await answers["v1/cluster"])!;
         foreach (var part in new[] { "nodes", "plans" })
-            cluster[part] = JsonNode.Parse(await GetAsync(http, $"v1/cluster/{part}", cancellationToken))![part]!.DeepClone();
-        cluster["replication"] = await FindLinksAsync(http, cancellationToken);
+            cluster[part] = JsonNode.Parse(await answers[$"v1/cluster/{part}"])![part]!.DeepClone();
+        cluster["replication"] = links;
         await console.WriteJsonAsync(json => cluster.WriteTo(json), cancellationToken);
+    }
+
+    /// <summary>
+    /// Asks for the first path, and then for all the rest at once, so that the waits for a node that stutters or hangs do not add up. The
+    /// first goes alone: a new process that had to compile all its answers at the same time would seem not to answer.
+    /// </summary>
+    private static async Task<(Dictionary<string, Task<string>> Answers, JsonNode? Links)> AskAsync(
+        HttpClient http, string[] paths, CancellationToken cancellationToken)
+    {
+        List<Task<string>> answers = [GetAsync(http, paths[0], cancellationToken)];
+        await answers[0];
+        answers.AddRange(paths.Skip(1).Select(path => GetAsync(http, path, cancellationToken)));
+        var links = FindLinksAsync(http, cancellationToken);
+        await Task.WhenAll(answers.Append<Task>(links)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        // In order, so that the same trouble always gives the same message.
+        foreach (var answer in answers) await answer;
+        return (paths.Zip(answers).ToDictionary(), await links);
     }
 
     /// <summary>Null from an earlier release. A newer front door answers 503 for such nodes.</summary>
@@ -101,14 +121,17 @@ internal static class StatusText
         var summary = cluster.Summary;
         // Behind a plus there is the commit, which is longer than the line.
         screen.WriteLine(TerminalText.OneLine($"{cluster.Name}, release {cluster.Version.Split('+')[0]}, as {cluster.AnsweredBy} sees it"));
-        screen.WriteLine(Invariant($"nodes: {summary.Up} up, {summary.Suspected} suspected, {summary.Down} down"));
+        screen.WriteLine(Invariant($"nodes: {ConditionText.Up(summary)}, {summary.Suspected} suspected, {summary.Down} down"));
         screen.WriteLine();
         var isLarge = nodes.Length > MostNodes;
         var shown = isLarge ? [.. nodes.Where(IsOfNote).Take(MostNodes)] : nodes;
         if (shown.Length > 0) screen.Write(TableOf(shown, ring, loads));
-        if (isLarge) screen.WriteLine(Invariant($"{shown.Length} of {nodes.Length} nodes are shown: those that are not up, or keep hints"));
+        const string ofNote = "those that are not up, are sick or drained, or keep hints";
+        if (isLarge) screen.WriteLine(Invariant($"{shown.Length} of {nodes.Length} nodes are shown: {ofNote}"));
         if (shown.Length > 0 || isLarge) screen.WriteLine();
 
+        foreach (var line in nodes.Where(static node => node.Condition is not null).Take(MostNodes).SelectMany(ConditionText.LinesOf))
+            screen.WriteLine(TerminalText.OneLine(line));
         screen.WriteLine(
             summary.Hints == 0 ? "hints:   none"
             : Invariant($"hints:   {summary.Hints} writes, {PlanText.Bytes(summary.HintBytes)}, are kept for nodes that were away"));
@@ -150,7 +173,7 @@ internal static class StatusText
             table.AddRow(
                 new Text(TerminalText.OneLine(node.Node)),
                 new Text(TerminalText.OneLine(node.Zone)),
-                new Text(TerminalText.OneLine(StatusOf(node)), new Style(IsUp(node) ? null : Color.Red)),
+                new Text(TerminalText.OneLine(StatusOf(node)), new Style(ColorOf(node))),
                 new Text(share is { } ranges ? Invariant($"{100.0 * ranges / all:0} %") : Unknown),
                 new Text(loads.RequestsOf(node.Node)?.ToString(CultureInfo.InvariantCulture) ?? Unknown),
                 new Text(loads.BytesOf(node.Node) is { } bytes ? PlanText.Bytes(bytes) : Unknown),
@@ -171,8 +194,12 @@ internal static class StatusText
 
     private static bool IsUp(NodeState node) => node is { Status: "up", Belief: null or { Status: "alive" } };
 
-    private static bool IsOfNote(NodeState node) => !IsUp(node) || node.Hints?.Any(static hints => hints.Count > 0) == true;
+    private static Color? ColorOf(NodeState node) => !IsUp(node) ? Color.Red : node.Condition is null ? null : Color.Yellow;
+
+    private static bool IsOfNote(NodeState node) =>
+        !IsUp(node) || node.Condition is not null || node.Hints?.Any(static hints => hints.Count > 0) == true;
 
     private static string StatusOf(NodeState node) =>
-        (node.Status == "up" && !IsUp(node) ? node.Belief!.Status : node.Status) + (node.Role == "member" ? "" : $", {node.Role}");
+        (node.Status == "up" && !IsUp(node) ? node.Belief!.Status : node.Status) + (node.Role == "member" ? "" : $", {node.Role}")
+        + ConditionText.Suffix(node);
 }
