@@ -182,6 +182,39 @@ tests:
           - exp_labels: { cluster: d, severity: ticket }
             exp_annotations: { summary: "d has never had a complete backup." }
 
+  - name: a sick node is named with its cause, unless it is soon well again
+    interval: 1m
+    input_series:
+      - { series: 'kv_node_sick{cluster="c", kv_node="node-1", kv_cause="stalls"}', values: "0+0x4 1 0+0x40" }
+      - { series: 'kv_node_sick{cluster="c", kv_node="node-2", kv_cause="far"}', values: "1+0x45" }
+      - { series: 'kv_node_sick{cluster="c", kv_node="node-3", kv_cause="disk-writes"}', values: "0+0x4 1+0x40" }
+    alert_rule_test:
+      - { alertname: KvNodeSick, eval_time: 6m, exp_alerts: [] }
+      - alertname: KvNodeSick
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { cluster: c, kv_node: node-3, kv_cause: disk-writes, severity: page }
+            exp_annotations: { summary: "node-3 of c is sick: disk-writes. Stop no other node meanwhile." }
+      - { alertname: KvNodeFar, eval_time: 29m, exp_alerts: [] }
+      - alertname: KvNodeFar
+        eval_time: 40m
+        exp_alerts:
+          - exp_labels: { cluster: c, kv_node: node-2, severity: ticket }
+            exp_annotations: { summary: "node-2 of c answers much later than the other nodes, and leaves its roles to them." }
+
+  - name: a drain that is left on is told of, also if the node was restarted
+    interval: 5m
+    input_series:
+      - { series: 'kv_node_drained{cluster="c", kv_node="node-1"}', values: "1+0x100 stale _x2 1+0x200" }
+      - { series: 'kv_node_drained{cluster="c", kv_node="node-2"}', values: "1+0x280 0+0x20" }
+    alert_rule_test:
+      - { alertname: KvNodeDrained, eval_time: 23h, exp_alerts: [] }
+      - alertname: KvNodeDrained
+        eval_time: 24h5m
+        exp_alerts:
+          - exp_labels: { cluster: c, kv_node: node-1, severity: ticket }
+            exp_annotations: { summary: "node-1 of c has been drained for over a day." }
+
   - name: nothing is said of a healthy cluster
     interval: 15s
     input_series:

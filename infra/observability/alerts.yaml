@@ -50,6 +50,25 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "A node of {{ $labels.cluster }} sees {{ $value }} members down."
+      - alert: KvNodeSick
+        expr: max by (cluster, kv_node, kv_cause) (kv_node_sick{kv_cause!="far"}) > 0
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.kv_node }} of {{ $labels.cluster }} is sick: {{ $labels.kv_cause }}. Stop no other node meanwhile."
+      - alert: KvNodeFar
+        expr: max by (cluster, kv_node) (kv_node_sick{kv_cause="far"}) > 0
+        for: 30m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.kv_node }} of {{ $labels.cluster }} answers much later than the other nodes, and leaves its roles to them."
+      # A drain outlasts a restart, so the gap in its series must not start the time anew.
+      - alert: KvNodeDrained
+        expr: max by (cluster, kv_node) (last_over_time(kv_node_drained[30m])) > 0
+        for: 24h
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.kv_node }} of {{ $labels.cluster }} has been drained for over a day."
       # Only processes with AdoNet clustering have this metric.
       - alert: KvClusteringDatabaseAway
         expr: kv_clustering_database_up_ratio == 0
