@@ -12,8 +12,6 @@ namespace OrleansKv.Storage.Index;
 internal sealed partial class RocksIndex : IOrderedIndex
 {
     private const int RoomToOpen = 128 << 10;
-    private const int StallMilliseconds = 2;
-    private const int StallsUntilFull = 1_000;
     private const int RowsPerTrim = 1 << 18;
 
     private static int _hasWarned;
@@ -103,7 +101,7 @@ internal sealed partial class RocksIndex : IOrderedIndex
                 else rocksdb_writebatch_put(batch, key, key.Length, value, value.Length);
             }
 
-            for (var stalls = 0; !TryWrite(batch, stalls); stalls++) Pause();
+            for (var stall = new WriteStall(); !TryWrite(batch, ref stall);) Pause();
         }
         finally
         {
@@ -146,7 +144,7 @@ internal sealed partial class RocksIndex : IOrderedIndex
     }
 
     [SuppressMessage("ApiDesign", "RS0030:Do not use banned APIs", Justification = "The simulator uses the index in memory.")]
-    private static void Pause() => Thread.Sleep(StallMilliseconds);
+    private static void Pause() => Thread.Sleep(WriteStall.PauseMilliseconds);
 
     private void OpenExisting()
     {
@@ -213,19 +211,22 @@ internal sealed partial class RocksIndex : IOrderedIndex
     }
 
     /// <summary>False during a write stall. RocksDB's own wait would last as long as a full disk.</summary>
-    private bool TryWrite(nint batch, int stalls)
+    private bool TryWrite(nint batch, ref WriteStall stall)
     {
         using var call = Enter();
         if (_writable == 0) throw new IOException("The index was cleared during a write.");
-        if (Property("rocksdb.cur-size-active-mem-table\0"u8) > _library.WriteBufferShare && stalls == 0) Flush(_library.BackgroundFlush);
+        if (Property("rocksdb.cur-size-active-mem-table\0"u8) > _library.WriteBufferShare && !stall.HasBegun)
+            Flush(_library.BackgroundFlush);
         nint error = 0;
         rocksdb_write(_writable, _library.Write, batch, ref error);
         if (error == 0) return true;
         var failure = WriteFailureOf(error);
         if (!failure.Message.EndsWith("Write stall", StringComparison.Ordinal)) throw failure;
         // Any other error of a compaction would have failed the write.
-        if (stalls >= StallsUntilFull && Property("rocksdb.background-errors\0"u8) > 0)
+        if (stall.MeansFullDisk(Property("rocksdb.background-errors\0"u8)))
             throw new StoreFullException("No space is left on the disk to compact the index.");
+        // After some such errors RocksDB tries nothing more until there is room, and so counts none.
+        if (stall.IsLong) _directory.EnsureRoom(_writeBufferBytes);
         return false;
     }
 
