@@ -33,7 +33,7 @@ internal sealed record ProblemKind(string Code, int Status, string Title)
     public static readonly ProblemKind TooManyRequests = new("too-many-requests", 429, "The client sends too much");
     public static readonly ProblemKind Internal = new("internal", 500, "The server failed");
     public static readonly ProblemKind PartlyDone = new("partly-done", 500, "The value was changed, and the rest of the request failed");
-    public static readonly ProblemKind ValueDamaged = new("value-damaged", 500, "A part of the value is damaged");
+    public static readonly ProblemKind ValueDamaged = new("value-damaged", 500, "The value is damaged");
     public static readonly ProblemKind QuorumNotMet = new("quorum-not-met", 503, "Too few replicas answered");
     public static readonly ProblemKind Overloaded = new("overloaded", 503, "There is too much to do");
     public static readonly ProblemKind ClusterUnavailable = new("cluster-unavailable", 503, "The cluster cannot be reached");

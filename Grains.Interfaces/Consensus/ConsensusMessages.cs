@@ -39,7 +39,10 @@ internal sealed record ConsensusRequest(
     [property: Id(4)] ObjectKey Key,
     [property: Id(5)] long Ballot = 0) : LinkMessage
 {
-    /// <summary>In a query: the ballot that the proposer holds. Only a later record is sent. In a list: the first hash.</summary>
+    /// <summary>
+    /// In a query: the ballot that the proposer holds. Only a later record is sent. In a list: the first hash. In an accept:
+    /// <see cref="ConsensusReply.DamagedBallot"/> if the query before it met a damaged record.
+    /// </summary>
     [Id(6)]
     public long Known { get; init; }
 
@@ -109,7 +112,13 @@ internal enum ConsensusStatus
 [GenerateSerializer, Immutable, Alias("kv.ConsensusReply")]
 internal sealed record ConsensusReply([property: Id(0)] ConsensusStatus Status, [property: Id(1)] long Ballot = 0) : LinkMessage
 {
+    /// <summary>Stands for the ballot of a damaged record. No term has one so low.</summary>
+    public const long DamagedBallot = 1;
+
     public static ConsensusReply Ok { get; } = new(ConsensusStatus.Ok);
+
+    /// <summary>The reply to a query for a damaged record. To an earlier release it is a refusal like any other.</summary>
+    public static ConsensusReply Damaged { get; } = new(ConsensusStatus.NoVote, DamagedBallot);
 
     [Id(2)]
     public Proposal? Accepted { get; init; }
@@ -133,6 +142,8 @@ internal sealed record ConsensusReply([property: Id(0)] ConsensusStatus Status, 
     /// <summary>A page of keys in the order of their hashes; an empty one is the last.</summary>
     [Id(7)]
     public ImmutableArray<KeyDigest>? Keys { get; init; }
+
+    public bool IsDamaged() => Status == ConsensusStatus.NoVote && Ballot == DamagedBallot;
 
     public override long Bytes() => Accepted?.Bytes() ?? Answer?.Bytes() ?? (Keys?.Length ?? 0) * (sizeof(ulong) + sizeof(uint));
 }
@@ -284,6 +295,9 @@ internal enum AnswerKind
 
     /// <summary>The transaction must start again: the key's stamp has changed, or the answer's number is a later cutoff.</summary>
     Outdated,
+
+    /// <summary>The operation did not run, because it depends on a value that all replicas have lost to damage.</summary>
+    Lost,
 }
 
 /// <summary>

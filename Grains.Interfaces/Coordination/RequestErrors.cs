@@ -36,6 +36,13 @@ public sealed record RequestError(
     [Id(8)]
     internal bool IsLost { get; init; }
 
+    /// <summary>The error for a key that no replica has a sound copy of.</summary>
+    internal static RequestError Lost { get; } = new(
+        KvErrorCode.ValueDamaged, "The value is damaged on all replicas. Write it again, delete it, or restore it from a backup.")
+    {
+        IsLost = true,
+    };
+
     internal RequestError NotDone() => this with { Outcome = FailureOutcome.NotDone };
 
     /// <summary>True for a read that fails until somebody changes the value: replicas are not the reason.</summary>
@@ -80,7 +87,7 @@ public enum KvErrorCode
     /// </summary>
     PartlyDone,
 
-    /// <summary>A part of a value of a data type is damaged on all replicas; <c>value-damaged</c>. The detail names it.</summary>
+    /// <summary>The value, or the part that the detail names, is damaged on all replicas; <c>value-damaged</c>.</summary>
     ValueDamaged,
 
     /// <summary>The change feed cannot go on from the cursor without a gap: begin again without one; <c>cursor-expired</c>.</summary>

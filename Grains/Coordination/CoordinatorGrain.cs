@@ -135,7 +135,9 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         if (precondition is not null || (isDelete && token is null))
         {
             (var error, known) = await _reader.ReadAsync(target, isForCondition: precondition is not null);
-            if (error is not null) return await RetryIfOutdatedAsync(request, isDelete, target, error);
+            // Nobody knows the versions of a lost key, and the tombstone takes the place of its damaged records.
+            var deletesLost = error is { IsLost: true } && precondition is null;
+            if (error is not null && !deletesLost) return await RetryIfOutdatedAsync(request, isDelete, target, error);
             if (keepsExpiry)
             {
                 // The replica checks the condition again. This check makes sure that the expiry is that of the replaced versions.
@@ -145,7 +147,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
                 var longest = known!.Live(now).MaxBy(static version => version.Content.ExpiresAt ?? long.MaxValue)!;
                 content = ValueChecksum.Create(request.Value, request.ContentType, longest.Content.ExpiresAt);
             }
-            if (isDelete && token is null)
+            if (isDelete && token is null && !deletesLost)
             {
                 if (known!.Siblings.IsEmpty && precondition is null) return new PutResult(null, null, null) { RingVersion = RingVersion };
                 context = known.Context;

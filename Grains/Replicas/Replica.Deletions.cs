@@ -29,12 +29,12 @@ internal sealed partial class Replica
     /// Pages of a bucket's keys with a prefix that are stored or being written. A key may be on two pages. It may be called on any thread.
     /// </summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
-    public async IAsyncEnumerable<List<ObjectKey>> ListAsync(string bucket, string prefix = "")
+    public async IAsyncEnumerable<List<ObjectKey>> ListAsync(string bucket, string prefix = "", bool withDamaged = false)
     {
         string? after = null;
         do
         {
-            (var page, after) = await PageAsync(bucket, prefix, after);
+            (var page, after) = await PageAsync(bucket, prefix, after, withDamaged);
             if (page.Count > 0) yield return page;
         }
         while (after is not null);
@@ -50,8 +50,10 @@ internal sealed partial class Replica
         {
             var held = flight.Newest ?? await LoadAsync(key, flight);
             var left = node.Deletions.Apply(key, held);
-            // A damaged record may be of a later write. It is left to repair.
             if (!ReferenceEquals(held, WriteInFlight.DamagedRecord)) await CommitAsync(key, flight, left, standIn: null);
+            // A lost key must go too. If the record was of a later write, repair brings it back. For an old deletion that is too likely.
+            else if (node.Deletions.FindUnfinished(key) is not null)
+                await CommitAsync(key, flight, VersionSet.Empty, standIn: null, CommitCause.Removal);
             return (held, left);
         }
         catch (IOException exception)
@@ -75,7 +77,8 @@ internal sealed partial class Replica
         return versions;
     }
 
-    private async Task<(List<ObjectKey> Keys, string? Next)> PageAsync(string bucket, string prefix, string? after)
+    private async Task<(List<ObjectKey> Keys, string? Next)> PageAsync(
+        string bucket, string prefix, string? after, bool withDamaged = false)
     {
         await _turns;
         // These first: a write that is no longer in flight is in the index.
@@ -83,8 +86,8 @@ internal sealed partial class Replica
             after is null ? [.. InFlight.Where(key => key.Bucket == bucket && key.Key.StartsWith(prefix, StringComparison.Ordinal))] : [];
         var keys = await Keys.GetKeysAsync();
         if (!keys.Holds(bucket)) return (writing, null);
-        var stored = await keys.ScanAsync(
-            scan => scan.ByName(bucket, prefix, after).Take(NamesPerPage).Select(static each => each.Key).ToList());
+        var stored = await keys.ScanAsync(scan => (withDamaged ? scan.AllNames(bucket, prefix, after) : scan.ByName(bucket, prefix, after))
+            .Take(NamesPerPage).Select(static each => each.Key).ToList());
         return ([.. writing.Union(stored)], stored.Count == NamesPerPage ? stored[^1].Key : null);
     }
 

@@ -128,7 +128,7 @@ internal sealed partial class Replica(
         var flight = Enter(command.Key);
         try
         {
-            var current = flight.Newest ?? await LoadAsync(command.Key, flight);
+            var current = flight.Newest ?? await LoadAsync(command.Key, flight, command.Set);
             if (current.IsRegister()) return WriteStatus.NeedsConsensus;
             current = node.Deletions.Apply(command.Key, current);
             if (node.Deletions.Apply(command.Key, command.Set) is var left && !ReferenceEquals(left, command.Set))
@@ -166,13 +166,15 @@ internal sealed partial class Replica(
     }
 
     /// <summary>Stores the record of a linearizable key, unless the replica has a higher ballot.</summary>
-    public async Task<WriteStatus> AcceptAsync(ObjectKey key, VersionSet record, CommitCause cause = CommitCause.Write)
+    /// <remarks><paramref name="isLatest"/>: whether the record is known to be no older than a damaged one here.</remarks>
+    public async Task<WriteStatus> AcceptAsync(
+        ObjectKey key, VersionSet record, CommitCause cause = CommitCause.Write, bool isLatest = false)
     {
         if (record.Siblings.Any(version => IsDamaged(version.Content))) return WriteStatus.ChecksumMismatch;
         var flight = Enter(key);
         try
         {
-            var held = flight.Newest ?? (ReplacesUnread(key, record) ? VersionSet.Empty : await LoadAsync(key, flight));
+            var held = flight.Newest ?? (ReplacesUnread(key, record) ? VersionSet.Empty : await LoadAsync(key, flight, record, isLatest));
             // This may be the only copy of an acknowledged write. The replica has no vote on the key until that is set aside.
             if (!held.Siblings.IsEmpty && !held.IsRegister()) return WriteStatus.NeedsConsensus;
             if (flight.IsNewKey && !node.HasMemoryFor(key, record)) return WriteStatus.MemoryFull;
@@ -189,19 +191,6 @@ internal sealed partial class Replica(
         {
             Leave(key, flight);
         }
-    }
-
-    /// <summary>Reads the record of a linearizable key. A damaged one is removed, and the range has no vote until it is rebuilt.</summary>
-    /// <exception cref="IOException">The store cannot be read.</exception>
-    public async ValueTask<VersionSet> ReadOrDiscardAsync(ObjectKey key)
-    {
-        var stored = await ReadStoredAsync(key);
-        if (!ReferenceEquals(stored, WriteInFlight.DamagedRecord) && stored.Verify()) return stored;
-        node.Completeness.Doubt(id.Range);
-        await RemoveAsync(key);
-        // The removal may have taken a record that a rebuild had just brought.
-        node.Completeness.Doubt(id.Range);
-        return VersionSet.Empty;
     }
 
     /// <summary>
@@ -332,13 +321,13 @@ internal sealed partial class Replica(
     /// The stored version set. Its contents are not checked here: most of them are about to be replaced. A damaged record
     /// counts as missing: the store has begun a new epoch, so that no dot minted now claims to have seen what was in it.
     /// </summary>
-    private async ValueTask<VersionSet> LoadAsync(ObjectKey key, WriteInFlight flight)
+    private async ValueTask<VersionSet> LoadAsync(ObjectKey key, WriteInFlight flight, VersionSet? arriving = null, bool isLatest = false)
     {
         var loading = flight.Loading;
         if (loading is null)
         {
-            var read = ReadStoredAsync(key);
-            if (read.IsCompletedSuccessfully) return flight.SetLoaded(read.Result);
+            var read = ReadStoredAsync(key, flight, arriving, isLatest);
+            if (read.IsCompletedSuccessfully) return flight.Newest ?? flight.SetLoaded(read.Result);
             flight.Loading = loading = read.AsTask();
         }
 
@@ -349,20 +338,6 @@ internal sealed partial class Replica(
 
     private async ValueTask<VersionSet> ReadNewestAsync(ObjectKey key) => node.Deletions.Apply(
         key, _inFlight.TryGetValue(key, out var flight) && flight.Newest is { } newest ? newest : await ReadStoredAsync(key));
-
-    private async ValueTask<VersionSet> ReadStoredAsync(ObjectKey key)
-    {
-        try
-        {
-            return await Reads.ReadRecordAsync(key) ?? VersionSet.Empty;
-        }
-        catch (RecordDamagedException)
-        {
-            logger.StoredContentDamaged(id);
-            node.Completeness.Doubt(id.Range);
-            return WriteInFlight.DamagedRecord;
-        }
-    }
 
     /// <summary>
     /// True when a sibling that did not come with the command fails its checksum. No dot may be minted beside it: it would

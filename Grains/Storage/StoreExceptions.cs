@@ -22,4 +22,8 @@ public sealed class StoreUnusableException(string message, Exception? innerExcep
 /// What the store holds of a key is damaged or cannot be read, so it is not served. The store has begun a new epoch
 /// already: a replica that counts its copy as missing may go on, minting included.
 /// </summary>
-public sealed class RecordDamagedException(string message, Exception? innerException = null) : IOException(message, innerException);
+public sealed class RecordDamagedException(string message, Exception? innerException = null) : IOException(message, innerException)
+{
+    /// <summary>The digest of the version set that the record had; null if the store does not know it.</summary>
+    internal uint? Digest { get; init; }
+}

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Replicas;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Consensus;
 
@@ -58,10 +59,9 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
         }
         var reply = request.Step switch
         {
-            ConsensusStep.Accept => ReplyOf(await Track(Replica.AcceptAsync(request.Key, RegisterRecords.SetOf(request.Proposal!)))),
-            ConsensusStep.Query => await ReadAsync(request.Key) is { } held
-                ? new ConsensusReply(ConsensusStatus.Ok, held.Ballot) { Accepted = held.Ballot > request.Known ? held : null }
-                : ConsensusReply.Ok,
+            ConsensusStep.Accept => ReplyOf(await Track(Replica.AcceptAsync(
+                request.Key, RegisterRecords.SetOf(request.Proposal!), isLatest: request.Known == ConsensusReply.DamagedBallot))),
+            ConsensusStep.Query => ReplyOf(await Replica.ReadRegisterAsync(request.Key), request.Known),
             ConsensusStep.List => await ListAsync(request.Key.Bucket, (ulong)request.Known),
             _ => ConsensusReply.Ok,
         };
@@ -91,6 +91,10 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
         _ => new(ConsensusStatus.StoreFailed),
     };
 
+    private static ConsensusReply ReplyOf(VersionSet? record, long known) => record is null ? ConsensusReply.Damaged
+        : RegisterRecords.ProposalOf(record) is not { } held ? ConsensusReply.Ok
+        : new ConsensusReply(ConsensusStatus.Ok, held.Ballot) { Accepted = held.Ballot > known ? held : null };
+
     private ConsensusReply? Refuse(ConsensusRequest request, Marks marks) => Abstain(request)
         ?? (CasPaxos.Allows(marks.Promise.Ballot, marks.Floor.Ballot, request.Step, request.Ballot)
             ? null
@@ -105,7 +109,7 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
         marks.IsLoaded = true;
     }
 
-    private async ValueTask<Proposal?> ReadAsync(ObjectKey key) => RegisterRecords.ProposalOf(await Replica.ReadOrDiscardAsync(key));
+    private async ValueTask<Proposal?> ReadAsync(ObjectKey key) => RegisterRecords.ProposalOf(await Replica.ReadRegisterAsync(key));
 
     private async ValueTask<ConsensusReply> ListAsync(string bucket, ulong from)
     {

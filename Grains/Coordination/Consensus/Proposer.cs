@@ -186,6 +186,7 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
         {
             CommandContext = _commands,
         };
+        if (found.IsLost) register.MarkLost();
         Dictionary<ulong, PastAnswer>? paged = null;
         if (pages.AreNeeded(register.Notes) && batch.Exists(static waiting => waiting.Operation.Id != 0))
         {
@@ -220,13 +221,15 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
             if (register.Changes > changes) (waiting.Ballot, revision) = (ballot, revision + 1);
         }
 
+        // A fence would make the key missing.
+        if (register.IsLost) return ConsensusStatus.Ok;
         // The identity function finishes or fences a half-accepted write, before a read or a failed condition is answered.
         if (register.Changes == 0 && found.IsStable)
             return found.IsConfirmed || batch.TrueForAll(static each => each.MayBeStale) ? ConsensusStatus.Ok : await term.ConfirmAsync();
         var proposal = register.Propose(ballot);
         // INCR and then EXPIRE makes a short-lived key too.
         if (found.Accepted?.Content.ExpiresAt is null) range.Acceptor.Memory.Created(key, proposal.Content);
-        return await term.AcceptAsync(key, proposal);
+        return await term.AcceptAsync(key, proposal, found.MetDamage);
     }
 
     private async Task RunAheadAsync(Register register, RegisterOperation operation, ScriptEffort effort, DateTimeOffset now)

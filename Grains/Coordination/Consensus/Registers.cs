@@ -26,7 +26,7 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
 
     /// <summary>
     /// Reads the keys that a listing or a scan is unsure of. Where replicas differ, one may hold a write that is never chosen, and only
-    /// consensus can tell. False if a read failed.
+    /// consensus can tell. False if a read failed. A lost key has an answer of that kind.
     /// </summary>
     public async Task<bool> TryReadEachAsync(
         string bucket, IEnumerable<string> keys, int n, Func<DateTimeOffset> deadline, Action<string, RegisterAnswer> take)
@@ -35,7 +35,7 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
         foreach (var some in keys.Chunk(ReadsAtOnce))
         {
             var results = await Task.WhenAll(some.Select(key => RunAsync((bucket, key), n, RegisterOperation.Read, deadline())));
-            if (Array.Exists(results, static result => result.Error is not null)) return false;
+            if (Array.Exists(results, static result => result.Error is { IsLost: false })) return false;
             foreach (var (key, result) in some.Zip(results)) take(key, result.Answer!);
         }
 
@@ -177,6 +177,7 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
             AnswerKind.KeyReused => RequestRules.Invalid("The idempotency key was used for a different request to this key.").NotDone(),
             AnswerKind.ReadOnly =>
                 ReplicationTable.ReadOnly with { Outcome = _mayBeDone ? FailureOutcome.Unknown : FailureOutcome.NotDone },
+            AnswerKind.Lost => RequestError.Lost with { Outcome = _mayBeDone ? FailureOutcome.Unknown : FailureOutcome.NotDone },
             AnswerKind.Fenced => new RequestError(KvErrorCode.LinkRefused, "The bucket is not a read-only copy."),
             _ => Failure("The key's proposer changed too often."),
         };

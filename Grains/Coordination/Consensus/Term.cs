@@ -1,3 +1,4 @@
+using System.Numerics;
 using OrleansKv.Coordination;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
@@ -9,7 +10,14 @@ namespace OrleansKv.Consensus;
 /// <param name="Accepted">The state with the highest ballot; null for none.</param>
 /// <param name="IsStable">No half-accepted write can replace it. Otherwise even a read must have it accepted again.</param>
 /// <param name="IsConfirmed">A quorum has just said that the term holds.</param>
-internal readonly record struct Found(ConsensusStatus Status, Proposal? Accepted = null, bool IsStable = false, bool IsConfirmed = false);
+internal readonly record struct Found(ConsensusStatus Status, Proposal? Accepted = null, bool IsStable = false, bool IsConfirmed = false)
+{
+    /// <summary>An acceptor's record of the key is damaged.</summary>
+    public bool MetDamage { get; init; }
+
+    /// <summary>No acceptor has a sound record, and too many have a damaged one to say that the key has no value.</summary>
+    public bool IsLost { get; init; }
+}
 
 /// <summary>
 /// A proposer's rounds under one promise and one version of the range. Invariant: until the term is over, each of its proposals is chosen
@@ -75,12 +83,13 @@ internal sealed class Term
         return own == ConsensusStatus.Silent ? ConsensusStatus.NoQuorum : own;
     }
 
-    public Task<ConsensusStatus> AcceptAsync(ObjectKey key, Proposal proposal) => Begin(_prepare with
+    public Task<ConsensusStatus> AcceptAsync(ObjectKey key, Proposal proposal, bool metDamage = false) => Begin(_prepare with
     {
         Step = ConsensusStep.Accept,
         Key = key,
         Ballot = proposal.Ballot,
         Proposal = proposal,
+        Known = metDamage ? ConsensusReply.DamagedBallot : 0,
         CopyVersion = _peers.Replication.CopyOf(key.Bucket)?.Version ?? 0,
     }).Task;
 
@@ -97,10 +106,10 @@ internal sealed class Term
         var lacking = key.Bucket == _prepare.Key.Bucket ? scan.Lacking(key) : 0;
         var own = await AskAsync(0, query);
         if (scan != CurrentScan() || _range.Acceptor.Replica.InFlight.Contains(key)) lacking = 0;
-        if (own.Status != ConsensusStatus.Ok)
+        if (own.Status != ConsensusStatus.Ok && !own.IsDamaged())
             return new Found(own.Status == ConsensusStatus.Silent ? ConsensusStatus.NoQuorum : own.Status);
         if (Owns(own.Accepted)) return new Found(ConsensusStatus.Ok, own.Accepted, IsStable: true);
-        if (own.Accepted is null)
+        if (own.Accepted is null && !own.IsDamaged())
         {
             if (IsEverywhere(lacking) || (_quorums.IsQuorum(lacking) && !onlyReads(null)))
                 return new Found(ConsensusStatus.Ok, null, IsEverywhere(lacking));
@@ -114,7 +123,12 @@ internal sealed class Term
         // A later state may have reached all replicas and been reaped between two answers. The earlier one would then pass for the last.
         if (round.IsMissingSomewhere && (own.Accepted ?? round.Highest) is not null && _range.Acceptor.Confirmations > confirmations + 1)
             return new Found(ConsensusStatus.Conflict);
-        return new Found(ConsensusStatus.Ok, CasPaxos.Highest(own.Accepted, round.Highest), IsEverywhere(round.Same), IsConfirmed: true);
+        var highest = CasPaxos.Highest(own.Accepted, round.Highest);
+        return new Found(ConsensusStatus.Ok, highest, IsEverywhere(round.Same), IsConfirmed: true)
+        {
+            MetDamage = round.Damaged != 0,
+            IsLost = highest is null && BitOperations.PopCount((uint)round.Damaged) > BitOperations.PopCount((uint)round.Yes),
+        };
     }
 
     /// <summary>A scan skips the names that the own replica holds. If that reaps one, others may still have a later write of it.</summary>
@@ -182,12 +196,15 @@ internal sealed class Term
         /// <summary>The acceptors that hold the ballot which the proposer knew.</summary>
         public int Same { get; private set; }
 
+        /// <summary>The acceptors whose record is damaged. Once all others have answered, nobody knows more of the key.</summary>
+        public int Damaged { get; private set; }
+
         public Proposal? Highest { get; private set; }
 
         public bool IsMissingSomewhere { get; private set; }
 
         /// <summary>After a conflict, a retry is faster than a wait for the other acceptors.</summary>
-        public bool HasFailed => _reason == ConsensusStatus.Conflict || !quorums.IsQuorum(~_no);
+        public bool HasFailed => _reason == ConsensusStatus.Conflict || (!quorums.IsQuorum(~_no) && _no != Damaged);
 
         public Task AllReplied => (Yes | _no) == quorums.All ? Task : (_all ??= new TaskCompletionSource()).Task;
 
@@ -207,9 +224,10 @@ internal sealed class Term
             else
             {
                 _no |= 1 << acceptor;
+                if (reply.IsDamaged()) Damaged |= 1 << acceptor;
                 if (reply.Status < _reason) _reason = reply.Status;
             }
-            if (quorums.IsQuorum(Yes)) TrySetResult(ConsensusStatus.Ok);
+            if (quorums.IsQuorum(Yes) || (Yes | Damaged) == quorums.All) TrySetResult(ConsensusStatus.Ok);
             else if (HasFailed) Fail();
             if ((Yes | _no) == quorums.All) _all?.TrySetResult();
         }

@@ -120,6 +120,7 @@ internal sealed class CellRead(QuorumReader reader, DataTarget target, int maxBy
         {
             var reads = await Task.WhenAll(some.Select(
                 path => reader.ReadAsync(target with { Key = target.CellAt(path) })));
+            if (Array.FindIndex(reads, static read => read.Error is { IsLost: true }) is >= 0 and var lost) return Damaged(some[lost]);
             if (reads.FirstOrDefault(static read => read.Error is not null).Error is { } error) return error;
             for (var i = 0; i < some.Length; i++) _sets[some[i]] = reads[i].Set!;
         }

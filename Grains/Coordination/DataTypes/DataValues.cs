@@ -208,6 +208,7 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
         }
 
         var (error, known) = await ReadAsync(WithReadsOfRemoval(target), cell);
+        if (error is { IsLost: true }) return await WriteAsync(target, cell, removal, known: null);
         if (error is not null) return new WriteOutcome(error);
         // A removed cell is written again: that removal may be an attempt that reached fewer than W replicas.
         var hasExpired = CellExpiry.EndOf(known!) is > 0 and var end && end <= Now;

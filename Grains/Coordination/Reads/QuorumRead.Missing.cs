@@ -44,6 +44,15 @@ internal sealed partial class QuorumRead
         return Quorum.Failure(TooFewWitnesses) with { Got = Witnesses };
     }
 
+    /// <summary>True if all home replicas have answered, and none has a sound copy. A lone damaged copy among them is given up.</summary>
+    private async Task<bool> IsLostAsync()
+    {
+        // The quorum may have been missed before the last one answered.
+        await Waits.EndsWithinAsync(Quorum.Settled, Waits.Replica(_peers, _target.Deadline), _peers.Time);
+        return _damagedHomes >= Math.Min(2, _homes.Length) && _answers.Join().IsNothing
+            && _damagedHomes + Enumerable.Range(0, _homes.Length).Count(Quorum.HasSucceeded) == _homes.Length;
+    }
+
     /// <summary>What the next fallbacks have of the key.</summary>
     private async Task<VersionSet> AskKeepersAsync()
     {

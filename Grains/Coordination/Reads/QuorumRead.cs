@@ -31,7 +31,7 @@ internal sealed partial class QuorumRead
     private RingRefusals? _refusals;
     private List<Task>? _awaited;
     private int _damaged = -1;
-    private int _damagedCopies;
+    private int _damagedHomes;
 
     /// <summary>
     /// The one fallback that is asked because a home replica is slow (Dean and Barroso, "The Tail at Scale"); -1 for none. The home replica
@@ -123,7 +123,7 @@ internal sealed partial class QuorumRead
                 read.MetIncomplete = read.Quorum.Outcomes()[..read._homes.Length].Any(static home => home.Status is ReplicaStatus.Pending or ReplicaStatus.TimedOut or ReplicaStatus.Failed);
             }
 
-            if (read._damagedCopies >= read._homes.Length) error = error with { IsLost = true };
+            if (read._damagedHomes > 0 && await read.IsLostAsync()) return (RequestError.Lost, null);
             // What the attempt before met says more than that the deadline cut this one off.
             if (error.Code == KvErrorCode.DeadlineExceeded) return (missed is null || read.Quorum.IsMet ? error : missed with { Code = error.Code, Detail = error.Detail }, null);
             if (read._refusals is { } refusals && await refusals.IsRingLearnedAsync() && peers.Time.GetUtcNow() < deadline)
@@ -310,8 +310,7 @@ internal sealed partial class QuorumRead
             default:
                 // Damaged there or on the way: it counts as missing, and gets back what the others hold.
                 _answers.Keep(replica, VersionSet.Empty);
-                if (replica < _homes.Length) _damaged = replica;
-                _damagedCopies++;
+                if (replica < _homes.Length) (_damaged, _damagedHomes) = (replica, _damagedHomes + 1);
                 AskInstead(replica);
                 Quorum.Close(replica, ReplicaStatus.Refused, "The replica's value does not match its checksum.");
                 break;

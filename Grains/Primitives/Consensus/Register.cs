@@ -38,7 +38,7 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
         ? null
         : new(ImmutableCollectionsMarshal.AsArray(_content.Value)!, _content.ContentType, _content.ExpiresAt);
 
-    private bool IsCutOff => cutoff > 0 && !_content.IsTombstone && _written.UnixMilliseconds <= cutoff;
+    private bool IsCutOff => cutoff > 0 && !IsLost && !_content.IsTombstone && _written.UnixMilliseconds <= cutoff;
 
     /// <summary>Null for an operation without scripts.</summary>
     public static ScriptEffort? EffortOf(RegisterOperation operation)
@@ -80,6 +80,7 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
     /// <param name="now">In Unix milliseconds.</param>
     public RegisterAnswer Apply(RegisterOperation operation, PastAnswer? paged, long revision, long now)
     {
+        if (IsLost && !Replaces(operation, now)) return operation.Action == RegisterAction.Settle ? Done : new(AnswerKind.Lost);
         if (operation.Id == 0) return Resolve(operation) ?? Change(operation, revision, now);
         var fingerprint = FingerprintOf(operation);
         if ((paged ?? PastAnswer.Find(Notes.Answers, operation.Id)) is { } first)
@@ -236,6 +237,7 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
     {
         if (cutoff > 0) now = Math.Max(now, cutoff + 1);
         (_content, _written, Notes.Revision, Notes.RestoredFrom) = (content, TimeOf(now), revision, 0);
+        IsLost = false;
         Changes++;
         return new RegisterAnswer(AnswerKind.Done, revision);
     }

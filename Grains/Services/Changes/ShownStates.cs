@@ -11,9 +11,6 @@ internal sealed class ShownStates(Peers peers, QuorumReader reader, Registers re
 {
     private const int ReadsAtOnce = 16;
 
-    private static readonly RequestError Damaged =
-        new(KvErrorCode.ValueDamaged, "The value is damaged on all replicas. Delete it, or restore it from a backup.");
-
     /// <summary>Sets the keys' items, as of a time in Unix milliseconds, until the page is full or late.</summary>
     public async Task ShowAsync(FeedQuery query, List<KeyState> keys, long at)
     {
@@ -45,7 +42,7 @@ internal sealed class ShownStates(Peers peers, QuorumReader reader, Registers re
         if (query.Properties.Consistency == Consistency.Linearizable) return await ReadRegisterAsync(query, key, now);
         if (key.Set.IsNothing && key.Answers.Exists(static answer => answer.Held.Reply.Status == ReadStatus.Corrupt)
             && key.AtHome.All(static answer => answer.Held.Reply.Status == ReadStatus.Corrupt))
-            return new FeedItem(value.Key, key.Set, Damaged);
+            return new FeedItem(value.Key, key.Set, RequestError.Lost);
         if (query.Detail == FeedDetail.Records) return new FeedItem(value.Key, key.Set);
         var live = key.Set.Live(now);
         if (query is { Detail: FeedDetail.Values, Properties.Conflict: ConflictPolicy.Merge } && !live.IsEmpty) live = merges.Show(live);
@@ -68,6 +65,7 @@ internal sealed class ShownStates(Peers peers, QuorumReader reader, Registers re
         else
             read = (await registers.RunAsync(key.Key, query.Properties.N, RegisterOperation.Read, query.Deadline)).Answer;
         if (read is null) return null;
+        if (read.Kind == AnswerKind.Lost) return new FeedItem(key.Key.Key, VersionSet.Empty, RequestError.Lost);
         var version = RegisterRecords.VersionOf(read with { Content = read.Content ?? RegisterRecords.Nothing });
         return ItemOf(query, key.Key.Key, version.Content.IsLive(now) || query.Detail == FeedDetail.Records ? [version] : []);
     }

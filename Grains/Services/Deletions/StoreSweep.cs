@@ -47,7 +47,7 @@ internal sealed class StoreSweep(
             foreach (var (deletion, bucket, prefix) in scans)
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                await foreach (var keys in replica.ListAsync(bucket, prefix))
+                await foreach (var keys in replica.ListAsync(bucket, prefix, withDamaged: IsUnfinished(deletion)))
                 {
                     keys.RemoveAll(key => DeletionTable.OwnerOf(key) != deletion.Bucket || !DeletionTable.Covers(deletion, key));
                     await SweepAsync(replica, keys, cancellationToken);
@@ -57,6 +57,8 @@ internal sealed class StoreSweep(
         store.Shrink();
         return deletions.FindAll(each => !_failedBuckets.Contains(each.Bucket));
     }
+
+    private bool IsUnfinished(Deletion deletion) => peers.Deletions.Unfinished.Any(each => each.Id == deletion.Id);
 
     /// <summary>Where the covered keys are. One visit of a key applies all deletions, so a prefix within another is left out.</summary>
     private static IEnumerable<(Deletion Deletion, string Bucket, string Prefix)> ScansOf(List<Deletion> deletions)

@@ -90,7 +90,7 @@ internal sealed class ReplicaCheck(
         if ((await buckets.FindAsync(key.Bucket, deadline)).Properties is not { } bucket) return;
         if (bucket.Consistency == Consistency.Linearizable)
         {
-            await replica.ReadOrDiscardAsync(key);
+            await replica.ReadRegisterAsync(key);
             return;
         }
         var all = bucket with { R = new QuorumSize(QuorumKind.All, 0) };

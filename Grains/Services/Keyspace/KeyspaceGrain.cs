@@ -150,6 +150,8 @@ internal sealed class KeyspaceGrain(
 
         void Take(string key, RegisterAnswer read)
         {
+            // It is listed, so that a client finds it and can delete it.
+            if (read.Kind == AnswerKind.Lost) keys[unsure[key]] = keys[unsure[key]] with { State = Liveness.Live };
             if (read.Content is { } content) keys[unsure[key]] = keys[unsure[key]] with { State = ReplicaScan.StateOfLive(content) };
         }
     }

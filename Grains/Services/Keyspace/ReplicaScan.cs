@@ -39,7 +39,7 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, IHeldKeys held,
         {
             // Before the page is read: a deletion may finish meanwhile.
             var isBeingDeleted = IsBeingDeleted(call.Bucket);
-            var page = await index.ScanAsync(scan => scan.ByHash([call.Bucket], first, size));
+            var page = await index.ScanAsync(scan => scan.AllByHash(call.Bucket, first, size));
             foreach (var (key, state) in page.Zip(await StatesOfAsync(index, page, isBeingDeleted)))
             {
                 var (hash, digest) = key.Held;
@@ -70,6 +70,7 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, IHeldKeys held,
     private async ValueTask<ScannedRange?> AnswerFromTotalsAsync(RangeKeys index, ScanCall call)
     {
         var (isBeingDeleted, totals, now) = (IsBeingDeleted(call.Bucket), index.TotalsOf(call.Bucket), peers.Time.GetUtcNow());
+        if (totals.Damaged > 0) return null;
         if (call.Detail != ScanDetail.AllKeys && totals.Tombstones == totals.Keys && totals.Intents == 0)
             return CountOf(totals, expired: 0);
         if (call.Detail != ScanDetail.NoKeys || isBeingDeleted) return null;
@@ -104,6 +105,7 @@ internal sealed class ReplicaScan(int range, ReplicaReads reads, IHeldKeys held,
         var now = peers.Time.GetUtcNow().UtcTicks;
         var states = page.Select(key => key switch
         {
+            _ when key.Is(KeyTraits.Damaged) => Liveness.Unsure,
             // A commit may bring a value. So a flush deletes the key, which waits for the verdict.
             _ when key.Is(KeyTraits.Tombstone) => key.Is(KeyTraits.Intent) ? Liveness.Ended : Liveness.Tombstone,
             _ when isBeingDeleted => Liveness.Unsure,

@@ -31,8 +31,6 @@ internal sealed class RangeListing(
     private const int ReadsAtOnce = 8;
 
     private static readonly Backoff Retry = Backoff.FromMilliseconds(50);
-    private static readonly RequestError Lost =
-        new(KvErrorCode.ValueDamaged, "The value is damaged on all replicas. Delete it, or restore it from a backup.");
 
     /// <summary>Whether the values are of a data type: replicas hold cells of them, and name one of each.</summary>
     private readonly bool _isTyped = properties.Type is not null;
@@ -77,7 +75,7 @@ internal sealed class RangeListing(
     {
         var names = NamesOf(replicas, max, out var isLast);
         var sets = new Dictionary<string, VersionSet>(StringComparer.Ordinal);
-        var end = names.Count;
+        var (end, lost) = (names.Count, new HashSet<string>(StringComparer.Ordinal));
         // First, where all replicas hold the same, one of them is asked. Then all are: where they differ, and for what that one had lost.
         foreach (var isOne in (bool[])[true, false])
         {
@@ -96,12 +94,14 @@ internal sealed class RangeListing(
         {
             var name = names[i];
             if (!IsUnread(name)) continue;
-            var (error, set) = await reader.ReadAsync(new DataTarget((bucket, name.Name), properties, IsSloppy: true, deadline));
+            var (error, set) = lost.Contains(name.Name)
+                ? (RequestError.Lost, null)
+                : await reader.ReadAsync(new DataTarget((bucket, name.Name), properties, IsSloppy: true, deadline));
             if (error is null) sets[name.Name] = set!;
             else if (!error.IsLost) return null;
             else if (!withValues) names[i] = name with { HasValue = true };
             else if (i > 0) end = i;
-            else return new RangePage([new ListedKey(name.Name, [])], name.Name, IsLast: false, Lost);
+            else return new RangePage([new ListedKey(name.Name, [])], name.Name, IsLast: false, error);
         }
 
         var (keys, now) = (new List<ListedKey>(end), reader.Peers.Time.GetUtcNow());
@@ -122,8 +122,11 @@ internal sealed class RangeListing(
 
         bool IsUnread(FoundName name) => (withValues || !name.HasValue) && !sets.ContainsKey(name.Name);
 
-        void Take(string key, RegisterAnswer read) =>
-            sets[key] = VersionSet.Empty with { Siblings = read.Content is null ? [] : [RegisterRecords.VersionOf(read)] };
+        void Take(string key, RegisterAnswer read)
+        {
+            if (read.Kind == AnswerKind.Lost) lost.Add(key);
+            else sets[key] = VersionSet.Empty with { Siblings = read.Content is null ? [] : [RegisterRecords.VersionOf(read)] };
+        }
     }
 
     /// <summary>
@@ -179,7 +182,6 @@ internal sealed class RangeListing(
         if (isThere) return (null, new ListedKey(name, []));
         var target = new DataTarget(new ObjectKey(bucket, name), properties, IsSloppy: true, deadline);
         var (error, value) = await values.ReadAsync(target);
-        if (error is { IsLost: true }) error = Lost;
         // What cannot be read is there.
         if (error is not null) return !withValues && error.IsOfValue() ? (null, new ListedKey(name, [])) : (error, null);
         if (value is null) return (null, null);

@@ -40,7 +40,7 @@ internal readonly record struct ReplicaPage(List<IndexedKey> Keys, bool IsLast)
 
     public ImmutableArray<byte> Pack() => HeldName.Pack(Keys.ConvertAll(NameOf));
 
-    /// <summary>A sweep skips a damaged key, which may so be deleted. With a digest that may end, the coordinator reads it.</summary>
+    /// <summary>A damaged key may be a deleted one. With a digest that may end, the coordinator reads it.</summary>
     private static HeldName NameOf(IndexedKey key) =>
         new(key.Key.Key, key.Is(KeyTraits.Damaged) ? RecordDigest.Of(key.Digest, mayEnd: true) : key.Digest);
 

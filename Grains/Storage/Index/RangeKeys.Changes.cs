@@ -71,7 +71,7 @@ internal sealed partial class RangeKeys
         _unsaved.Clear();
     }
 
-    private static IndexedKey? StateOf(PlacedKey? key) =>
+    public static IndexedKey? StateOf(PlacedKey? key) =>
         key is { Place.IsDamaged: true, State: var state } ? state with { Traits = state.Traits | KeyTraits.Damaged } : key?.State;
 
     /// <summary>Returns the key's term in its leaf. A damaged key has none, so that repair brings it back.</summary>

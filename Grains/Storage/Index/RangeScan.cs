@@ -35,6 +35,12 @@ internal sealed class RangeScan(RangeKeys keys)
         return [.. ordered.Take(maxKeys)];
     }
 
+    /// <summary>The same for one bucket, with its damaged keys.</summary>
+    public List<IndexedKey> AllByHash(string bucket, ulong first, int maxKeys) => keys.TotalsOf(bucket).Damaged == 0
+        ? ByHash([bucket], first, maxKeys)
+        : [.. Entries(() => SeekHashes(first, ulong.MaxValue), static _ => true).Where(entry => entry.State.Key.Bucket == bucket)
+            .Select(static entry => RangeKeys.StateOf(entry)!.Value).Take(maxKeys)];
+
     /// <summary>Some keys whose newest record is at a wanted place, and the hash at which the next page begins.</summary>
     public (List<PlacedKey> Keys, ulong? Next) PageOfPlaces(Func<RecordPlace, bool> isWanted, ulong first)
     {

@@ -159,7 +159,12 @@ internal sealed class LogRangeStore(
         while (await Keys.FindAsync(key) is { Place: var place })
         {
             if (TryReadCached(key, place, out var cached)) return cached;
-            if (place.IsDamaged) throw new RecordDamagedException($"The record at byte {place.Offset} of {Segment.NameOf(place.Segment)} is damaged; it is not served.");
+            if (place.IsDamaged)
+            {
+                var message = $"The record at byte {place.Offset} of {Segment.NameOf(place.Segment)} is damaged; it is not served.";
+                throw new RecordDamagedException(message) { Digest = place.Digest == 0 ? null : place.Digest };
+            }
+
             var buffer = ArrayPool<byte>.Shared.Rent(place.Length);
             var isWhole = await TryReadAsync(key, place, buffer.AsMemory(0, place.Length));
             var set = isWhole ? Keep(key, place, Decode(buffer)) : null;

@@ -138,7 +138,7 @@ internal sealed class ClusterBackup(BackupClient client, BackupWriter writer, Ti
             }
             else if (since.Elapsed >= ShortWait || _gaps >= MostGaps || gaps.Concat(warnings).All(_notes.ContainsKey))
             {
-                // Replicas discard a damaged linearizable record, so this may be the last time that anybody knows its name.
+                // A lone damaged copy is discarded, so this may be the last time that anybody knows its name.
                 foreach (var gap in damage.Except(gaps).Take(MostGaps - _notes.Count))
                     _notes[$"Check this key, which has since been repaired or discarded. {gap}"] = false;
                 foreach (var warning in warnings) _notes[warning] = false;
