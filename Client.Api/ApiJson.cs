@@ -44,6 +44,7 @@ namespace OrleansKv.Client.Api;
 [JsonSerializable(typeof(HealthDocument))]
 [JsonSerializable(typeof(RepairStartedDocument))]
 [JsonSerializable(typeof(RepairDocument))]
+[JsonSerializable(typeof(ScrubDocument))]
 [JsonSerializable(typeof(PaceDocument))]
 [JsonSerializable(typeof(PauseDocument))]
 [JsonSerializable(typeof(PlanDocument))]

@@ -100,6 +100,9 @@ internal sealed record NodeDocument(string Node, string Zone, int Weight, NodeRo
     public ReapingDocument? Reaping { get; init; }
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Scrub.ScrubStatus? Scrub { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ReadRepairCounts? ReadRepairs { get; init; }
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -126,6 +129,7 @@ internal sealed record NodeDocument(string Node, string Zone, int Weight, NodeRo
         Hints = node.Report?.Hints,
         AntiEntropy = node.Report is { } report ? AntiEntropyDocument.Of(report.AntiEntropy) : null,
         Reaping = node.Report is { } same ? ReapingDocument.Of(same.Reaping) : null,
+        Scrub = node.Report?.Scrub,
         ReadRepairs = node.Report?.ReadRepairs,
         Load = node.Report?.Load,
         Transfer = node.Report?.AntiEntropy.Transfer,

@@ -78,6 +78,8 @@ internal sealed class ClusterGrains(IGrainFactory grains, Lanes lanes)
 
     public IReplicationGrain Replication => At<IReplicationGrain>(lanes.Next());
 
+    public Scrub.IClusterScrubGrain Scrub => At<Scrub.IClusterScrubGrain>(lanes.Next());
+
     public IBackupGrain Backup => At<IBackupGrain>(lanes.Next());
 
     public Redis.IImportGrain Import => At<Redis.IImportGrain>(lanes.Next());

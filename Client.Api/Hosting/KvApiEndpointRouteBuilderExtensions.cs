@@ -54,6 +54,9 @@ public static class KvApiEndpointRouteBuilderExtensions
         MapAdmin("/v1/cluster/anti-entropy/pause", Post, repair.PauseAsync);
         MapAdmin("/v1/cluster/anti-entropy/resume", Post, repair.ResumeAsync);
         Map(AccessNeed.AdministerCluster, "/v1/cluster/pace", Post, repair.SetPaceAsync);
+        var scrub = routes.ServiceProvider.GetRequiredService<ScrubEndpoints>();
+        MapAdmin("/v1/cluster/scrub", Get, scrub.GetAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/scrub", Post, scrub.StartAsync);
 
         var backup = routes.ServiceProvider.GetRequiredService<BackupEndpoints>();
         MapAdmin("/v1/cluster/backup", Get, backup.DescribeAsync);

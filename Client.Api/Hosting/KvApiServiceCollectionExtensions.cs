@@ -97,7 +97,7 @@ public static class KvApiServiceCollectionExtensions
         services.AddSingleton<ListEndpoints>();
         services.AddSingleton<ClusterEndpoints>();
         services.AddSingleton<DrainEndpoints>();
-        services.AddSingleton<RepairEndpoints>();
+        services.AddSingleton<RepairEndpoints>().AddSingleton<ScrubEndpoints>();
         services.AddSingleton<BackupEndpoints>();
         services.AddSingleton<RestoreEndpoint>();
         services.AddSingleton<ReplicationEndpoints>();

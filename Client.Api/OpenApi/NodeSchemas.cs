@@ -66,6 +66,7 @@ internal static class NodeSchemas
         // Only in the list of nodes, and not of one that did not answer.
         schema.Properties["hints"] = Array(Reference("NodeHints", document));
         schema.Properties["antiEntropy"] = Reference("NodeAntiEntropy", document);
+        schema.Properties["scrub"] = Reference("NodeScrub", document);
         schema.Properties["reaping"] = Reference("NodeReaping", document);
         schema.Properties["readRepairs"] = Reference("NodeReadRepairs", document);
         schema.Properties["load"] = Reference("NodeLoad", document);

@@ -22,6 +22,7 @@ internal static class RepairPaths
                 [(202, operations.Json("The round that began.", "RepairStarted"))],
                 Always)),
             (HttpMethod.Get, operations.Operation("getRepair", "How repair stands.", [], [(200, operations.Json("How repair stands.", "Repair"))], Always)))),
+        ("/v1/cluster/scrub", ScrubPaths.Item(operations)),
         ("/v1/cluster/anti-entropy/pause", Switch(operations, "pauseAntiEntropy", "Pauses the comparison of replicas on all nodes.")),
         ("/v1/cluster/anti-entropy/resume", Switch(operations, "resumeAntiEntropy", "Resumes the comparison of replicas on all nodes.")),
         ("/v1/cluster/pace", Path((HttpMethod.Post, operations.Operation(
@@ -70,6 +71,7 @@ internal static class RepairSchemas
             ("superseded", Whole("Records whose value lost to a newer version.")),
             ("refused", Array(Object(("bucket", Text("A bucket whose records were left out.")), ("reason", Text("Why."))))),
             ("notes", Array(Text("A sentence for the operator."))))),
+        .. ScrubPaths.Schemas(),
         ("RepairRound", Round()),
         ("Repair", Object(("rounds", Array(Reference("RepairRound", document))), ("nodes", Array(Node())))),
         ("Pace", Object(

@@ -189,6 +189,10 @@ public sealed record NodeReport(
     /// <inheritdoc cref="NodeIntroduction.AllowedLevel"/>
     [Id(8)]
     internal int AllowedLevel { get; init; }
+
+    /// <summary>How its scrubs stand; null of a node of an earlier release.</summary>
+    [Id(12)]
+    internal Scrub.ScrubStatus? Scrub { get; init; }
 }
 
 /// <summary>What a node has to do, and what it holds.</summary>

@@ -227,10 +227,11 @@ public sealed class AntiEntropyGrain(AntiEntropyOptions options, CurrentRing rin
         _catchUp.Continue(HasUncomparedRanges);
         AntiEntropyMetrics.OldestExchange.Record(Oldest.TotalSeconds, KvMetrics.Of(Node));
         AntiEntropyMetrics.RangesOutOfDate.Record(OutOfDate.Select(static pair => pair.Range).Distinct().Count(), KvMetrics.Of(Node));
-        if (store.Losses.Count is var losses && losses != _losses)
+        var known = _losses;
+        _losses = store.Losses.Count;
+        if (_losses > known)
         {
             // There was damage. What it lacks is fetched at once, what it lacks unnoticed is looked for.
-            _losses = losses;
             _logger.StoreLostSomething(Node);
             _schedule.MakeDue(static _ => true, Now);
             _urgent = _verified + HomeRanges.Count();

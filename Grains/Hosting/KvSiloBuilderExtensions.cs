@@ -27,6 +27,7 @@ using OrleansKv.Reminders;
 using OrleansKv.Replicas;
 using OrleansKv.Replication;
 using OrleansKv.Ring;
+using OrleansKv.Scrub;
 using OrleansKv.Storage;
 using OrleansKv.Storage.Index;
 using OrleansKv.Storage.Log;
@@ -58,7 +59,7 @@ public static class KvSiloBuilderExtensions
             typeof(MembershipMetrics), typeof(ReplicaMetrics), typeof(CoordinationMetrics), typeof(ListMetrics), typeof(HandoffMetrics),
             typeof(AntiEntropyMetrics), typeof(ReapMetrics), typeof(ConsensusMetrics), typeof(DeletionMetrics), typeof(TransferMetrics),
             typeof(ChangeMetrics), typeof(ReplicationMetrics), typeof(CatalogMetrics), typeof(UsageMetrics), typeof(BackupMetrics),
-            typeof(TransactionMetrics), typeof(SweepMetrics), typeof(HealthMetrics), typeof(DiskMeter));
+            typeof(TransactionMetrics), typeof(SweepMetrics), typeof(HealthMetrics), typeof(DiskMeter), typeof(ScrubMetrics));
         silo.Services.AddNode(options);
         silo.Services.AddCoordination(options);
         silo.Services.AddChanges(options.Changes);
@@ -108,6 +109,7 @@ public static class KvSiloBuilderExtensions
             // The ring that the node starts with is noted whether anybody asks or not.
             grains.GetGrain<IRingGrain>(node).GetTokensAsync().AsTask(),
             grains.GetGrain<IAntiEntropyGrain>(node).StartAsync().AsTask(),
+            grains.GetGrain<IScrubGrain>(node).StartAsync().AsTask(),
             grains.GetGrain<ISweepGrain>(node).StartAsync().AsTask(),
             grains.GetGrain<IReplicatorGrain>(node).StartAsync().AsTask(),
             grains.GetGrain<IReapGrain>(node).StartAsync().AsTask());
@@ -145,6 +147,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton(WithRingLog<RingAgreement>);
         services.AddSingleton(WithRingLog<RingChanges>).AddSingleton(WithRingLog<RingRecovery>);
         services.AddSingleton<PlanViews>();
+        services.AddSingleton<ScrubProgress>().AddSingleton<DamageRepair>().LogSparingly<ScrubGrain>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<TransferPace>(
             provider, options.AntiEntropy.MaxBatchKeys, options.AntiEntropy.MaxSlowdown, options.AntiEntropy.CallTimeout));
         services.AddMeasured(TransferMetrics.Nodes);

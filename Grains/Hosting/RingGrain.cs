@@ -26,7 +26,7 @@ internal sealed partial class RingGrain(
     CurrentRing ring, RingAgreement agreement, RingChanges changes, PlanViews plans, Peers peers, ClusterCatalog catalog,
     AccessLookup access, HintTable hints, IMemberStates members, INodeStore store, NodeStates states, KvNodeOptions options,
     BucketChanges buckets, StrayWrites strays, ReadRepair readRepair, WorkUnderWay requests, NodeJournals journals,
-    FoundingSettings settings, Handshakes handshakes, CatalogImport import,
+    FoundingSettings settings, Handshakes handshakes, CatalogImport import, Scrub.ScrubProgress scrub,
     IOptions<ClusterOptions> cluster, ILogger<RingGrain> logger, IHostApplicationLifetime? lifetime = null)
     : PinnedGrain, IRingGrain, IRingAgreementGrain
 {
@@ -159,6 +159,7 @@ internal sealed partial class RingGrain(
             ClockOffset = peers.Time is ClusterClock { IsChecked: true } clock ? clock.Read().Offset : null,
             ReleaseLevel = FeatureLevel.Latest,
             AllowedLevel = peers.Options.AllowedLevel,
+            Scrub = scrub.Status,
         };
     }
 

@@ -44,6 +44,9 @@ public interface INodeStore
     /// <summary>In its place, a temporary index into which it enters its writes. A store with neither gets one in memory.</summary>
     internal ListedIndex? Listed => null;
 
+    /// <summary>Verifies its records on the disk; null if the store cannot.</summary>
+    internal Log.LogScrub? Scrub => null;
+
     /// <summary>True if a crash may take acknowledged writes other than <see cref="SyncedWrites"/>.</summary>
     internal bool IsRelaxed => false;
 

@@ -28,6 +28,8 @@ internal sealed class OpenedNodeStore(Func<ValueTask<INodeStore>> open) : INodeS
 
     KeyIndex? INodeStore.Index => Store.Index;
 
+    Log.LogScrub? INodeStore.Scrub => Store.Scrub;
+
     bool INodeStore.IsRelaxed => Store.IsRelaxed;
 
     DiskReserve? INodeStore.Disk => Store.Disk;

@@ -78,6 +78,9 @@ internal static partial class StoreLog
     [LoggerMessage(1222, LogLevel.Warning, "Segment {Segment} could not be zero-filled ahead of its records: syncs take longer")]
     public static partial void SegmentNotPrepared(this ILogger logger, string segment, Exception exception);
 
+    [LoggerMessage(1223, LogLevel.Warning, "Segment {Segment} is damaged at byte {Offset}, where it has no live record; nothing is lost")]
+    public static partial void DeadBytesDamaged(this ILogger logger, string segment, int offset);
+
     [LoggerMessage(1250, LogLevel.Information, "Store {Schema} opened, epoch {Epoch:x}")]
     public static partial void PostgresStoreOpened(this ILogger logger, string schema, ulong epoch);
 

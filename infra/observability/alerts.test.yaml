@@ -161,6 +161,28 @@ tests:
           - exp_labels: { cluster: c, severity: ticket }
             exp_annotations: { summary: "A transaction of c cannot end, and its keys may be locked." }
 
+  - name: scrubs stop, and keys stay damaged
+    interval: 4m
+    input_series:
+      - { series: 'kv_scrub_age_seconds{cluster="c", kv_node="node-1"}', values: "1209000+240x30" }
+      - { series: 'kv_scrub_interval_seconds{cluster="c", kv_node="node-1"}', values: "604800+0x30" }
+      - { series: 'kv_scrub_age_seconds{cluster="c", kv_node="node-2"}', values: "1209000+240x30" }
+      - { series: 'kv_scrub_interval_seconds{cluster="c", kv_node="node-2"}', values: "0+0x30" }
+      - { series: 'kv_scrub_unrepaired{cluster="c", kv_node="node-1"}', values: "0 3 0+0x28" }
+      - { series: 'kv_scrub_unrepaired{cluster="c", kv_node="node-2"}', values: "0 1+0x29" }
+    alert_rule_test:
+      - { alertname: KvScrubOld, eval_time: 1h, exp_alerts: [] }
+      - alertname: KvScrubOld
+        eval_time: 90m
+        exp_alerts:
+          - exp_labels: { cluster: c, kv_node: node-1, severity: ticket }
+            exp_annotations: { summary: "node-1 of c has completed no scrub in two intervals." }
+      - alertname: KvKeysUnrepaired
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { cluster: c, kv_node: node-2, severity: page }
+            exp_annotations: { summary: "node-2 of c has damaged keys that repair does not bring back." }
+
   - name: backups stop, or never begin
     interval: 4m
     input_series:

@@ -178,6 +178,19 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "{{ $labels.kv_node }} of {{ $labels.cluster }} found damaged records: look at its disk."
+      - alert: KvKeysUnrepaired
+        expr: max by (cluster, kv_node) (kv_scrub_unrepaired) > 0
+        for: 15m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.kv_node }} of {{ $labels.cluster }} has damaged keys that repair does not bring back."
+      - alert: KvScrubOld
+        # An interval, and as long again for the next pass to run.
+        expr: max by (cluster, kv_node) (kv_scrub_age_seconds) > 2 * max by (cluster, kv_node) (kv_scrub_interval_seconds > 0)
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.kv_node }} of {{ $labels.cluster }} has completed no scrub in two intervals."
       - alert: KvStoreFull
         expr: sum by (cluster) (increase(kv_request_failures_total{kv_outcome="store_full"}[5m])) > 0
         labels: { severity: page }

@@ -37,6 +37,12 @@ public sealed record AntiEntropyOptions
     /// </summary>
     public double MaxSlowdown { get; init; } = 4;
 
+    /// <summary>How often a node verifies its log on the disk. With 0, only on request. 1 s to 365 days; default 7 days.</summary>
+    public TimeSpan ScrubInterval { get; init; } = TimeSpan.FromDays(7);
+
+    /// <summary>How fast a scrub reads. It slows down for clients as transfers do. 64 KiB to 64 GiB; default 16 MiB.</summary>
+    public long ScrubBytesPerSecond { get; init; } = 16 * 1024 * 1024;
+
     /// <summary>Checks every value.</summary>
     /// <exception cref="ArgumentOutOfRangeException">A value is out of bounds; the message names it.</exception>
     public void Validate()
@@ -51,5 +57,7 @@ public sealed record AntiEntropyOptions
         OptionRange.Check(CallTimeout, TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(10));
         OptionRange.Check(VerifyInterval, TimeSpan.FromSeconds(1), TimeSpan.FromDays(365));
         OptionRange.Check(MaxSlowdown, 1, 1_000);
+        if (ScrubInterval != TimeSpan.Zero) OptionRange.Check(ScrubInterval, TimeSpan.FromSeconds(1), TimeSpan.FromDays(365));
+        OptionRange.Check(ScrubBytesPerSecond, 1 << 16, 1L << 36);
     }
 }

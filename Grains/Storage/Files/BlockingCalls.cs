@@ -115,6 +115,9 @@ internal static class Posix
     internal static void SyncData(SafeFileHandle file, string? path) =>
         Call(DataSync, file, path is null ? "Cannot sync the file" : $"Cannot sync the file {path}");
 
+    /// <summary>Opens a file to read it, with flags that .NET lacks. The handle is invalid where that fails.</summary>
+    internal static SafeFileHandle OpenToRead(string path, int flags) => new(Open(TextOf(path), ReadOnly | flags), ownsHandle: true);
+
     /// <summary>Gives a file a second name; false where that cannot be, as between two file systems, or where there is no file.</summary>
     internal static bool TryLink(string path, string newPath) =>
         Link(TextOf(path), TextOf(newPath)) == 0;

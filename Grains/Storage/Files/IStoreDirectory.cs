@@ -86,6 +86,9 @@ public interface IStoreFile : IAsyncDisposable
     /// <exception cref="ObjectDisposedException">The file has been closed.</exception>
     bool TryRead(Memory<byte> buffer, long offset) => false;
 
+    /// <summary>Like <see cref="ReadAsync"/>, but from the disk itself where the system can do that. Its cache stays as it is.</summary>
+    internal ValueTask<int> ReadUncachedAsync(Memory<byte> buffer, long offset) => ReadAsync(buffer, offset);
+
     /// <summary>Writes buffers one after the other, from an offset on. After a failure, any part of the bytes may have been written.</summary>
     /// <exception cref="StoreFullException">There is no space left.</exception>
     /// <exception cref="IOException">The bytes cannot be written.</exception>

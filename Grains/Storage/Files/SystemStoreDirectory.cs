@@ -188,6 +188,9 @@ internal sealed class SystemStoreFile(SafeFileHandle handle, SafeFileHandle? wri
         return read;
     });
 
+    async ValueTask<int> IStoreFile.ReadUncachedAsync(Memory<byte> buffer, long offset) =>
+        await BlockingCalls.RunAsync(() => DirectReads.TryRead(handle, buffer.Span, offset)) ?? await ReadAsync(buffer, offset);
+
     public async ValueTask WriteAsync(IReadOnlyList<ReadOnlyMemory<byte>> buffers, long offset) => await BlockingCalls.RunAsync(() =>
     {
         CheckMark();

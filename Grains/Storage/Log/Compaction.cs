@@ -42,12 +42,21 @@ internal sealed class Compaction(
     private readonly List<PendingRecord> _copies = [];
 
     /// <summary>Segments with a removal that cannot be read, and so not be copied. Each stays until its removals are not needed.</summary>
-    private readonly HashSet<int> _unreadable = [];
+    private ImmutableHashSet<int> _unreadable = [];
+
+    /// <summary>Segments in which a scrub has met damage.</summary>
+    private ImmutableHashSet<int> _damaged = [];
     private int _waitingBytes;
     private long _copiedBytes;
 
     /// <summary>Bytes that were copied since the store was opened.</summary>
     internal long CopiedBytes => Volatile.Read(ref _copiedBytes);
+
+    /// <summary>Whether a damaged segment is still there although no key needs it.</summary>
+    internal bool IsRewriting => Uses().Exists(IsToRewrite);
+
+    /// <summary>Has a full segment compacted however much of it is live, as soon as no key reads as damaged because of it.</summary>
+    internal void Rewrite(int segment) => ImmutableInterlocked.Update(ref _damaged, damaged => damaged.Add(segment));
 
     /// <summary>Removes what is dead, and compacts until enough of the rest is live.</summary>
     /// <exception cref="IOException">The store takes no writes at the moment, or no more: a later call goes on.</exception>
@@ -102,8 +111,12 @@ internal sealed class Compaction(
         // Removals are dropped only with the oldest segment. Oldest first, all of them get there.
         if (chosen.Count == 0 && uses is [{ MustStay: false } oldest, ..] && state.HasManyRemovals(log.Sealed()))
             chosen.Add(oldest.Segment);
+        if (chosen.Count == 0) chosen.AddRange(uses.Where(IsToRewrite).Take(1).Select(static use => use.Segment));
         return chosen;
     }
+
+    private bool IsToRewrite(SegmentUse use) =>
+        !use.MustStay && _damaged.Contains(use.Segment.Number) && log.Disk.Level == DiskLevel.Normal;
 
     /// <summary>The full segments, oldest first.</summary>
     private List<SegmentUse> Uses() => [.. log.Sealed().Select((segment, older) =>
@@ -173,7 +186,8 @@ internal sealed class Compaction(
 
         await CopyLiveAsync(found, cancellationToken);
         if (removals >= expected) state.Usage.AddRemovals(segment.Number, -expected);
-        else if (_unreadable.Add(segment.Number)) logger.SegmentDamaged(segment.Name, extents: 1, expected - removals);
+        else if (ImmutableInterlocked.Update(ref _unreadable, unreadable => unreadable.Add(segment.Number)))
+            logger.SegmentDamaged(segment.Name, extents: 1, expected - removals);
     }
 
     /// <summary>Copies those candidates that are still live, in the order of the log, and empties the list.</summary>
@@ -264,7 +278,8 @@ internal sealed class Compaction(
         {
             epochs.Forget(segment.Number);
             state.Usage.ForgetRemovals(segment.Number);
-            _unreadable.Remove(segment.Number);
+            _unreadable = _unreadable.Remove(segment.Number);
+            ImmutableInterlocked.Update(ref _damaged, damaged => damaged.Remove(segment.Number));
             await log.RemoveAsync(segment);
             try
             {

@@ -116,6 +116,18 @@ internal sealed class DotEpochs
         }
     }
 
+    /// <summary>Counts damage that has cost no record.</summary>
+    internal void CountHarmless()
+    {
+        lock (_lock) FoundDamage++;
+    }
+
+    /// <summary>The damage and the torn writes that are known of a segment.</summary>
+    internal List<DamagedExtent> DamageIn(int segment)
+    {
+        lock (_lock) return _damage.FindAll(extent => extent.Segment == segment);
+    }
+
     /// <summary>Enters a segment that is to be removed: nothing in it may matter any more, once what has replaced it is durable.</summary>
     internal void Remove(int segment, int previousEnd)
     {

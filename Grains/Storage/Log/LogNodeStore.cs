@@ -33,6 +33,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     private readonly GroupCommit<PendingRecord> _commits;
     private readonly ConcurrentDictionary<int, LogRangeStore> _ranges = new();
     private readonly Compaction _compaction;
+    private readonly LogScrub _scrub;
     private readonly IOrderedIndex _engine;
     private readonly IndexUpkeep _upkeep;
     private readonly VersionSetCache _cache;
@@ -61,6 +62,7 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
         var pace = new BandwidthLimit(() => options.CompactionBytesPerSecond, time);
         _upkeep = new IndexUpkeep(directory, _log, _commits, recovered, options, logger);
         _compaction = new Compaction(directory, _log, _commits, RangeOf, _upkeep, _epochs, recovered, options, pace, logger);
+        _scrub = new LogScrub(_log, _commits, RangeOf, _epochs, recovered, _compaction, logger);
     }
 
     /// <summary>What opening found, and what it dropped.</summary>
@@ -239,6 +241,8 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     IEnumerable<ObjectKey> INodeStore.KeysAfterTornWrite() => _recovered.KeysAfterTorn.Distinct();
 
     KeyIndex INodeStore.Index => _recovered.Index;
+
+    LogScrub INodeStore.Scrub => _scrub;
 
     bool INodeStore.IsRelaxed => _options.Fsync.IsRelaxed;
 

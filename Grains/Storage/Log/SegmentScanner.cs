@@ -6,15 +6,20 @@ namespace OrleansKv.Storage.Log;
 /// Reads a segment from front to back, past damage too: where no whole head stands, the next one is looked for at each
 /// multiple of eight bytes. What cannot be read counts as damaged, page by page.
 /// </summary>
-internal sealed class SegmentScanner(IStoreFile file, int segment, ulong storeId, int end)
+/// <remarks><paramref name="start"/>: where a stretch of an earlier scan began, or the first record.</remarks>
+internal sealed class SegmentScanner(IStoreFile file, int segment, ulong storeId, int end, int start = SegmentHeader.Bytes)
 {
     private const int ChunkBytes = 256 * 1024;
     private const int PageBytes = 4096;
     private const byte UnreadableByte = 0xFF;
 
+    private readonly int _start = start;
     private byte[] _buffer = new byte[Math.Min(ChunkBytes, end)];
-    private int _bufferOffset = SegmentHeader.Bytes;
+    private int _bufferOffset = start;
     private int _filled;
+
+    /// <summary>Whether it reads past the system's cache.</summary>
+    public bool IsUncached { get; init; }
 
     public StretchKind Kind { get; private set; }
 
@@ -92,7 +97,7 @@ internal sealed class SegmentScanner(IStoreFile file, int segment, ulong storeId
         return true;
     }
 
-    private int Next => Offset == 0 ? SegmentHeader.Bytes : Offset + Length;
+    private int Next => Offset == 0 ? _start : Offset + Length;
 
     private async ValueTask<bool> TryReadHeadAsync(int offset)
     {
@@ -134,7 +139,7 @@ internal sealed class SegmentScanner(IStoreFile file, int segment, ulong storeId
         var read = 0;
         try
         {
-            read = await file.ReadAsync(bytes, offset);
+            read = await (IsUncached ? file.ReadUncachedAsync(bytes, offset) : file.ReadAsync(bytes, offset));
         }
         catch (IOException)
         {

@@ -7,7 +7,7 @@ namespace OrleansKv.Storage.Log;
 /// <param name="DataBytes">Bytes of records in all segments, dead ones included.</param>
 /// <param name="LiveBytes">Bytes of the newest record of each key.</param>
 /// <param name="WrittenBytes">Bytes of records that were written, by compaction too.</param>
-/// <param name="DamagedRecords">Records that a read or compaction found damaged since the store was opened.</param>
+/// <param name="DamagedRecords">Records that were found damaged since the store was opened.</param>
 /// <param name="CompactionBytes">Bytes of records that compaction has copied.</param>
 [System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record LogStoreStatistics(
@@ -22,7 +22,7 @@ internal static class StoreMetrics
     {
         Count("kv.store.written", "By", "Bytes of records appended to the log, by compaction too.", static store => store.WrittenBytes);
         Count("kv.store.compaction.written", "By", "Bytes of records that compaction copied.", static store => store.CompactionBytes);
-        Count("kv.store.damaged", "{record}", "Records that a read or compaction found damaged.", static store => store.DamagedRecords);
+        Count("kv.store.damaged", "{record}", "Records that were found damaged.", static store => store.DamagedRecords);
         Show("kv.store.live", "By", "Bytes of the newest record of each key.", static store => store.LiveBytes);
         Show("kv.store.data", "By", "Bytes of records in all segments, dead ones included.", static store => store.DataBytes);
         Show("kv.store.segments", "{segment}", "Segments of the log.", static store => store.Segments);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text.Json;
@@ -28,18 +29,33 @@ internal sealed class NodeStates(INodeStore store, HybridLogicalClock clock, Tim
 
     private readonly SemaphoreSlim[] _turns = [.. Enumerable.Range(0, Ranges).Select(static _ => new SemaphoreSlim(1))];
 
+    /// <summary>What is stored of the states that have a keeper. No other node has a copy with which to repair them.</summary>
+    private readonly ConcurrentDictionary<ObjectKey, VersionSet?> _kept = new();
+
     /// <summary>Called with the name of each state that has become durable.</summary>
     public Action<string>? Written { get; set; }
 
     public static byte[] Serialize<T>(T state) => JsonSerializer.SerializeToUtf8Bytes(state, Json);
 
     /// <summary>Makes the keeper of a grain's state.</summary>
-    public StateKeeper<T> KeeperOf<T>(string name, GrainId grain) where T : class, new() => new(this, name, grain, time, logger);
+    public StateKeeper<T> KeeperOf<T>(string name, GrainId grain) where T : class, new()
+    {
+        _kept.TryAdd(KeyOf(name, grain), null);
+        return new(this, name, grain, time, logger);
+    }
+
+    /// <summary>Writes a damaged state again, if this process has read or written it.</summary>
+    /// <exception cref="IOException">The store did not take it.</exception>
+    public Task RewriteAsync(ObjectKey state) => UseAsync(state, async (range, key) =>
+    {
+        if (_kept.GetValueOrDefault(key) is { } set) await range.WriteAsync(key, set);
+        return null;
+    });
 
     /// <exception cref="RecordDamagedException">What is stored is damaged; it reads so until it is written again.</exception>
     public async Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
     {
-        var stored = await UseAsync(stateName, grainId, static async (range, key) => Only(await range.ReadAsync(key)));
+        var stored = await UseAsync(KeyOf(stateName, grainId), async (range, key) => Only(Keep(key, await range.ReadAsync(key))));
         // First, so that a state that is none of the grain's can be written anew.
         grainState.ETag = EtagOf(stored);
         grainState.RecordExists = stored is not null;
@@ -51,7 +67,7 @@ internal sealed class NodeStates(INodeStore store, HybridLogicalClock clock, Tim
     public async Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
     {
         if (stateName == Catalog) await store.RaiseFormatAsync();
-        grainState.ETag = EtagOf(await ReplaceAsync(stateName, grainId, grainState.ETag, Serialize(grainState.State)));
+        grainState.ETag = EtagOf(await ReplaceAsync(KeyOf(stateName, grainId), grainState.ETag, Serialize(grainState.State)));
         grainState.RecordExists = true;
         Written?.Invoke(stateName);
     }
@@ -60,14 +76,14 @@ internal sealed class NodeStates(INodeStore store, HybridLogicalClock clock, Tim
     /// <exception cref="IOException">The store did not take it; whether it is durable is unknown.</exception>
     public async Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
     {
-        await ReplaceAsync(stateName, grainId, grainState.ETag, json: null);
+        await ReplaceAsync(KeyOf(stateName, grainId), grainState.ETag, json: null);
         grainState.State = Activator.CreateInstance<T>();
         grainState.ETag = null;
         grainState.RecordExists = false;
     }
 
     /// <summary>Stores a state, or removes it, in place of the one that was read.</summary>
-    private Task<VersionedValue?> ReplaceAsync(string name, GrainId grain, string? etag, byte[]? json) => UseAsync(name, grain, async (range, key) =>
+    private Task<VersionedValue?> ReplaceAsync(ObjectKey state, string? etag, byte[]? json) => UseAsync(state, async (range, key) =>
     {
         VersionedValue? stored = null;
         try
@@ -86,7 +102,9 @@ internal sealed class NodeStates(INodeStore store, HybridLogicalClock clock, Tim
             ? null
             : new VersionedValue(range.Counter.Next(), clock.Next(), ValueChecksum.Create(ImmutableCollectionsMarshal.AsImmutableArray(json), "application/json"));
         var context = version is null ? CausalContext.Empty : CausalContext.Empty.WithAllUpTo(version.Dot, version.Written, version.Written.UnixMilliseconds);
-        await range.WriteAsync(key, new VersionSet(context, version is null ? [] : [version]));
+        var set = new VersionSet(context, version is null ? [] : [version]);
+        await range.WriteAsync(key, set);
+        Keep(key, set);
         return version;
     });
 
@@ -94,9 +112,8 @@ internal sealed class NodeStates(INodeStore store, HybridLogicalClock clock, Tim
     /// Does something with the range of a state that nothing else comes between. A range has one owner, and states come from the turns of
     /// many grains; also, two activations of one grain, as after a lost connection, must not pass each other: so one at a time.
     /// </summary>
-    private async Task<VersionedValue?> UseAsync(string name, GrainId grain, Func<IRangeStore, ObjectKey, Task<VersionedValue?>> use)
+    private async Task<VersionedValue?> UseAsync(ObjectKey key, Func<IRangeStore, ObjectKey, Task<VersionedValue?>> use)
     {
-        var key = new ObjectKey(SyncedWrites.States, $"{name}/{grain}");
         // By a hash of the project's own, which no version of Orleans changes: it says where a state is.
         var number = (int)(KeyHash.Of(key) % Ranges);
         await _turns[number].WaitAsync();
@@ -109,6 +126,10 @@ internal sealed class NodeStates(INodeStore store, HybridLogicalClock clock, Tim
             _turns[number].Release();
         }
     }
+
+    private static ObjectKey KeyOf(string name, GrainId grain) => new(SyncedWrites.States, $"{name}/{grain}");
+
+    private VersionSet? Keep(ObjectKey key, VersionSet? set) => _kept.ContainsKey(key) ? _kept[key] = set : set;
 
     private static VersionedValue? Only(VersionSet? set) => set is { Siblings: [var version] } ? version : null;
 

@@ -232,7 +232,7 @@ public sealed partial class DocumentTests : ApiTest
             await FaultsAsync(status => Answers(status, "GET", path, path));
         }
         foreach (var (status, method, path) in new[] { (202, "POST", "/v1/cluster/repair"), (200, "GET", "/v1/cluster/repair"), (200, "POST", "/v1/cluster/anti-entropy/pause"), (200, "POST", "/v1/cluster/anti-entropy/resume"),
-            (200, "POST", "/v1/cluster/pace") })
+            (200, "POST", "/v1/cluster/pace"), (202, "POST", "/v1/cluster/scrub"), (200, "GET", "/v1/cluster/scrub") })
         {
             await Answers(status, method, path, path);
             await Answers(400, method, path, path + "?x=1");

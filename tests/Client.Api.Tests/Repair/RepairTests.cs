@@ -63,6 +63,15 @@ public sealed class RepairTests : ApiTest
     }
 
     [Theory]
+    [InlineData("", HttpStatusCode.Accepted)]
+    [InlineData("?node=n1", HttpStatusCode.Accepted)]
+    [InlineData("?node=n3", HttpStatusCode.BadRequest)]
+    [InlineData("?node=", HttpStatusCode.BadRequest)]
+    [InlineData("?node=n1&node=n2", HttpStatusCode.BadRequest)]
+    public async Task A_scrub_is_for_all_nodes_or_for_one_member(string query, HttpStatusCode status) =>
+        Assert.Equal(status, (await SendAsync(HttpMethod.Post, $"/v1/cluster/scrub{query}")).StatusCode);
+
+    [Theory]
     [InlineData("percent=0")]
     [InlineData("percent=101")]
     [InlineData("percent=")]

@@ -21,7 +21,7 @@ internal static class CommandsPage
         ("Read and write", ["get", "put", "delete", "touch", "increment", "add", "remove", "update", "txn", "lock", "ls", "watch"]),
         ("Manage buckets", ["bucket", "empty", "drop", "delete-prefix", "deletions"]),
         ("Copy data", ["export", "import", "backup", "restore", "replicate", "migrate-grain-state"]),
-        ("Operate", ["status", "health", "hot", "pace", "store", "recover", "drill"]),
+        ("Operate", ["status", "health", "hot", "pace", "scrub", "store", "recover", "drill"]),
         ("Security", ["keys", "certs"]),
     ];
 

@@ -32,6 +32,9 @@ internal sealed record NodeState(string Node, string Zone, string Role, string S
     /// <summary>Its comparisons with other replicas; null when it did not answer.</summary>
     public NodeRepair? AntiEntropy { get; init; }
 
+    /// <summary>Null when it did not answer, or runs an earlier release.</summary>
+    public Scrub.ScrubStatus? Scrub { get; init; }
+
     /// <summary>Its replicas that may lack something; null if that is not known.</summary>
     public int? ReplicasOutOfDate { get; init; }
 

@@ -145,6 +145,7 @@ internal static class StatusText
             screen.WriteLine($"pace:    {TransferText.Pace(nodes)}");
         }
 
+        if (ScrubText.Summary(nodes) is { } scrub) screen.WriteLine(TerminalText.OneLine($"scrub:   {scrub}"));
         screen.WriteLine(Invariant($"deletes: {summary.Tombstones} deleted keys wait to be forgotten"));
         foreach (var line in CatalogText.LinesOf(cluster)) screen.WriteLine(TerminalText.OneLine(line));
         var wrong = nodes.Where(static node => Math.Abs(node.ClockOffsetSeconds ?? 0) >= ClusterClock.WrongFrom.TotalSeconds);

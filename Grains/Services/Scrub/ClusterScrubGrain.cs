@@ -1,0 +1,41 @@
+using OrleansKv.Access.Clients;
+using OrleansKv.AntiEntropy;
+using OrleansKv.Coordination;
+using OrleansKv.Membership;
+using OrleansKv.Pinning;
+using OrleansKv.Ring;
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.Scrub;
+
+/// <summary>Asks all nodes at once. One that is down, or runs an earlier release, does not hold up the others.</summary>
+internal sealed class ClusterScrubGrain(Peers peers, AntiEntropyOptions options, ILogger<ClusterScrubGrain> logger)
+    : WorkerGrain, IClusterScrubGrain, IOpenToClients
+{
+    private IEnumerable<string> Nodes => peers.Ring.Snapshot.Nodes.Order(StringComparer.Ordinal);
+
+    public async ValueTask<ImmutableArray<NodeScrubAnswer>> RequestScrubAsync(string? node) =>
+        [.. await Task.WhenAll(Nodes.Where(each => node is null || each == node).Select(each => AskAsync(each, requests: true)))];
+
+    public async ValueTask<ImmutableArray<NodeScrubAnswer>> GetScrubsAsync() =>
+        [.. await Task.WhenAll(Nodes.Select(each => AskAsync(each, requests: false)))];
+
+    private async Task<NodeScrubAnswer> AskAsync(string node, bool requests)
+    {
+        if (node != peers.Node && (peers.Nodes.ContactWith(node) >= Standing.Away || peers.Nodes.Resigned.IsStopping(node)))
+            return new(node, "the node is down", null);
+        try
+        {
+            var report = await WaitAsync(GrainFactory.GetGrain<IRingGrain>(node).GetReportAsync());
+            if (report.Scrub is not { } status) return new(node, "its release has no scrub", null);
+            return new(node, null, requests ? await WaitAsync(GrainFactory.GetGrain<IScrubGrain>(node).RequestAsync()) : status);
+        }
+        catch (Exception exception)
+        {
+            logger.ScrubCallFailed(node, exception.Reason());
+            return new(node, exception is TimeoutException ? "it did not answer in time" : "the call failed", null);
+        }
+    }
+
+    private Task<T> WaitAsync<T>(ValueTask<T> call) => call.AsTask().WaitAsync(options.CallTimeout, peers.Time);
+}
