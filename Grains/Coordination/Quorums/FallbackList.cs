@@ -1,3 +1,4 @@
+using OrleansKv.Membership;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
@@ -28,9 +29,13 @@ internal sealed class FallbackList(
         return next is not null && (_taken ??= []).Add(next) ? table.Fallback(range, next) : null;
     }
 
-    /// <summary>The next ones, which may keep what a home replica lacks. For a local quorum only those in the zone count.</summary>
+    /// <summary>
+    /// The next ones, which may keep what a home replica lacks. For a local quorum only those in the zone count. Callers wait for them
+    /// all, and no quorum needs them, so a sick one is left out like a dead one.
+    /// </summary>
     public IEnumerable<ReplicaReference> Keepers() => peers.Time.GetUtcNow() >= deadline ? []
-        : Free().Where(node => !isLocal || table.IsLocal(node)).Take(homes.Length + 1).Select(node => table.Fallback(range, node));
+        : Free().Where(node => !isLocal || table.IsLocal(node)).Take(homes.Length + 1).Where(node => !peers.StandingOf(node).IsLate())
+            .Select(node => table.Fallback(range, node));
 
     /// <summary>True when enough nodes can be reached for a quorum: then those that are merely suspected need not be waited for.</summary>
     public bool AreEnough(int needed) =>
