@@ -18,7 +18,7 @@ internal sealed class JournalCalls(Peers peers, ILogger<JournalGrain> logger)
     public async Task<T?> AskAsync<T>(string node, FeedQuery query, Func<IJournalGrain, ValueTask<T>> ask)
     {
         if (!IsUp(node)) return default;
-        if (peers.StandingOf(node) == Standing.Sick && CanSpare(node, query.Properties)) return default;
+        if (IsLate(node, query) && CanSpare(node, query.Properties)) return default;
         if (!_failing.TryGetValue(node, out var probe) || !CanSpare(node, query.Properties)) return await CallAsync(node, ask);
         if (probe.IsCompleted) _failing[node] = CallAsync(node, ask);
         return default;
@@ -28,8 +28,13 @@ internal sealed class JournalCalls(Peers peers, ILogger<JournalGrain> logger)
     public Task<T?> TryAsync<T>(string node, Func<ValueTask<T>> call, TimeSpan wait = default) => Fallible.TryAsync(
         () => call().AsTask().WaitAsync(wait + peers.Options.ReplicaTimeout, peers.Time), reason => logger.JournalNotRead(node, reason));
 
+    /// <summary>A node may be far for good. Links must hear all journals to catch up, and its zone's local writes reach it first.</summary>
+    private bool IsLate(string node, FeedQuery query) => peers.StandingOf(node) is var standing && standing.IsLate()
+        && (standing == Standing.Sick || (query.Detail != FeedDetail.Records && query.Properties.W.Kind != QuorumKind.LocalQuorum));
+
     private bool CanSpare(string node, BucketProperties bucket) => peers.Ring.Snapshot.ReplicasOf(bucket.N) > 2
-        && peers.Ring.Snapshot.Nodes.All(other => other == node || (peers.StandingOf(other) < Standing.Sick && !_failing.ContainsKey(other)));
+        && peers.Ring.Snapshot.Nodes.All(other =>
+            other == node || (peers.StandingOf(other) < Standing.Far && !_failing.ContainsKey(other)));
 
     private async Task<T?> CallAsync<T>(string node, Func<IJournalGrain, ValueTask<T>> ask)
     {
