@@ -75,6 +75,12 @@ internal sealed class CallTimes(TimeProvider time)
         return taken;
     }
 
+    /// <summary>Counts bytes of a call that is too large to be timed.</summary>
+    public void AddBytes(long bytes)
+    {
+        lock (_lock) _bytes += bytes;
+    }
+
     /// <summary>Returns this period's figures, and begins the next one.</summary>
     public (TimeSpan? Latency, long Bytes) Take()
     {

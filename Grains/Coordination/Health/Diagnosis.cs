@@ -1,3 +1,5 @@
+using System.Numerics;
+
 namespace OrleansKv.Membership;
 
 /// <summary>
@@ -9,17 +11,11 @@ internal sealed class Diagnosis(HealthOptions options)
 {
     private const int NetworkFactor = 3, DiskFactor = 4, WarmUpFactor = 10, LongestReturn = 32;
 
-    /// <summary>A bad period adds 1 to a score, and a good one takes a quarter. So three bad periods in five make a node sick.</summary>
-    private const double Decay = 0.25, SickAt = 2.5, MostScore = 4;
-
-    /// <summary>Two bad periods close together. A single one does not delay the return.</summary>
-    private const double UnwellAt = 1.5;
+    /// <summary>Bad periods among the last five. A single one does not even delay the return.</summary>
+    private const int SickAt = 3, UnwellAt = 2;
 
     /// <summary>Below these, more work than the neighbors have does not explain slowness.</summary>
     private const double BusyCores = 0.25, BusyDiskBytes = 4 << 20;
-
-    /// <summary>For so many periods a neighbor's word counts.</summary>
-    private const int Memory = 5;
 
     /// <summary>No load explains a disk call of this length.</summary>
     private static readonly TimeSpan Hang = TimeSpan.FromSeconds(2);
@@ -28,9 +24,8 @@ internal sealed class Diagnosis(HealthOptions options)
     private static readonly Ailment[] Causes = [Ailment.DiskWrites, Ailment.DiskReads, Ailment.Far, Ailment.Stalls];
 
     private readonly Dictionary<Ailment, Evidence> _evidence = Causes.ToDictionary(static cause => cause, static _ => new Evidence());
-    private readonly Dictionary<string, (long HeardIn, long? LateIn)> _watchers = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (Periods Heard, Periods Late)> _watchers = new(StringComparer.Ordinal);
     private readonly List<(string Watcher, Finding Finding)> _findings = [];
-    private long _period;
     private TimeSpan _unwellAt;
     private TimeSpan? _returnedAt;
     private int _returnFactor = 1;
@@ -62,11 +57,13 @@ internal sealed class Diagnosis(HealthOptions options)
     /// <param name="others">The latest figures of the neighbors that answer.</param>
     public void EndPeriod(TimeSpan now, Vitals own, IReadOnlyList<Vitals> others)
     {
-        _period++;
         var lenience = now < options.WarmUp ? WarmUpFactor : 1;
         // A hot key, a transfer or the compiler slows a node too. Its roles would take that load to the next node.
-        var hasMoreWork = own.Cores > BusyCores && own.Cores > UpperMedian(others.Select(static other => other.Cores));
-        var hasMoreBytes = own.DiskBytes > BusyDiskBytes && own.DiskBytes > 2 * UpperMedian(others.Select(static other => other.DiskBytes));
+        // Load does not heal a sick node, though.
+        var hasMoreWork = Cause == Ailment.None && own.Cores > BusyCores
+            && own.Cores > 1.25 * UpperMedian(others.Select(static other => other.Cores));
+        var hasMoreBytes = Cause == Ailment.None && own.DiskBytes > BusyDiskBytes
+            && own.DiskBytes > 2 * UpperMedian(others.Select(static other => other.DiskBytes));
         var margin = hasMoreBytes ? Hang : options.DiskMargin * (hasMoreWork ? WarmUpFactor : lenience);
         JudgeDisk(Ailment.DiskWrites, own.Write, [.. others.Select(static other => other.Write)], margin);
         JudgeDisk(Ailment.DiskReads, own.Read, [.. others.Select(static other => other.Read)], margin);
@@ -79,53 +76,53 @@ internal sealed class Diagnosis(HealthOptions options)
     private void JudgeDisk(Ailment cause, TimeSpan? own, TimeSpan?[] others, TimeSpan margin)
     {
         var known = others.OfType<TimeSpan>().ToList();
-        if (own > margin && (known.Count == 0 || 2 * known.Count < others.Length))
-        {
-            // Too few disks to compare with. That makes no node sick, and heals none.
-            _evidence[cause].Hold();
-            return;
-        }
-
+        // Too few disks to compare with. That makes no node sick, and heals none.
+        if (own > margin && (known.Count == 0 || 2 * known.Count < others.Length)) return;
         var usual = UpperMedian(known) ?? default;
         _evidence[cause].Add(own > (usual * DiskFactor) + margin, own ?? default, usual);
     }
 
+    /// <summary>Each neighbor is heard by itself: one in the node's own region finds it near, whatever the others find.</summary>
     private void JudgeNetwork(TimeSpan margin)
     {
-        var sorted = _findings.Select(static each => each.Finding).OrderBy(static each => each.RoundTrip).ToList();
-        var (fastest, middle) = (sorted.FirstOrDefault(), sorted.ElementAtOrDefault(sorted.Count / 2));
-        // Distance delays all answers alike. A node that stutters has a fine median, or a wide spread.
-        var isFar = sorted.Count >= 2 && middle.RoundTrip < (fastest.RoundTrip * 1.5) + margin
-            && sorted.Count(IsFar) * 10 >= sorted.Count * 9;
-        var stalled = sorted.FindAll(IsStalled);
-        var worst = stalled.LastOrDefault();
-        _evidence[Ailment.Far].Add(isFar, middle.RoundTrip, middle.UsualMedian);
-        _evidence[Ailment.Stalls].Add(!isFar && stalled.Count >= Math.Max(2, sorted.Count / 20), worst.RoundTrip, worst.UsualTail);
-        foreach (var (watcher, finding) in _findings)
+        var heard = _findings.OrderBy(static each => each.Finding.RoundTrip)
+            .GroupBy(static each => each.Watcher, static each => each.Finding).ToDictionary(static of => of.Key, static of => of.ToList());
+        var far = heard.Where(watcher => IsFar(watcher.Value)).ToDictionary();
+        var stalled = heard.Where(watcher => !far.ContainsKey(watcher.Key)).SelectMany(static watcher => watcher.Value).Where(IsStalled)
+            .OrderBy(static each => each.RoundTrip).ToList();
+        var isFar = far.Count > 0 && 2 * far.Count >= heard.Count;
+        var (typical, worst) = (isFar ? Middle(far.First().Value) : default, stalled.LastOrDefault());
+        _evidence[Ailment.Far].Add(isFar, typical.RoundTrip, typical.UsualMedian);
+        _evidence[Ailment.Stalls].Add(!isFar && stalled.Count >= Math.Max(2, _findings.Count / 20), worst.RoundTrip, worst.UsualTail);
+        foreach (var watcher in _watchers.Keys.Union(heard.Keys).ToList())
         {
-            var isLate = isFar ? IsFar(finding) : IsStalled(finding);
-            _watchers[watcher] = (_period, isLate ? _period : _watchers.GetValueOrDefault(watcher).LateIn);
+            var (before, findings) = (_watchers.GetValueOrDefault(watcher), heard.GetValueOrDefault(watcher));
+            var isLate = far.ContainsKey(watcher) || findings?.Exists(IsStalled) == true;
+            _watchers[watcher] = (before.Heard.Then(findings is not null), before.Late.Then(isLate));
+            if (_watchers[watcher].Heard.Count == 0) _watchers.Remove(watcher);
         }
 
-        foreach (var (watcher, (heardIn, _)) in _watchers)
-            if (_period - heardIn >= Memory) _watchers.Remove(watcher);
         _findings.Clear();
 
-        bool IsFar(Finding finding) => IsLate(finding.RoundTrip, finding.UsualMedian, margin);
+        // Distance delays all answers alike. A node that stutters has a fine median, or a wide spread.
+        bool IsFar(List<Finding> sorted) => sorted.Count >= 2 && Middle(sorted).RoundTrip < (sorted[0].RoundTrip * 1.5) + margin
+            && sorted.Count(each => IsLate(each.RoundTrip, each.UsualMedian, margin)) * 10 >= sorted.Count * 9;
 
         bool IsStalled(Finding finding) => IsLate(finding.RoundTrip, finding.UsualTail, margin);
+
+        static Finding Middle(List<Finding> sorted) => sorted[sorted.Count / 2];
     }
 
     /// <summary>Hands over fast, and returns slowly.</summary>
     private void Decide(TimeSpan now)
     {
         // One neighbor alone may itself be at fault, or its link.
-        var accusers = _watchers.Values.Count(watcher => _period - watcher.LateIn < Memory);
+        var accusers = _watchers.Values.Count(static watcher => watcher.Late.Count >= UnwellAt);
         var isAccused = accusers >= 2 && 2 * accusers > _watchers.Count;
         var present = Array.FindAll(
-            Causes, cause => _evidence[cause].IsBad && (isAccused || cause is Ailment.DiskWrites or Ailment.DiskReads));
-        if (Array.Exists(present, cause => _evidence[cause].Score >= UnwellAt)) _unwellAt = now;
-        var found = Array.Find(present, cause => _evidence[cause].Score >= SickAt);
+            Causes, cause => _evidence[cause].Bad.HasLast && (isAccused || cause is Ailment.DiskWrites or Ailment.DiskReads));
+        if (Array.Exists(present, cause => _evidence[cause].Bad.Count >= UnwellAt)) _unwellAt = now;
+        var found = Array.Find(present, cause => _evidence[cause].Bad.Count >= SickAt);
         if (found != Ailment.None && Cause == Ailment.None)
         {
             var isRelapse = now - _returnedAt < options.ReturnAfter * LongestReturn;
@@ -133,7 +130,7 @@ internal sealed class Diagnosis(HealthOptions options)
         }
         else if (found != Ailment.None)
         {
-            if (_evidence[Cause].Score < UnwellAt || (found <= Ailment.DiskReads && Cause > Ailment.DiskReads)) Cause = found;
+            if (_evidence[Cause].Bad.Count < UnwellAt || (found <= Ailment.DiskReads && Cause > Ailment.DiskReads)) Cause = found;
         }
         else if (Cause != Ailment.None && now - _unwellAt >= options.ReturnAfter * _returnFactor)
         {
@@ -141,21 +138,26 @@ internal sealed class Diagnosis(HealthOptions options)
         }
     }
 
+    /// <summary>In which of the last five periods something was so; the latest is the lowest bit.</summary>
+    private readonly record struct Periods(uint Bits)
+    {
+        public int Count => BitOperations.PopCount(Bits);
+
+        public bool HasLast => (Bits & 1) != 0;
+
+        public Periods Then(bool isSo) => new(((Bits << 1) | (isSo ? 1u : 0)) & 0b11111);
+    }
+
     private sealed class Evidence
     {
-        public double Score { get; private set; }
-
-        /// <summary>Whether the last period was bad.</summary>
-        public bool IsBad { get; private set; }
+        public Periods Bad { get; private set; }
 
         public (TimeSpan Measured, TimeSpan Usual) Figures { get; private set; }
 
         public void Add(bool isBad, TimeSpan measured, TimeSpan usual)
         {
-            (IsBad, Score) = (isBad, Math.Clamp(Score + (isBad ? 1 : -Decay), 0, MostScore));
+            Bad = Bad.Then(isBad);
             if (isBad) Figures = (measured, usual);
         }
-
-        public void Hold() => IsBad = Score >= UnwellAt;
     }
 }

@@ -164,7 +164,7 @@ internal sealed class Compaction(
     {
         var (expected, removals, paid) = (withRemovals ? state.Usage.Of(segment.Number).RemovalBytes : 0, 0L, 0);
         if (expected == 0 && !withValues) return;
-        var scanner = new SegmentScanner(segment.File, segment.Number, log.StoreId, segment.End);
+        var scanner = new SegmentScanner(segment.File, segment.Number, log.StoreId, segment.End) { Load = log.Meter.Reads };
         List<Candidate> found = [];
         while (await scanner.MoveNextAsync())
         {

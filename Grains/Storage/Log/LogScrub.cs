@@ -76,7 +76,11 @@ internal sealed class LogScrub(
         if (start == 0 && !await HasWholeHeaderAsync(segment)) found.Add(new Stretch(0, SegmentHeader.Bytes, null));
         var paid = start = Math.Max(start, SegmentHeader.Bytes);
         if (start >= end) return end;
-        var scanner = new SegmentScanner(segment.File, segment.Number, log.StoreId, end, start) { IsUncached = true };
+        var scanner = new SegmentScanner(segment.File, segment.Number, log.StoreId, end, start)
+        {
+            IsUncached = true,
+            Load = log.Meter.Reads,
+        };
         var reached = start;
         while (reached - start < maxBytes && found.Count < StretchesPerStep && await scanner.MoveNextAsync())
         {

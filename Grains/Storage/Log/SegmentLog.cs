@@ -79,6 +79,7 @@ internal sealed class SegmentLog(
         finally
         {
             if (began is { } at) Meter.Reads.End(at, buffer.Length);
+            else Meter.Reads.AddBytes(buffer.Length);
         }
     }
 

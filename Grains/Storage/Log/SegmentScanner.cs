@@ -21,6 +21,9 @@ internal sealed class SegmentScanner(IStoreFile file, int segment, ulong storeId
     /// <summary>Whether it reads past the system's cache.</summary>
     public bool IsUncached { get; init; }
 
+    /// <summary>Counts the bytes that are read while the node serves.</summary>
+    internal CallTimes? Load { get; init; }
+
     public StretchKind Kind { get; private set; }
 
     public int Offset { get; private set; }
@@ -139,6 +142,7 @@ internal sealed class SegmentScanner(IStoreFile file, int segment, ulong storeId
         var read = 0;
         try
         {
+            Load?.AddBytes(bytes.Length);
             read = await (IsUncached ? file.ReadUncachedAsync(bytes, offset) : file.ReadAsync(bytes, offset));
         }
         catch (IOException)

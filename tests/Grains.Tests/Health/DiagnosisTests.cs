@@ -85,6 +85,18 @@ public sealed class DiagnosisTests
     }
 
     [Fact]
+    public void A_node_of_the_smaller_region_is_far_although_one_neighbor_is_near()
+    {
+        for (var i = 0; i < 10; i++)
+        {
+            Hear(["near"], 80, 80, 1, 1, 1);
+            Answer(1, ["a", "b", "c"], 80, 81, 82);
+        }
+
+        Assert.Equal(Ailment.Far, _diagnosis.Cause);
+    }
+
+    [Fact]
     public void One_neighbor_alone_makes_no_node_sick()
     {
         for (var i = 0; i < 20; i++)
@@ -102,14 +114,14 @@ public sealed class DiagnosisTests
         for (var i = 0; i < 20; i++)
         {
             Answer(1, Both, 100, 500, 900);
-            Answer(5, Both, 1, 1, 1);
+            Answer(2, Both, 1, 1, 1);
             Assert.Equal(Ailment.None, _diagnosis.Cause);
         }
     }
 
     [Theory]
     [InlineData(0.5, false)]
-    [InlineData(1.5, true)]
+    [InlineData(0.9, true)]
     public void A_node_that_computes_more_than_its_neighbors_is_busy_and_not_sick(double neighborsCores, bool isSick)
     {
         var other = Fast with { Cores = neighborsCores };
@@ -120,6 +132,14 @@ public sealed class DiagnosisTests
         }
 
         Assert.Equal(isSick, _diagnosis.Cause != Ailment.None);
+    }
+
+    [Fact]
+    public void Load_does_not_heal_a_sick_node()
+    {
+        Pass(3, Disk(100));
+        Pass(100, Disk(100) with { Cores = 2, DiskBytes = 100 << 20 });
+        Assert.Equal(Ailment.DiskWrites, _diagnosis.Cause);
     }
 
     [Theory]
