@@ -19,12 +19,12 @@ internal sealed class FallbackList(
         ? [.. homes.Select(static home => home.Node).Union(table.Ring.LayoutOf(range).PreferenceList)]
         : table.Ring.LayoutOf(range).PreferenceList;
 
-    /// <summary>The next one that can be reached; null when there is none, or no time left.</summary>
+    /// <summary>The next one that can be reached, sick ones last; null when there is none, or no time left.</summary>
     /// <param name="replaced">The node whose place it takes.</param>
     public ReplicaReference? Next(string replaced)
     {
         if (peers.Time.GetUtcNow() >= deadline) return null;
-        var free = Free();
+        var free = Free().OrderBy(node => peers.StandingOf(node).IsLate());
         var next = free.FirstOrDefault(node => !isLocal || table.IsLocal(node) == table.IsLocal(replaced)) ?? free.FirstOrDefault();
         return next is not null && (_taken ??= []).Add(next) ? table.Fallback(range, next) : null;
     }

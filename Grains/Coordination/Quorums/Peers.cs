@@ -21,7 +21,6 @@ internal sealed record Peers(
         new(StringComparer.Ordinal) { [Zone.Node] = new NodeCalls(Options, stoodInForAt: Time.GetTimestamp()) };
     private readonly ConcurrentDictionary<int, ReplicaReference> _own = new();
     private volatile ReplicaTable? _replicas;
-    private long _tenure = Time.GetUtcNow().UtcTicks;
 
     public DeletionTable Deletions { get; } = Deletions ?? new();
 
@@ -33,11 +32,7 @@ internal sealed record Peers(
     public bool IsFirstMember =>
         Ring.Snapshot.State.Target().Members.FirstOrDefault(member => member.Node == Node || IsReachable(member.Node))?.Node == Node;
 
-    /// <summary>
-    /// Rises when the node hands over its roles, and when it takes them back. A mint lock's permissions last for one tenure. It begins
-    /// with a higher number in each process.
-    /// </summary>
-    public long Tenure => Volatile.Read(ref _tenure);
+    public Tenure Tenure { get; } = new(Time);
 
     /// <summary>Whether this node's requests should use other replicas than its own.</summary>
     public bool SparesOwnDisk => PeerRanks.SparesOwnDisk(ConditionOf(Node));
@@ -61,8 +56,6 @@ internal sealed record Peers(
 
     /// <summary>False for a node of an earlier release, and for one that gossip has not heard of yet.</summary>
     public bool HasCheckups(string node) => Members.Current.Find(node)?.Record.Facts.HasCheckups == true;
-
-    public long BeginTenure() => Interlocked.Increment(ref _tenure);
 
     /// <summary>True for a node that was away a moment ago, has restarted or has refuted a suspicion.</summary>
     public bool MayLag(ReplicaReference home) =>

@@ -33,8 +33,8 @@ internal sealed class MintLock(int range, Peers peers) : IMintLock
 
     public bool IsRepaired
     {
-        get => _repairedIn == peers.Tenure;
-        set => _repairedIn = value ? peers.Tenure : 0;
+        get => _repairedIn == peers.Tenure.Number;
+        set => _repairedIn = value ? peers.Tenure.Number : 0;
     }
 
     private TimeSpan Now => peers.Time.GetElapsedTime(0);
@@ -46,6 +46,7 @@ internal sealed class MintLock(int range, Peers peers) : IMintLock
     {
         await _turns;
         var began = Now;
+        peers.Tenure.NoteMint();
         if (_acquiring.IsCompleted && Array.Exists(Rivals(), IsToBeAsked)) _acquiring = AcquireAsync();
         var (ended, acquiring) = (new TaskCompletionSource(), _acquiring);
         _writes.Add(ended.Task, acquiring);
@@ -103,7 +104,8 @@ internal sealed class MintLock(int range, Peers peers) : IMintLock
     }
 
     private bool IsToBeAsked(string node) =>
-        (_permissions.GetValueOrDefault(node) is not { } held || Now >= held.Until || held.Tenure != peers.Tenure) && MayMint(node);
+        (_permissions.GetValueOrDefault(node) is not { } held || Now >= held.Until || held.Tenure != peers.Tenure.Number)
+        && MayMint(node);
 
     private async Task AcquireAsync()
     {
@@ -115,7 +117,7 @@ internal sealed class MintLock(int range, Peers peers) : IMintLock
 
     private async Task AskAsync(string node)
     {
-        var permission = _permissions[node] = new Permission(peers.Tenure) { Until = Now + peers.Options.ReplicaTimeout + Patience };
+        var permission = _permissions[node] = new Permission(peers.Tenure.Number) { Until = Now + peers.Options.ReplicaTimeout + Patience };
         var link = peers.Links.To(node);
         if (!await link.ProveAsync()) return;
         var call = new YieldCall(peers.Node, range, _ticket) { Tenure = permission.Tenure };
@@ -128,8 +130,11 @@ internal sealed class MintLock(int range, Peers peers) : IMintLock
     /// <summary>The coordinator has read before the lock came here, and may have missed the last holder's last version.</summary>
     private async Task<WriteCommand> CatchUpAsync(WriteCommand command, bool asksAll, TimeSpan wait)
     {
+        // Each write is on two replicas. So one that is slow to answer can be left out, unless another is down.
+        var up = Array.FindAll(Rivals(), node => peers.Links.To(node).IsUp());
+        var needsAll = Rivals().Count(MayMint) < Rivals().Length - 1;
         // A version that no replica refuses as stale: what they hold counts by any ring.
-        var sets = await Task.WhenAll(Rivals().Where(node => (asksAll || _ahead.Contains(node)) && MayMint(node))
+        var sets = await Task.WhenAll(up.Where(node => (asksAll || _ahead.Contains(node)) && (needsAll || MayMint(node)))
             .Select(node => peers.Replicas.Fallback(range, node).ReadBesideAsync(command.Key, long.MaxValue, wait, peers.Time)));
         var known = sets.Aggregate(command.Known ?? VersionSet.Empty, (all, set) => VersionSets.Sync(all, set, command.Conflict));
         return command with { Known = known };

@@ -1,5 +1,6 @@
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
+using OrleansKv.Membership;
 using OrleansKv.Telemetry;
 
 namespace OrleansKv.Usage;
@@ -38,7 +39,8 @@ internal sealed class BucketCounter(Peers peers, BucketLookup lookup, ILogger<Bu
 
         // While a range moves, its nodes may be a phase ahead of this one, so those of both lists are tried.
         string? NextNodeOf(int range) =>
-            peers.Ring.Snapshot.LayoutOf(range).WriteHomes(n).FirstOrDefault(node => nodes.Contains(node) && asked.Add((node, range)));
+            peers.Ring.Snapshot.LayoutOf(range).WriteHomes(n).OrderBy(node => peers.StandingOf(node).IsLate())
+                .FirstOrDefault(node => nodes.Contains(node) && asked.Add((node, range)));
 
         async Task AskAsync(string node, ImmutableArray<int> ranges)
         {

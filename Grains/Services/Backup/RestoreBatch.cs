@@ -2,6 +2,7 @@ using OrleansKv.AntiEntropy;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Transfer;
@@ -106,10 +107,15 @@ internal sealed class RestoreBatch(Peers peers, BucketLookup buckets, Registers 
         var (range, n, needed) = place;
         var layout = _table.Ring.LayoutOf(range);
         var up = layout.WriteHomes(n).Where(peers.IsReachable).ToList();
+        // Each call is awaited, so a sick replica gets hints if the others are enough.
+        var sick = up.FindAll(node => peers.StandingOf(node) == Standing.Sick);
+        up.RemoveAll(sick.Contains);
+        if (!HasQuorums()) up.AddRange(sick);
         ImmutableArray<string> down = [.. layout.WriteHomes(n).Except(up)];
         // A fallback keeps the hints, or else a home replica does.
-        var keeper = down.IsEmpty ? null : layout.PreferenceList.Except(up).Where(peers.IsReachable).Concat(up).FirstOrDefault();
-        if (!down.IsEmpty && (keeper is null || !HasEnough(layout.ReadList) || !HasEnough(layout.OtherWriteList ?? [])))
+        var keeper = down.IsEmpty ? null
+            : layout.PreferenceList.Except(up).Where(node => peers.StandingOf(node) < Standing.Sick).Concat(up).FirstOrDefault();
+        if (!down.IsEmpty && (keeper is null || !HasQuorums()))
         {
             var bucket = CellNames.OwnerOf(merges.First().Key.Bucket);
             _error ??= new(KvErrorCode.QuorumNotMet, $"The bucket '{bucket}' needs {needed} of a key's {n} replicas.{WhoIsDown()}");
@@ -124,6 +130,8 @@ internal sealed class RestoreBatch(Peers peers, BucketLookup buckets, Registers 
                 node => SendAsync(range, node, node == keeper ? [.. some.Select(each => each with { StandIn = standIn })] : [.. some])));
             _superseded += superseded.Max();
         }
+
+        bool HasQuorums() => HasEnough(layout.ReadList) && HasEnough(layout.OtherWriteList ?? []);
 
         bool HasEnough(ImmutableArray<string> homes) => homes.Take(n).Count(up.Contains) >= Math.Min(needed, homes.Length);
     }

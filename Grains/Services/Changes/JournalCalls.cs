@@ -34,7 +34,9 @@ internal sealed class JournalCalls(Peers peers, ILogger<JournalGrain> logger)
 
     private bool CanSpare(string node, BucketProperties bucket) => peers.Ring.Snapshot.ReplicasOf(bucket.N) > 2
         && peers.Ring.Snapshot.Nodes.All(other =>
-            other == node || (peers.StandingOf(other) < Standing.Far && !_failing.ContainsKey(other)));
+            other == node || (peers.StandingOf(other) < Standing.Far && !_failing.ContainsKey(other) && !IsRefilled(other)));
+
+    private bool IsRefilled(string node) => peers.Members.Current.Find(node)?.Record.Facts.Gaps is not null;
 
     private async Task<T?> CallAsync<T>(string node, Func<IJournalGrain, ValueTask<T>> ask)
     {

@@ -6,6 +6,7 @@ using OrleansKv.Access.Clients;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Membership;
 using OrleansKv.Pacing;
 using OrleansKv.Pinning;
 using OrleansKv.Telemetry;
@@ -154,8 +155,9 @@ public sealed class ListingGrain(IServiceProvider services) : Grain, IListingGra
             var (nodes, left) = (_peers.Ring.Snapshot.Nodes.ToList(), deadline - _peers.Time.GetUtcNow());
             var unasked = left > TimeSpan.Zero ? ReplicaStatus.Down : ReplicaStatus.TimedOut;
             var outcomes = nodes.ToDictionary(static node => node, node => new ReplicaOutcome(node, unasked, null));
+            var leftOut = Missed(node => _peers.StandingOf(node) < Standing.Sick, []) is null ? Standing.Sick : Standing.Doubtful;
             var answers = await _peers.AskAllAsync(
-                nodes.Where(node => left > TimeSpan.Zero && _peers.IsReachable(node)),
+                nodes.Where(node => left > TimeSpan.Zero && _peers.StandingOf(node) < leftOut),
                 (INodeListGrain node) => node.ListBucketsAsync(from, MostNames), left,
                 (node, why) => outcomes[node] =
                     new(node, why is TimeoutException ? ReplicaStatus.TimedOut : ReplicaStatus.Failed, why.Reason()))

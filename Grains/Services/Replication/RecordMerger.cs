@@ -2,6 +2,7 @@ using OrleansKv.AntiEntropy;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Membership;
 using OrleansKv.Reaping;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
@@ -120,11 +121,14 @@ internal sealed class RecordMerger(
         ImmutableArray<ReplicaReference>[] sides = [table.HomeReplicas(range, bucket.N), table.OtherHomeReplicas(range, bucket.N)];
         var homes = sides.SelectMany(static side => side).Select(static home => home.Node).Distinct().ToList();
         var (stored, trouble) = (new List<string>(), "a node is down");
-        var calls = Task.WhenAll(homes.Where(peers.IsReachable).Select(node => StoreAsync(node, merges)));
-        if (!await Waits.EndsWithinAsync(calls, peers.Options.ReplicaTimeout, peers.Time) && !HasQuorum()) await calls;
+        var calls = homes.Where(peers.IsReachable)
+            .ToLookup(node => peers.StandingOf(node) == Standing.Sick, node => StoreAsync(node, merges));
+        await Waits.EndsWithinAsync(Task.WhenAll(calls[false]), peers.Options.ReplicaTimeout, peers.Time);
+        if (!HasQuorum()) await Task.WhenAll(calls[false].Concat(calls[true]));
 
         // A fallback keeps hints for the others, or else a home replica does.
-        var keepers = table.Ring.LayoutOf(range).PreferenceList.Except(homes).Where(peers.IsReachable).Concat(stored);
+        var keepers = table.Ring.LayoutOf(range).PreferenceList.Except(homes).Where(node => peers.StandingOf(node) < Standing.Sick)
+            .Concat(stored);
         if (stored.Count < homes.Count && keepers.FirstOrDefault() is { } keeper)
         {
             var standIn = new StandIn([.. homes.Except(stored)], bucket.N);
