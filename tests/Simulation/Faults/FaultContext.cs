@@ -67,6 +67,9 @@ internal sealed class FaultContext(SimulatedWorld world, IFault fault)
     public TimeSpan Duration() =>
         Random.Exponential(TimeSpan.FromSeconds(Random.Pick<double>(Plan.ForgetsSoon ? [1, 5, 15] : [0.1, 1, 5])));
 
+    /// <summary>How long a node is ill: from barely enough to be called sick, up to the whole safety phase.</summary>
+    public TimeSpan Illness() => Random.Between(TimeSpan.FromSeconds(1), Plan.SafetyTime * Random.Pick([0.2, 0.4, 1]));
+
     /// <summary>Takes note of an injection.</summary>
     public void Injected(string detail, string? node = null)
     {

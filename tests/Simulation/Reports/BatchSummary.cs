@@ -34,6 +34,10 @@ internal sealed record BatchSummary
 
     public int RunsWithCommits { get; init; }
 
+    public long Handovers { get; init; }
+
+    public long Returns { get; init; }
+
     public long Messages { get; init; }
 
     /// <summary>Checks made.</summary>
@@ -61,6 +65,8 @@ internal sealed record BatchSummary
             LinearizableRuns = LinearizableRuns + Math.Sign(result.LinearizableCalls),
             Commits = Commits + result.Commits,
             RunsWithCommits = RunsWithCommits + Math.Sign(result.Commits),
+            Handovers = Handovers + result.Handovers,
+            Returns = Returns + result.Returns,
             Messages = Messages + result.Messages,
             Checks = Checks + result.Checks,
             Faults = Faults.SetItems(result.Faults.Select(fault => KeyValuePair.Create(fault.Key, Faults.GetValueOrDefault(fault.Key) + fault.Value))),

@@ -184,7 +184,19 @@ internal sealed record SimulationPlan
     {
         var node = new KvNodeOptions { Members = plan.NodeOptions.Members, Merges = plan.NodeOptions.Merges };
         var ring = new HashRing(node.Members, node.Ring);
-        return plan with { HasDefaults = true, ForgetsSoon = false, NodeOptions = node, Ring = ring, Store = new() };
+        // With the default times, a node needs a minute to warm up, fall ill and return. The run gets no more operations or faults.
+        var stretch = plan.Faults.Contains(SickDisk.FaultName) ? 3 : 1;
+        return plan with
+        {
+            HasDefaults = true,
+            ForgetsSoon = false,
+            NodeOptions = node,
+            Ring = ring,
+            Store = new(),
+            SafetyTime = plan.SafetyTime * stretch,
+            ThinkTime = plan.ThinkTime * stretch,
+            FaultInterval = plan.FaultInterval * stretch,
+        };
     }
 
     /// <summary>They repeat requests much later, so nodes must not forget ids.</summary>
@@ -253,7 +265,7 @@ internal sealed record SimulationPlan
             .Where(fault => (fault switch
             {
                 WrongIndex or DamagedIndex => ofIndex,
-                Snapshot or Stranger or WrongSetting => Randomness.Stream(options.Seed, fault.Name),
+                Snapshot or Stranger or WrongSetting or SickDisk or Stutter or Drain => Randomness.Stream(options.Seed, fault.Name),
                 _ => random,
             }).Chance(share))
             .Where(fault => (fault.LosesNothing || !losesNothing) && !(options.FixedRing && fault.Name == ChangedRing.FaultName))

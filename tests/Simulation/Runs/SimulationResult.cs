@@ -34,6 +34,12 @@ internal sealed record SimulationResult
     /// <summary>The writing transactions on several keys that were acknowledged before the faults ended.</summary>
     public int Commits { get; init; }
 
+    /// <summary>How often a sick node gave up its roles before the faults ended.</summary>
+    public int Handovers { get; init; }
+
+    /// <summary>How often one took them back in that time.</summary>
+    public int Returns { get; init; }
+
     /// <summary>How often each kind of fault was injected.</summary>
     public required ImmutableSortedDictionary<string, int> Faults { get; init; }
 

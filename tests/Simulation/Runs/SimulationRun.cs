@@ -8,6 +8,7 @@ using OrleansKv.Simulation.Histories;
 using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.Replication;
 using OrleansKv.Simulation.Scenarios;
+using OrleansKv.Simulation.Sickness;
 using OrleansKv.Simulation.Transactions;
 using OrleansKv.Simulation.Workloads;
 using OrleansKv.Simulation.World;
@@ -34,6 +35,7 @@ internal sealed class SimulationRun
     private readonly SimulatedWorld _world;
     private readonly RegisterWorkload _registers;
     private readonly DeletionWorkload _deletions;
+    private readonly Conditions _conditions;
     private readonly MirrorWorkload? _mirrors;
     private readonly CatalogWorkload? _catalog;
     private readonly TransactionWorkload? _transactions;
@@ -47,6 +49,7 @@ internal sealed class SimulationRun
             DirectedScenario.Named(options.Scenario)?.PlanFor(options.Seed) ?? SimulationPlan.Create(options), sink);
         _registers = new RegisterWorkload(_world);
         _deletions = new DeletionWorkload(_world);
+        _conditions = new Conditions(_world);
         if (options.Transactions) _transactions = new TransactionWorkload(_world);
         else if (options.Changes ?? (options.Linearizable is null && Randomness.Stream(options.Seed, "feeds").Chance(0.5)))
             _mirrors = new MirrorWorkload(_world);
@@ -118,6 +121,7 @@ internal sealed class SimulationRun
         Await(_deletions.FinishAsync, LivenessLimit, "every living node finishes the deletions");
         if (_mirrors is not null) Await(_mirrors.FinishAsync, LivenessLimit, "every mirror comes to the end of its feed");
         Await(_registers.WriteAllAsync, LivenessLimit, "every linearizable key can be written");
+        Await(_conditions.AwaitHealthAsync, LivenessLimit, "every sick node takes its roles back");
     }
 
     private async Task BootAsync()
@@ -139,6 +143,7 @@ internal sealed class SimulationRun
         _world.Start();
         var faults = FaultCatalog.All.Where(fault => _world.Plan.Faults.Contains(fault.Name)).ToList();
         foreach (var fault in faults) _tasks.Add(_world.Outside.Run(() => fault.RunAsync(new FaultContext(_world, fault))));
+        _tasks.Add(_world.Outside.Run(() => _conditions.WatchAsync(() => _world.IsSafetyOver)));
         var plainClients = _world.Plan.IsOnlyLinearizable ? 0 : _world.Plan.Clients;
         _clients = [.. Enumerable.Range(1, plainClients).Select(i => new SimulatedClient(_world, SimulatedClient.NameOf(i)))];
         foreach (var client in _clients) _tasks.Add(_world.Outside.Run(() => WorkAsync(client)));
@@ -216,6 +221,8 @@ internal sealed class SimulationRun
             + _world.History.Transactions.Count(static transaction => transaction.Answers.Any()),
         Commits = _world.History.Transactions.Count(each => each.IsCommitAcrossKeys && each.Result.End < _world.SafetyEnd),
         LinearizableCalls = _world.History.LinearizableCalls().Count(static call => call.Answers.Any()),
+        Handovers = _conditions.Handovers.Count(static handover => !handover.Condition.IsDrained),
+        Returns = _conditions.Returns,
         Faults = _world.History.Faults.GroupBy(static fault => fault.Kind)
             .ToImmutableSortedDictionary(static kind => kind.Key, static kind => kind.Count(), StringComparer.Ordinal),
         Checks = CheckCatalog.All.Length - SwitchedOff.Reasons.Count,

@@ -2,6 +2,7 @@ using OrleansKv.Hosting;
 using OrleansKv.Ring;
 using OrleansKv.Simulation.Month;
 using OrleansKv.Simulation.Runs;
+using OrleansKv.Simulation.Sickness;
 using OrleansKv.Storage.Log;
 
 namespace OrleansKv.Simulation.Scenarios;
@@ -16,6 +17,7 @@ internal sealed record DirectedScenario(string Name, Func<Stage, Task> RunAsync,
     [
         ThirtyDays.Scenario,
         OrderlyRestarts.Scenario,
+        OrderlyRestarts.Handovers,
         new("read-fences", stage => RoundScenarios.FenceAsync(stage, Stage.Read), PlantedBug.ReadSkipsAccept),
         new("read-finishes", stage => RoundScenarios.FinishAsync(stage, Stage.Read),
             PlantedBug.ReadSkipsAccept, PlantedBug.UnknownCalledNotDone),
@@ -64,6 +66,7 @@ internal sealed record DirectedScenario(string Name, Func<Stage, Task> RunAsync,
         .. RecoveryScenarios.All,
         .. PreparedScenarios.All,
         .. ObserverScenarios.All,
+        .. SicknessScenarios.All,
     ];
 
     /// <summary>The members, and the bucket's N.</summary>

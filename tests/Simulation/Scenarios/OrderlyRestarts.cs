@@ -1,15 +1,18 @@
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
+using OrleansKv.Membership;
 using OrleansKv.Redis;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
+using OrleansKv.Simulation.Faults;
 using OrleansKv.Simulation.Linearizable;
+using OrleansKv.Simulation.Sickness;
 using OrleansKv.Simulation.World;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Scenarios;
 
-/// <summary>Rolling restarts and ring changes with the default settings, under clients that count. No client may notice them.</summary>
+/// <summary>Restarts, ring changes and handovers with the default settings, under clients that count. No client may notice them.</summary>
 internal sealed class OrderlyRestarts(Stage stage)
 {
     private const int Rivals = 3;
@@ -26,14 +29,22 @@ internal sealed class OrderlyRestarts(Stage stage)
     private bool _isOver, _isCalm;
 
     public static DirectedScenario Scenario { get; } = new(
-        "orderly-restarts", static stage => new OrderlyRestarts(stage).RunAsync(),
+        "orderly-restarts", static stage => new OrderlyRestarts(stage).RunAsync(static self => self.MaintainAsync()),
         PlantedBug.NoMintLock, PlantedBug.MinterNotCaughtUp, PlantedBug.NoResignation)
     {
         Spares = 2,
         Adjust = static plan => plan with { NodeOptions = new() { Members = plan.NodeOptions.Members, Ring = plan.NodeOptions.Ring } },
     };
 
-    private async Task RunAsync()
+    public static DirectedScenario Handovers { get; } = Scenario with
+    {
+        Name = "orderly-handovers",
+        RunAsync = static stage => new OrderlyRestarts(stage).RunAsync(static self => self.HandOverAsync()),
+        Finds = [PlantedBug.NoMintLock, PlantedBug.MinterNotCaughtUp],
+        Spares = 0,
+    };
+
+    private async Task RunAsync(Func<OrderlyRestarts, Task> steps)
     {
         List<Task> clients = [];
         await AddAsync("swapped", Plain, SwapAsync, keys: 2);
@@ -42,11 +53,7 @@ internal sealed class OrderlyRestarts(Stage stage)
         await AddAsync("counted", Plain with { Conflict = ConflictPolicy.Merge, Type = DataType.Counter }, IncrementAsync);
         await AddAsync("commanded", RegisterSender.Properties(3), CommandAsync);
 
-        await RestartAllAsync();
-        await ChangeRingAsync(new(RingChangeKind.Join, "n4"), new(RingChangeKind.Join, "n5"));
-        _open.AddRange(_world.Nodes.Skip(3));
-        await RestartAllAsync();
-        await ChangeRingAsync(new RingChange(RingChangeKind.Leave, "n1"));
+        await steps(this);
         _isOver = true;
         await Task.WhenAll(clients);
         foreach (var (key, count) in _counts)
@@ -73,6 +80,44 @@ internal sealed class OrderlyRestarts(Stage stage)
             // Full speed costs much real time, so it is kept for the moments in which roles move.
             for (var i = 0; i < 10 && _isCalm; i++) await stage.PassAsync(0.1);
         }
+    }
+
+    private async Task MaintainAsync()
+    {
+        await RestartAllAsync();
+        await ChangeRingAsync(new(RingChangeKind.Join, "n4"), new(RingChangeKind.Join, "n5"));
+        _open.AddRange(_world.Nodes.Skip(3));
+        await RestartAllAsync();
+        await ChangeRingAsync(new RingChange(RingChangeKind.Leave, "n1"));
+    }
+
+    /// <summary>Drains each node alone, and then all together. Then each one's disk is slow until the node has handed over.</summary>
+    private async Task HandOverAsync()
+    {
+        foreach (var nodes in _open.Chunk(1).Append([.. _open]))
+        {
+            foreach (var node in nodes) await DrainAsync(node, isDrained: true);
+            foreach (var node in nodes) await DrainAsync(node, isDrained: false);
+        }
+
+        await WaitCalmlyAsync(stage.PassAsync(10));
+        foreach (var node in _open)
+        {
+            node.Disk.Writes.Delay = TimeSpan.FromMilliseconds(150);
+            await stage.UntilAsync(() => Conditions.Of(node, node) is { Handover: > 0 });
+            node.Disk.Writes.Heal();
+            await WaitCalmlyAsync(stage.PassAsync(19));
+            await stage.UntilAsync(() => _open.TrueForAll(other => Conditions.Of(node, other) is null));
+        }
+
+        await stage.PassAsync(1);
+    }
+
+    private async Task DrainAsync(SimulatedNode node, bool isDrained)
+    {
+        var outcome = await Drain.SetAsync(_world, _random.Pick(_open), node.Name, isDrained);
+        stage.Expect(outcome == DrainOutcome.Done, $"the {(isDrained ? "drain" : "undo")} of {node.Name} ended with '{outcome}'");
+        await stage.PassAsync(_random.NextDouble());
     }
 
     /// <summary>Each node stops as soon as the one before it has started.</summary>

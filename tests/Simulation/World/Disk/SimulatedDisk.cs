@@ -62,6 +62,16 @@ internal sealed class SimulatedDisk(EventLoop loop, Random random, string machin
     /// <summary>What every access takes on average beyond the usual.</summary>
     public TimeSpan Slowness { get; set; }
 
+    /// <summary>Reads that the page cache does not answer.</summary>
+    public DiskLane Reads { get; } = new();
+
+    /// <summary>Writes, and changes of names.</summary>
+    public DiskLane Writes { get; } = new();
+
+    public DiskLane Syncs { get; } = new();
+
+    public ImmutableArray<DiskLane> Lanes => [Reads, Writes, Syncs];
+
     /// <summary>Whether accesses take fixed times, and all reads find their data in the page cache.</summary>
     public bool IsSteady { get; set; }
 
@@ -109,6 +119,7 @@ internal sealed class SimulatedDisk(EventLoop loop, Random random, string machin
         IsFull = false;
         Capacity = long.MaxValue;
         Slowness = TimeSpan.Zero;
+        foreach (var lane in Lanes) lane.Heal();
     }
 
     /// <exception cref="IOException">It is one of the reads that fail.</exception>

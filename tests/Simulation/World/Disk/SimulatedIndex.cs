@@ -44,7 +44,7 @@ internal sealed class SimulatedIndex(SimulatedDisk disk, TimeProvider clock) : I
     /// <summary>Commits can come before the work, and between the work and its result.</summary>
     public async ValueTask<T> RunAsync<T>(Func<T> work)
     {
-        await WaitAsync();
+        await (IsInstant ? Task.CompletedTask : disk.Reads.WaitAsync(clock, disk.Random.Exponential(disk.IndexTime)));
         _running++;
         try
         {

@@ -19,21 +19,21 @@ internal sealed class SimulatedStoreDirectory(SimulatedDisk disk, SimulatedProce
 
     public async ValueTask<IReadOnlyList<string>> ListAsync()
     {
-        await clock.DelayAsync(disk.NextAccess());
+        await disk.Reads.WaitAsync(clock, disk.NextAccess());
         disk.CheckRead();
         return [.. disk.Names.Keys];
     }
 
     public async ValueTask<IStoreFile> OpenAsync(string name)
     {
-        await clock.DelayAsync(disk.NextAccess());
+        await disk.Reads.WaitAsync(clock, disk.NextAccess());
         disk.CheckRead();
         return new SimulatedStoreFile(disk, Find(name), clock);
     }
 
     public async ValueTask<IStoreFile> CreateAsync(string name, long length)
     {
-        await clock.DelayAsync(disk.NextAccess());
+        await disk.Writes.WaitAsync(clock, disk.NextAccess());
         if (disk.RefuseWrite(length) is { } refusal) throw refusal;
         var file = disk.NewFile();
         disk.Change(name, file);
@@ -43,14 +43,14 @@ internal sealed class SimulatedStoreDirectory(SimulatedDisk disk, SimulatedProce
 
     public async ValueTask RenameAsync(string name, string newName)
     {
-        await clock.DelayAsync(disk.NextAccess());
+        await disk.Writes.WaitAsync(clock, disk.NextAccess());
         if (disk.RefuseWrite(0) is { } refusal) throw refusal;
         disk.Change(newName, Find(name), name);
     }
 
     public async ValueTask DeleteAsync(string name)
     {
-        await clock.DelayAsync(disk.NextAccess());
+        await disk.Writes.WaitAsync(clock, disk.NextAccess());
         // A full disk gives space back.
         if (disk.RefuseWrite(0) is { } refusal and not StoreFullException) throw refusal;
         if (disk.TryGet(name, out _)) disk.Change(name, null);
@@ -64,14 +64,14 @@ internal sealed class SimulatedStoreDirectory(SimulatedDisk disk, SimulatedProce
     {
         var last = disk.LastChange;
         var refusal = disk.RefuseSync();
-        await clock.DelayAsync(disk.NextSync());
+        await disk.Syncs.WaitAsync(clock, disk.NextSync());
         if (refusal is not null) throw refusal;
         disk.SyncNames(last);
     }
 
     public async ValueTask<IAsyncDisposable> LockAsync()
     {
-        await clock.DelayAsync(disk.NextAccess());
+        await disk.Writes.WaitAsync(clock, disk.NextAccess());
         if (disk.Holder is { IsDead: false }) throw new StoreUnusableException($"{Name} is in use by another process.");
         disk.Holder = process;
         disk.SettleWrites();

@@ -19,7 +19,7 @@ internal sealed class SimulatedStoreFile(SimulatedDisk disk, DiskFile file, Time
     public async ValueTask<int> ReadAsync(Memory<byte> buffer, long offset)
     {
         ObjectDisposedException.ThrowIf(_isClosed, this);
-        await clock.DelayAsync(disk.NextAccess());
+        await disk.Reads.WaitAsync(clock, disk.NextAccess());
         disk.CheckRead();
         return file.Read(offset, buffer.Span);
     }
@@ -42,7 +42,7 @@ internal sealed class SimulatedStoreFile(SimulatedDisk disk, DiskFile file, Time
         ObjectDisposedException.ThrowIf(_isClosed, this);
         var writes = file.Completed();
         var refusal = disk.RefuseSync();
-        await clock.DelayAsync(disk.NextSync());
+        await disk.Syncs.WaitAsync(clock, disk.NextSync());
         if (refusal is null)
         {
             using (disk.CountAllocations()) file.Sync(writes);
@@ -86,7 +86,7 @@ internal sealed class SimulatedStoreFile(SimulatedDisk disk, DiskFile file, Time
         var isEarly = disk.Random.Chance(0.5);
         write.IsUnderWay = true;
         if (isEarly) file.Apply(write);
-        await clock.DelayAsync(disk.NextAccess());
+        await disk.Writes.WaitAsync(clock, disk.NextAccess());
         if (!isEarly) file.Apply(write);
         write.IsUnderWay = false;
     }
