@@ -127,6 +127,7 @@ internal sealed record SimulationPlan
             Members = [.. Enumerable.Range(1, nodes).Select(i => new RingMember($"n{i}", 1, $"zone-{i % zones}"))],
             AntiEntropy = CreateAntiEntropy(Randomness.Stream(options.Seed, "anti-entropy")),
             Gossip = CreateGossip(Randomness.Stream(options.Seed, "gossip")),
+            Health = CreateHealth(Randomness.Stream(options.Seed, "health")),
             Handoff = new HandoffOptions { BytesPerSecond = 8 << 20, DropDelay = TimeSpan.FromSeconds(reaping.MaxKeysPerRange == 1 ? 0 : 2), MaxAge = reaping.Grace < TimeSpan.FromHours(1) ? TimeSpan.FromSeconds(4) : TimeSpan.FromHours(3) },
             Reaping = reaping,
             Merges = [new TokenMerge()],
@@ -321,6 +322,16 @@ internal sealed record SimulationPlan
             PhiThreshold = random.Pick([3, 5]),
             SuspicionTime = TimeSpan.FromMilliseconds(random.Next(0, 300)),
         };
+
+    /// <summary>Roles go and come back within seconds. With narrow margins, the other faults make nodes hand over too.</summary>
+    private static HealthOptions CreateHealth(Random random) => new()
+    {
+        Period = TimeSpan.FromMilliseconds(random.Pick([400, 800])),
+        NetworkMargin = TimeSpan.FromMilliseconds(random.Pick([4, 12])),
+        DiskMargin = TimeSpan.FromMilliseconds(random.Pick([10, 20])),
+        WarmUp = TimeSpan.FromSeconds(random.Pick([0, 2])),
+        ReturnAfter = TimeSpan.FromSeconds(random.Pick([0.5, 2])),
+    };
 
     /// <summary>Some runs forget nothing; in others, keys are forgotten soon after they were deleted, and hints grow old sooner. No message is on its way for longer than a clog and a delay take.</summary>
     private static ReapingOptions CreateReaping(Random random) => new()

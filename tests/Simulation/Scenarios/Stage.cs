@@ -45,7 +45,9 @@ internal sealed class Stage(SimulatedWorld world, DirectedScenario scenario)
 
     public void Expect(bool holds, string otherwise)
     {
-        if (!holds) Violations.Add(new Violation(scenario.Name, world.Now, otherwise));
+        if (holds) return;
+        Violations.Add(new Violation(scenario.Name, world.Now, otherwise));
+        world.Trace.Add(world.Now, "unexpected", scenario.Name, otherwise);
     }
 
     public Task PassAsync(double seconds) => world.DelayAsync(TimeSpan.FromSeconds(seconds));

@@ -46,8 +46,8 @@ internal sealed class SteadyClients(Stage stage, SimulatedNode patient)
 
     public Latencies Latencies { get; } = new();
 
-    /// <summary>Whether the patient gets requests too: one for every two at the other nodes.</summary>
-    public bool AsksPatient { get; set; } = true;
+    /// <summary>Requests cost much real time. So they come at a fifth of the rate while nothing is timed and no role moves.</summary>
+    public bool IsCalm { get; set; }
 
     /// <summary>False once a node has died or stood still for long, after which errors and siblings are allowed.</summary>
     public bool IsStrict { get; set; } = true;
@@ -65,7 +65,7 @@ internal sealed class SteadyClients(Stage stage, SimulatedNode patient)
         _cursor = (await ReadFeedAsync(patient, new(ChangesRequest.Now))).Next;
     }
 
-    /// <summary>Sends requests until a task has ended, and then waits for their answers.</summary>
+    /// <summary>Sends requests until a task has ended, and waits for their answers. The patient gets one in three.</summary>
     public async Task RunDuringAsync(Task steps)
     {
         Func<SimulatedNode, int, Task>[] kinds =
@@ -75,12 +75,12 @@ internal sealed class SteadyClients(Stage stage, SimulatedNode patient)
         ];
         for (var tick = 0; !steps.IsCompleted; tick++)
         {
-            var (number, atPatient) = (_rounds++, AsksPatient && tick % 2 == 0 ? _rounds++ : (int?)null);
+            var (number, atPatient) = (_rounds++, tick % 2 == 0 ? _rounds++ : (int?)null);
             foreach (var send in kinds)
             {
                 _running.Add(send(_random.Pick(_healthy), number));
                 if (atPatient is { } second && patient.IsUp) _running.Add(send(patient, second));
-                await _world.DelayAsync(Interval / kinds.Length);
+                await _world.DelayAsync(Interval * (IsCalm ? 5 : 1) / kinds.Length);
             }
 
             _running.RemoveAll(static request => request.IsCompletedSuccessfully);

@@ -94,10 +94,17 @@ internal sealed class Ward
 
         async Task AfterWarmUpAsync()
         {
-            await Stage.PassAsync(WarmUp);
+            await PassCalmlyAsync(WarmUp);
             World.Trace.Add(World.Now, "trouble", Patient.Name);
             await steps();
         }
+    }
+
+    private async Task PassCalmlyAsync(double seconds)
+    {
+        Clients.IsCalm = true;
+        await Stage.PassAsync(seconds);
+        Clients.IsCalm = false;
     }
 
     /// <summary>From the onset on, all other nodes know the cause without a break.</summary>
@@ -122,6 +129,12 @@ internal sealed class Ward
     private async Task ExpectReturnAsync(double seconds)
     {
         var began = World.Now;
+        if (seconds > 0)
+        {
+            await Stage.PassAsync(2);
+            await PassCalmlyAsync(seconds - 4);
+        }
+
         await Stage.UntilAsync(() => Waited() > seconds + ReturnSlack || World.Nodes.All(node => Conditions.Of(Patient, node) is null));
         Stage.Expect(
             Waited() >= seconds - 1 && Waited() <= seconds + ReturnSlack,
