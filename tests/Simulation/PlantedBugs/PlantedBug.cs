@@ -403,6 +403,15 @@ internal static class PlantedBug
     /// <summary>A restore copies a record's intent.</summary>
     public const string RestoreKeepsIntent = "restore-keeps-intent";
 
+    /// <summary>A node that is called sick keeps its roles.</summary>
+    public const string SickNodeMints = "sick-node-mints";
+
+    /// <summary>A node returns as soon after a relapse as after its first illness.</summary>
+    public const string RelapseForgotten = "relapse-forgotten";
+
+    /// <summary>A slow disk is not compared with the others.</summary>
+    public const string DiskJudgedAlone = "disk-judged-alone";
+
     /// <summary>Every bug, by name.</summary>
     public static ImmutableArray<string> Names { get; } =
         [.. typeof(PlantedBug).GetFields().Select(static constant => (string)constant.GetRawConstantValue()!)];

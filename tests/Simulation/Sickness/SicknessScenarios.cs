@@ -21,13 +21,15 @@ internal static class SicknessScenarios
 
     public static ImmutableArray<DirectedScenario> All { get; } =
     [
-        Of("slow-writes", static ward => ward.TreatAsync(SlowWritesAsync, [Ailment.DiskWrites], servesWell: true, seconds: 120)),
+        Of("slow-writes", static ward => ward.TreatAsync(SlowWritesAsync, [Ailment.DiskWrites], servesWell: true, seconds: 120),
+            PlantedBug.SickNodeMints),
         Of("hung-disk", static ward => ward.TreatAsync(HangAsync, [Ailment.DiskWrites, Ailment.DiskReads], servesWell: true)),
-        Of("slow-reads", static ward => ward.TreatAsync(SlowReadsAsync, [Ailment.DiskReads], servesWell: true)),
+        Of("slow-reads", static ward => ward.TreatAsync(SlowReadsAsync, [Ailment.DiskReads], servesWell: true),
+            PlantedBug.RelapseForgotten),
         Of("stuttering-node", static ward => ward.TreatAsync(StutterAsync, [Ailment.Stalls], servesWell: false)),
         Of("far-node", static ward => ward.TreatAsync(MoveAwayAsync, [Ailment.Far], servesWell: false)),
         Of("drained-node", static ward => ward.TreatAsync(DrainAsync, [Ailment.None], servesWell: true)),
-        Of("all-disks-slow", static ward => ward.EndureAsync(SlowAllDisksAsync, 30)),
+        Of("all-disks-slow", static ward => ward.EndureAsync(SlowAllDisksAsync, 30), PlantedBug.DiskJudgedAlone),
         Of("all-links-slow", static ward => ward.EndureAsync(SlowAllLinksAsync, 30)),
         Of("all-nodes-busy", static ward => ward.EndureAsync(SaturateAsync, 30)),
         Of("one-hot-key", static ward => ward.EndureAsync(HeatAsync, 10)),
