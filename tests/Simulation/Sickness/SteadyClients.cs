@@ -26,7 +26,7 @@ internal sealed class SteadyClients(Stage stage, SimulatedNode patient)
     private const string Inserts = "inserts", Last = "last", Siblings = "siblings", Swaps = "swaps", Merges = "merges";
     private const string Counters = "counters", Sets = "sets", Bulk = "bulk", Fed = "fed";
 
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(140);
     private static readonly TimeSpan FeedPatience = TimeSpan.FromSeconds(10);
     private static readonly BucketProperties Plain =
         new(3, QuorumSize.Quorum, QuorumSize.Quorum, ConflictPolicy.Siblings, Consistency.Eventual);
@@ -42,7 +42,7 @@ internal sealed class SteadyClients(Stage stage, SimulatedNode patient)
     private readonly Dictionary<ObjectKey, string?> _contexts = [];
     private readonly List<Task> _running = [];
     private string? _cursor, _listedUpTo;
-    private int _rounds;
+    private int _round;
 
     public Latencies Latencies { get; } = new();
 
@@ -65,7 +65,7 @@ internal sealed class SteadyClients(Stage stage, SimulatedNode patient)
         _cursor = (await ReadFeedAsync(patient, new(ChangesRequest.Now))).Next;
     }
 
-    /// <summary>Sends requests until a task has ended, and waits for their answers. The patient gets one in three.</summary>
+    /// <summary>Sends requests until a task has ended, and waits for their answers. A living patient gets one in three.</summary>
     public async Task RunDuringAsync(Task steps)
     {
         Func<SimulatedNode, int, Task>[] kinds =
@@ -73,13 +73,11 @@ internal sealed class SteadyClients(Stage stage, SimulatedNode patient)
             InsertAsync, OverwriteAsync, ReplaceAsync, RaceAsync, MergeAsync, IncrementAsync, AddAsync, ReadAsync, WriteRegisterAsync,
             ReadRegisterAsync, TransactAsync, ListAsync, PutManyAsync, FollowAsync,
         ];
-        for (var tick = 0; !steps.IsCompleted; tick++)
+        for (; !steps.IsCompleted; _round++)
         {
-            var (number, atPatient) = (_rounds++, tick % 2 == 0 ? _rounds++ : (int?)null);
             foreach (var send in kinds)
             {
-                _running.Add(send(_random.Pick(_healthy), number));
-                if (atPatient is { } second && patient.IsUp) _running.Add(send(patient, second));
+                _running.Add(send(patient.IsUp && _random.Next(3) == 0 ? patient : _random.Pick(_healthy), _round));
                 await _world.DelayAsync(Interval * (IsCalm ? 5 : 1) / kinds.Length);
             }
 

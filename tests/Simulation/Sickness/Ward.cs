@@ -16,7 +16,7 @@ internal sealed class Ward
     /// <summary>Nodes are judged leniently for 20 seconds after their start.</summary>
     private const double WarmUp = 21;
 
-    /// <summary>Seconds in which each kind gets 200 requests, so that its p99 is not simply its slowest.</summary>
+    /// <summary>Seconds in which each kind gets about 200 requests at the healthy nodes, so that its p99 is not its slowest.</summary>
     private const double Sample = 40;
 
     /// <summary>A recovered node must have been well for 20 seconds, and take no more than 10 longer to notice and to return.</summary>
@@ -51,6 +51,8 @@ internal sealed class Ward
     public async Task TreatAsync(Trouble trouble, Ailment[] causes, bool servesWell, double seconds = Onset + Sample)
     {
         (TimeSpan, TimeSpan) ill = default;
+        // A fallback stands in for a dead node only. With unequal disks that would hide the slowest one from the baseline alone.
+        foreach (var node in World.Nodes) node.Disk.SyncTime = TimeSpan.FromMilliseconds(1);
         await RunAsync(async () =>
         {
             ill = (World.Now + TimeSpan.FromSeconds(Onset), World.Now + TimeSpan.FromSeconds(seconds));

@@ -15,7 +15,6 @@ internal sealed class SimulatedDisk(EventLoop loop, Random random, string machin
     private static readonly TimeSpan AccessTime = TimeSpan.FromMicroseconds(100);
     private static readonly TimeSpan SteadySyncTime = TimeSpan.FromMilliseconds(1);
 
-    private readonly TimeSpan _syncTime = TimeSpan.FromMilliseconds(random.Pick([0.3, 1, 5]));
     private readonly SortedDictionary<string, DiskFile> _names = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, DiskFile> _durableNames = new(StringComparer.Ordinal);
     private readonly List<DirectoryChange> _unsynced = [];
@@ -26,6 +25,9 @@ internal sealed class SimulatedDisk(EventLoop loop, Random random, string machin
 
     /// <summary>What chance decides on this disk.</summary>
     public Random Random => random;
+
+    /// <summary>The mean time of a sync.</summary>
+    public TimeSpan SyncTime { get; set; } = TimeSpan.FromMilliseconds(random.Pick([0.3, 1, 5]));
 
     /// <summary>The process that has the directory.</summary>
     public SimulatedProcess? Holder { get; set; }
@@ -107,7 +109,7 @@ internal sealed class SimulatedDisk(EventLoop loop, Random random, string machin
     /// <summary>The time of a read, a write, or a change of a name.</summary>
     public TimeSpan NextAccess() => IsSteady ? AccessTime : Prolong(random.Exponential(AccessTime));
 
-    public TimeSpan NextSync() => IsSteady ? SteadySyncTime : Prolong((_syncTime / 2) + random.Exponential(_syncTime / 2));
+    public TimeSpan NextSync() => IsSteady ? SteadySyncTime : Prolong((SyncTime / 2) + random.Exponential(SyncTime / 2));
 
     /// <summary>Adds what this thread allocates until the scope ends to <see cref="AllocatedBytes"/>.</summary>
     public AllocationScope CountAllocations() => new(this, GC.GetAllocatedBytesForCurrentThread());
