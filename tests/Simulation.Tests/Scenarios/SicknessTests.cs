@@ -7,15 +7,11 @@ public sealed class SicknessTests
 {
     public static TheoryData<string> Names => [.. SicknessScenarios.All.Select(static scenario => scenario.Name)];
 
-    [Theory]
-    [InlineData("hung-disk", 1)]
-    [InlineData("stuttering-node", 1)]
-    public Task A_sick_node_costs_no_more_than_a_dead_one(string name, ulong seed) => AssertPassesAsync(name, seed);
+    [Fact]
+    public Task A_node_with_a_hung_disk_costs_no_more_than_a_dead_one() => AssertPassesAsync("hung-disk", seed: 1);
 
-    [Theory]
-    [InlineData("all-disks-slow", 1)]
-    [InlineData("one-pause", 4)]
-    public Task Nobody_is_called_sick_for_a_trouble_that_is_shared_or_short(string name, ulong seed) => AssertPassesAsync(name, seed);
+    [Fact]
+    public Task Nobody_is_called_sick_when_all_disks_are_slow() => AssertPassesAsync("all-disks-slow", seed: 1);
 
     [Theory]
     [Trait("Part", "slow")]

@@ -1,5 +1,4 @@
 using OrleansKv.Membership;
-using OrleansKv.Simulation.Linearizable;
 using OrleansKv.Simulation.World;
 
 namespace OrleansKv.Simulation.Faults;
@@ -20,9 +19,15 @@ internal sealed class Drain : IFault
     }
 
     /// <summary>Null without an answer.</summary>
-    public static async Task<DrainOutcome?> SetAsync(SimulatedWorld world, SimulatedNode by, string node, bool isDrained) =>
-        (await new RegisterSender(world).AskAsync(by, async () => Tuple.Create(
-            await by.Service<IGrainFactory>().GetGrain<ICheckupGrain>(node).SetDrainedAsync(isDrained))))?.Item1;
+    public static async Task<DrainOutcome?> SetAsync(SimulatedNode by, string node, bool isDrained)
+    {
+        var (process, grain) = (by.Process!, by.Service<IGrainFactory>().GetGrain<ICheckupGrain>(node));
+        var call = process.Run(() => grain.SetDrainedAsync(isDrained).AsTask());
+        await Task.WhenAny(call, process.Death);
+        return !call.IsCompleted || call.Exception?.InnerException is OrleansException or TimeoutException or IOException
+            ? null
+            : await call;
+    }
 
     private static async Task DrainAsync(FaultContext context, string node)
     {
@@ -31,6 +36,6 @@ internal sealed class Drain : IFault
         while (await TryAsync(isDrained: false) is null && !context.IsOver) await context.HoldAsync(TimeSpan.FromSeconds(1));
 
         async Task<DrainOutcome?> TryAsync(bool isDrained) =>
-            context.PickRunning() is { } by ? await SetAsync(context.World, by, node, isDrained) : null;
+            context.PickRunning() is { } by ? await SetAsync(by, node, isDrained) : null;
     }
 }

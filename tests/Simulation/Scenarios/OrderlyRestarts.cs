@@ -115,7 +115,7 @@ internal sealed class OrderlyRestarts(Stage stage)
 
     private async Task DrainAsync(SimulatedNode node, bool isDrained)
     {
-        var outcome = await Drain.SetAsync(_world, _random.Pick(_open), node.Name, isDrained);
+        var outcome = await Drain.SetAsync(_random.Pick(_open), node.Name, isDrained);
         stage.Expect(outcome == DrainOutcome.Done, $"the {(isDrained ? "drain" : "undo")} of {node.Name} ended with '{outcome}'");
         await stage.PassAsync(_random.NextDouble());
     }

@@ -27,7 +27,7 @@ internal static class SicknessScenarios
         Of("slow-reads", static ward => ward.TreatAsync(SlowReadsAsync, [Ailment.DiskReads], servesWell: true),
             PlantedBug.RelapseForgotten),
         Of("stuttering-node", static ward => ward.TreatAsync(StutterAsync, [Ailment.Stalls], servesWell: false)),
-        Of("far-node", static ward => ward.TreatAsync(MoveAwayAsync, [Ailment.Far], servesWell: false)),
+        Of("far-node", TreatFarNodeAsync),
         Of("drained-node", static ward => ward.TreatAsync(DrainAsync, [Ailment.None], servesWell: true)),
         Of("all-disks-slow", static ward => ward.EndureAsync(SlowAllDisksAsync, 30), PlantedBug.DiskJudgedAlone),
         Of("all-links-slow", static ward => ward.EndureAsync(SlowAllLinksAsync, 30)),
@@ -54,14 +54,25 @@ internal static class SicknessScenarios
         return plan with { NodeOptions = options, Ring = new HashRing(options.Members, options.Ring) };
     }
 
+    /// <summary>A far zone may take local writes, so a condition waits for it unless the bucket is strong.</summary>
+    private static Task TreatFarNodeAsync(Ward ward)
+    {
+        ward.Clients.HasStrongConditions = ward.World.NodeOptions.Members.DistinctBy(static member => member.Zone).Count() > 1;
+        return ward.TreatAsync(MoveAwayAsync, [Ailment.Far], servesWell: false);
+    }
+
     private static Task SlowWritesAsync(Ward ward, Task until) => DelayAsync([ward.Patient.Disk.Writes], Throttled, until);
 
     private static Task HangAsync(Ward ward, Task until) => DelayAsync(ward.Patient.Disk.Lanes, Timeout.InfiniteTimeSpan, until);
 
     private static Task SlowReadsAsync(Ward ward, Task until) => DelayAsync([ward.Patient.Disk.Reads], Throttled, until);
 
-    private static Task SlowAllDisksAsync(Ward ward, Task until) =>
-        DelayAsync([.. ward.World.Nodes.Select(static node => node.Disk.Writes)], Throttled, until);
+    /// <summary>Writes queue up, and some miss the replicas' time-out. No other replica would do better.</summary>
+    private static Task SlowAllDisksAsync(Ward ward, Task until)
+    {
+        ward.Clients.IsStrict = false;
+        return DelayAsync([.. ward.World.Nodes.Select(static node => node.Disk.Writes)], Throttled, until);
+    }
 
     private static Task MoveAwayAsync(Ward ward, Task until) => DelayAsync(
         LinkSelection.Between(ward.World.Network, [ward.Patient.Name], [.. ward.Others.Select(static node => node.Name)]), until);
@@ -109,7 +120,7 @@ internal static class SicknessScenarios
 
         async Task SetAsync(bool isDrained)
         {
-            var outcome = await Drain.SetAsync(ward.World, ward.Stage.B, ward.Patient.Name, isDrained);
+            var outcome = await Drain.SetAsync(ward.Stage.B, ward.Patient.Name, isDrained);
             ward.Stage.Expect(outcome == DrainOutcome.Done, $"the {(isDrained ? "drain" : "undo")} ended with '{outcome}'");
         }
     }

@@ -49,15 +49,19 @@ internal sealed class SteadyClients(Stage stage, SimulatedNode patient)
     /// <summary>Requests cost much real time. So they come at a fifth of the rate while nothing is timed and no role moves.</summary>
     public bool IsCalm { get; set; }
 
-    /// <summary>False once a node has died or stood still for long, after which errors and siblings are allowed.</summary>
+    /// <summary>False after a death, a long pause or time-outs on all disks, which may cause errors and siblings.</summary>
     public bool IsStrict { get; set; } = true;
+
+    /// <summary>Whether conditional writes go to a strong bucket.</summary>
+    public bool HasStrongConditions { get; set; }
 
     public async Task CreateAsync()
     {
+        var swapped = HasStrongConditions ? Plain with { Consistency = Consistency.Strong } : Plain;
         var merged = Plain with { Conflict = ConflictPolicy.Merge };
         (string, BucketProperties)[] buckets =
         [
-            (Inserts, Plain), (Siblings, Plain), (Swaps, Plain), (Last, Lww), (Bulk, Lww), (Fed, Lww with { Changes = true }),
+            (Inserts, Plain), (Siblings, Plain), (Swaps, swapped), (Last, Lww), (Bulk, Lww), (Fed, Lww with { Changes = true }),
             (Merges, merged), (Counters, merged with { Type = DataType.Counter }), (Sets, merged with { Type = DataType.Set }),
         ];
         foreach (var (name, properties) in buckets)
@@ -172,8 +176,9 @@ internal sealed class SteadyClients(Stage stage, SimulatedNode patient)
     private Task WriteRegisterAsync(SimulatedNode node, int number) =>
         SendAsync("linearizable-write", node, Key(Stage.Key.Bucket, number), Stage.Put($"{number}"));
 
+    /// <summary>Of a key written a second ago. A key's first read under a new proposer costs a write, after a death too.</summary>
     private Task ReadRegisterAsync(SimulatedNode node, int number) =>
-        SendAsync("linearizable-read", node, Key(Stage.Key.Bucket, number + (Keys / 2)), Stage.Read);
+        SendAsync("linearizable-read", node, Key(Stage.Key.Bucket, number + Keys - 7), Stage.Read);
 
     /// <summary>It also reads a list, so that the checker sees the earlier appends.</summary>
     private async Task TransactAsync(SimulatedNode node, int number)
