@@ -104,7 +104,8 @@ internal sealed class OrderlyRestarts(Stage stage)
         foreach (var node in _open)
         {
             node.Disk.Writes.Delay = TimeSpan.FromMilliseconds(150);
-            await stage.UntilAsync(() => Conditions.Of(node, node) is { Handover: > 0 });
+            // The clients stop at the first violation, and an idle disk is never called slow.
+            await stage.UntilAsync(() => Conditions.Of(node, node) is { Handover: > 0 } || stage.Violations.Count > 0);
             node.Disk.Writes.Heal();
             await WaitCalmlyAsync(stage.PassAsync(19));
             await stage.UntilAsync(() => _open.TrueForAll(other => Conditions.Of(node, other) is null));
