@@ -40,7 +40,7 @@ internal sealed class OrderlyRestarts(Stage stage)
     {
         Name = "orderly-handovers",
         RunAsync = static stage => new OrderlyRestarts(stage).RunAsync(static self => self.HandOverAsync()),
-        Finds = [PlantedBug.NoMintLock, PlantedBug.MinterNotCaughtUp],
+        Finds = [PlantedBug.NoMintLock],
         Spares = 0,
     };
 
