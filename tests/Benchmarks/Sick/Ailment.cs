@@ -15,14 +15,14 @@ internal sealed record Ailment(string Name, string Meaning, Func<Hosts, Host, Fu
     });
 
     public static readonly Ailment SlowReads = new("slow-reads", "each disk read takes 100 ms", static (_, host) =>
-        OnDisks([host], static disk => disk.DelayReads(ReadDelay))) { IsOfDisk = true };
+        OnDisks([host], static disk => disk.DelayReads(ReadDelay)))
+    { IsOfDisk = true };
 
     public static readonly Ailment[] All =
     [
         Healthy,
         new("all-slow", "each disk write of every node takes 300 ms", static (hosts, _) =>
             OnDisks(hosts.All, static disk => disk.DelayWrites(WriteDelay))) { IsOfDisk = true, IsControl = true },
-        Dead,
         new("slow-writes", "each disk write takes 300 ms", static (_, host) =>
             OnDisks([host], static disk => disk.DelayWrites(WriteDelay))) { IsOfDisk = true },
         new("disk-hangs", "no write, sync or read of its disk returns", static (_, host) =>
@@ -39,6 +39,8 @@ internal sealed record Ailment(string Name, string Meaning, Func<Hosts, Host, Fu
             hosts.Router.Delay([host], [.. hosts.All.Except([host])], TimeSpan.FromMilliseconds(40));
             return Ending(hosts.Router.EndDelay);
         }),
+        // Last, because nodes get faster for minutes. A slow row to compare with would flatter all others.
+        Dead,
     ];
 
     /// <summary>Such a fault cannot be applied to etcd: Go does not call the C library.</summary>
