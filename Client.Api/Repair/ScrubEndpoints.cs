@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Coordinators;
-using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Scrub;
 

@@ -90,7 +90,12 @@ internal enum Ailment
 [GenerateSerializer, Immutable, Alias("kv.NodeCondition")]
 internal sealed record NodeCondition(
     [property: Id(0)] Ailment Cause, [property: Id(1)] bool IsDrained, [property: Id(2)] DateTimeOffset Since,
-    [property: Id(3)] TimeSpan Measured, [property: Id(4)] TimeSpan Usual, [property: Id(5)] long Handover);
+    [property: Id(3)] TimeSpan Measured, [property: Id(4)] TimeSpan Usual, [property: Id(5)] long Handover)
+{
+    /// <summary>It is far and has clients that write with a local quorum, so the replicas of its zone still mint those writes.</summary>
+    [Id(6)]
+    public bool HasLocalWrites { get; init; }
+}
 
 [GenerateSerializer, Alias("kv.DrainOutcome")]
 internal enum DrainOutcome

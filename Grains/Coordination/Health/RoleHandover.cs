@@ -36,6 +36,9 @@ internal sealed class RoleHandover(Peers peers, ILogger logger)
                 cause, isDrained, _wanted?.Since ?? peers.Time.GetUtcNow(), figures.Measured, figures.Usual, _wanted?.Handover ?? 0);
         }
 
+        var hasLocalWrites = cause == Ailment.Far && peers.LocalWrites.AreRecent;
+        if (_wanted is not null) _wanted = _wanted with { HasLocalWrites = hasLocalWrites };
+        peers.LocalWrites.AreKnown &= hasLocalWrites;
         // The node has minted all the same, as a last resort. That write is over, so the others can stop asking it again.
         if (_wanted is { Handover: > 0 } && peers.Tenure.SinceMint > 3 * peers.Options.ReplicaTimeout)
             _wanted = _wanted with { Handover = peers.Tenure.BeginNext() };
@@ -54,6 +57,7 @@ internal sealed class RoleHandover(Peers peers, ILogger logger)
             if (condition is null) peers.Tenure.BeginNext();
             if (!await TellAllAsync(condition)) return false;
             _told = condition;
+            peers.LocalWrites.AreKnown = condition?.HasLocalWrites == true && _wanted?.HasLocalWrites == true;
             // No write is under way here now. From the next tenure on this node asks for each mint lock, so nobody else needs to ask it.
             if (condition is { Handover: 0 } && _wanted is { Handover: 0 })
                 _wanted = _wanted with { Handover = peers.Tenure.BeginNext() };

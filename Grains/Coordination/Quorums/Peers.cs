@@ -34,6 +34,8 @@ internal sealed record Peers(
 
     public Tenure Tenure { get; } = new(Time);
 
+    public LocalWrites LocalWrites { get; } = new(Time);
+
     /// <summary>Whether this node's requests should use other replicas than its own.</summary>
     public bool SparesOwnDisk => PeerRanks.SparesOwnDisk(ConditionOf(Node));
 

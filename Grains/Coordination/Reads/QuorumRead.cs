@@ -212,14 +212,17 @@ internal sealed partial class QuorumRead
             foreach (var home in homes)
             {
                 var isMinter = peers.RoleOf(home.Node) == role && peers.IsReachable(home.Node);
-                // Its zone's writes are minted elsewhere now.
-                if (isMinter && role == RoleRank.Yields) isMinter = peers.ConditionOf(home.Node) is not { Handover: > 0 };
+                // After its handover, its zone's writes are minted elsewhere.
+                if (isMinter && peers.ConditionOf(home.Node) is { Handover: > 0 })
+                    isMinter = role == RoleRank.Far && peers.Members.Current.Members.Any(HasLocalWrites);
                 foreach (var earlier in minters) isMinter &= table.ZoneOf(earlier) != table.ZoneOf(home);
                 if (isMinter) minters.Add(home);
             }
         }
 
         return minters.Count > 1 ? [.. CollectionsMarshal.AsSpan(minters)[1..]] : [];
+
+        static bool HasLocalWrites(MemberState member) => member.Record.Facts.Condition?.HasLocalWrites == true;
     }
 
     private uint Lagging()

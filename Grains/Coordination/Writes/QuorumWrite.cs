@@ -70,6 +70,7 @@ internal sealed class QuorumWrite
         var (own, storesFirst) = (minter == Minter.Nearest ? OwnPlace() : -1, minter >= Minter.FirstDurably);
         // The read before a condition waits for the minter of every zone.
         var isInZone = _quorum.IsLocal && minter < Minter.FirstOfAllZones && HasRoomFor(_quorum.Homes.DistinctBy(_table.ZoneOf).Count());
+        if (isInZone) _peers.LocalWrites.Note();
         while (_minted is null && _quorum.IsWithinReach() && NextMinter(own, isInZone) is >= 0 and var i)
         {
             var wait = Waits.Replica(_peers, _target.Deadline);
@@ -153,13 +154,14 @@ internal sealed class QuorumWrite
     private int NextMinter(int own, bool isInZone)
     {
         var (next, best) = (-1, default((bool, bool, RoleRank, bool, RoleRank)));
+        // A far replica is near to its own zone, and a stalling one delays its own requests anyway.
+        var worstNear = !isInZone ? RoleRank.Yields : _peers.LocalWrites.AreKnown ? RoleRank.Far : RoleRank.Holds;
         for (var i = 0; i < _places.Count; i++)
         {
             if (!_quorum.IsOpen(i)) continue;
             var node = _places[i].Replica.Node;
             var (role, isNear) = (_peers.RoleOf(node), isInZone ? IsInZone(i) : i == own);
-            // A far replica is near to its own zone, and a stalling one delays its own requests anyway.
-            var claim = isNear && role < (isInZone ? RoleRank.Yields : RoleRank.Resigned) ? RoleRank.Holds : role;
+            var claim = isNear && role <= worstNear ? RoleRank.Holds : role;
             // A silent node would cost each write a time-out, and each fallback that mints takes room in the key's vector.
             var rank = (_peers.StandingOf(node) >= Standing.Silent, i >= _homes, claim, !isNear, role);
             if (next < 0 || rank.CompareTo(best) < 0) (next, best) = (i, rank);

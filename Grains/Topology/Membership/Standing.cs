@@ -37,7 +37,7 @@ internal enum RoleRank
 {
     Holds,
 
-    /// <summary>It still serves the local quorums of its own zone.</summary>
+    /// <summary>It may still serve the local quorums of its own zone.</summary>
     Far,
 
     /// <summary>It is sick or drained.</summary>

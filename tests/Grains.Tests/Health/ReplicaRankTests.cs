@@ -48,21 +48,25 @@ public sealed class ReplicaRankTests
     }
 
     [Theory]
-    [InlineData((int)Ailment.Far, 0)]
-    [InlineData((int)Ailment.DiskWrites, 1)]
-    public void Only_a_far_replica_still_mints_the_local_writes_of_its_zone(int cause, int minter)
+    [InlineData((int)Ailment.Far, true, 0)]
+    [InlineData((int)Ailment.Far, false, 1)]
+    [InlineData((int)Ailment.DiskWrites, true, 1)]
+    public void Only_a_far_replica_still_mints_local_writes_and_only_once_all_know_of_them(int cause, bool areKnown, int minter)
     {
+        _replicas.Services.LocalWrites.AreKnown = areKnown;
         Report(0, (Ailment)cause);
         Assert.Equal(minter, Minter(ConflictPolicy.Siblings, new(1, IsLocal: true)));
+        Assert.True(_replicas.Services.LocalWrites.AreRecent);
     }
 
     [Theory]
-    [InlineData((int)Ailment.Far, 1, false)]
-    [InlineData((int)Ailment.Stalls, 0, false)]
-    [InlineData((int)Ailment.Stalls, 1, true)]
-    public void The_read_before_a_condition_waits_for_a_zone_while_that_may_mint(int cause, long handover, bool isDone)
+    [InlineData((int)Ailment.Far, 1, true, false)]
+    [InlineData((int)Ailment.Far, 1, false, true)]
+    [InlineData((int)Ailment.Stalls, 0, false, false)]
+    [InlineData((int)Ailment.Stalls, 1, false, true)]
+    public void The_read_before_a_condition_waits_for_a_zone_while_that_may_mint(int cause, long handover, bool hasLocalWrites, bool isDone)
     {
-        Report(2, (Ailment)cause, handover);
+        Report(2, (Ailment)cause, handover, hasLocalWrites);
         var read = QuorumRead.RunAsync(_replicas.Reader, Target(ConflictPolicy.Siblings, new(2)), isForCondition: true);
         foreach (var home in _replicas.Homes[..2]) home.Reads[0].Answer(new(ReadStatus.Found, FakeReplicas.Minted("node-0", 1, "v")));
         Assert.Equal(isDone, read.IsCompleted);
@@ -97,8 +101,9 @@ public sealed class ReplicaRankTests
         Assert.Equal([6, 6, 0], _replicas.Homes[..3].Select(static home => home.Reads.Count));
     }
 
-    private void Report(int replica, Ailment cause, long handover = 1) => _replicas.Beliefs.Report(
-        _replicas.Homes[replica].Node, new(cause, IsDrained: cause == Ailment.None, default, default, default, handover));
+    private void Report(int replica, Ailment cause, long handover = 1, bool hasLocalWrites = false) => _replicas.Beliefs.Report(
+        _replicas.Homes[replica].Node,
+        new(cause, IsDrained: cause == Ailment.None, default, default, default, handover) { HasLocalWrites = hasLocalWrites });
 
     private DataTarget Target(ConflictPolicy conflict, NeededReplicas needed) => FakeReplicas.Target(
         FakeReplicas.Bucket(3, conflict), needed, _replicas.Time.GetUtcNow() + _replicas.Options.RequestTimeout, isSloppy: false);

@@ -27,7 +27,7 @@ internal static class SicknessScenarios
         Of("slow-reads", static ward => ward.TreatAsync(SlowReadsAsync, [Ailment.DiskReads], servesWell: true),
             PlantedBug.RelapseForgotten),
         Of("stuttering-node", static ward => ward.TreatAsync(StutterAsync, [Ailment.Stalls], servesWell: false)),
-        Of("far-node", TreatFarNodeAsync),
+        Of("far-node", static ward => ward.TreatAsync(MoveAwayAsync, [Ailment.Far], servesWell: false)),
         Of("drained-node", static ward => ward.TreatAsync(DrainAsync, [Ailment.None], servesWell: true)),
         Of("all-disks-slow", static ward => ward.EndureAsync(SlowAllDisksAsync, 30), PlantedBug.DiskJudgedAlone),
         Of("all-links-slow", static ward => ward.EndureAsync(SlowAllLinksAsync, 30)),
@@ -52,13 +52,6 @@ internal static class SicknessScenarios
             Merges = [new TokenMerge()],
         };
         return plan with { NodeOptions = options, Ring = new HashRing(options.Members, options.Ring) };
-    }
-
-    /// <summary>A far zone may take local writes, so a condition waits for it unless the bucket is strong.</summary>
-    private static Task TreatFarNodeAsync(Ward ward)
-    {
-        ward.Clients.HasStrongConditions = ward.World.NodeOptions.Members.DistinctBy(static member => member.Zone).Count() > 1;
-        return ward.TreatAsync(MoveAwayAsync, [Ailment.Far], servesWell: false);
     }
 
     private static Task SlowWritesAsync(Ward ward, Task until) => DelayAsync([ward.Patient.Disk.Writes], Throttled, until);

@@ -52,16 +52,12 @@ internal sealed class SteadyClients(Stage stage, SimulatedNode patient)
     /// <summary>False after a death, a long pause or time-outs on all disks, which may cause errors and siblings.</summary>
     public bool IsStrict { get; set; } = true;
 
-    /// <summary>Whether conditional writes go to a strong bucket.</summary>
-    public bool HasStrongConditions { get; set; }
-
     public async Task CreateAsync()
     {
-        var swapped = HasStrongConditions ? Plain with { Consistency = Consistency.Strong } : Plain;
         var merged = Plain with { Conflict = ConflictPolicy.Merge };
         (string, BucketProperties)[] buckets =
         [
-            (Inserts, Plain), (Siblings, Plain), (Swaps, swapped), (Last, Lww), (Bulk, Lww), (Fed, Lww with { Changes = true }),
+            (Inserts, Plain), (Siblings, Plain), (Swaps, Plain), (Last, Lww), (Bulk, Lww), (Fed, Lww with { Changes = true }),
             (Merges, merged), (Counters, merged with { Type = DataType.Counter }), (Sets, merged with { Type = DataType.Set }),
         ];
         foreach (var (name, properties) in buckets)
