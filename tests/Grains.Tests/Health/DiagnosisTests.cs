@@ -127,7 +127,7 @@ public sealed class DiagnosisTests
         var other = Fast with { Cores = neighborsCores };
         for (var i = 0; i < 10; i++)
         {
-            Hear(Both, 1, 100, 300);
+            Hear(Both, 1, 1, 100, 300);
             Pass(1, Fast with { Cores = 1 }, other, other);
         }
 

@@ -14,12 +14,15 @@ public sealed class UpClusterTests
     {
         await using var up = await UpApplication.StartAsync(new UpSettings(3, 0, StoreSettings.Memory), CancellationToken.None);
         using var http = new HttpClient { BaseAddress = new Uri(up.Url) };
-        var orleans = up.Cluster.EntryFrom(1)!.Services.GetRequiredService<IFatalErrorHandler>();
+        var first = Enumerable.Range(0, 3).Select(i => up.Cluster.EntryFrom(i)!.Services).ToList();
+        var orleans = first[1].GetRequiredService<IFatalErrorHandler>();
         orleans.OnFatalException(exception: new InvalidOperationException("The silo broke."));
         using var patience = new CancellationTokenSource(Eventually.Patience);
         var writes = 0;
-        while (up.Nodes.Contains("node-2")) await PutAsync();
-        while (!up.Nodes.Contains("node-2")) await PutAsync();
+        // One slow write can outlast the node's whole absence, so the new silo is what to look for.
+        while (first.Contains(up.Cluster.EntryFrom(1)!.Services)) await PutAsync();
+        Assert.Equal("node-2", up.Cluster.EntryFrom(1)!.Services.GetRequiredService<ILocalSiloDetails>().Name);
+        Assert.Equal([first[0], first[2]], [up.Cluster.EntryFrom(0)!.Services, up.Cluster.EntryFrom(2)!.Services]);
 
         async Task PutAsync()
         {
