@@ -14,7 +14,7 @@ public sealed class UpClusterTests
     {
         await using var up = await UpApplication.StartAsync(new UpSettings(3, 0, StoreSettings.Memory), CancellationToken.None);
         using var http = new HttpClient { BaseAddress = new Uri(up.Url) };
-        var first = Enumerable.Range(0, 3).Select(i => up.Cluster.EntryFrom(i)!.Services).ToList();
+        var first = Enumerable.Range(0, 3).Select(i => up.Cluster.EntryFrom((uint)i)!.Services).ToList();
         var orleans = first[1].GetRequiredService<IFatalErrorHandler>();
         orleans.OnFatalException(exception: new InvalidOperationException("The silo broke."));
         using var patience = new CancellationTokenSource(Eventually.Patience);
