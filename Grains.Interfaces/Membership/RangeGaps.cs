@@ -4,7 +4,7 @@ namespace OrleansKv.Membership;
 /// <param name="Plain">Those in which it may lack writes to eventual and strong buckets.</param>
 /// <param name="Votes">Those in which it has no vote on linearizable keys.</param>
 [GenerateSerializer, Immutable, Alias("kv.RangeGaps")]
-internal sealed record RangeGaps([property: Id(0)] ImmutableArray<byte> Plain, [property: Id(1)] ImmutableArray<byte> Votes)
+internal sealed record RangeGaps([property: Id(0)] ImmutableArray<ulong> Plain, [property: Id(1)] ImmutableArray<ulong> Votes)
 {
     /// <summary>Null if there are none.</summary>
     public static RangeGaps? Of(IEnumerable<int> plain, IEnumerable<int> votes) =>
@@ -19,15 +19,16 @@ internal sealed record RangeGaps([property: Id(0)] ImmutableArray<byte> Plain, [
 
     public override int GetHashCode() => HashCode.Combine(Plain.Length, Votes.Length);
 
-    private static bool Has(ImmutableArray<byte> bits, int range) => range / 8 < bits.Length && (bits[range / 8] & (1 << (range % 8))) != 0;
+    private static bool Has(ImmutableArray<ulong> bits, int range) =>
+        range / 64 < bits.Length && (bits[range / 64] & (1UL << (range % 64))) != 0;
 
-    private static ImmutableArray<byte> BitsOf(IEnumerable<int> ranges)
+    private static ImmutableArray<ulong> BitsOf(IEnumerable<int> ranges)
     {
-        var bits = new List<byte>();
+        var bits = new List<ulong>();
         foreach (var range in ranges)
         {
-            while (bits.Count <= range / 8) bits.Add(0);
-            bits[range / 8] |= (byte)(1 << (range % 8));
+            while (bits.Count <= range / 64) bits.Add(0);
+            bits[range / 64] |= 1UL << (range % 64);
         }
 
         return [.. bits];

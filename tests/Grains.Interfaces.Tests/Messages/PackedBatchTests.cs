@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
+using OrleansKv.Consensus;
 using OrleansKv.Replicas;
 using OrleansKv.Versioning;
 
@@ -72,6 +73,8 @@ public sealed class PackedBatchTests
         if (mayBeNull && random.Next(5) == 0) return null;
         type = Nullable.GetUnderlyingType(type) ?? type;
         var number = random.NextInt64(long.MinValue, long.MaxValue) >> random.Next(64);
+        // The pinned bytes are those of the last release, which lacks the later kinds of answer.
+        if (type == typeof(AnswerKind)) return (AnswerKind)random.Next((int)AnswerKind.Lost);
         if (type.IsEnum) return Enum.GetValues(type).GetValue(random.Next(Enum.GetValues(type).Length));
         object[] leaves =
         [
