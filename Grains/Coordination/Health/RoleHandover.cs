@@ -55,8 +55,9 @@ internal sealed class RoleHandover(Peers peers, ILogger logger)
             var condition = _wanted;
             // The node may have missed writes meanwhile.
             if (condition is null) peers.Tenure.BeginNext();
+            peers.Tenure.IsKnownToAll = false;
             if (!await TellAllAsync(condition)) return false;
-            _told = condition;
+            (_told, peers.Tenure.IsKnownToAll) = (condition, condition is null);
             peers.LocalWrites.AreKnown = condition?.HasLocalWrites == true && _wanted?.HasLocalWrites == true;
             // No write is under way here now. From the next tenure on this node asks for each mint lock, so nobody else needs to ask it.
             if (condition is { Handover: 0 } && _wanted is { Handover: 0 })

@@ -14,6 +14,9 @@ internal sealed class Tenure(TimeProvider time)
     /// <summary>How long ago the last write under a mint lock began in this tenure; null if none has.</summary>
     public TimeSpan? SinceMint => Volatile.Read(ref _mintedAt) is not Never and var at ? time.GetElapsedTime(at) : null;
 
+    /// <summary>False from a handover until all nodes have heard of the return. Others may skip this node meanwhile.</summary>
+    public bool IsKnownToAll { get; set; } = true;
+
     public void NoteMint() => Volatile.Write(ref _mintedAt, time.GetTimestamp());
 
     public long BeginNext()

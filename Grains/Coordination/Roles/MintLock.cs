@@ -99,7 +99,8 @@ internal sealed class MintLock(int range, Peers peers) : IMintLock
     {
         if (!peers.Links.To(node).IsUp()) return false;
         var (silo, tenure) = _askers.GetValueOrDefault(node);
-        if (peers.ConditionOf(node)?.Handover is > 0 and var handover) return tenure >= handover;
+        // A node that others may skip must skip nobody, or two could skip each other.
+        if (peers.Tenure.IsKnownToAll && peers.ConditionOf(node)?.Handover is > 0 and var handover) return tenure >= handover;
         return peers.RoleOf(node) < RoleRank.Resigned || peers.Nodes.Resigned.IsStopping(node) || Equals(silo, peers.Nodes.AddressOf(node));
     }
 
