@@ -54,6 +54,8 @@ internal sealed class ObservedNodeStore : INodeStore
 
     DiskReserve? INodeStore.Disk => _store.Disk;
 
+    Storage.Log.LogScrub? INodeStore.Scrub => _store.Scrub;
+
     DiskMeter? INodeStore.Meter => _store.Meter;
 
     void INodeStore.OnFailure(Action<StoreFailedException> report) => _store.OnFailure(report);
