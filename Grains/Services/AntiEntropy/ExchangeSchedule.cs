@@ -95,12 +95,14 @@ internal sealed class ExchangeSchedule(string node, AntiEntropyOptions options, 
             }
 
             if (!pair.IsInRound && pair.Due > now) continue;
-            var isLate = late.Contains(pair.Peer);
-            if (next is null || (isLate == late.Contains(next.Peer) ? IsBefore(pair, next) : !isLate)) next = pair;
+            if (next is null || (Yields(pair) == Yields(next) ? IsBefore(pair, next) : Yields(next))) next = pair;
         }
 
         if (next is not null) next.Running = new ExchangeResult();
         return next;
+
+        // For one interval at most, or a node that always has exchanges due would never compare with that peer.
+        bool Yields(ExchangePair pair) => late.Contains(pair.Peer) && now - pair.Due < options.Interval;
     }
 
     /// <summary>Takes note of an exchange that has ended. One that failed is tried again, each time later, within the interval.</summary>

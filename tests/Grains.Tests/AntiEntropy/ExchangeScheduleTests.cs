@@ -42,6 +42,20 @@ public sealed class ExchangeScheduleTests
     }
 
     [Fact]
+    public void A_late_peer_gets_its_turn_although_other_exchanges_are_always_due()
+    {
+        HashSet<string> peers = [];
+        for (var i = 0; i < 2 * _schedule.Pairs.Count(); i++, _now += Options.Interval)
+        {
+            var pair = _schedule.TakeNext(_now, static node => node == "n1" ? Standing.Far : Standing.Well)!;
+            peers.Add(pair.Peer);
+            _schedule.Ended(pair, new ExchangeResult(), failure: null, _now);
+        }
+
+        Assert.Contains("n1", peers);
+    }
+
+    [Fact]
     public void A_node_exchanges_its_home_ranges_with_each_other_home_replica()
     {
         var expected = Enumerable.Range(0, 32)
