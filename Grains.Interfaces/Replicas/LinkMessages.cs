@@ -120,6 +120,10 @@ internal sealed record RoleReply([property: Id(0)] bool IsAhead) : LinkMessage
     /// <summary>To a return: whether the caller had announced its stop.</summary>
     [Id(1)]
     public bool HadResigned { get; init; }
+
+    /// <summary>To a return: whether the replying node has known an earlier silo of the caller.</summary>
+    [Id(2)]
+    public bool HasRestarted { get; init; }
 }
 
 /// <summary>The replica has thrown, or its node has not replied. The call may have been carried out.</summary>

@@ -14,6 +14,7 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
 {
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan Quiet = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan Late = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Each step of a stop or start waits so long at most, whatever the time-outs are.</summary>
     private static readonly TimeSpan LongestStep = TimeSpan.FromSeconds(2);
@@ -29,7 +30,12 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
 
     /// <summary>The nodes that have announced their stop and are not ready again.</summary>
     private readonly HashSet<string> _resigned = [];
-    private bool _hasStarted;
+
+    /// <summary>From the node's start until it resigns.</summary>
+    private bool _isServing;
+
+    /// <summary>Whether a node has known an earlier silo of this one.</summary>
+    private bool _hasRestarted;
 
     /// <summary>Whether a node has heard this one announce its last stop; null until one has answered.</summary>
     private bool? _hadResigned;
@@ -45,13 +51,14 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
     {
         // In this stage Orleans tells its clients to use other gateways. The silo stays a member until the next one.
         lifecycle.Subscribe(nameof(ResignAsync), ServiceLifecycleStage.Active, static _ => Task.CompletedTask, killed =>
-            killed.IsCancellationRequested || !_hasStarted ? Task.CompletedTask : Own.ResignAsync().AsTask());
+            killed.IsCancellationRequested || !_isServing ? Task.CompletedTask : Own.ResignAsync().AsTask());
         lifecycle.Subscribe(nameof(ReturnAsync), ServiceLifecycleStage.Active + 1, _ => Own.ReturnAsync().AsTask());
     }
 
     public async ValueTask ResignAsync()
     {
         var (proposals, call) = (consensus.Proposals, new ResignCall(Self));
+        _isServing = false;
         await Task.WhenAll(ServeAsync(call), TellAllAsync(call));
         // Orleans clients and coordinators of the last release do not say when they have sent their last request.
         var (began, ended) = (peers.Time.GetTimestamp(), 0L);
@@ -66,19 +73,30 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
         long Ended() => requests.Ended + proposals.Ended;
     }
 
+    /// <summary>After a crash, clients need the node back soon. So its start ends at once, and it takes its roles afterwards.</summary>
     public async ValueTask ReturnAsync()
     {
+        var crashed = new TaskCompletionSource();
+        _isServing = true;
+        await await Task.WhenAny(TakeRolesAsync(crashed), crashed.Task);
+    }
+
+    private async Task TakeRolesAsync(TaskCompletionSource crashed)
+    {
         var (began, call) = (peers.Time.GetTimestamp(), new ReturnCall(peers.Members.Current.Find(peers.Node)!.Record, IsReady: false));
-        _hasStarted = true;
-        for (var needed = 1; peers.Time.GetElapsedTime(began) < LongestWarmUp; await Task.Delay(Quiet, peers.Time))
+        for (var needed = 1; _isServing && peers.Time.GetElapsedTime(began) < LongestWarmUp; await Task.Delay(Quiet, peers.Time))
         {
             // Orleans clients reach this node already. Its coordinators must choose as the others do.
             peers.Nodes.Resigned.Renew(peers.Node, peers.Time);
-            if (!await TellAllAsync(call with { AwaitsHints = peers.Time.GetElapsedTime(began) < LongestCatchUp })) needed = CalmRounds;
-            else needed--;
-            // The wait protects the next step of a rolling restart. After a crash, clients need the node back soon.
-            if (needed == 0 || _hadResigned == false) break;
+            var sent = peers.Time.GetTimestamp();
+            var isCalm = await TellAllAsync(call with { AwaitsHints = peers.Time.GetElapsedTime(began) < LongestCatchUp });
+            // After a crash nobody waits for the start to end, so one late answer is reason enough to go on.
+            needed = isCalm && !(crashed.Task.IsCompleted && peers.Time.GetElapsedTime(sent) > Late) ? needed - 1 : CalmRounds;
+            if (_hadResigned == false && _hasRestarted && crashed.TrySetResult()) needed = CalmRounds;
+            // If all nodes have just started, none is better fit for the roles.
+            if (needed == 0 || (_hadResigned == false && !_hasRestarted)) break;
         }
+        if (!_isServing) return;
         peers.Nodes.Resigned.Remove(peers.Node);
         // Now the node compiles the code of its roles. If it opened its ports meanwhile, writes would wait for that code too, and time out.
         began = peers.Time.GetTimestamp();
@@ -118,6 +136,7 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
         return new RoleReply(!await link.ProveAsync() || link.IsSlow || (hasHints && call.AwaitsHints) || !peers.IsReachable(node))
         {
             HadResigned = hadResigned,
+            HasRestarted = peers.Nodes.Resigned.HasRestarted(node),
         };
     }
 
@@ -132,7 +151,9 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
                 return true;
             if (!await link.ProveAsync()) return peers.StandingOf(node) >= Standing.Away;
             _answeredAt ??= peers.Time.GetTimestamp();
+            if (call is ReturnCall && !_isServing) return true;
             if (await link.CallAsync(call, LongestStep) is not RoleReply reply) return false;
+            _hasRestarted |= reply.HasRestarted;
             _hadResigned = reply.HadResigned || _hadResigned == true;
             return !reply.IsAhead;
         }));

@@ -57,9 +57,11 @@ public sealed class ActiveNodes(IClusterMembershipService membership)
     {
         var snapshot = membership.CurrentSnapshot;
         var (table, strangers) = (_table, _strangers);
-        if (!ReferenceEquals(table.Snapshot, snapshot) || !ReferenceEquals(table.Strangers, strangers))
-            _table = table = new Table(snapshot, strangers, Read(ActiveIn(snapshot), strangers));
-        return table.Addresses;
+        if (ReferenceEquals(table.Snapshot, snapshot) && ReferenceEquals(table.Strangers, strangers)) return table.Addresses;
+        var addresses = Read(ActiveIn(snapshot), strangers);
+        foreach (var (node, silo) in addresses) Resigned.NoteSilo(node, silo.Generation);
+        _table = new Table(snapshot, strangers, addresses);
+        return addresses;
     }
 
     private static IEnumerable<ClusterMember> ActiveIn(ClusterMembershipSnapshot snapshot) =>

@@ -2,26 +2,45 @@ using System.Collections.Concurrent;
 
 namespace OrleansKv.Membership;
 
-/// <summary>The nodes that have announced an orderly stop, until they take their roles back. Safe on any thread.</summary>
+/// <summary>The nodes that have announced a stop or have restarted, until they take their roles back. Safe on any thread.</summary>
 internal sealed class ResignedNodes(Func<string, SiloAddress?> addressOf)
 {
     /// <summary>A node that runs again gets its roles after so long without a word. One of the last release never asks for them.</summary>
     private static readonly TimeSpan Lease = TimeSpan.FromSeconds(5);
 
-    /// <summary>The generation of the silo that has resigned, and when the next silo was first seen or last asked for time.</summary>
-    private readonly ConcurrentDictionary<string, (int Generation, long? BackAt)> _nodes = new(StringComparer.Ordinal);
+    /// <summary>The generation of a silo that has resigned, and when the next silo was first seen or last asked for time.</summary>
+    private readonly ConcurrentDictionary<string, (int? Generation, long? BackAt)> _nodes = new(StringComparer.Ordinal);
+
+    /// <summary>The generations of each node's first and latest silo, of those that this process has seen.</summary>
+    private readonly Dictionary<string, (int First, int Latest)> _silos = new(StringComparer.Ordinal);
+
+    /// <summary>A silo that follows another starts without roles, also after a crash. It may need seconds to say so itself.</summary>
+    public void NoteSilo(string node, int generation)
+    {
+        lock (_silos)
+        {
+            if (_silos.TryAdd(node, (generation, generation)) || generation <= _silos[node].Latest) return;
+            _silos[node] = (_silos[node].First, generation);
+            _nodes[node] = default;
+        }
+    }
+
+    /// <summary>Whether this process has seen an earlier silo of the node.</summary>
+    public bool HasRestarted(string node)
+    {
+        lock (_silos) return _silos.GetValueOrDefault(node) is var (first, latest) && latest > first;
+    }
 
     public void Add(string node, int generation) => _nodes[node] = (generation, null);
 
     public void Remove(string node) => _nodes.TryRemove(node, out _);
 
     /// <summary>Gives a returning node time to catch up.</summary>
-    public void Renew(string node, TimeProvider time) => _nodes[node] = (0, time.GetTimestamp());
+    public void Renew(string node, TimeProvider time) => _nodes[node] = (null, time.GetTimestamp());
 
     /// <summary>True until the node has another silo.</summary>
     public bool IsStopping(string node) =>
-        _nodes.TryGetValue(node, out var known) && known.BackAt is null
-        && (addressOf(node)?.Generation ?? known.Generation) == known.Generation;
+        _nodes.TryGetValue(node, out var known) && known is ({ } resigned, null) && (addressOf(node)?.Generation ?? resigned) == resigned;
 
     /// <summary>True while the node stops, is away or catches up.</summary>
     public bool Contains(string node, TimeProvider time)

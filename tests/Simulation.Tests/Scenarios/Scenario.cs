@@ -3,6 +3,7 @@ using OrleansKv.Changes;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Hosting;
+using OrleansKv.Membership;
 using OrleansKv.Replicas;
 using OrleansKv.Replication;
 using OrleansKv.Ring;
@@ -25,7 +26,7 @@ internal sealed class Scenario(SimulatedWorld world)
     public static Task RunAsync(
         int nodes, Action<Scenario> test, int zones = 1, int spares = 0, TimeSpan? removeAfter = null, DataTypeOptions? limits = null,
         ChangesOptions? changes = null, LogStoreOptions? store = null, bool hasOwnClocks = false,
-        Func<TimeProvider, ILinkTransport>? links = null) =>
+        Func<TimeProvider, ILinkTransport>? links = null, HealthOptions? health = null) =>
         WorldThread.Start(() =>
         {
             RingMember[] all = [.. Enumerable.Range(0, nodes + spares).Select(i => new RingMember($"n{i}", 1, $"zone-{i % zones}"))];
@@ -36,6 +37,7 @@ internal sealed class Scenario(SimulatedWorld world)
                 Handoff = new() { RemoveAfter = removeAfter },
                 DataTypes = limits ?? new(),
                 Changes = changes ?? new(),
+                Health = health ?? new(),
             };
             var plan = SimulationPlan.Create(new SimulationOptions { Seed = 1, Faults = [], Defaults = false }) with
             {
@@ -66,7 +68,9 @@ internal sealed class Scenario(SimulatedWorld world)
            select Link(source, target),
     ];
 
-    public void Pass(int seconds) => Run(() => world.DelayAsync(TimeSpan.FromSeconds(seconds)));
+    public void Pass(int seconds) => Pass(TimeSpan.FromSeconds(seconds));
+
+    public void Pass(TimeSpan time) => Run(() => world.DelayAsync(time));
 
     public void Run(Func<Task> run)
     {
