@@ -42,6 +42,7 @@ public sealed class FeedTests
         Assert.Empty(feed.Drain());
     });
 
+    /// <summary>Without checkups, whose probes follow any request and would be counted too.</summary>
     [Fact]
     public Task Idle_watchers_send_nothing_and_their_cursors_keep_up_with_other_prefixes() => Scenario.RunAsync(3, kv =>
     {
@@ -59,7 +60,7 @@ public sealed class FeedTests
         var page = kv.At(0, _ => new ValueTask<ChangePage>(first));
         Assert.Equal(KvErrorCode.CursorExpired, feed.Refusal);
         Assert.Null(feed.Read(new(page.Next)).Error);
-    }, changes: new() { MaxWatchers = 300, Retention = TimeSpan.FromSeconds(3) });
+    }, changes: new() { MaxWatchers = 300, Retention = TimeSpan.FromSeconds(3) }, health: new() { Enabled = false });
 
     [Fact]
     public Task A_journal_keeps_its_size_and_a_cursor_that_falls_behind_expires() => Scenario.RunAsync(3, kv =>
