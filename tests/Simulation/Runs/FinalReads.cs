@@ -23,7 +23,7 @@ internal sealed class FinalReads(SimulatedWorld world, ImmutableArray<SimulatedC
     /// </summary>
     private static readonly TimeSpan Rest = TimeSpan.FromSeconds(10);
 
-    private const int Looks = 10;
+    private static readonly TimeSpan Looking = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan Moment = TimeSpan.FromSeconds(1);
 
@@ -59,13 +59,17 @@ internal sealed class FinalReads(SimulatedWorld world, ImmutableArray<SimulatedC
         }
 
         // A key that is being forgotten is not the same everywhere at once: a copy that could not be removed is spread again by the next exchange.
-        for (var look = 0; look < Looks && replicas.Any(static each => Agreement.Of(each) is not null); look++)
+        for (var began = world.Now; replicas.Any(each => Agreement.Of(each) is not null && world.Now - began < PatienceWith(each));)
         {
             await world.DelayAsync(Moment);
             replicas = await AskAllAsync(keys);
         }
 
         return replicas;
+
+        // Reaping may have undone the agreement a moment ago. With the defaults, the next exchange is then a minute away.
+        TimeSpan PatienceWith(ImmutableArray<(string Node, VersionSet? Set)> ofKey) =>
+            world.Plan.HasDefaults && IsHalfReaped(ofKey) ? Looking + world.Plan.NodeOptions.AntiEntropy.Interval : Looking;
     }
 
     /// <summary>A few keys at a time: a node runs only so many read repairs at once, and leaves the others to later reads.</summary>
@@ -108,7 +112,7 @@ internal sealed class FinalReads(SimulatedWorld world, ImmutableArray<SimulatedC
 
     /// <summary>Reaping may overlap the first read, whose repair then puts a dead key back on some of the replicas.</summary>
     private static bool IsHalfReaped(ImmutableArray<(string Node, VersionSet? Set)> replicas) =>
-        replicas.Any(static each => each.Set!.IsNothing) && replicas.Any(static each => each.Set!.MayEnd());
+        replicas.Any(static each => each.Set?.IsNothing == true) && replicas.Any(static each => each.Set?.MayEnd() == true);
 
     /// <summary>The same siblings and the same dots seen; the times kept with vector entries are for pruning only.</summary>
     private static bool AreEqual(VersionSet left, VersionSet right) =>
