@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Reflection;
 using OrleansKv.Infra;
 using OrleansKv.Simulation.Costs;
+using OrleansKv.Simulation.Tests.Runs;
 
 namespace OrleansKv.Simulation.Tests.Costs;
 
@@ -26,6 +27,7 @@ public sealed class RequestBudgetTests
         // In a process of its own, no other test shares the buffer pools.
         var table = await new ChildProgram("dotnet", Simulator.Location, "cost")
         {
+            Timeout = WholeRuns.Patience,
             Environment =
             {
                 // Optimized code allocates less, and tiered compilation would bring it in at a time that varies.

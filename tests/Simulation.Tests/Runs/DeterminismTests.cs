@@ -63,7 +63,8 @@ public sealed class DeterminismTests(FixedSeeds fixedSeeds)
     private static async Task<SortedDictionary<ulong, ulong>> HashesOfProcessAsync()
     {
         var program = typeof(SimulationRun).Assembly.Location;
-        var (code, output, error) = await new ChildProgram("dotnet", program, "--seed", "1", "--runs", $"{Seeds}", "--hashes").RunAsync();
+        var child = new ChildProgram("dotnet", program, "--seed", "1", "--runs", $"{Seeds}", "--hashes") { Timeout = WholeRuns.Patience };
+        var (code, output, error) = await child.RunAsync();
         // A broken promise is another test's matter.
         Assert.True(code is 0 or 1, error);
         return new SortedDictionary<ulong, ulong>(output.Split('\n', StringSplitOptions.RemoveEmptyEntries)

@@ -2,4 +2,8 @@ namespace OrleansKv.Simulation.Tests.Runs;
 
 /// <summary>Tests that run whole simulations on all processors go one after the other.</summary>
 [CollectionDefinition(nameof(WholeRuns))]
-public sealed class WholeRuns : ICollectionFixture<FixedSeeds>;
+public sealed class WholeRuns : ICollectionFixture<FixedSeeds>
+{
+    /// <summary>For a simulator in a process of its own. It has the lowest priority, and may wait until all other tests have ended.</summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromHours(2);
+}
