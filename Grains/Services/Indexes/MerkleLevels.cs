@@ -19,8 +19,8 @@ internal sealed class MerkleLevels(Func<int, ulong>? leafOf)
     {
         if (leafOf is null) return 0;
         if (level == MerkleTree.LeafLevel) return leafOf(index);
-        var (hash, isEmpty) = (0UL, true);
-        foreach (var child in ChildrenOf(level, index))
+        var (hash, isEmpty, children) = (0UL, true, FanOut(level));
+        for (var child = index * children; child < (index + 1) * children; child++)
         {
             var below = Hash(level + 1, child);
             isEmpty &= below == 0;
@@ -35,13 +35,9 @@ internal sealed class MerkleLevels(Func<int, ulong>? leafOf)
     {
         var differing = others.Where(other => other.Hash != Hash(level, other.Index)).Select(static other => other.Index);
         var below = level == MerkleTree.LeafLevel ? level : level + 1;
-        if (below > level) differing = differing.SelectMany(index => ChildrenOf(level, index));
+        if (below > level) differing = differing.SelectMany(index => Enumerable.Range(index * FanOut(level), FanOut(level)));
         return [.. differing.Select(index => new TreeHash(index, Hash(below, index)))];
     }
 
-    private static IEnumerable<int> ChildrenOf(int level, int index)
-    {
-        var children = Widths[level + 1] / Widths[level];
-        return Enumerable.Range(index * children, children);
-    }
+    private static int FanOut(int level) => Widths[level + 1] / Widths[level];
 }
