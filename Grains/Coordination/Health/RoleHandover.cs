@@ -14,6 +14,9 @@ internal sealed class RoleHandover(Peers peers, ILogger logger)
 
     private NodeCondition? _told;
     private NodeCondition? _wanted;
+
+    /// <summary>Until all have confirmed, some may go by one condition and others by the one before.</summary>
+    private bool _isUnconfirmed;
     private Task<bool> _telling = Task.FromResult(true);
 
     /// <summary>False while a node of an earlier release runs. It would go on using this node, and two proposers would compete.</summary>
@@ -50,14 +53,14 @@ internal sealed class RoleHandover(Peers peers, ILogger logger)
 
     private async Task<bool> TellAsync()
     {
-        while (_told != _wanted)
+        while (_isUnconfirmed || _told != _wanted)
         {
             var condition = _wanted;
             // The node may have missed writes meanwhile.
             if (condition is null) peers.Tenure.BeginNext();
-            peers.Tenure.IsKnownToAll = false;
+            (_isUnconfirmed, peers.Tenure.IsKnownToAll) = (true, false);
             if (!await TellAllAsync(condition)) return false;
-            (_told, peers.Tenure.IsKnownToAll) = (condition, condition is null);
+            (_told, _isUnconfirmed, peers.Tenure.IsKnownToAll) = (condition, false, condition is null);
             peers.LocalWrites.AreKnown = condition?.HasLocalWrites == true && _wanted?.HasLocalWrites == true;
             // No write is under way here now. From the next tenure on this node asks for each mint lock, so nobody else needs to ask it.
             if (condition is { Handover: 0 } && _wanted is { Handover: 0 })
@@ -69,8 +72,6 @@ internal sealed class RoleHandover(Peers peers, ILogger logger)
 
     private async Task<bool> TellAllAsync(NodeCondition? condition)
     {
-        // Until all have confirmed, some may go by this one and others by the one before.
-        _told = new(Ailment.None, IsDrained: false, default, default, default, 0);
         var record = await peers.Grains.GetGrain<IGossipNewsGrain>(peers.Node).TellAsync(condition);
         var nodes = peers.Nodes.Names.Where(node => peers.HasCheckups(node) && peers.StandingOf(node) < Standing.Silent).ToList();
         var answers = await peers.AskAllAsync(
