@@ -122,7 +122,10 @@ internal sealed class Diagnosis(HealthOptions options)
         var present = Array.FindAll(
             Causes, cause => _evidence[cause].Bad.HasLast && (isAccused || cause is Ailment.DiskWrites or Ailment.DiskReads));
         if (Array.Exists(present, cause => _evidence[cause].Bad.Count >= UnwellAt)) _unwellAt = now;
-        var found = Array.Find(present, cause => _evidence[cause].Bad.Count >= SickAt);
+        // Under load, distance looks like stalls in some periods. Both count towards the cause that more of them show.
+        var (far, stalls) = (_evidence[Ailment.Far].Bad.Count, _evidence[Ailment.Stalls].Bad.Count);
+        var found = Array.Find(present, cause => _evidence[cause].Bad.Count is var bad
+            && (bad >= SickAt || (cause is Ailment.Far or Ailment.Stalls && bad >= UnwellAt && far + stalls >= SickAt)));
         if (found != Ailment.None && Cause == Ailment.None)
         {
             var isRelapse = now - _returnedAt < options.ReturnAfter * LongestReturn;

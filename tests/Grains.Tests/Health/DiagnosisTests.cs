@@ -85,6 +85,16 @@ public sealed class DiagnosisTests
     }
 
     [Fact]
+    public void A_far_node_is_named_in_its_third_period_although_load_spreads_its_answers_in_one()
+    {
+        Answer(1, Both, 40, 41, 42, 45);
+        Answer(1, Both, 40, 90, 100, 120);
+        Assert.Equal(Ailment.None, _diagnosis.Cause);
+        Answer(1, Both, 40, 41, 42, 45);
+        Assert.Equal(Ailment.Far, _diagnosis.Cause);
+    }
+
+    [Fact]
     public void A_node_of_the_smaller_region_is_far_although_one_neighbor_is_near()
     {
         for (var i = 0; i < 10; i++)
