@@ -15,6 +15,7 @@ internal sealed partial class SampledNodes(DirectoryInfo data, string tool, int?
     /// <summary>The runtime's event keyword that makes it collect the whole heap.</summary>
     private const long HeapCollect = 0x800000;
     private const int LogLines = 30;
+    private const string SickEvent = "CheckupGrain[1430]";
 
     private static readonly TimeSpan SampleTimeout = TimeSpan.FromSeconds(20);
 
@@ -26,6 +27,9 @@ internal sealed partial class SampledNodes(DirectoryInfo data, string tool, int?
     public Uri[] Urls => [.. Doors.Select(static door => new Uri($"http://{door}"))];
 
     public int[] Dead => [.. Enumerable.Range(0, Nodes).Where(node => !File.Exists($"/proc/{Servers[node].Id}/fd/1"))];
+
+    /// <summary>How often a node has called itself sick, by the logs.</summary>
+    public int Alarms => _logs.Sum(static log => File.ReadLines(log.Path).Count(static line => line.Contains(SickEvent)));
 
     public static string NameOf(int node) => $"node-{node + 1}";
 

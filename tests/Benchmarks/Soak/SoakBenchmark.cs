@@ -110,6 +110,7 @@ internal sealed class SoakBenchmark(SampledNodes nodes, SoakLoad load, int minut
         var isFlat = trends.TrueForAll(static trend => trend.IsFlat);
         var isRight = Target.Judge("failed requests", load.Errors.Count, FailuresPerRestart * _restarts, isLeast: false)
             & Target.Judge("wrong answers", load.Wrong.Count, 0, isLeast: false)
+            & Target.Judge("nodes that were called sick", nodes.Alarms, 0, isLeast: false)
             & Target.Judge("expiries that the watcher missed", load.UnheardExpiries, 0, isLeast: false);
         Console.WriteLine(!isComplete ? "MISSED: the soak ended early, because a node is down."
             : trends.Count == 0 ? $"Too short to judge growth: that takes --minutes {SoakVerdict.LeastMinutes} or more."
