@@ -101,7 +101,8 @@ internal sealed class MintLock(int range, Peers peers) : IMintLock
         var (silo, tenure) = _askers.GetValueOrDefault(node);
         // A node that others may skip must skip nobody, or two could skip each other.
         if (peers.Tenure.IsKnownToAll && peers.ConditionOf(node)?.Handover is > 0 and var handover) return tenure >= handover;
-        return peers.RoleOf(node) < RoleRank.Resigned || peers.Nodes.Resigned.IsStopping(node) || Equals(silo, peers.Nodes.AddressOf(node));
+        return peers.RoleOf(node) < RoleRank.Resigned || peers.RoleOf(peers.Node) > RoleRank.Holds
+            || peers.Nodes.Resigned.IsStopping(node) || Equals(silo, peers.Nodes.AddressOf(node));
     }
 
     private bool IsToBeAsked(string node) =>

@@ -31,7 +31,7 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
     /// <summary>The nodes that have announced their stop and are not ready again.</summary>
     private readonly HashSet<string> _resigned = [];
 
-    /// <summary>From the node's start until it resigns.</summary>
+    /// <summary>From the node's start until its stop.</summary>
     private bool _isServing;
 
     /// <summary>Whether a node has known an earlier silo of this one.</summary>
@@ -43,6 +43,8 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
     /// <summary>When the first node answered this one's start. Until then, silence may be due to this node's own slowness.</summary>
     private long? _answeredAt;
 
+    private bool HasCrashed => _hadResigned == false && _hasRestarted;
+
     private ILinkGrain Own => peers.Grains.GetGrain<ILinkGrain>(peers.Node);
 
     private LinkSender Self => links.To(peers.Node).Self;
@@ -51,14 +53,15 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
     {
         // In this stage Orleans tells its clients to use other gateways. The silo stays a member until the next one.
         lifecycle.Subscribe(nameof(ResignAsync), ServiceLifecycleStage.Active, static _ => Task.CompletedTask, killed =>
-            killed.IsCancellationRequested || !_isServing ? Task.CompletedTask : Own.ResignAsync().AsTask());
+            Interlocked.Exchange(ref _isServing, false) && !killed.IsCancellationRequested
+                ? Own.ResignAsync().AsTask()
+                : Task.CompletedTask);
         lifecycle.Subscribe(nameof(ReturnAsync), ServiceLifecycleStage.Active + 1, _ => Own.ReturnAsync().AsTask());
     }
 
     public async ValueTask ResignAsync()
     {
         var (proposals, call) = (consensus.Proposals, new ResignCall(Self));
-        _isServing = false;
         await Task.WhenAll(ServeAsync(call), TellAllAsync(call));
         // Orleans clients and coordinators of the last release do not say when they have sent their last request.
         var (began, ended) = (peers.Time.GetTimestamp(), 0L);
@@ -88,11 +91,9 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
         {
             // Orleans clients reach this node already. Its coordinators must choose as the others do.
             peers.Nodes.Resigned.Renew(peers.Node, peers.Time);
-            var sent = peers.Time.GetTimestamp();
-            var isCalm = await TellAllAsync(call with { AwaitsHints = peers.Time.GetElapsedTime(began) < LongestCatchUp });
-            // After a crash nobody waits for the start to end, so one late answer is reason enough to go on.
-            needed = isCalm && !(crashed.Task.IsCompleted && peers.Time.GetElapsedTime(sent) > Late) ? needed - 1 : CalmRounds;
-            if (_hadResigned == false && _hasRestarted && crashed.TrySetResult()) needed = CalmRounds;
+            if (!await TellAllAsync(call with { AwaitsHints = peers.Time.GetElapsedTime(began) < LongestCatchUp })) needed = CalmRounds;
+            else needed--;
+            if (HasCrashed && crashed.TrySetResult()) needed = CalmRounds;
             // If all nodes have just started, none is better fit for the roles.
             if (needed == 0 || (_hadResigned == false && !_hasRestarted)) break;
         }
@@ -152,10 +153,12 @@ internal sealed class Resignation(ConsensusCalls consensus, Peers peers, NodeLin
             if (!await link.ProveAsync()) return peers.StandingOf(node) >= Standing.Away;
             _answeredAt ??= peers.Time.GetTimestamp();
             if (call is ReturnCall && !_isServing) return true;
+            var sent = peers.Time.GetTimestamp();
             if (await link.CallAsync(call, LongestStep) is not RoleReply reply) return false;
             _hasRestarted |= reply.HasRestarted;
             _hadResigned = reply.HadResigned || _hadResigned == true;
-            return !reply.IsAhead;
+            // After a crash nobody waits for the start to end, so one late answer is reason enough to go on.
+            return !reply.IsAhead && !(HasCrashed && peers.Time.GetElapsedTime(sent) > Late && !peers.StandingOf(node).IsLate());
         }));
         return await Waits.EndsWithinAsync(answers, LongestStep, peers.Time) && !(await answers).Contains(false);
     }

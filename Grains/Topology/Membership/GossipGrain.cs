@@ -205,6 +205,7 @@ internal sealed class GossipGrain(
         if (!isRound && changes.Length == 0) return;
         beliefs.Publish(time.GetUtcNow(), _state.Members(Now));
         nodes.NoteBeliefs(beliefs.Current);
+        nodes.Resigned.Review(time);
     }
 
     private void Report(MembershipChange change)
@@ -216,7 +217,7 @@ internal sealed class GossipGrain(
             case MembershipEventKind.Suspected: logger.Suspected(change.Node, change.Incarnation); break;
             case MembershipEventKind.Refuted when change.Node == Node: logger.RefutedOwn(change.Incarnation); break;
             case MembershipEventKind.Refuted: logger.Refuted(change.Node, change.Incarnation); break;
-            case MembershipEventKind.Down when nodes.Resigned.Contains(change.Node, time): logger.Stopped(change.Node); break;
+            case MembershipEventKind.Down when nodes.Resigned.HasStoppedInOrder(change.Node): logger.Stopped(change.Node); break;
             case MembershipEventKind.Down: logger.Down(change.Node, change.Incarnation); break;
             default: logger.Back(change.Node, change.Incarnation); break;
         }

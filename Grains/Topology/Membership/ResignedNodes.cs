@@ -19,16 +19,16 @@ internal sealed class ResignedNodes(Func<string, SiloAddress?> addressOf)
     {
         lock (_silos)
         {
-            if (_silos.TryAdd(node, (generation, generation)) || generation <= _silos[node].Latest) return;
+            if (_silos.TryAdd(node, (generation, generation)) || generation == _silos[node].Latest) return;
             _silos[node] = (_silos[node].First, generation);
-            _nodes[node] = default;
+            SetBackAt(node, null);
         }
     }
 
     /// <summary>Whether this process has seen an earlier silo of the node.</summary>
     public bool HasRestarted(string node)
     {
-        lock (_silos) return _silos.GetValueOrDefault(node) is var (first, latest) && latest > first;
+        lock (_silos) return _silos.GetValueOrDefault(node) is var (first, latest) && latest != first;
     }
 
     public void Add(string node, int generation) => _nodes[node] = (generation, null);
@@ -36,13 +36,22 @@ internal sealed class ResignedNodes(Func<string, SiloAddress?> addressOf)
     public void Remove(string node) => _nodes.TryRemove(node, out _);
 
     /// <summary>Gives a returning node time to catch up.</summary>
-    public void Renew(string node, TimeProvider time) => _nodes[node] = (null, time.GetTimestamp());
+    public void Renew(string node, TimeProvider time) => SetBackAt(node, time.GetTimestamp());
+
+    /// <summary>Begins and ends the leases of nodes that no request asks about.</summary>
+    public void Review(TimeProvider time)
+    {
+        foreach (var (node, _) in _nodes) Contains(node, time);
+    }
 
     /// <summary>True until the node has another silo.</summary>
     public bool IsStopping(string node) =>
         _nodes.TryGetValue(node, out var known) && known is ({ } resigned, null) && (addressOf(node)?.Generation ?? resigned) == resigned;
 
-    /// <summary>True while the node stops, is away or catches up.</summary>
+    /// <summary>True from the announcement of a stop until the node has its roles back.</summary>
+    public bool HasStoppedInOrder(string node) => _nodes.GetValueOrDefault(node).Generation is not null;
+
+    /// <summary>True while the node stops, is away after an orderly stop, or catches up.</summary>
     public bool Contains(string node, TimeProvider time)
     {
         if (!_nodes.TryGetValue(node, out var known)) return false;
@@ -51,4 +60,6 @@ internal sealed class ResignedNodes(Func<string, SiloAddress?> addressOf)
         _nodes.TryUpdate(node, known with { BackAt = time.GetTimestamp() }, known);
         return true;
     }
+
+    private void SetBackAt(string node, long? at) => _nodes.AddOrUpdate(node, (null, at), (_, known) => known with { BackAt = at });
 }
