@@ -29,6 +29,7 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
     private Term? _term;
     private Task<ConsensusStatus> _prepared = Task.FromResult(ConsensusStatus.Ok);
     private TimeSpan _roundTime = ShortestRound;
+    private TimeSpan _servedAt;
     private TimeSpan _restsUntil;
     private ConsensusStatus _restsFor;
     private int _fruitlessTerms;
@@ -82,7 +83,7 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
             try
             {
                 if (status == ConsensusStatus.Ok) status = Ended(await RunAsync(_term!, key, batch), began);
-                if (status == ConsensusStatus.Ok) _fruitlessTerms = 0;
+                if (status == ConsensusStatus.Ok) (_fruitlessTerms, _servedAt) = (0, Elapsed);
                 foreach (var waiting in batch)
                 {
                     if (status == ConsensusStatus.Ok && waiting.IsLocked && waiting.Parking?.IsCompleted != true) Park(key, waiting);
@@ -123,7 +124,9 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
 
     private async Task<ConsensusStatus> PrepareAsync(ConsensusRequest request)
     {
-        if (_term?.Rival > 0 || _fruitlessTerms > 0) await Task.Delay(BackOff(), _time);
+        // A term that was lost while this proposer was idle is no duel. The role has been elsewhere, and is here again.
+        var isDuel = _term?.Rival > 0 && Elapsed - _servedAt < range.Peers.Options.ReplicaTimeout;
+        if (isDuel || _fruitlessTerms > 0) await Task.Delay(BackOff(), _time);
         var status = await TryPrepareAsync(request);
         // Two rivals may have taken turns during the pause. After another pause the ballot would be too low again, for ever.
         return status == ConsensusStatus.Conflict ? await TryPrepareAsync(request) : status;
