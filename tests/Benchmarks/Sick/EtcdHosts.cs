@@ -20,7 +20,7 @@ internal sealed class EtcdHosts(int size, DirectoryInfo data, bool hitsLeader) :
     private readonly long?[] _revisions = new long?[RequestKind.Keys];
     private readonly Account[]?[] _accounts = new Account[RequestKind.Keys][];
 
-    public override TimeSpan WarmAge => TimeSpan.FromSeconds(3);
+    public override TimeSpan WarmUp => TimeSpan.FromSeconds(3);
 
     public override RequestKind[] Kinds => field ??=
     [

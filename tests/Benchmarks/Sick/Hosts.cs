@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using OrleansKv.Benchmarks.Peers;
@@ -34,8 +33,6 @@ internal sealed class Host : IOnMachine
 /// <summary>The servers of a store, joined by a router that leads nowhere else.</summary>
 internal abstract class Hosts : IAsyncDisposable
 {
-    private readonly Stopwatch _sinceStart = new();
-
     protected Hosts(string prefix, int size, DirectoryInfo data)
     {
         Data = data;
@@ -46,11 +43,8 @@ internal abstract class Hosts : IAsyncDisposable
 
     public Host[] All { get; }
 
-    /// <summary>The time since the last server became ready, or the keys were filled in.</summary>
-    public TimeSpan Age => _sinceStart.Elapsed;
-
-    /// <summary>The age from which it is measured.</summary>
-    public abstract TimeSpan WarmAge { get; }
+    /// <summary>How long all servers get requests before the first trial.</summary>
+    public abstract TimeSpan WarmUp { get; }
 
     public abstract RequestKind[] Kinds { get; }
 
@@ -63,7 +57,6 @@ internal abstract class Hosts : IAsyncDisposable
         foreach (var host in All) host.Server = Start(host);
         foreach (var host in All) await AwaitAsync(host, token);
         await FillAsync(token);
-        _sinceStart.Restart();
     }
 
     public async Task RestartAsync(Host host, CancellationToken token)
@@ -112,7 +105,6 @@ internal abstract class Hosts : IAsyncDisposable
     private async Task AwaitAsync(Host host, CancellationToken token)
     {
         await host.Server.AwaitAsync(IsReadyAsync, token);
-        _sinceStart.Restart();
 
         async Task<bool> IsReadyAsync()
         {

@@ -7,6 +7,7 @@ internal sealed class KvHosts : Hosts
 {
     private readonly string _tool;
     private readonly KvRequests _requests = new();
+    private int _trials;
 
     public KvHosts(int size, DirectoryInfo data, string tool, string library) : base("node", size, data)
     {
@@ -14,14 +15,15 @@ internal sealed class KvHosts : Hosts
         foreach (var host in All) host.Disk = new SlowDisk(library, DirectoryOf(host));
     }
 
-    /// <summary>A node is judged leniently for 20 seconds after its start.</summary>
-    public override TimeSpan WarmAge => TimeSpan.FromSeconds(21);
+    /// <summary>Each node optimizes its code, and all share the cores for that.</summary>
+    public override TimeSpan WarmUp => TimeSpan.FromSeconds(25 * All.Length);
 
     public override RequestKind[] Kinds => _requests.Kinds;
 
     protected override string ReadyPath => "/health/ready";
 
-    public override Task<Host> ChooseAsync(CancellationToken token) => Task.FromResult(All[^1]);
+    /// <summary>The nodes take turns, because each relapse doubles the wait for a node's return.</summary>
+    public override Task<Host> ChooseAsync(CancellationToken token) => Task.FromResult(All[_trials++ % All.Length]);
 
     public override Task<NodeCondition[]> AskAsync(Host host, CancellationToken token) => NodeCondition.ReadAsync(host.Http, token);
 

@@ -8,6 +8,9 @@ namespace OrleansKv.Benchmarks.Sick;
 /// <param name="logs">Where the servers' logs are kept, if anywhere.</param>
 internal sealed class SickBenchmark(TrialPlan[] plans, int rounds, DirectoryInfo? logs)
 {
+    /// <summary>The most requests a second of each kind in a warm-up.</summary>
+    private const int WarmUpRate = 200;
+
     public static async Task<int> RunAsync(string[] args)
     {
         string[] all = [.. Ailment.All.Select(static ailment => ailment.Name)];
@@ -19,25 +22,21 @@ internal sealed class SickBenchmark(TrialPlan[] plans, int rounds, DirectoryInfo
         }.AcceptOnlyFromAmong(all);
         var sizes = AgainstBenchmark.Choice("--nodes", "The sizes of the clusters.", ["3", "5"], ["3", "5"]);
         var etcd = AgainstBenchmark.Choice("--etcd", "Which member of etcd is hit.", ["leader", "follower", "none"], ["leader"]);
-        var handback = AgainstBenchmark.Choice(
-            "--handback", "After these, the load goes on until the node has its roles back.", [.. all, "none"], ["disk-hangs"]);
-        handback.HelpName = "AILMENT|none";
-        var seconds = Symbols.Number("--seconds", "How long latencies are counted, from 5 s after the trouble began.", 10, 1, 600);
+        var seconds = Symbols.Number("--seconds", "How long latencies are counted, from 5 s after the trouble began.", 20, 1, 600);
         var rounds = Symbols.Number("--rounds", "How often each ailment is tried.", 1, 1, 99);
-        var rate = Symbols.Number("--rate", "Requests a second of each kind.", 50, 1, 250);
+        var rate = Symbols.Number("--rate", "Requests a second of each kind.", 20, 1, 250);
         var toSick = new Option<bool>("--to-sick") { Description = "Sends the load to the sick node, and judges no latency." };
         var tool = Symbols.Value<FileInfo>("--tool", "KV.DLL", "A built tool to run in place of the package.").AcceptExistingOnly();
         var logs = Symbols.Value<DirectoryInfo>("--logs", "DIR", "Keeps the servers' logs there.");
         var command = new RootCommand("One sick node beside a dead one.")
         {
-            names, sizes, seconds, rounds, rate, etcd, handback, toSick, tool, logs,
+            names, sizes, seconds, rounds, rate, etcd, toSick, tool, logs,
         };
         command.SetAction((parsed, _) =>
         {
             var chosen = parsed.GetValue(names) is { Length: > 0 } some ? some : all;
             var plans = Ailment.All.Where(ailment => chosen.Contains(ailment.Name)).Select(ailment => new TrialPlan(
-                ailment, parsed.GetValue(rate), TimeSpan.FromSeconds(parsed.GetValue(seconds)), parsed.GetValue(toSick),
-                parsed.GetRequiredValue(handback).Contains(ailment.Name)));
+                ailment, parsed.GetValue(rate), TimeSpan.FromSeconds(parsed.GetValue(seconds)), parsed.GetValue(toSick)));
             var benchmark = new SickBenchmark([.. plans], parsed.GetValue(rounds), parsed.GetValue(logs));
             return PeersBenchmark.RunAsync((data, token) => benchmark.CompareAsync(
                 [.. parsed.GetRequiredValue(sizes).Distinct().Select(int.Parse)], [.. parsed.GetRequiredValue(etcd).Except(["none"])],
@@ -85,31 +84,32 @@ internal sealed class SickBenchmark(TrialPlan[] plans, int rounds, DirectoryInfo
     private async Task<SickTable> MeasureAsync(
         string title, TrialPlan[] chosen, DirectoryInfo data, Func<DirectoryInfo, Hosts> newHosts, CancellationToken token)
     {
-        try
+        SickTable? table = null;
+        // A node gets its roles back later after each relapse. So each round has a new cluster.
+        foreach (var round in Enumerable.Range(1, rounds))
         {
-            await using var hosts = newHosts(data);
-            await hosts.StartAsync(token);
-            var table = new SickTable(title, [.. hosts.Kinds.Select(static kind => kind.Name)]);
-            Host[] marked = [];
-            foreach (var plan in Enumerable.Repeat(chosen, rounds).SelectMany(static round => round))
+            var directory = data.CreateSubdirectory($"{data.Name}-round-{round}");
+            try
             {
-                // A node that was sick gets its roles back later each time. A restart makes it forget.
-                foreach (var host in marked) await hosts.RestartAsync(host, token);
-                var trial = new Trial(hosts, plan);
-                await trial.RunAsync(token);
-                table.Add(trial);
-                // Its ailment may have been noticed after the last look.
-                var wasSick = hosts is KvHosts && !plan.Ailment.IsControl && plan.Ailment != Ailment.Dead;
-                marked = Array.FindAll(hosts.All, host => trial.FalseAlarms.Contains(host.Name) || (wasSick && host == trial.Sick));
+                await using var hosts = newHosts(directory);
+                await hosts.StartAsync(token);
+                table ??= new SickTable(title, [.. hosts.Kinds.Select(static kind => kind.Name)]);
+                SickTable.PrintErrors("warm-up", await ScheduledLoad.WarmUpAsync(hosts.Kinds, hosts.All, WarmUpRate, hosts.WarmUp, token));
+                foreach (var plan in chosen)
+                {
+                    var trial = new Trial(hosts, plan);
+                    await trial.RunAsync(token);
+                    table.Add(trial);
+                }
             }
+            finally
+            {
+                if (logs is not null) KeepLogs(directory, Directory.CreateDirectory(Path.Combine(logs.FullName, directory.Name)));
+            }
+        }
 
-            table.Print();
-            return table;
-        }
-        finally
-        {
-            if (logs is not null) KeepLogs(data, Directory.CreateDirectory(Path.Combine(logs.FullName, data.Name)));
-        }
+        table!.Print();
+        return table;
     }
 
     private static void KeepLogs(DirectoryInfo from, DirectoryInfo to)

@@ -1,11 +1,10 @@
 namespace OrleansKv.Benchmarks.Sick;
 
-/// <summary>One ailment under load, from the warm-up to the check of the data.</summary>
+/// <summary>One ailment under load, from its start to the check of the data.</summary>
 /// <param name="Rate">Requests a second of each kind.</param>
 /// <param name="Counted">How long latencies are counted.</param>
 /// <param name="LoadsSick">Whether the load goes to the sick server, and not to the others.</param>
-/// <param name="AwaitsHandback">Whether the load goes on until the node has its roles back.</param>
-internal sealed record TrialPlan(Ailment Ailment, int Rate, TimeSpan Counted, bool LoadsSick, bool AwaitsHandback);
+internal sealed record TrialPlan(Ailment Ailment, int Rate, TimeSpan Counted, bool LoadsSick);
 
 /// <summary>Runs a plan, and holds what was seen. Times count from when the trouble began.</summary>
 internal sealed class Trial(Hosts hosts, TrialPlan plan)
@@ -13,7 +12,7 @@ internal sealed class Trial(Hosts hosts, TrialPlan plan)
     /// <summary>The time that a store has to notice the trouble.</summary>
     public static readonly TimeSpan Onset = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan Settling = TimeSpan.FromSeconds(2), HandbackPatience = TimeSpan.FromSeconds(90);
+    private static readonly TimeSpan Settling = TimeSpan.FromSeconds(2), HandbackPatience = TimeSpan.FromSeconds(180);
 
     // A look makes all nodes work, so there are few while latencies count, and as many in each row.
     private static readonly TimeSpan EarlyLook = TimeSpan.FromMilliseconds(250), LateLook = TimeSpan.FromSeconds(2);
@@ -54,7 +53,6 @@ internal sealed class Trial(Hosts hosts, TrialPlan plan)
 
     public async Task RunAsync(CancellationToken token)
     {
-        await WarmUpAsync(token);
         Sick = await hosts.ChooseAsync(token);
         Host[] healthy = [.. hosts.All.Except([Sick])];
         var doors = plan.LoadsSick && plan.Ailment != Ailment.Dead ? [Sick] : healthy;
@@ -82,7 +80,7 @@ internal sealed class Trial(Hosts hosts, TrialPlan plan)
         }
 
         (DelayedCalls, UncachedReads) = (DiskCalls().Delayed - before.Delayed, DiskCalls().Uncached - before.Uncached);
-        if (plan.AwaitsHandback && HandedOverAfter is not null) HandbackSeconds = await AwaitHandbackAsync(load, healthy[0], token);
+        if (Causes.Count + FalseAlarms.Count > 0) HandbackSeconds = await AwaitHandbackAsync(load, healthy[0], token);
         await Task.Delay(Settling, token);
         _samples = [.. (await load.EndAsync()).Select(sample => sample with { Due = sample.Due - began, Ended = sample.Ended - began })];
         Damage = await hosts.CheckAsync(token);
@@ -90,20 +88,13 @@ internal sealed class Trial(Hosts hosts, TrialPlan plan)
         (int Delayed, int Uncached) DiskCalls() => Sick.Disk is { } disk ? (disk.DelayedCalls, disk.UncachedReads) : default;
     }
 
-    /// <summary>All servers get requests, so that each has optimized its code.</summary>
-    private async Task WarmUpAsync(CancellationToken token)
-    {
-        var left = hosts.WarmAge - hosts.Age;
-        SickTable.PrintErrors("warm-up", await ScheduledLoad.WarmUpAsync(hosts.Kinds, hosts.All, 4 * plan.Rate, left, token));
-    }
-
     private async Task<double> AwaitHandbackAsync(ScheduledLoad load, Host asked, CancellationToken token)
     {
-        for (var healed = load.Now; load.Now - healed < HandbackPatience; await Task.Delay(EarlyLook, token))
+        for (var healed = load.Now; load.Now - healed < HandbackPatience; await Task.Delay(Settling / 2, token))
         {
             var conditions = await hosts.AskAsync(asked, token);
             NoteFalseAlarms(conditions);
-            if (conditions.All(condition => condition.Node != Sick.Name)) return (load.Now - healed).TotalSeconds;
+            if (conditions.Length == 0) return (load.Now - healed).TotalSeconds;
         }
 
         return double.PositiveInfinity;
