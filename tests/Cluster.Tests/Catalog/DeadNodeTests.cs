@@ -11,7 +11,6 @@ public sealed class DeadNodeTests(ITestOutputHelper output) : ServedClusterTest(
 
     [Fact]
     [Trait("Part", "slow")]
-    [Trait("Part", "real")]
     public async Task All_metadata_can_change_as_soon_as_one_of_three_nodes_is_killed_and_it_agrees_when_it_returns()
     {
         await StartAllAsync(released: null);

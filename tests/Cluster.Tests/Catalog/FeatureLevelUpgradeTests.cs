@@ -10,7 +10,6 @@ public sealed class FeatureLevelUpgradeTests(ITestOutputHelper output) : ServedC
     private const string ReplicaTimeout = "Kv__Coordination__ReplicaTimeout";
 
     [ReleaseFact(UpgradeTests.Last)]
-    [Trait("Part", "real")]
     public async Task The_last_release_held_at_level_1_refuses_a_rolling_upgrade_and_keeps_all_after_a_full_stop()
     {
         foreach (var node in Nodes) node.Settings[UpgradeTests.MaxLevel] = "1";

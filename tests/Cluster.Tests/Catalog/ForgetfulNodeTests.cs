@@ -10,7 +10,6 @@ public sealed class ForgetfulNodeTests(ITestOutputHelper output) : ServedCluster
 
     [Fact]
     [Trait("Part", "slow")]
-    [Trait("Part", "real")]
     public async Task A_new_disk_and_a_node_that_was_away_refuse_what_only_the_absent_node_knows()
     {
         await StartAllAsync(released: null);

@@ -12,7 +12,6 @@ public sealed class OperatorSlipTests(ITestOutputHelper output) : ServedClusterT
 
     [Fact]
     [Trait("Part", "slow")]
-    [Trait("Part", "real")]
     public async Task A_rehearsal_of_a_recovery_and_a_changed_setting_harm_no_data_and_a_real_recovery_fences_the_dead()
     {
         await StartAllAsync(released: null);

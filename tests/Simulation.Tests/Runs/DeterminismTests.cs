@@ -7,38 +7,48 @@ namespace OrleansKv.Simulation.Tests.Runs;
 [Collection(nameof(WholeRuns))]
 public sealed class DeterminismTests(FixedSeeds fixedSeeds)
 {
-    private const int Seeds = 10;
+    private const int FewSeeds = 3, ManySeeds = 10;
 
     [Fact]
-    public async Task A_seed_gives_the_same_trace_again()
+    [Trait("Part", "slow")]
+    public async Task More_seeds_give_the_same_traces_in_each_of_these_ways()
     {
-        // One job alone, where the first time there were as many as processors.
-        var again = await FixedSeeds.RunAsync(first: 1, Seeds, jobs: 1);
-
-        Assert.Equal(Hashes(fixedSeeds.Results), Hashes(again));
-        Assert.Equal(Seeds, Hashes(again).Values.Distinct().Count());
+        await A_seed_gives_the_same_trace_again(ManySeeds);
+        await A_seed_gives_the_same_trace_in_another_process(ManySeeds);
+        foreach (var seed in new ulong[] { 4, 5, 6 }) await A_run_with_all_that_its_seed_chose_written_out_is_the_same_run(seed);
     }
 
-    [Fact]
-    public async Task A_seed_gives_the_same_trace_in_another_process() => Assert.Equal(Hashes(fixedSeeds.Results), await HashesOfProcessAsync());
-
-    [Fact]
-    public async Task A_run_with_all_that_its_seed_chose_written_out_is_the_same_run()
+    [Theory]
+    [InlineData(FewSeeds)]
+    public async Task A_seed_gives_the_same_trace_again(int seeds)
     {
-        foreach (var seed in new ulong[] { 3, 4, 5, 6 })
-        {
-            var chosen = fixedSeeds.Results[seed];
-            var given = await ExecuteAsync(new SimulationOptions
-            {
-                Seed = seed,
-                Faults = chosen.Plan.Faults,
-                Nodes = chosen.Plan.NodeOptions.Members.Length,
-                Clients = chosen.Plan.Clients,
-                Operations = chosen.Plan.Operations,
-            });
+        // One job alone, where the first time there were as many as processors.
+        var again = await FixedSeeds.RunAsync(first: 1, seeds, jobs: 1);
 
-            Assert.Equal(chosen.TraceHash, given.TraceHash);
-        }
+        Assert.Equal(Hashes(fixedSeeds.Results, seeds), Hashes(again, seeds));
+        Assert.Equal(seeds, Hashes(again, seeds).Values.Distinct().Count());
+    }
+
+    [Theory]
+    [InlineData(FewSeeds)]
+    public async Task A_seed_gives_the_same_trace_in_another_process(int seeds) =>
+        Assert.Equal(Hashes(fixedSeeds.Results, seeds), await HashesOfProcessAsync(seeds));
+
+    [Theory]
+    [InlineData(3)]
+    public async Task A_run_with_all_that_its_seed_chose_written_out_is_the_same_run(ulong seed)
+    {
+        var chosen = fixedSeeds.Results[seed];
+        var given = await ExecuteAsync(new SimulationOptions
+        {
+            Seed = seed,
+            Faults = chosen.Plan.Faults,
+            Nodes = chosen.Plan.NodeOptions.Members.Length,
+            Clients = chosen.Plan.Clients,
+            Operations = chosen.Plan.Operations,
+        });
+
+        Assert.Equal(chosen.TraceHash, given.TraceHash);
     }
 
     [Fact]
@@ -56,14 +66,14 @@ public sealed class DeterminismTests(FixedSeeds fixedSeeds)
 
     private static Task<SimulationResult> ExecuteAsync(SimulationOptions options) => WorldThread.Start(() => SimulationRun.Execute(options));
 
-    private static SortedDictionary<ulong, ulong> Hashes(SortedDictionary<ulong, SimulationResult> results) =>
-        new(results.Take(Seeds).ToDictionary(static result => result.Key, static result => result.Value.TraceHash));
+    private static SortedDictionary<ulong, ulong> Hashes(SortedDictionary<ulong, SimulationResult> results, int seeds) =>
+        new(results.Take(seeds).ToDictionary(static result => result.Key, static result => result.Value.TraceHash));
 
     /// <summary>Hashes of strings and of types differ between processes: what depends on them shows here.</summary>
-    private static async Task<SortedDictionary<ulong, ulong>> HashesOfProcessAsync()
+    private static async Task<SortedDictionary<ulong, ulong>> HashesOfProcessAsync(int seeds)
     {
         var program = typeof(SimulationRun).Assembly.Location;
-        var child = new ChildProgram("dotnet", program, "--seed", "1", "--runs", $"{Seeds}", "--hashes") { Timeout = WholeRuns.Patience };
+        var child = new ChildProgram("dotnet", program, "--seed", "1", "--runs", $"{seeds}", "--hashes") { Timeout = WholeRuns.Patience };
         var (code, output, error) = await child.RunAsync();
         // A broken promise is another test's matter.
         Assert.True(code is 0 or 1, error);

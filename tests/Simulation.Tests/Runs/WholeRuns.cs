@@ -4,6 +4,6 @@ namespace OrleansKv.Simulation.Tests.Runs;
 [CollectionDefinition(nameof(WholeRuns))]
 public sealed class WholeRuns : ICollectionFixture<FixedSeeds>
 {
-    /// <summary>For a simulator in a process of its own. It has the lowest priority, and may wait until all other tests have ended.</summary>
+    /// <summary>For a simulator in a process of its own. It has the lowest priority, so it may wait for all other tests.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromHours(2);
 }
