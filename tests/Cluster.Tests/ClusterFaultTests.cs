@@ -13,6 +13,7 @@ public class ClusterFaultTests(ProcessCluster cluster) : IAsyncLifetime
     public Task DisposeAsync() => Task.CompletedTask;
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task A_silo_that_is_killed_costs_no_request_at_the_others_and_no_write()
     {
         await using var load = Load.Start(OthersThan(5));

@@ -11,7 +11,7 @@ public sealed class LinearizableTests(ITestOutputHelper output) : NetworkTest(ou
     internal static DrillSettings OneOfEachFault { get; } = SettingsOf(seconds: 0) with { StepTime = TimeSpan.FromSeconds(4) };
 
     [NetworkFact]
-    [Trait("Part", "slow"), Trait("Part", "real")]
+    [Trait("Part", "slow")]
     public Task Calls_are_linearizable_under_one_fault_of_each_kind() =>
         CheckAsync(OneOfEachFault with { Connections = 10, Names = 20 }, isTimed: false);
 

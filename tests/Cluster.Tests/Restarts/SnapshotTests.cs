@@ -9,7 +9,6 @@ public sealed class SnapshotTests(ITestOutputHelper output) : ServedClusterTest(
     private static readonly string[] Buckets = ["linearizable", "strong"];
 
     [Fact]
-    [Trait("Part", "real")]
     public async Task A_node_whose_files_went_back_in_place_counts_for_nothing_until_it_is_refilled()
     {
         var (a, b, c) = (Nodes[0], Nodes[1], Nodes[2]);

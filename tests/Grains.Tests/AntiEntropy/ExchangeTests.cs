@@ -23,6 +23,7 @@ public sealed class ExchangeTests(ITestOutputHelper output)
     }
 
     [Theory]
+    [Trait("Part", "slow")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_hundred_differing_keys_of_a_hundred_thousand_cost_little_more_than_their_versions(bool isBehind)

@@ -115,10 +115,12 @@ public sealed class RingPropertiesTests
     public void A_join_moves_little_more_than_the_joining_nodes_share() => CheckMovement(cluster => cluster.AfterJoin(), averageOfEach: true);
 
     [Fact]
+    [Trait("Part", "slow")]
     public void A_leave_moves_little_more_than_the_leaving_nodes_share() => CheckMovement(cluster => cluster.AfterLeave(), averageOfEach: true);
 
     // A node that already holds all it may hold changes by next to nothing, so single ratios say little: the average is that of all changes together.
     [Fact]
+    [Trait("Part", "slow")]
     public void A_changed_weight_moves_little_more_than_what_the_node_gains_or_loses() =>
         CheckMovement(cluster => cluster.AfterReweighting(), averageOfEach: false);
 

@@ -102,6 +102,7 @@ public sealed partial class ObservabilityTests(RunningCluster cluster)
 
     /// <summary>An alert is told of the first event of each kind: its series was there at 0.</summary>
     [Fact]
+    [Trait("Part", "slow")]
     public async Task Each_alert_comes_when_it_should() =>
         await new ChildProgram("promtool", "test", "rules", RepositoryFiles.PathOf($"{Folder}/alerts.test.yaml")).SucceedAsync();
 

@@ -43,6 +43,7 @@ public sealed partial class SecuredProcessesTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Part", "slow")]
     public Task The_samples_work_against_processes_with_the_settings_of_the_compose_file() =>
         RunSamplesAsync(index => SettingsOf(index, OfCompose));
 

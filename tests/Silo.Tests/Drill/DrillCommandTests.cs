@@ -123,6 +123,7 @@ public sealed class DrillCommandTests
     }
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task A_drill_that_is_broken_off_ends_its_cluster_and_says_so()
     {
         using var stop = new CancellationTokenSource();

@@ -43,6 +43,7 @@ public sealed class FaultControlTests(FaultControlTests.RunningCluster running) 
     }
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task A_paused_node_can_be_killed_and_wiped_and_is_well_when_it_comes_back()
     {
         await WaitUntilWholeAsync();
@@ -94,6 +95,7 @@ public sealed class FaultControlTests(FaultControlTests.RunningCluster running) 
     });
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task A_cluster_stops_in_order_while_a_node_is_paused_and_another_one_cut_off()
     {
         using var data = new DataDirectory();

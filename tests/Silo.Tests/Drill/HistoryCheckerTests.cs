@@ -102,6 +102,7 @@ public sealed class HistoryCheckerTests
     }
 
     [Theory]
+    [Trait("Part", "slow")]
     [InlineData("Read Increment")]
     [InlineData("Read Put Put Delete Touch")]
     public async Task A_long_history_with_many_unknown_outcomes_is_judged_soon(string mix)

@@ -32,7 +32,6 @@ public sealed class IndexFileTests : IAsyncLifetime, IDisposable
     public void Dispose() => _data.Dispose();
 
     [Fact]
-    [Trait("Part", "real")]
     public async Task Index_files_that_are_deleted_cut_short_or_flipped_change_no_answer()
     {
         // The first two leave the rows that a start reads whole, so that a request meets the damage.

@@ -17,6 +17,7 @@ public sealed partial class KillTests(PostgresServer postgres) : IClassFixture<P
     public void Dispose() => _data.Dispose();
 
     [Fact]
+    [Trait("Part", "slow")]
     public Task Every_acknowledged_put_reads_back_after_a_kill_of_nodes_with_log_stores() =>
         KillAgainAndAgainAsync(() => Start("--data", _data.Info.FullName));
 

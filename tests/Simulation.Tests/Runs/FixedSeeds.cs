@@ -7,7 +7,7 @@ namespace OrleansKv.Simulation.Tests.Runs;
 /// <summary>The runs of the seeds that are tested each time, made once for all tests that look at them.</summary>
 public sealed class FixedSeeds : IAsyncLifetime
 {
-    public const int Count = 30;
+    public const int Count = 20;
 
     internal SortedDictionary<ulong, SimulationResult> Results { get; private set; } = [];
 

@@ -18,6 +18,7 @@ public sealed class PlanTimeTests
     private static readonly TimeSpan Tolerance = TimeSpan.FromSeconds(3);
 
     [Theory]
+    [Trait("Part", "slow")]
     [InlineData(RingChangeKind.Join, "n6", 6_000)]
     [InlineData(RingChangeKind.Leave, "n5", 6_000)]
     [InlineData(RingChangeKind.Leave, "n5", 0)]

@@ -18,6 +18,7 @@ public sealed class ReplicationRunTests
 
     /// <summary>In this seed a node restarts on a damaged disk, and gets a client's write before its peers tell it of the copy.</summary>
     [Fact]
+    [Trait("Part", "slow")]
     public async Task A_node_that_has_forgotten_a_read_only_copy_takes_no_write_to_it() => Assert.Empty((await RunAsync(673)).Violations);
 
     [Theory]

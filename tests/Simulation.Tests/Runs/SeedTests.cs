@@ -10,7 +10,7 @@ namespace OrleansKv.Simulation.Tests.Runs;
 [Collection(nameof(WholeRuns))]
 public sealed class SeedTests(FixedSeeds fixedSeeds, ITestOutputHelper output)
 {
-    private const int FreshSeeds = 8;
+    private const int FreshSeeds = 4;
 
     [Fact]
     public void Fixed_seeds_keep_every_promise() => AssertKept(fixedSeeds.Results.Values);

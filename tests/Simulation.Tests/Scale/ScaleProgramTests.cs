@@ -10,6 +10,7 @@ public sealed class ScaleProgramTests
     private const int MachineCells = 5;
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task Two_tables_have_a_row_for_each_size_and_are_the_same_for_the_same_seed_but_for_times_and_memory()
     {
         var (code, output, _) = await RunAsync("--sizes", "2", "4", "--load-bounds", "1.1", "1.25", "--digests", "64");

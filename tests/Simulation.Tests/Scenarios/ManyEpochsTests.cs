@@ -11,6 +11,7 @@ public sealed class ManyEpochsTests
     private static readonly PutRequest Put = Scenario.Put("b", 0);
 
     [Theory]
+    [Trait("Part", "slow")]
     [InlineData(1, true)]
     [InlineData(20, false)]
     [InlineData(20, true)]

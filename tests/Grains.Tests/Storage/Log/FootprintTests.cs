@@ -24,6 +24,7 @@ public sealed class FootprintTests
     }
 
     [Fact]
+    [Trait("Part", "slow")]
     public async Task Removed_keys_leave_the_index_at_once_and_the_disk_when_removals_have_ended()
     {
         await using (var store = await LogStores.OpenAsync(_directory, Options with { SnapshotAfterBytes = 4096 }))
