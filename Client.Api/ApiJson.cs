@@ -56,6 +56,8 @@ namespace OrleansKv.Client.Api;
 [JsonSerializable(typeof(AccessKeyDocument))]
 [JsonSerializable(typeof(AccessKeysDocument))]
 [JsonSerializable(typeof(HotKeysDocument))]
+[JsonSerializable(typeof(Traffic.TopView))]
+[JsonSerializable(typeof(Audit.AuditView))]
 internal sealed partial class ApiJson : JsonSerializerContext;
 
 /// <summary>Writes a value as the API spells it. The API only writes these documents, so reading is refused.</summary>

@@ -13,6 +13,9 @@ internal sealed class FrontDoorAdmission(ApiOptions options)
     /// <summary>Readers of change feeds have bounds of their own, so that idle and slow ones keep no writer out.</summary>
     private readonly WorkUnderWay _watchers = new(options.MaxWatchers, options.MaxValueBytesInFlight);
 
+    /// <summary>The last places are kept for modest clients and for administration.</summary>
+    public bool IsCrowded => _requests.Pieces > options.MaxConcurrentRequests - (options.MaxConcurrentRequests / 16);
+
     /// <summary>Lets a request in, which must <see cref="Leave"/>; false when as many as may be are under way.</summary>
     public bool TryEnter() => _requests.TryBegin() || Refuse("requests");
 

@@ -76,6 +76,8 @@ internal sealed class ClusterGrains(IGrainFactory grains, Lanes lanes)
     /// <exception cref="ClusterUnavailableException">No silo of the cluster hosts it yet.</exception>
     public IAccessGrain Access => At<IAccessGrain>(lanes.First());
 
+    public IKeyLimitsGrain KeyLimits => At<IKeyLimitsGrain>(lanes.First());
+
     public IReplicationGrain Replication => At<IReplicationGrain>(lanes.Next());
 
     public Scrub.IClusterScrubGrain Scrub => At<Scrub.IClusterScrubGrain>(lanes.Next());

@@ -48,6 +48,10 @@ public static class KvApiEndpointRouteBuilderExtensions
         MapAdmin(DrainEndpoints.Path, Post, drains.DrainAsync);
         MapAdmin(DrainEndpoints.Path, Delete, drains.UndoAsync);
 
+        var traffic = routes.ServiceProvider.GetRequiredService<TrafficEndpoints>();
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/top", Get, traffic.GetTopAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/audit", Get, traffic.GetAuditAsync);
+
         var repair = routes.ServiceProvider.GetRequiredService<RepairEndpoints>();
         MapAdmin("/v1/cluster/repair", Get, repair.GetAsync);
         Map(AccessNeed.AdministerCluster, "/v1/cluster/repair", Post, repair.StartAsync);
@@ -109,6 +113,7 @@ public static class KvApiEndpointRouteBuilderExtensions
         MapAdmin("/v1/keys", Get, keys.ListAsync);
         MapAdmin("/v1/keys", Post, keys.AddAsync);
         MapAdmin("/v1/keys/{id}", Delete, keys.WithdrawAsync);
+        MapAdmin("/v1/keys/{id}/limits", Put, keys.SetLimitsAsync);
         Map(AccessNeed.AdministerCluster, "/v1/cluster/hot", Get, routes.ServiceProvider.GetRequiredService<HotKeysEndpoint>().GetAsync);
 
         Map(AccessNeed.Nothing, KvDocument.Path, Get, routes.ServiceProvider.GetRequiredService<KvDocument>().GetAsync);

@@ -78,7 +78,7 @@ public static class KvApiServiceCollectionExtensions
         services.AddSingleton<ProblemWriter>();
         services.AddSingleton<JsonBody>();
         ApiMeter.Start();
-        services.AddSingleton<FrontDoorAdmission>();
+        services.AddSingleton<FrontDoorAdmission>().AddSingleton<DoorQueue>();
         services.TryAddSingleton(provider => new Lanes(1, TimeSpan.Zero, provider.GetRequiredService<TimeProvider>()));
         services.TryAddSingleton<ClusterGrains>();
         services.TryAddSingleton<ICoordinators, OwnCoordinator>();
@@ -96,7 +96,7 @@ public static class KvApiServiceCollectionExtensions
         services.AddSingleton<ChangesEndpoint>();
         services.AddSingleton<ListEndpoints>();
         services.AddSingleton<ClusterEndpoints>();
-        services.AddSingleton<DrainEndpoints>();
+        services.AddSingleton<DrainEndpoints>().AddSingleton<TrafficEndpoints>();
         services.AddSingleton<RepairEndpoints>().AddSingleton<ScrubEndpoints>();
         services.AddSingleton<BackupEndpoints>();
         services.AddSingleton<RestoreEndpoint>();

@@ -13,7 +13,7 @@ namespace OrleansKv.Client.Api.Import;
 
 /// <summary>Serves an import from Redis. A bulk write would not do: it has no NUL in keys, no exact expiry and no large values.</summary>
 internal sealed class ImportEndpoints(
-    ClusterGrains grains, FrontDoorAdmission admission, ClientLimits limits, JsonBody body, ProblemWriter problems)
+    ClusterGrains grains, FrontDoorAdmission admission, ClientLimits limits, JsonBody body, DoorQueue queue, ProblemWriter problems)
 {
     /// <summary>Room for the largest value that a node can be set to take, in base64.</summary>
     internal const int MaxBytes = 86 << 20;
@@ -36,6 +36,12 @@ internal sealed class ImportEndpoints(
         var keys = document.Keys.TakeWhile((_, i) => i == 0 || budget is null || limits.WaitOf(budget) is null).Select(static key =>
             new ImportedKey(key.Key, ImmutableCollectionsMarshal.AsImmutableArray(key.Value), key.ContentType, key.ExpiresAt));
         var batch = new ImportBatch([.. keys], document.IfAbsent);
+        await queue.RunAsync(
+            context, ("import", new(document.Bucket, "")), bytes.Length, batch.Keys.Length, _ => StoreAsync(context, document, batch));
+    }
+
+    private async Task StoreAsync(HttpContext context, ImportDocument document, ImportBatch batch)
+    {
         var (error, statuses) = await grains.Import.StoreAsync(document.Bucket, batch);
         var results = document.Keys.Select((_, i) => EnumText.Of(statuses.ElementAtOrDefault(i)));
         await (error is null

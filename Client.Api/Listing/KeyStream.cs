@@ -60,7 +60,7 @@ internal sealed class KeyStream(ICoordinators coordinators, FrontDoorAdmission a
         var unread = page.Unread.ToList();
         while (page.Next is not null)
         {
-            var next = GetInTimeAsync(request with { After = page.Next }, query, context.RequestAborted);
+            var next = GetInTurnAsync(context, page, request with { After = page.Next }, query);
             await Task.WhenAll(next, WriteAsync(context, page, query.WithValues == true));
             page = await next;
             unread.AddRange(page.Unread);
@@ -68,6 +68,7 @@ internal sealed class KeyStream(ICoordinators coordinators, FrontDoorAdmission a
                 throw new ClusterUnavailableException(
                     $"A list of keys could not be completed: more than {MostUnread} values cannot be read.", null);
         }
+        Charge(context, page);
         await WriteAsync(context, page, query.WithValues == true);
         await WriteLinesAsync(context, unread, WriteUnread);
     }
@@ -83,6 +84,7 @@ internal sealed class KeyStream(ICoordinators coordinators, FrontDoorAdmission a
             return;
         }
 
+        DoorQueue.TicketOf(context)?.Charge(rows: page.Keys.Length);
         var bytes = page.Keys.Sum(static listed => listed.ValueBytes());
         using var room = await WaitForRoomAsync(bytes, context.RequestAborted);
         limits.Spend(context.Features.Get<ClientBudget>(), bytes);
@@ -102,6 +104,17 @@ internal sealed class KeyStream(ICoordinators coordinators, FrontDoorAdmission a
             json.WriteEndObject();
         }
         await JsonText.SendAsync(context, body.WrittenMemory, "application/json");
+    }
+
+    private static void Charge(HttpContext context, StreamPage page) =>
+        DoorQueue.TicketOf(context)?.Charge(page.Keys.Sum(static listed => listed.ValueBytes()), rows: page.Keys.Length);
+
+    /// <summary>Each page waits for admission like a request of its own.</summary>
+    private async Task<StreamPage> GetInTurnAsync(HttpContext context, StreamPage before, KeyListRequest request, ListQuery query)
+    {
+        Charge(context, before);
+        if (DoorQueue.TicketOf(context) is { } ticket) await ticket.AgainAsync(context.RequestAborted);
+        return await GetInTimeAsync(request, query, context.RequestAborted);
     }
 
     /// <summary>Tries again until there is a page.</summary>

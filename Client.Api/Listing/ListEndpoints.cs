@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Serialization;
+using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Client.Api.Objects;
 using OrleansKv.Client.Api.Problems;
@@ -51,6 +52,7 @@ internal sealed class ListEndpoints(ICoordinators coordinators, KeyStream stream
         var page = await coordinators.AskAsync((IListingGrain lists, CancellationToken token) => lists.ListKeysAsync(request, token),
             context.RequestAborted);
         context.Response.Headers.Vary = "Accept";
+        DoorQueue.TicketOf(context)?.Charge(rows: page.Error is null ? page.Names.Length : 0);
         if (page.Error is not null)
             await problems.WriteAsync(context, page.Error);
         else

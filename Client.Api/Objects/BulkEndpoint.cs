@@ -22,7 +22,7 @@ internal sealed class BulkEndpoint(
     public async Task PostAsync(HttpContext context)
     {
         var (request, budget) = (context.Request, context.Features.Get<ClientBudget>());
-        var (bucket, query) = (RawPath.Of(context).GetBucket(), ObjectQuery.Parse(request.QueryString.Value, Parameters));
+        var (bucket, query) = (RawPath.Of(context).GetBucket(), ObjectQuery.Of(context, Parameters));
         RequestHeaders.CheckDocument(request.Headers, "a bulk write");
         if (request.Headers.ContainsKey(HeaderNames.IdempotencyKey))
             throw new BadInputException("Idempotency-Key is not supported for a bulk write. Give each put an idempotencyKey.");
@@ -56,6 +56,7 @@ internal sealed class BulkEndpoint(
             limits.Spend(budget, bytes);
         }
 
+        DoorQueue.TicketOf(context)?.Charge(keys: admitted.Count);
         var isMinimal = request.Headers.GetCommaSeparatedValues("Prefer").Contains("return=minimal", StringComparer.OrdinalIgnoreCase);
         var result = await coordinators.PutManyAsync(
             new BulkRequest(bucket, admitted.DrainToImmutable(), query.Quorum, query.Timeout, query.Sloppy, isMinimal),

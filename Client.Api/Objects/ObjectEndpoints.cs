@@ -281,7 +281,7 @@ internal sealed class ObjectEndpoints(
     }
 
     private static (ObjectKey Key, ObjectQuery Query) TargetOf(HttpContext context, string[] parameters) =>
-        (RawPath.Of(context).GetKey(), ObjectQuery.Parse(context.Request.QueryString.Value, parameters));
+        (RawPath.Of(context).GetKey(), ObjectQuery.Of(context, parameters));
 
     private void Spend(HttpContext context, long bytes) => limits.Spend(context.Features.Get<ClientBudget>(), bytes);
 

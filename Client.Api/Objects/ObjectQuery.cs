@@ -1,4 +1,5 @@
 using System.Globalization;
+using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Routing;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
@@ -44,6 +45,21 @@ internal readonly record struct ObjectQuery(
         return query is { Part: not null, Sibling: not null }
             ? throw new BadInputException("sibling cannot be combined with field, contains or count.")
             : query;
+    }
+
+    /// <summary>The time-out alone. Null if the query has none, or a malformed one.</summary>
+    public static TimeSpan? TimeoutOf(string? text)
+    {
+        for (var reader = new QueryReader(text); reader.Read();)
+            if (reader.Name is "timeout" && TryParseTimeout(reader.Value, out var timeout)) return timeout;
+        return null;
+    }
+
+    /// <summary>Reads a request's query. Its time-out is what is left after the wait for admission.</summary>
+    public static ObjectQuery Of(HttpContext context, string[] known)
+    {
+        var query = Parse(context.Request.QueryString.Value, known);
+        return query with { Timeout = DoorQueue.LeftOf(context, query.Timeout) };
     }
 
     /// <summary>Null for a text that is no time to live.</summary>

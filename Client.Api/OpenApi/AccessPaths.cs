@@ -27,6 +27,7 @@ internal static class AccessPaths
             [InPath("id", "The key's id.", maxLength: 64)],
             [(204, Bare("It is not taken any more."))],
             [.. Quorum, ProblemKind.StoreFull, ProblemKind.AccessKeyNotFound, ProblemKind.AccessKeyRefused])))),
+        ("/v1/keys/{id}/limits", Path((HttpMethod.Put, SetLimits(operations, options)))),
         ("/v1/cluster/hot", Path((HttpMethod.Get, operations.Operation(
             "getHotKeys",
             "Counts for some seconds which keys are requested most at this front door.",
@@ -45,6 +46,7 @@ internal static class AccessPaths
             ("rights", Array(Choice("A right.", RightNames.Names))))),
         ("NewAccessKey", New(document)),
         ("AccessKey", Key(document)),
+        ("AccessKeyLimits", Limits()),
         ("AccessKeys", Object(("keys", Array(Reference("AccessKey", document))))),
         ("HotKeys", Object(
             ("seconds", Whole("How long was counted.")),
@@ -72,6 +74,30 @@ internal static class AccessPaths
         return add;
     }
 
+    private static OpenApiOperation SetLimits(OperationBuilder operations, ApiOptions options)
+    {
+        var set = operations.Operation(
+            "setAccessKeyLimits",
+            "Replaces what an access key may send and get in a second.",
+            [InPath("id", "The key's id.", maxLength: 64)],
+            [(200, operations.Json("The key.", "AccessKey"))],
+            [
+                .. Quorum, ProblemKind.RequestTimeout, ProblemKind.AccessKeyRefused, ProblemKind.AccessKeyNotFound,
+                ProblemKind.ValueTooLarge, ProblemKind.UnsupportedMediaType, ProblemKind.StoreFull,
+            ]);
+        set.RequestBody = operations.JsonBody("AccessKeyLimits", options.MaxDocumentBytes);
+        return set;
+    }
+
+    private static OpenApiSchema Limits()
+    {
+        var schema = Object(
+            ("requestsPerSecond", Nullable(Whole("At each door; at least 1. Null, or left out: no limit."))),
+            ("bytesPerSecond", Nullable(Whole("Of values, at each door; at least 1024. Null, or left out: no limit."))));
+        (schema.Required, schema.AdditionalPropertiesAllowed) = (null, false);
+        return schema;
+    }
+
     private static OpenApiSchema New(OpenApiDocument document)
     {
         var schema = Object(("name", Text("What people call it.")), ("grants", Array(Reference("AccessGrant", document))));
@@ -89,6 +115,7 @@ internal static class AccessPaths
             ("expiresAt", Nullable(Text("From when on it is not taken any more; null: never.", "date-time"))),
             ("grants", Array(Reference("AccessGrant", document))));
         schema.Properties!["key"] = Text("The key itself, in the answer to its making alone.");
+        schema.Properties["limits"] = Reference("AccessKeyLimits", document);
         return schema;
     }
 }

@@ -47,6 +47,7 @@ internal static class DocumentSchemas
         .. RepairSchemas.All(document),
         .. PlanSchemas.All(document),
         .. AccessPaths.Schemas(document),
+        .. TrafficPaths.Schemas(document),
         .. ReplicationPaths.Schemas(),
     ];
 

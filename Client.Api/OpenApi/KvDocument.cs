@@ -51,7 +51,7 @@ internal sealed class KvDocument(ApiOptions options)
         foreach (var (path, item) in ObjectPaths.All(operations, options).Concat(ResourcePaths.All(operations, options)).Concat(ListPaths.All(operations)).Concat(RepairPaths.All(operations)).Concat(PlanPaths.All(operations, options))
             .Concat(TransactionPaths.All(operations))
             .Concat(BackupPaths.All(operations))
-            .Concat(ImportPaths.All(operations))
+            .Concat(ImportPaths.All(operations)).Concat(TrafficPaths.All(operations))
             .Concat(AccessPaths.All(operations, options)).Concat(ReplicationPaths.All(operations)))
             document.Paths[path] = item;
         return document;

@@ -14,8 +14,8 @@ namespace OrleansKv.Client.Api.Routing;
 /// Runs each request of the API: refuses overload and forged requests of browsers, and turns failures into problem details.
 /// </summary>
 internal sealed class FrontDoor(
-    FrontDoorAdmission admission, AccessGate gate, HotKeys hot, BrowserGuard browsers, ProblemWriter problems, ILogger<FrontDoor> logger,
-    ILocalSiloDetails? silo = null)
+    FrontDoorAdmission admission, AccessGate gate, DoorQueue queue, HotKeys hot, BrowserGuard browsers, ProblemWriter problems,
+    ILogger<FrontDoor> logger, ILocalSiloDetails? silo = null)
 {
     /// <summary>The client went away: nobody reads this status, it only shows in access logs.</summary>
     private const int ClientClosedRequest = 499;
@@ -70,14 +70,14 @@ internal sealed class FrontDoor(
             await problems.WriteAsync(context, bad.Kind, bad.Message);
         }
 
-        Task HandleAsync(ClientBudget? budget)
+        Task HandleAsync(Admission admitted)
         {
-            if (budget is not null) context.Features.Set(budget);
+            if (admitted.Budget is { } budget) context.Features.Set(budget);
             if (_node is not null) context.Response.Headers[HeaderNames.Node] = _node;
             if (hot.IsCounting && RawPath.Of(context) is { Route: RawRoute.Object or RawRoute.Touch } path
                 && path.TryGetKey(out var key, out _))
                 hot.Note(key);
-            return handler(context);
+            return queue.RunAsync(context, request.Needed, admitted.Key, handler);
         }
     }
 
@@ -165,6 +165,8 @@ internal sealed class FrontDoor(
                 return problems.WriteAsync(context, KindOf(bad), bad.Message);
             case AccessRefusedException refused:
                 return DenyAsync(context, Denial.Of(refused));
+            case TypeLoadException:
+                return problems.RefuseForNowAsync(context, "The node runs an earlier release, which lacks this. Upgrade all nodes first.");
             case ClusterUnavailableException or OrleansException or TimeoutException or OperationCanceledException:
                 logger.ClusterUnavailable(exception, ProblemWriter.TraceIdOf(context));
                 return problems.WriteAsync(context, ProblemKind.ClusterUnavailable,

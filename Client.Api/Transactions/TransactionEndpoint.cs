@@ -14,7 +14,7 @@ namespace OrleansKv.Client.Api.Transactions;
 /// <summary>Runs a transaction, and answers with a result for each operation. The node checks the rights on each bucket.</summary>
 internal sealed class TransactionEndpoint(
     ICoordinators coordinators, ApiOptions options, FrontDoorAdmission admission, ClientLimits limits, HotKeys hot, JsonBody body,
-    ProblemWriter problems)
+    DoorQueue queue, ProblemWriter problems)
 {
     public const string Path = "/v1/transactions";
 
@@ -34,6 +34,14 @@ internal sealed class TransactionEndpoint(
         var request = new TransactionRequest(await ReadAsync(context, room, budget)) { Timeout = query.Timeout, IdempotencyKey = id };
         // Each operation counts as a request. The gate has counted the first one.
         if (budget is not null) limits.SpendRequests(budget, request.Operations.Length - 1);
+        if (request.Operations.IsEmpty) await RunAsync(context, request, room);
+        else await queue.RunAsync(context, ("transaction", request.Operations[0].Key), room.Bytes, request.Operations.Length, Admitted);
+
+        Task Admitted(HttpContext _) => RunAsync(context, request with { Timeout = DoorQueue.LeftOf(context, request.Timeout) }, room);
+    }
+
+    private async Task RunAsync(HttpContext context, TransactionRequest request, GrowingRoom room)
+    {
         var result = CheckValues(request) ?? await coordinators.TransactAsync(request, context.RequestAborted);
         if (result.Error is null or { Code: KvErrorCode.PreconditionFailed })
             foreach (var operation in request.Operations) hot.Note(operation.Key);
@@ -51,7 +59,7 @@ internal sealed class TransactionEndpoint(
         // A commit cannot be refused any more. Its answer keeps later requests out instead.
         if (request.Writes()) room.Force(answer.Length);
         else if (!room.TryResize(answer.Length)) throw new BadInputException(NoRoom, ProblemKind.Overloaded);
-        limits.Spend(budget, answer.Length);
+        limits.Spend(context.Features.Get<ClientBudget>(), answer.Length);
         await JsonText.SendAsync(context, answer, "application/json");
     }
 

@@ -26,6 +26,15 @@ public interface IAccessGrain : IGrainWithIntegerKey
     ValueTask<AccessReply> WithdrawAsync(string id);
 }
 
+/// <summary>The same grain, for the limits of keys.</summary>
+[Alias("kv.IKeyLimitsGrain")]
+internal interface IKeyLimitsGrain : IGrainWithIntegerKey
+{
+    /// <summary>Replaces a key's limits. All nodes that can be reached know them when this returns.</summary>
+    [Alias("SetLimits"), AllowClients(AccessNeed.AdministerCluster)]
+    ValueTask<AccessReply> SetLimitsAsync(string id, KeyLimits limits);
+}
+
 /// <summary>The text of a key that somebody has shown. It is in no log: whoever prints a call prints its arguments.</summary>
 /// <param name="Text">The text.</param>
 [GenerateSerializer, Immutable, Alias("kv.PresentedKey")]

@@ -1,4 +1,5 @@
 using System.Net;
+using OrleansKv.Traffic;
 
 namespace OrleansKv.Access;
 
@@ -16,18 +17,18 @@ internal interface IAccessAnswers
 /// The way in for every protocol: checks a request's rate limit and access key, then runs it. The key goes along with its calls of grains,
 /// where the nodes check the details.
 /// </summary>
-internal sealed class AccessGate(IAccessAnswers answers, ClientLimits limits)
+internal sealed class AccessGate(IAccessAnswers answers, ClientLimits limits, AdmissionControl? traffic = null)
 {
     /// <summary>Runs a request and returns null, or returns why it did not run.</summary>
     /// <param name="request">Who asks for what.</param>
-    /// <param name="run">Runs it. Gets the budget for <see cref="ClientLimits.Spend"/>, which is null without limits.</param>
+    /// <param name="run">Runs it. Gets the client's key, and its budget for <see cref="ClientLimits.Spend"/>.</param>
     /// <param name="cancellationToken">Ends the wait for the cluster.</param>
-    public async ValueTask<Denial?> RunAsync(ClientRequest request, Func<ClientBudget?, Task> run, CancellationToken cancellationToken)
+    public async ValueTask<Denial?> RunAsync(ClientRequest request, Func<Admission, Task> run, CancellationToken cancellationToken)
     {
-        var (denial, key, budget) = await AdmitAsync(request, isCounted: true, cancellationToken);
-        if (denial is not null) return denial;
-        if (key is not null) RequestContext.Set(PresentedKey.ContextName, request.AccessKey!);
-        await run(budget);
+        var admission = await AdmitAsync(request, isCounted: true, cancellationToken);
+        if (admission.Denial is not null) return admission.Denial;
+        if (admission.Key is not null) RequestContext.Set(PresentedKey.ContextName, request.AccessKey!);
+        await run(admission);
         return null;
     }
 
@@ -36,11 +37,23 @@ internal sealed class AccessGate(IAccessAnswers answers, ClientLimits limits)
     {
         var text = request.AccessKey is { Length: > 0 and <= AccessKeyText.MaxLength } ? request.AccessKey : null;
         // The limit comes first, and an unknown key counts against the address. So guessing keys cannot load the nodes.
-        var budget = limits.AreOn ? limits.BudgetOf(answers.KeyOf(text)?.Id, request.Address) : null;
-        if (isCounted && budget is not null && limits.WaitOf(budget) is { } wait) return new(Denial.RateLimited with { RetryAfter = wait });
+        var (denial, _, budget) = limits.AreOn ? Limit(request, answers.KeyOf(text), isCounted) : default;
+        if (denial is not null) return new(denial);
 
         var answer = await answers.FindAsync(text, cancellationToken);
-        return new(request.Needed.Check(answer), answer.State == AccessState.On ? answer.Key : null, budget);
+        var key = answer.State == AccessState.On ? answer.Key : null;
+        if (budget is null && key?.Limits is not null) (denial, _, budget) = Limit(request, key, isCounted);
+        return new(denial ?? request.Needed.Check(answer), key, budget);
+    }
+
+    private Admission Limit(ClientRequest request, AccessKey? key, bool isCounted)
+    {
+        var budget = limits.BudgetOf(key?.Id, request.Address, key?.Limits);
+        // An administrator must be able to raise a limit that its own key has used up.
+        var isExempt = key?.Limits is not null && request.Needed.Need == AccessNeed.AdministerCluster && key.Allows(request.Needed.Need, null);
+        if (!isCounted || isExempt || limits.WaitOf(budget) is not { } wait) return new(null, key, budget);
+        traffic?.CountRefusal(Requester.Of(key, request.Address), request.Needed.Buckets is [{ } bucket, ..] ? bucket : "");
+        return new(Denial.RateLimited with { RetryAfter = wait });
     }
 }
 

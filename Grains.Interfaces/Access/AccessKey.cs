@@ -1,10 +1,11 @@
 using System.Buffers;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Json.Serialization;
 
 namespace OrleansKv.Access;
 
-/// <summary>An access key as the cluster keeps it. Nothing of it ever changes but that it is withdrawn, for good.</summary>
+/// <summary>An access key as the cluster keeps it. Only its limits change, until it is withdrawn for good.</summary>
 /// <param name="Id">Its id, which is part of its text.</param>
 /// <param name="Name">What people call it.</param>
 /// <param name="Hash">The <see cref="AccessKeyText.HashOf"/> of its text; empty where it is shown.</param>
@@ -23,6 +24,10 @@ public sealed record AccessKey(
     [property: Id(5)] ImmutableArray<AccessGrant> Grants,
     [property: Id(6)] DateTimeOffset? WithdrawnAt = null)
 {
+    /// <summary>Null if it has none of its own.</summary>
+    [Id(7), JsonInclude, JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal KeyLimits? Limits { get; init; }
+
     /// <summary>Whether it is taken at a time.</summary>
     public bool IsInForce(DateTimeOffset now) => WithdrawnAt is null && !(ExpiresAt <= now);
 

@@ -23,7 +23,20 @@ internal sealed class ClientLimits(int requestsPerSecond, long bytesPerSecond, T
     /// <summary>A client's budget.</summary>
     /// <param name="key">The id of its access key; null: it has none.</param>
     /// <param name="address">Its address.</param>
-    public ClientBudget BudgetOf(string? key, IPAddress? address)
+    /// <param name="own">The limits of its key. The lower of those and the settings' applies.</param>
+    public ClientBudget BudgetOf(string? key, IPAddress? address, KeyLimits? own = null)
+    {
+        var budget = Find(key, address);
+        var rates = (Lower(requestsPerSecond, own?.RequestsPerSecond), Lower(bytesPerSecond, own?.BytesPerSecond));
+        if (budget.Rates == rates) return budget;
+        // A debt from a lower limit must not outlast it.
+        (budget.Rates, budget.RequestsUntil, budget.BytesUntil) = (rates, 0, 0);
+        return budget;
+
+        static long Lower(long setting, long? own) => own is not { } limit || (setting > 0 && setting < limit) ? setting : limit;
+    }
+
+    private ClientBudget Find(string? key, IPAddress? address)
     {
         var client = key ?? NameOf(address);
         if (_budgets.TryGetValue(client, out var budget))
@@ -41,14 +54,12 @@ internal sealed class ClientLimits(int requestsPerSecond, long bytesPerSecond, T
         var second = time.TimestampFrequency;
         if (WaitForBytesOf(budget) is { } wait)
             return wait;
-        return requestsPerSecond > 0
-            ? Take(ref budget.RequestsUntil, second / requestsPerSecond, now, now + second)
-            : null;
+        return budget.Rates.Requests is > 0 and var rate ? Take(ref budget.RequestsUntil, second / rate, now, now + second) : null;
     }
 
     /// <summary>How long a client has to wait because of the bytes that it has spent; null: not at all.</summary>
     public TimeSpan? WaitForBytesOf(ClientBudget budget) =>
-        bytesPerSecond > 0
+        budget.Rates.Bytes > 0
         && Interlocked.Read(ref budget.BytesUntil) - time.GetTimestamp() - time.TimestampFrequency is > 0 and var excess
             ? time.GetElapsedTime(0, excess)
             : null;
@@ -56,17 +67,17 @@ internal sealed class ClientLimits(int requestsPerSecond, long bytesPerSecond, T
     /// <summary>Takes bytes off the budget of a request's client, if it has one. They have gone their way already.</summary>
     public void Spend(ClientBudget? budget, long bytes)
     {
-        if (bytes <= 0 || bytesPerSecond == 0 || budget is null)
+        if (bytes <= 0 || budget?.Rates.Bytes is not (> 0 and var rate))
             return;
-        var cost = (long)((double)bytes / bytesPerSecond * time.TimestampFrequency);
+        var cost = (long)((double)bytes / rate * time.TimestampFrequency);
         Take(ref budget.BytesUntil, cost, time.GetTimestamp(), long.MaxValue);
     }
 
     /// <summary>Counts further requests that came with an admitted one. The client's next ones wait for them.</summary>
     public void SpendRequests(ClientBudget budget, int count)
     {
-        if (count <= 0 || requestsPerSecond == 0) return;
-        var cost = count * (time.TimestampFrequency / requestsPerSecond);
+        if (count <= 0 || budget.Rates.Requests is not (> 0 and var rate)) return;
+        var cost = count * (time.TimestampFrequency / rate);
         Take(ref budget.RequestsUntil, cost, time.GetTimestamp(), long.MaxValue);
     }
 
@@ -116,4 +127,20 @@ internal sealed class ClientBudget
 {
     public long RequestsUntil;
     public long BytesUntil;
+
+    /// <summary>What it may send in a second; 0: no limit.</summary>
+    public (long Requests, long Bytes) Rates { get; set; }
+}
+
+/// <summary>What an access key may send and get in a second, at each door. Null: no limit. The names of the properties are stored.</summary>
+[GenerateSerializer, Immutable, Alias("kv.KeyLimits")]
+internal sealed record KeyLimits([property: Id(0)] int? RequestsPerSecond = null, [property: Id(1)] long? BytesPerSecond = null)
+{
+    /// <summary>As with the setting for all clients.</summary>
+    public const int LeastBytes = 1_024;
+
+    /// <summary>Why they cannot be used; null if they can.</summary>
+    public string? Check() => RequestsPerSecond < 1 ? "requestsPerSecond must be at least 1, or null for no limit."
+        : BytesPerSecond < LeastBytes ? $"bytesPerSecond must be at least {LeastBytes}, or null for no limit."
+        : null;
 }

@@ -59,7 +59,15 @@ internal readonly record struct Finding(
 [GenerateSerializer, Immutable, Alias("kv.Vitals")]
 internal readonly record struct Vitals(
     [property: Id(0)] TimeSpan? Write, [property: Id(1)] TimeSpan? Read, [property: Id(2)] double DiskBytes,
-    [property: Id(3)] double Cores);
+    [property: Id(3)] double Cores)
+{
+    /// <summary>How long work waits at its log now.</summary>
+    [Id(4)]
+    public TimeSpan Backlog { get; init; }
+
+    [Id(5)]
+    public Traffic.FlowNews Flows { get; init; }
+}
 
 /// <summary>Why a node is sick.</summary>
 [GenerateSerializer, Alias("kv.Ailment")]

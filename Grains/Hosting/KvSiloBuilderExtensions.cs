@@ -6,6 +6,7 @@ using Orleans.Runtime.Hosting;
 using OrleansKv.Access;
 using OrleansKv.Access.Clients;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Audit;
 using OrleansKv.Backup;
 using OrleansKv.Catalog;
 using OrleansKv.Changes;
@@ -35,6 +36,7 @@ using OrleansKv.Storage.Postgres;
 using OrleansKv.Storage.States;
 using OrleansKv.Telemetry;
 using OrleansKv.Time;
+using OrleansKv.Traffic;
 using OrleansKv.Transactions;
 using OrleansKv.Transfer;
 using OrleansKv.Upgrade;
@@ -59,12 +61,14 @@ public static class KvSiloBuilderExtensions
             typeof(MembershipMetrics), typeof(ReplicaMetrics), typeof(CoordinationMetrics), typeof(ListMetrics), typeof(HandoffMetrics),
             typeof(AntiEntropyMetrics), typeof(ReapMetrics), typeof(ConsensusMetrics), typeof(DeletionMetrics), typeof(TransferMetrics),
             typeof(ChangeMetrics), typeof(ReplicationMetrics), typeof(CatalogMetrics), typeof(UsageMetrics), typeof(BackupMetrics),
-            typeof(TransactionMetrics), typeof(SweepMetrics), typeof(HealthMetrics), typeof(DiskMeter), typeof(ScrubMetrics));
+            typeof(TransactionMetrics), typeof(SweepMetrics), typeof(HealthMetrics), typeof(DiskMeter), typeof(ScrubMetrics),
+            typeof(TrafficMetrics));
         silo.Services.AddNode(options);
         silo.Services.AddCoordination(options);
         silo.Services.AddChanges(options.Changes);
         silo.Services.AddReplication(options.Replication);
         silo.Services.AddCatalog();
+        silo.Services.AddTraffic(options.Coordination);
         silo.Services.AddSparingLogs();
         silo.Configure<SiloMessagingOptions>(static messaging => messaging.MaxMessageBodySize = MessageSize.Most);
         ClientCalls.AddTo(silo);
@@ -103,6 +107,7 @@ public static class KvSiloBuilderExtensions
     private static Task StartGrainsAsync(IServiceProvider provider, CancellationToken cancellationToken)
     {
         var (grains, node) = (provider.GetRequiredService<IGrainFactory>(), NodeOf(provider));
+        TrafficMetrics.Nodes.Add(node, provider.GetRequiredService<AdmissionControl>());
         return Task.WhenAll(
             grains.GetGrain<IGossipGrain>(node).StartAsync().AsTask(),
             grains.GetGrain<ICheckupGrain>(node).StartAsync().AsTask(),
@@ -110,6 +115,7 @@ public static class KvSiloBuilderExtensions
             grains.GetGrain<IRingGrain>(node).GetTokensAsync().AsTask(),
             grains.GetGrain<IAntiEntropyGrain>(node).StartAsync().AsTask(),
             grains.GetGrain<IScrubGrain>(node).StartAsync().AsTask(),
+            grains.GetGrain<INodeAuditGrain>(node).StartAsync().AsTask(),
             grains.GetGrain<ISweepGrain>(node).StartAsync().AsTask(),
             grains.GetGrain<IReplicatorGrain>(node).StartAsync().AsTask(),
             grains.GetGrain<IReapGrain>(node).StartAsync().AsTask());
@@ -199,6 +205,13 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton(options.Access);
         services.AddSingleton<AccessLookup>();
         services.AddSingleton(provider => new ContextTokens(options.Versioning, provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId));
+    }
+
+    private static void AddTraffic(this IServiceCollection services, CoordinationOptions options)
+    {
+        // Nodes in one process are given one for all.
+        services.TryAddSingleton(provider => ProcessAdmission.Create(NodeOf(provider), options, provider.GetRequiredService<TimeProvider>()));
+        services.AddSingleton<IAuditTrail, AuditTrail>();
     }
 
     private static void AddCatalog(this IServiceCollection services)

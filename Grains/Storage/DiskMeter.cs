@@ -13,6 +13,17 @@ internal sealed class DiskMeter(string node, TimeProvider time, Func<Task> probe
         "kv.store.sync.duration", "s", "Time that the store took to write a batch and to sync it, by node.", null,
         new InstrumentAdvice<double> { HistogramBucketBoundaries = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1, 10] });
 
+    /// <summary>A batch up to this size takes the time that every batch takes.</summary>
+    private const int SmallBatchBytes = 64 * 1024;
+
+    private static readonly TimeSpan BacklogMemory = TimeSpan.FromMilliseconds(200);
+
+    private TimeSpan _smallBatch;
+    private (TimeSpan Length, long At) _backlog;
+
+    /// <summary>How much longer than small ones the latest large batch took. Less work at once would save that time.</summary>
+    public TimeSpan Backlog => time.GetElapsedTime(_backlog.At) < BacklogMemory ? _backlog.Length : TimeSpan.Zero;
+
     public CallTimes Writes { get; } = new(time);
 
     /// <summary>The reads that memory could not answer.</summary>
@@ -21,7 +32,13 @@ internal sealed class DiskMeter(string node, TimeProvider time, Func<Task> probe
     /// <exception cref="IOException">The read failed.</exception>
     public Task ProbeReadAsync() => probeRead();
 
-    public void EndBatch(long began, long bytes) => SyncDuration.Record(Writes.End(began, bytes).TotalSeconds, KvMetrics.Of(node));
+    public void EndBatch(long began, long bytes)
+    {
+        var taken = Writes.End(began, bytes);
+        SyncDuration.Record(taken.TotalSeconds, KvMetrics.Of(node));
+        if (bytes <= SmallBatchBytes) _smallBatch += (taken - _smallBatch) / 16;
+        else _backlog = (taken - (2 * _smallBatch), time.GetTimestamp());
+    }
 }
 
 /// <summary>The latency of one kind of call, period by period. Safe on any thread.</summary>

@@ -25,6 +25,7 @@ groups:
         expr: >-
           sum by (cluster) (rate(kv_requests_refused_total[5m])) > 0
           or sum by (cluster) (rate(kv_http_refused_total[5m])) > 0
+          or sum by (cluster) (rate(kv_admission_refused_total[5m])) > 0
         for: 2m
         labels: { severity: page }
         annotations:

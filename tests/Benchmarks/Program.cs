@@ -1,6 +1,7 @@
 using OrleansKv.Benchmarks;
 using OrleansKv.Benchmarks.Changes;
 using OrleansKv.Benchmarks.Http;
+using OrleansKv.Benchmarks.Neighbors;
 using OrleansKv.Benchmarks.Peers;
 using OrleansKv.Benchmarks.Ring;
 using OrleansKv.Benchmarks.Sick;
@@ -31,6 +32,7 @@ Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
     ["expiry"] = ExpiryBenchmark.RunAsync,
     ["soak"] = SoakBenchmark.RunAsync,
     ["sick"] = SickBenchmark.RunAsync,
+    ["neighbors"] = NeighborsBenchmark.RunAsync,
 };
 
 if (args.Length > 0 && benchmarks.TryGetValue(args[0], out var benchmark)) return await benchmark(args[1..]);

@@ -50,6 +50,16 @@ internal sealed class KeyEndpoints(ClusterGrains grains, AccessAnswers answers, 
             context.Response.StatusCode = StatusCodes.Status204NoContent;
     }
 
+    /// <summary>PUT: replaces a key's limits.</summary>
+    public async Task SetLimitsAsync(HttpContext context)
+    {
+        var (id, limits) = ((string)context.Request.RouteValues["id"]!, NewKeyReader.ReadLimits(await json.ReadAsync(context)));
+        var reply = await grains.KeyLimits.SetLimitsAsync(id, limits).AsTask().WaitAsync(context.RequestAborted);
+        answers.Forget();
+        if (!await RefuseAsync(context, reply))
+            await JsonText.WriteAsync(context, AccessKeyDocument.Of(reply.Keys[0]), ApiJson.Default.AccessKeyDocument);
+    }
+
     private async Task<bool> RefuseAsync(HttpContext context, AccessReply reply)
     {
         if (reply.Error is { } error)
@@ -76,6 +86,18 @@ internal static class NewKeyReader
 
     public static NewKey Read(ReadOnlyMemory<byte> json) =>
         JsonInput.ReadObject(json).EnumerateObject().Aggregate(new NewKey("", null, []), With);
+
+    public static KeyLimits ReadLimits(ReadOnlyMemory<byte> json) =>
+        JsonInput.ReadObject(json).EnumerateObject().Aggregate(new KeyLimits(), With);
+
+    private static KeyLimits With(KeyLimits limits, JsonProperty field) => (field.Name, field.Value.ValueKind) switch
+    {
+        ("requestsPerSecond" or "bytesPerSecond", JsonValueKind.Null) => limits,
+        ("requestsPerSecond", JsonValueKind.Number) when field.Value.TryGetInt32(out var rate) => limits with { RequestsPerSecond = rate },
+        ("bytesPerSecond", JsonValueKind.Number) when field.Value.TryGetInt64(out var rate) => limits with { BytesPerSecond = rate },
+        ("requestsPerSecond" or "bytesPerSecond", _) => throw new BadInputException($"{field.Name} must be a whole number, or null."),
+        _ => throw new BadInputException($"The field '{field.Name}' is not known; known are: requestsPerSecond, bytesPerSecond."),
+    };
 
     private static NewKey With(NewKey key, JsonProperty field) => (field.Name, field.Value.ValueKind) switch
     {
@@ -121,12 +143,19 @@ internal sealed record AccessKeyDocument(
     string Id, string Name, DateTimeOffset? MadeAt, DateTimeOffset? ExpiresAt, ImmutableArray<AccessGrantDocument> Grants,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Key = null)
 {
+    /// <summary>Left out if it has none of its own.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public KeyLimits? Limits { get; init; }
+
     public static AccessKeyDocument Of(AccessKey key) => new(
         key.Id,
         key.Name,
         key.MadeAt == DateTimeOffset.UnixEpoch ? null : key.MadeAt,
         key.ExpiresAt,
-        [.. key.Grants.Select(AccessGrantDocument.Of)]);
+        [.. key.Grants.Select(AccessGrantDocument.Of)])
+    {
+        Limits = key.Limits,
+    };
 }
 
 /// <summary>Some rights of a key.</summary>

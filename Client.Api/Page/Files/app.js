@@ -10,9 +10,10 @@ import { problemText } from './parts.js';
 import * as plans from './plans.js';
 import * as ring from './ring.js';
 import { badge, troublesOf } from './states.js';
+import * as top from './top.js';
 import { moment } from './words.js';
 
-const VIEWS = { '': overview, nodes, ring, data, plans };
+const VIEWS = { '': overview, top, nodes, ring, data, plans };
 
 const main = document.querySelector('main');
 let leaving = new AbortController();

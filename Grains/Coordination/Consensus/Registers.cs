@@ -78,10 +78,12 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
                 {
                     var node = layout.ReadList[i];
                     if (peers.RoleOf(node) is > RoleRank.Holds and var role && links.IsUp(node) && HasBetter(layout, role)) continue;
+                    var asked = peers.Time.GetTimestamp();
                     var reply = await AskAsync(node, range, layout.Version, peers.Time.GetUtcNow().ToUnixTimeMilliseconds());
                     // The proposer's clock is ahead: it gets the deadline by its own time.
                     if (reply.Status == ConsensusStatus.Late && Left > TimeSpan.Zero)
                         reply = await AskAsync(node, range, layout.Version, reply.Now);
+                    peers.NoteWait(key, asked, node);
                     if (reply.Answer?.Holder is not null) reply = await AwaitKeyAsync(node, range, layout.Version, reply);
                     if (reply.Answer?.Holder is not null)
                         return new(Failure("A transaction held the key for too long.") with { IsLocked = true });
@@ -124,6 +126,7 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
                 reply = await AskAsync(node, range, ringVersion, reply.Now + (long)(left - Left).TotalMilliseconds);
             }
 
+            peers.Admission?.Slow.NoteLock(key, _began);
             return reply;
         }
 

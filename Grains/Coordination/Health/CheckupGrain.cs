@@ -4,13 +4,14 @@ using OrleansKv.Pinning;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
 using OrleansKv.Telemetry;
+using OrleansKv.Traffic;
 
 namespace OrleansKv.Membership;
 
 /// <summary>Probes the node's neighbors, feeds the node's <see cref="Diagnosis"/>, and acts on it. It never waits for the disk.</summary>
 internal sealed class CheckupGrain(
     HealthOptions options, Peers peers, Resignation resignation, WorkUnderWay requests, INodeStore store, NodeStates states,
-    IProcessorTime processor, ILogger<CheckupGrain> logger)
+    IProcessorTime processor, AdmissionControl admission, ILogger<CheckupGrain> logger)
     : PinnedGrain, ICheckupGrain
 {
     /// <summary>With fewer, a tenth of lost packets would go unnoticed for many seconds. An idle cluster makes do with one.</summary>
@@ -59,7 +60,7 @@ internal sealed class CheckupGrain(
         if (options.Enabled) _diagnosis.Hear(checkup.From, checkup.Findings);
         if (checkup.IsHurried) _hurryUntil = Now + (options.Period * HurryPeriods);
         if (checkup.WantsDisk) ProbeDisk();
-        return new(_vitals.Show());
+        return new(_vitals.Show() with { Backlog = store.Meter?.Backlog ?? default, Flows = admission.Tell() });
     }
 
     public async ValueTask<bool> HearAsync(MemberRecord record)
@@ -89,10 +90,21 @@ internal sealed class CheckupGrain(
         if (requests.Ended + requests.Pieces is var count && count != _requests) (_requests, _ownHurryUntil) = (count, HurryEnd());
         if (_vitals.PeriodAge >= options.Period * (1 - (0.5 / ProbesInAHurry))) EndPeriod();
         if (_neighbors.Next() is { Open: < MaxOpenProbes } neighbor && IsProbed(neighbor.Node)) _ = ProbeAsync(neighbor);
+        TellAdmission();
         var pause = Now < _ownHurryUntil || Now < _hurryUntil ? options.Period / ProbesInAHurry : options.Period;
         _tickDue = Now + pause;
         _timer!.Change(pause, options.Period);
         return Task.CompletedTask;
+    }
+
+    /// <summary>Load that enters here also queues at the replicas. A sick one is no reason to let less in: quorums do without it.</summary>
+    private void TellAdmission()
+    {
+        var delay = store.Meter?.Backlog ?? default;
+        foreach (var neighbor in _neighbors.All)
+            if (neighbor.Delay > delay && peers.ConditionOf(neighbor.Node) is not { Cause: not Ailment.None }) delay = neighbor.Delay;
+        admission.NoteDelay(delay);
+        peers.CallsTo(peers.Node).DiskLatency = store.Meter?.Writes.Latency ?? _vitals.Latest.Write;
     }
 
     private TimeSpan HurryEnd() => Now + (options.Period * HurryPeriods);
@@ -128,7 +140,9 @@ internal sealed class CheckupGrain(
         neighbor.Open++;
         try
         {
-            neighbor.Vitals = await GrainFactory.GetGrain<ICheckupGrain>(neighbor.Node).CheckAsync(checkup);
+            var vitals = await GrainFactory.GetGrain<ICheckupGrain>(neighbor.Node).CheckAsync(checkup);
+            (neighbor.Vitals, peers.CallsTo(neighbor.Node).DiskLatency) = (vitals, vitals.Write);
+            admission.Hear(vitals.Flows);
             neighbor.Record(Now - began);
             if (Now - began > options.NetworkMargin && _neighbors.IsSuspicious(neighbor, Now - began)) _ownHurryUntil = HurryEnd();
         }

@@ -63,6 +63,7 @@ internal sealed class Neighbor(string node)
 
     private readonly Queue<TimeSpan> _roundTrips = new();
     private List<TimeSpan> _untold = [];
+    private TimeSpan _fastest, _queueing;
 
     public string Node => node;
 
@@ -79,11 +80,17 @@ internal sealed class Neighbor(string node)
     /// <summary>The slowest round trip is number 1.</summary>
     public TimeSpan Slowest(int place) => _roundTrips.OrderDescending().Take(place).LastOrDefault();
 
+    /// <summary>How long work waits on the way to it, in its thread pool or at its log. Distance and its jitter do not count.</summary>
+    public TimeSpan Delay => Vitals is { } vitals ? TimeSpan.FromTicks(Math.Max(_queueing.Ticks, vitals.Backlog.Ticks)) : default;
+
     public void Record(TimeSpan roundTrip)
     {
+        // The fastest rises slowly, so that it follows a new route, but not a load.
+        _fastest = !HasAnswered || roundTrip < _fastest ? roundTrip : _fastest + ((roundTrip - _fastest) / 512);
         if (_roundTrips.Count == Kept) _roundTrips.Dequeue();
         _roundTrips.Enqueue(roundTrip);
         _untold.Add(roundTrip);
+        _queueing = Median - (1.5 * _fastest);
     }
 
     public List<TimeSpan> TakeUntold() => Interlocked.Exchange(ref _untold, []);

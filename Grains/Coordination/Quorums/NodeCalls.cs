@@ -29,6 +29,9 @@ internal sealed class NodeCalls(CoordinationOptions options, long stoodInForAt =
     /// <summary>Whether this node's probes have lately waited much longer for the node than for others.</summary>
     public bool IsSlow { get; set; }
 
+    /// <summary>The present latency of the node's disk; null unless it is this node or a neighbor.</summary>
+    public TimeSpan? DiskLatency { get; set; }
+
     /// <summary>The latency of answers with small values or none, or of those with large ones.</summary>
     public ReadLatency Latency(bool isLarge) => isLarge ? _large : _small;
 

@@ -6,6 +6,7 @@ using OrleansKv.Replicas;
 using OrleansKv.Replication;
 using OrleansKv.Ring;
 using OrleansKv.Time;
+using OrleansKv.Traffic;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Coordination;
@@ -14,7 +15,7 @@ namespace OrleansKv.Coordination;
 internal sealed record Peers(
     CurrentRing Ring, ActiveNodes Nodes, IMemberStates Members, OwnZone Zone, OwnReplicas OwnReplicas, IGrainFactory Grains,
     NodeLinks Links, CoordinationOptions Options, TimeProvider Time, RingSync? Sync = null, DeletionTable? Deletions = null,
-    ReplicationTable? Replication = null, ClockSync? Clocks = null, NodeCatalog? Catalog = null)
+    ReplicationTable? Replication = null, ClockSync? Clocks = null, NodeCatalog? Catalog = null, AdmissionControl? Admission = null)
 {
     /// <summary>Until now the others took the place of the node itself.</summary>
     private readonly ConcurrentDictionary<string, NodeCalls> _calls =
@@ -58,6 +59,17 @@ internal sealed record Peers(
 
     /// <summary>False for a node of an earlier release, and for one that gossip has not heard of yet.</summary>
     public bool HasCheckups(string node) => Members.Current.Find(node)?.Record.Facts.HasCheckups == true;
+
+    /// <summary>True only if gossip has told so.</summary>
+    public bool IsOfEarlierRelease(string node) =>
+        node != Node && Members.Current.Find(node)?.Record is { Incarnation: > 0, Facts.HasCheckups: false };
+
+    /// <summary>Notes for the record of slow requests that one has waited for a node since a timestamp.</summary>
+    public void NoteWait(ObjectKey key, long since, string? node)
+    {
+        if (node is not null && Time.GetElapsedTime(since) >= SlowRequests.LongWait)
+            Admission?.Slow.NoteReplica(key, since, node, CallsTo(node).DiskLatency);
+    }
 
     /// <summary>True for a node that was away a moment ago, has restarted or has refuted a suspicion.</summary>
     public bool MayLag(ReplicaReference home) =>

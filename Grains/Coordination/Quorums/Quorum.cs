@@ -110,6 +110,9 @@ internal sealed class Quorum
     /// <summary>True when the replica has acknowledged or answered.</summary>
     public bool HasSucceeded(int replica) => _outcomes[replica].Status == ReplicaStatus.Ok;
 
+    /// <summary>The node whose answer came last while somebody waited for the decision.</summary>
+    public string? LastAwaited { get; private set; }
+
     /// <summary>Takes a fallback along, and returns its place.</summary>
     /// <param name="fallback">The fallback.</param>
     /// <param name="replaced">The replica whose place it takes, and on whose sides it counts, if it does where it is.</param>
@@ -143,6 +146,7 @@ internal sealed class Quorum
         _outcomes[replica] = _outcomes[replica] with { Status = status, Detail = detail };
         if (status != ReplicaStatus.Ok) CoordinationMetrics.ReplicaFailed(status);
         _open--;
+        if (_decided is { Task.IsCompleted: false }) LastAwaited = _outcomes[replica].Node;
         if (IsDecided) _decided?.TrySetResult(true);
         if (_open == 0) _settled?.TrySetResult();
     }

@@ -158,6 +158,7 @@ internal sealed class NarrowRead(QuorumReader reader, DataTarget target)
         {
             var reply = await home.ReadAsync(target.Key, ringVersion, known);
             home.Calls.Latency(reply.Set?.ValueBytes() >= _peers.Options.DigestReadFromBytes).Record(_peers.Time.GetElapsedTime(started));
+            _peers.NoteWait(target.Key, started, home.Node);
             return target.Fits(reply) ? _peers.Deletions.Apply(target.Key, reply) : null;
         }
         catch (Exception)

@@ -163,7 +163,9 @@ internal sealed partial class QuorumRead
     /// <summary>Waits for the quorum, and for the values of what its replicas know; null when they are here.</summary>
     public async ValueTask<RequestError?> WaitAsync()
     {
+        var began = _peers.Time.GetTimestamp();
         var isDecided = await Waits.DecidedAsync(_peers, Quorum, _target.Deadline);
+        _peers.NoteWait(_target.Key, began, isDecided ? Quorum.LastAwaited : null);
         if (Quorum.IsMet) return _fetch is null ? null : await _fetch.RunAsync();
         return isDecided && _peers.Time.GetUtcNow() < _target.Deadline
             ? Quorum.Failure("Too few of the key's home replicas answered the read.")

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
+using OrleansKv.Traffic;
 
 namespace OrleansKv.Transactions;
 
@@ -8,7 +9,7 @@ namespace OrleansKv.Transactions;
 /// Lets one transaction of the node at a time ask for a key's lock, in the order of arrival. The others have no table entry yet, and abort
 /// nobody. Safety does not depend on it, so a place that is held too long ends by itself. Safe on any thread.
 /// </summary>
-internal sealed class LockQueue(CoordinationOptions options, TimeProvider time)
+internal sealed class LockQueue(CoordinationOptions options, TimeProvider time, AdmissionControl? admission = null)
 {
     /// <summary>If so many places in a row run out and none of their transactions gets on, all waiters start.</summary>
     private const int MaxOverdue = 3;
@@ -30,7 +31,7 @@ internal sealed class LockQueue(CoordinationOptions options, TimeProvider time)
     /// <summary>Takes distinct keys. A time-out or an abort only ends the wait. The result may be disposed more than once.</summary>
     public async ValueTask<IDisposable> EnterAsync(ObjectKey[] keys, TimeSpan patience, CancellationToken aborted = default)
     {
-        var (place, earlier) = (new Place(this, keys), new HashSet<Place>());
+        var (place, earlier, began) = (new Place(this, keys), new HashSet<Place>(), time.GetTimestamp());
         lock (_lock)
         {
             foreach (var key in keys)
@@ -41,6 +42,7 @@ internal sealed class LockQueue(CoordinationOptions options, TimeProvider time)
         }
 
         await Task.WhenAll(earlier.Select(static other => other.Task)).WaitAsync(patience, time, aborted).ConfigureAwait(Turns.InTurn);
+        if (earlier.Count > 0) admission?.Slow.NoteLock(keys[0], began);
         // Not on the stack of the one that has left, which would grow with each waiter.
         if (earlier.Count > 0) await Task.Yield();
         if (earlier.MaxBy(static other => other.Overdue.Value) is { Overdue.Value: > 0 } slowest) place.Overdue = slowest.Overdue;

@@ -84,7 +84,9 @@ internal sealed class QuorumWrite
             };
             var entrusted = _places[i].Replica.Calls.Entrusted;
             entrusted.Begin(0);
+            var began = _peers.Time.GetTimestamp();
             var (reply, storing) = await MintAsync(i, command, wait, storesFirst);
+            _peers.NoteWait(_target.Key, began, _places[i].Replica.Node);
             // The next minter must have this version before this one stops.
             var mustSpread = reply?.Status == WriteStatus.Stored && IMintLock.IsFor(command, _policy.IsOperation);
             entrusted.EndAfter(mustSpread ? _quorum.Settled : null, 0);
@@ -105,7 +107,9 @@ internal sealed class QuorumWrite
         if (!_quorum.IsMet || !_quorum.IsDecided)
         {
             _ = _quorum.SettleAsync(_peers.Options.ReplicaTimeout, _peers.Time, AskInstead);
+            var began = _peers.Time.GetTimestamp();
             var isDecided = await Waits.DecidedAsync(_peers, _quorum, _target.Deadline);
+            _peers.NoteWait(_target.Key, began, isDecided ? _quorum.LastAwaited : null);
             if (!_quorum.IsMet && (!isDecided || _peers.Time.GetUtcNow() >= _target.Deadline)) return Expired();
         }
 

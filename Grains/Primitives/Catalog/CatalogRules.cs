@@ -131,6 +131,12 @@ internal static class CatalogRules
             : Refused("It is the last administrator's key that does not expire: make another one first, or nobody could make any more.");
     }
 
+    /// <summary>Replaces the limits of a key that was not withdrawn.</summary>
+    public static Ruling LimitKey(this CatalogState state, string id, KeyLimits? limits) => new(
+        state.Keys.GetValueOrDefault(id) is { WithdrawnAt: null } key && key.Limits != limits
+            ? new() { Keys = [key with { Limits = limits }] }
+            : null);
+
     /// <summary>Replaces a link if it still has the seen version, which is 0 for a new link.</summary>
     public static Ruling SetLink(this CatalogState state, long seen, LinkEntry entry)
     {

@@ -7,7 +7,7 @@ namespace OrleansKv.Access;
 
 /// <summary>Answers questions about access keys, and changes them, on the silo that took the call.</summary>
 [System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
-public sealed class AccessGrain(IServiceProvider services) : WorkerGrain, IAccessGrain, IOpenToClients
+public sealed class AccessGrain(IServiceProvider services) : WorkerGrain, IAccessGrain, IKeyLimitsGrain, IOpenToClients
 {
     private readonly AccessLookup _lookup = services.GetRequiredService<AccessLookup>();
     private readonly ClockSync _clocks = services.GetRequiredService<ClockSync>();
@@ -28,6 +28,9 @@ public sealed class AccessGrain(IServiceProvider services) : WorkerGrain, IAcces
     /// <inheritdoc/>
     public async ValueTask<AccessReply> WithdrawAsync(string id) => Shown(await _lookup.WithdrawAsync(id));
 
+    async ValueTask<AccessReply> IKeyLimitsGrain.SetLimitsAsync(string id, KeyLimits limits) =>
+        Shown(await _lookup.SetLimitsAsync(id, limits));
+
     private static AccessReply Shown(AccessReply reply) => reply with { Keys = [.. reply.Keys.Select(static key => Shown(key)!)] };
 
     private static AccessKey? Shown(AccessKey? key) => key is null ? null : key with { Hash = "" };
@@ -39,7 +42,7 @@ internal static class Caller
     private static readonly AsyncLocal<AccessKey?> Present = new();
 
     /// <summary>Its key; null where none is needed.</summary>
-    public static AccessKey? Key { set => Present.Value = value; }
+    public static AccessKey? Key { get => Present.Value; set => Present.Value = value; }
 
     /// <summary>Whether it may see a bucket in a list.</summary>
     public static bool MayList(string bucket) => Present.Value?.Allows(AccessNeed.List, bucket) ?? true;

@@ -77,6 +77,18 @@ internal sealed class AccessLookup(Peers peers, ClusterCatalog catalog, AccessOp
         return ReplyOf(await catalog.ChangeAsync(state => state.WithdrawKey(id, now), deadline), Keys.GetValueOrDefault(id, key));
     }
 
+    public async Task<AccessReply> SetLimitsAsync(string id, KeyLimits limits)
+    {
+        if (limits.Check() is { } problem) return ReplyOf(RequestRules.Invalid(problem));
+        // It would drop the limits from its copy of the catalog.
+        if (peers.Replicas.Ring.Nodes.FirstOrDefault(peers.IsOfEarlierRelease) is { } old)
+            return new(null, $"Node {old} runs an earlier release. Access keys can have limits once all nodes are upgraded.", false, []);
+        var (deadline, wanted) = (Deadline, limits == new KeyLimits() ? null : limits);
+        if (await ReadAsync(deadline) is { } error) return ReplyOf(error);
+        if (Keys.GetValueOrDefault(id) is not { WithdrawnAt: null } key) return new AccessReply(null, null, true, []);
+        return ReplyOf(await catalog.ChangeAsync(state => state.LimitKey(id, wanted), deadline), key with { Limits = wanted });
+    }
+
     /// <summary>Brings the key of this node's settings into the catalog, and so to all nodes.</summary>
     public async Task<RequestError?> ShareConfiguredAsync(DateTimeOffset deadline)
     {
@@ -91,7 +103,7 @@ internal sealed class AccessLookup(Peers peers, ClusterCatalog catalog, AccessOp
     public static string? Check(AccessKey key) =>
         key.Name.Length is 0 or > MaxNameLength || string.IsNullOrWhiteSpace(key.Name) || key.Name.Any(char.IsControl)
             ? $"name must be a text of 1 to {MaxNameLength} characters, none of them a control character."
-            : AccessGrant.Check(key.Grants);
+            : AccessGrant.Check(key.Grants) ?? key.Limits?.Check();
 
     private static AccessReply ReplyOf(RequestError? error, params ImmutableArray<AccessKey> keys) =>
         error is { Code: KvErrorCode.PreconditionFailed }

@@ -22,6 +22,7 @@ internal sealed partial class RequestRunner(
     /// <summary>How long a failed write waits to learn whether its bucket is linearizable.</summary>
     private static readonly TimeSpan LookUpTime = TimeSpan.FromSeconds(2);
 
+    private readonly RetryBudget _budget = new(time);
     private uint _turn;
 
     public BucketKinds Buckets { get; } = new();
@@ -74,6 +75,7 @@ internal sealed partial class RequestRunner(
                 var left = limit - time.GetElapsedTime(started);
                 var result = await TryAsync(address, attempt, patience < limit ? patience : limit, left, cancellationToken);
                 if (timed is not null) answerBytes = BytesOf(result);
+                _budget.NoteSuccess();
                 unreachable.Remove(address);
                 ring.Note(ringVersionOf(result), address);
                 if (call.Key is { } key) Buckets.Note(key.Bucket, result);
@@ -107,7 +109,7 @@ internal sealed partial class RequestRunner(
             var pause = backoff.Pause(retries++, failure.RetryAfter);
             // An attempt that is cut short would turn "not done" into "unknown".
             var needed = failure is { Code: KvCodes.QuorumNotMet, IsCertainlyUndone: true } ? time.GetElapsedTime(sent) * 1.5 : default;
-            if (pause + needed >= limit - time.GetElapsedTime(started))
+            if (pause + needed >= limit - time.GetElapsedTime(started) || (RetryBudget.AppliesTo(failure) && !_budget.TryTake()))
                 throw Explain(call, Verdict(call, failure, doubtful), clearest);
             ClientMetrics.Retried(call.Operation, failure.Code);
             logger.Retrying(call.Operation, failure.Code, pause);

@@ -19,7 +19,7 @@ internal static class RefusedRows
             "client|caching client|getredir client|tracking client|trackinginfo"),
         .. Because("OrleansKv is managed and monitored through its own settings, commands and metrics",
             "client|pause client|unpause config|resetstat config|rewrite latency lolwut "
-            + "memory|doctor memory|malloc-stats memory|purge memory|stats monitor shutdown slowlog"),
+            + "memory|doctor memory|malloc-stats memory|purge memory|stats monitor shutdown"),
         .. Because("OrleansKv does not use Redis' encodings or its dump format",
             "debug dump migrate object restore restore-asking"),
         .. Because("OrleansKv runs Lua by EVAL only, without functions or a debugger",

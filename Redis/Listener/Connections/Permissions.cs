@@ -1,5 +1,6 @@
 using System.Text;
 using OrleansKv.Access;
+using OrleansKv.Traffic;
 
 namespace OrleansKv.Redis;
 
@@ -10,12 +11,12 @@ internal interface INodeAccess : IAccessAnswers
 }
 
 /// <summary>Tells the <see cref="AccessGate"/> what each command needs, and turns its denials into Redis errors.</summary>
-internal sealed class Permissions(INodeAccess access, ClientLimits limits, Databases databases)
+internal sealed class Permissions(INodeAccess access, ClientLimits limits, Databases databases, AdmissionControl? admission = null)
 {
     private static readonly Reply NoAuth = Reply.Error("NOAUTH Authentication required.");
     private static readonly Reply WrongPass = Reply.Error("WRONGPASS invalid username-password pair or user is disabled.");
 
-    private readonly AccessGate _gate = new(access, limits);
+    private readonly AccessGate _gate = new(access, limits, admission);
     private readonly byte[] _allRights = [.. databases.Buckets.Select(static _ => byte.MaxValue)];
 
     /// <summary>Also true where no key is needed.</summary>
@@ -106,7 +107,8 @@ internal sealed class Permissions(INodeAccess access, ClientLimits limits, Datab
 
     private Permission NeededBy(CommandSpec spec, AccessRights rights, int database) => spec.Name switch
     {
-        "client|list" or "client|kill" or "client|no-evict" => new(AccessNeed.AdministerCluster),
+        "client|list" or "client|kill" or "client|no-evict" or "slowlog|get" or "slowlog|len" or "slowlog|reset" =>
+            new(AccessNeed.AdministerCluster),
         "flushall" or "script|flush" or "script|kill" => new(AccessNeed.Key, databases.Buckets.ToArray(), rights),
         // All databases share the channels, so SELECT must not choose whose rights count.
         _ when database != 0 && spec.Flags.Contains("pubsub") => On(0, rights),

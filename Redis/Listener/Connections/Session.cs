@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using OrleansKv.Access;
+using OrleansKv.Traffic;
 
 namespace OrleansKv.Redis;
 
@@ -11,6 +12,7 @@ internal sealed class Session
     private readonly ConnectionContext _connection;
     private readonly ClientLimits _limits;
     private readonly CancellationTokenSource _aborted = new();
+    private readonly string? _address;
     private volatile bool _isClosing;
     private int _isAborted;
 
@@ -18,11 +20,12 @@ internal sealed class Session
     {
         (Id, _connection, _limits) = (id, connection, limits);
         (Remote, Local) = (connection.RemoteEndPoint as IPEndPoint, connection.LocalEndPoint);
+        _address = Requester.Of(null, Remote?.Address).Address;
         Handle = connection.Features.Get<IConnectionSocketFeature>()?.Socket.SafeHandle.DangerousGetHandle() ?? -1;
         OpenedAt = ActiveAt = TrustedAt = now;
         Parser = new(options.MaxRequestBytes);
         Replies = new(connection.Transport.Output, options);
-        Keys = new(store, new(Replies, _aborted.Token) { SpendRequests = SpendRequests }, options);
+        Keys = new(store, new(Replies, _aborted.Token) { SpendRequests = SpendRequests, Who = () => Who }, options);
         Transaction = new(this, options);
         Barrier = new(this, options);
     }
@@ -75,6 +78,7 @@ internal sealed class Session
     public (long Flushes, long At) Progress { get; set; } = (-1, 0);
 
     public string User => Key?.Name ?? "default";
+    public Requester Who => new(Key?.Name, _address);
     public bool IsSubscriber => Subscriptions is { Count: > 0 };
     public bool IsClosing => _isClosing;
     public bool IsAborted => _aborted.IsCancellationRequested;

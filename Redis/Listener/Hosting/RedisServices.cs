@@ -19,6 +19,7 @@ internal static class RedisServices
         services.AddSingleton<EvalCommands>().AddSingleton<ScriptCommands>().AddSingleton<ScriptCache>().AddSingleton<ScriptLanes>();
         services.AddSingleton<Permissions>().AddSingleton<Sessions>().AddSingleton<Dispatcher>().AddSingleton<RedisHandler>();
         services.AddSingleton<ServerCommands>().AddSingleton<ClientCommands>().AddSingleton<ServerInfo>().AddSingleton<ServerConfig>();
+        services.AddSingleton<SlowLog>();
         services.AddHostedService<RedisListener>();
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using OrleansKv.Coordination;
+using OrleansKv.Traffic;
 
 namespace OrleansKv.Redis;
 
@@ -17,7 +18,8 @@ internal sealed class KeyspaceCommands(Databases databases, IGrainFactory grains
 
     private IKeyspaceGrain Keyspace => field ??= grains.GetGrain<IKeyspaceGrain>(0);
 
-    public async Task<Reply> RunAsync(CommandSpec spec, byte[][] command, int database, CancellationToken cancellationToken)
+    /// <summary>Each page is charged to the ticket, and the next one waits for admission again.</summary>
+    public async Task<Reply> RunAsync(CommandSpec spec, byte[][] command, int database, Ticket? ticket, CancellationToken cancellationToken)
     {
         try
         {
@@ -25,9 +27,9 @@ internal sealed class KeyspaceCommands(Databases databases, IGrainFactory grains
             var bucket = databases.BucketOf(database);
             return await (spec.Name switch
             {
-                "scan" => ScanAsync(bucket, ScanArguments.Of(command), cancellationToken),
-                "keys" => KeysAsync(bucket, command[1], cancellationToken),
-                "dbsize" => SizeAsync(database, cancellationToken),
+                "scan" => ScanAsync(bucket, ScanArguments.Of(command), ticket, cancellationToken),
+                "keys" => KeysAsync(bucket, command[1], ticket, cancellationToken),
+                "dbsize" => SizeAsync(database, ticket, cancellationToken),
                 "randomkey" => PickAsync(bucket, cancellationToken),
                 "flushdb" => FlushAsync([bucket], cancellationToken),
                 "flushall" => FlushAsync(Checked(await Keyspace.FindWritableAsync(databases.Buckets)).Names, cancellationToken),
@@ -46,7 +48,7 @@ internal sealed class KeyspaceCommands(Databases databases, IGrainFactory grains
     {
         var counts = new List<KeyCount>();
         foreach (var bucket in Checked(await Keyspace.FindAsync([.. databases.Buckets.Where((_, database) => isWanted(database))])).Names)
-            counts.Add(await CountAsync(databases.Buckets.IndexOf(bucket), CancellationToken.None));
+            counts.Add(await CountAsync(databases.Buckets.IndexOf(bucket), null, CancellationToken.None));
         return [.. counts];
     }
 
@@ -66,12 +68,19 @@ internal sealed class KeyspaceCommands(Databases databases, IGrainFactory grains
         return steps >= 0 ? keys : throw new CommandException("ERR The pattern takes too long to match. Use a simpler one.");
     }
 
+    private static ValueTask EndPageAsync(Ticket? ticket, int rows, long next, CancellationToken cancellationToken)
+    {
+        ticket?.Charge(rows: rows);
+        return next != 0 && ticket is not null ? ticket.AgainAsync(cancellationToken) : default;
+    }
+
     private static Reply ArrayOf(List<byte[]> keys) => Reply.Array(keys.Select(static key => Reply.Bulk(key)));
 
-    private async Task<Reply> ScanAsync(string bucket, ScanArguments scan, CancellationToken cancellationToken)
+    private async Task<Reply> ScanAsync(string bucket, ScanArguments scan, Ticket? ticket, CancellationToken cancellationToken)
     {
         var page = Checked(await Keyspace.ScanAsync(bucket, scan.Cursor, scan.Count));
         var keys = Matching(page.Names, scan.Pattern);
+        ticket?.Charge(keys: scan.Type is null ? 0 : keys.Count, rows: page.Names.Length);
         if (scan.Type is { } type) keys = await OfTypeAsync(bucket, keys, type, cancellationToken);
         return Reply.Array(Reply.Bulk(Operands.Digits(page.Next)), ArrayOf(keys));
     }
@@ -93,7 +102,7 @@ internal sealed class KeyspaceCommands(Databases databases, IGrainFactory grains
         return found;
     }
 
-    private async Task<Reply> KeysAsync(string bucket, byte[] pattern, CancellationToken cancellationToken)
+    private async Task<Reply> KeysAsync(string bucket, byte[] pattern, Ticket? ticket, CancellationToken cancellationToken)
     {
         var (keys, bytes, cursor, most) = (new List<byte[]>(), 0L, 0L, Math.Min(MaxKeysBytes, options.MaxOutputBytes));
         do
@@ -105,15 +114,17 @@ internal sealed class KeyspaceCommands(Databases databases, IGrainFactory grains
                 if ((bytes += key.Length + KeyOverhead) > most) return Reply.Error($"ERR The keys take more than {most} bytes. Use SCAN.");
                 keys.Add(key);
             }
+
+            await EndPageAsync(ticket, names.Length, cursor, cancellationToken);
         }
         while (cursor != 0);
         return ArrayOf(keys);
     }
 
-    private async Task<Reply> SizeAsync(int database, CancellationToken cancellationToken) =>
-        Reply.Integer((await CountAsync(database, cancellationToken)).Keys);
+    private async Task<Reply> SizeAsync(int database, Ticket? ticket, CancellationToken cancellationToken) =>
+        Reply.Integer((await CountAsync(database, ticket, cancellationToken)).Keys);
 
-    private async Task<KeyCount> CountAsync(int database, CancellationToken cancellationToken)
+    private async Task<KeyCount> CountAsync(int database, Ticket? ticket, CancellationToken cancellationToken)
     {
         var (keys, expiring, cursor) = (0L, 0L, 0L);
         do
@@ -121,6 +132,7 @@ internal sealed class KeyspaceCommands(Databases databases, IGrainFactory grains
             cancellationToken.ThrowIfCancellationRequested();
             var step = Checked(await Keyspace.CountAsync(databases.BucketOf(database), cursor));
             (keys, expiring, cursor) = (keys + step.Count, expiring + step.Expiring, step.Next);
+            await EndPageAsync(ticket, (int)step.Count, cursor, cancellationToken);
         }
         while (cursor != 0);
         return new(database, keys, expiring);

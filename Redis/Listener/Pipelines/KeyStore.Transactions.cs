@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
+using OrleansKv.Traffic;
 using OrleansKv.Transactions;
 
 namespace OrleansKv.Redis;
@@ -26,6 +27,7 @@ internal sealed partial class KeyStore
 
     public async ValueTask<PlanResult> RunAsync(KeysPlan plan, long arrivedAt, StoreCaller caller)
     {
+        Ticket? ticket = null;
         try
         {
             ImmutableArray<KeySteps> keys = [.. plan.Keys.Select(each => new KeySteps(KeyOf(each.Key), each.Steps))];
@@ -37,18 +39,25 @@ internal sealed partial class KeyStore
                 if (hot.IsCounting) hot.Note(keys[i].Key);
             }
 
-            return await RunInRoomAsync(plan, keys, arrivedAt, caller);
+            var bytes = plan.Batch.Commands.Sum(static each => ByteStrings.Of(each.Words).Bytes());
+            ticket = Arrive(plan.Batch, keys[0].Key, bytes, caller);
+            await ticket.WaitAsync(caller.Aborted);
+            return await RunInRoomAsync(plan, keys, bytes, arrivedAt, caller);
         }
         catch (Exception exception)
         {
             return new(ResultOf(exception, caller).Error, []);
         }
+        finally
+        {
+            if (ticket is not null) Leave(ticket, plan.Batch, KeyOf(plan.Keys[0].Key));
+        }
     }
 
-    private async ValueTask<PlanResult> RunInRoomAsync(KeysPlan plan, ImmutableArray<KeySteps> keys, long arrivedAt, StoreCaller caller)
+    private async ValueTask<PlanResult> RunInRoomAsync(
+        KeysPlan plan, ImmutableArray<KeySteps> keys, long needed, long arrivedAt, StoreCaller caller)
     {
-        var onlyReads = plan.Batch.OnlyReads;
-        var (needed, pause) = (plan.Batch.Commands.Sum(static each => ByteStrings.Of(each.Words).Bytes()), TimeSpan.Zero);
+        var (onlyReads, pause) = (plan.Batch.OnlyReads, TimeSpan.Zero);
         var most = Math.Min(_room.MaxBytes, Math.Min(_maxJointBytes, plan.Batch.MaxReadBytes ?? long.MaxValue));
         // Not the name of one key, whose own small commands would then queue as large ones.
         var name = new ObjectKey(keys[0].Key.Key, keys[^1].Key.Key);

@@ -1,5 +1,7 @@
 using OrleansKv.Access;
 using OrleansKv.Coordination;
+using OrleansKv.Replicas;
+using OrleansKv.Traffic;
 using OrleansKv.Transactions;
 
 namespace OrleansKv.Redis;
@@ -20,6 +22,9 @@ internal sealed record StoreCaller(ReplyQueue Replies, CancellationToken Aborted
 
     public SemaphoreSlim ScriptTurn { get; } = new(1);
 
+    /// <summary>Its client at present.</summary>
+    public Func<Requester> Who { get; init; } = static () => default;
+
     /// <summary>The batch's place in the coordinators' lock queue. Give it up before waiting for the client.</summary>
     public IDisposable? Place { get; init; }
 
@@ -38,7 +43,7 @@ internal sealed record NodeLimits(
 /// <summary>The way of all connections to the node's coordinator. Redis clients expect to wait under load, not to be refused.</summary>
 internal sealed partial class KeyStore(
     ICommandRunner commands, ITransactionRunner transactions, Databases databases, HotKeys hot, Outages outages, NodeLimits limits,
-    RedisOptions options, TimeProvider time, ILogger<KeyStore> logger) : IDisposable
+    AdmissionControl admission, RedisOptions options, TimeProvider time, ILogger<KeyStore> logger) : IDisposable
 {
     private static readonly CommandResult Closed = new(new RequestError(KvErrorCode.Overloaded, "The connection is closed.").NotDone());
 
@@ -55,16 +60,19 @@ internal sealed partial class KeyStore(
     /// <summary>Runs a batch at the proposer of its first key.</summary>
     public async ValueTask<CommandResult> RunAsync(KeyBatch batch, long arrivedAt, StoreCaller caller)
     {
+        var key = batch.KeysAndWatched()[0];
+        var stored = KeyOf(key);
+        Ticket? ticket = null;
         try
         {
-            var key = batch.KeysAndWatched()[0];
-            var stored = KeyOf(key);
             if (outages.Since(arrivedAt, stored) is { } known) return known;
             if (await databases.EnsureAsync(key.Database, _stopped.Token) is { } missing)
                 return outages.Note(stored, new(missing.NotDone()));
             for (var i = 0; hot.IsCounting && i < batch.Commands.Length; i++) hot.Note(stored);
             var sent = CommandBatch.Of(Array.ConvertAll(batch.Commands, static each => each.Words), batch.IsResp3, batch.StampOf(key));
             var (needed, pause) = (sent.Bytes(), TimeSpan.Zero);
+            ticket = Arrive(batch, stored, needed, caller);
+            if (!ticket.IsAdmitted) await ticket.WaitAsync(caller.Aborted);
             for (var reserved = Math.Max(needed, _room.NeedOf(stored)); needed <= _room.MaxBytes;)
             {
                 using var lease = await _room.ReserveAsync(reserved, caller);
@@ -72,6 +80,7 @@ internal sealed partial class KeyStore(
                 if (outages.Since(arrivedAt, stored) is { } shared) return shared;
                 var bounded = sent with { MaxBytes = _room.AllowanceOf(reserved) };
                 var result = await commands.RunAsync(stored, bounded, CancellationToken.None).AsTask().WaitAsync(_stopped.Token);
+                if (result is { Error: null, Replies.Items: not null }) ticket.Charge(result.Replies.Bytes());
                 var isRefused = IsOverloaded(result.Error);
                 if (result.NeededBytes is { } need) (needed, reserved) = (need, _room.NoteNeed(stored, need));
                 else if (isRefused && (pause = Retry.After(pause)) <= limits.RequestTimeout / 2) await Task.Delay(pause, time);
@@ -84,6 +93,10 @@ internal sealed partial class KeyStore(
         {
             return ResultOf(exception, caller);
         }
+        finally
+        {
+            Leave(ticket, batch, stored);
+        }
     }
 
     /// <summary>Ends all waiting.</summary>
@@ -94,6 +107,20 @@ internal sealed partial class KeyStore(
     }
 
     private static bool IsOverloaded(RequestError? error) => error is { Code: KvErrorCode.Overloaded, Outcome: FailureOutcome.NotDone };
+
+    private static void Leave(Ticket? ticket, KeyBatch batch, ObjectKey key)
+    {
+        if (ticket?.End() == true) ticket.RecordSlow(batch.Commands is [var first, ..] ? first.Spec.Name.ToUpperInvariant() : "WATCH", key);
+    }
+
+    /// <summary>A script that has needed more steps counts as more keys. Commands for one key share most of their work.</summary>
+    private Ticket Arrive(KeyBatch batch, ObjectKey key, long bytes, StoreCaller caller)
+    {
+        var effort = batch.FirstScript?.Effort switch { ScriptEffort.Medium => 16, ScriptEffort.Large => 128, _ => 0 };
+        var ticket = admission.Arrive(caller.Who(), key.Bucket, bytes, batch.Keys.Length + effort + (batch.Commands.Length / 8));
+        ticket.Requests = Math.Max(1, batch.Commands.Length);
+        return ticket;
+    }
 
     private RequestError NoRoom() => new RequestError(
         KvErrorCode.InvalidArgument,

@@ -1,4 +1,6 @@
+using OrleansKv.Audit;
 using OrleansKv.Coordination;
+using OrleansKv.Traffic;
 using static OrleansKv.Redis.Operands;
 
 namespace OrleansKv.Redis;
@@ -10,18 +12,57 @@ internal delegate int RingSize();
 internal sealed class ServerCommands(
     Permissions permissions, ClientCommands clients, ServerInfo info, KeyspaceCommands keyspace, Channels channels, Databases databases,
     ServerConfig config, ICoordinatorGrain coordinator, RingSize ringSize, RedisOptions options, TimeProvider time,
-    ScriptCommands scripts, ILogger<KeyStore> logger)
+    ScriptCommands scripts, SlowLog slowLog, AdmissionControl admission, IAuditTrail audit, ILogger<KeyStore> logger)
 {
     private static readonly Reply Pong = Reply.Simple("PONG");
 
-    public async ValueTask<Reply> RunAsync(Session session, CommandSpec spec, byte[][] command)
+    public ValueTask<Reply> RunAsync(Session session, CommandSpec spec, byte[][] command) =>
+        ChangeOf(session, spec) is { } change ? RunAuditedAsync(session, spec, command, change) : ReplyAsync(session, spec, command);
+
+    /// <summary>What the audit trail says of an administrative command; null for any other.</summary>
+    private string? ChangeOf(Session session, CommandSpec spec) => spec.Name switch
+    {
+        "flushdb" => $"FLUSHDB: delete all keys of the bucket '{databases.BucketOf(session.Database)}'",
+        "flushall" => "FLUSHALL: delete all keys of all Redis databases",
+        "script|flush" or "script|kill" or "client|kill" or "slowlog|reset" => spec.Name.Replace('|', ' ').ToUpperInvariant(),
+        _ => null,
+    };
+
+    private async ValueTask<Reply> RunAuditedAsync(Session session, CommandSpec spec, byte[][] command, string change)
+    {
+        var (who, reply) = (session.Who, await ReplyAsync(session, spec, command));
+        var text = reply.Encode(false);
+        if (text is not [(byte)'-', ..] || text.AsSpan().StartsWith("-UNKNOWN"u8)) await audit.RecordAsync(who, change, text[0] != '-');
+        return reply;
+    }
+
+    /// <summary>For the commands without a key that work on data.</summary>
+    private async Task<Reply> RunInTurnAsync(Session session, CommandSpec spec, byte[][] command)
+    {
+        var ticket = admission.Arrive(session.Who, databases.BucketOf(session.Database), ByteStrings.Of(command).Bytes());
+        try
+        {
+            await ticket.WaitAsync(CancellationToken.None);
+            return await (CommandGroups.IsPublish(spec)
+                ? channels.RunAsync(spec, command, CancellationToken.None)
+                : keyspace.RunAsync(spec, command, session.Database, ticket, CancellationToken.None));
+        }
+        finally
+        {
+            if (ticket.End()) ticket.RecordSlow(spec.Name.ToUpperInvariant(), null);
+        }
+    }
+
+    private async ValueTask<Reply> ReplyAsync(Session session, CommandSpec spec, byte[][] command)
     {
         try
         {
             // What these show, or tell others, must include the connection's earlier writes.
             if (CommandGroups.IsKeyspace(spec) || CommandGroups.IsPublish(spec) || spec.Name is "wait" or "info")
                 await session.Keys.WhenIdle();
-            if (CommandGroups.IsKeyspace(spec)) return await keyspace.RunAsync(spec, command, session.Database, CancellationToken.None);
+            if (spec.Name is "flushdb" or "flushall")
+                return await keyspace.RunAsync(spec, command, session.Database, null, CancellationToken.None);
+            if (CommandGroups.IsKeyspace(spec) || CommandGroups.IsPublish(spec)) return await RunInTurnAsync(session, spec, command);
             return spec.Name switch
             {
                 "watch" => await session.Transaction.WatchAsync(command),
@@ -30,8 +71,7 @@ internal sealed class ServerCommands(
                 "hello" => await HelloAsync(session, command),
                 "info" => await info.InfoAsync(session, command),
                 "wait" => await WaitAsync(session, command),
-                _ when CommandGroups.IsPublish(spec) || CommandGroups.IsChannelQuery(spec) =>
-                    await channels.RunAsync(spec, command, CancellationToken.None),
+                _ when CommandGroups.IsChannelQuery(spec) => await channels.RunAsync(spec, command, CancellationToken.None),
                 _ when CommandGroups.IsAboutScripts(spec) => await scripts.RunAsync(session, spec.Name, command),
                 _ => Run(session, spec.Name, command),
             };
@@ -75,6 +115,7 @@ internal sealed class ServerCommands(
         {
             ["cluster" or "readonly" or "readwrite" or "asking", ..] => Reply.Error("ERR This instance has cluster support disabled"),
             [var parent, "help"] => CommandTable.Help(parent),
+            ["slowlog", var subcommand] => slowLog.Run(session, subcommand, command),
             ["command", ..] => CommandTable.Describe(command),
             ["client", var subcommand] => clients.Run(session, subcommand, command),
             _ => throw new NotSupportedException($"The listener does not run '{name}'."),

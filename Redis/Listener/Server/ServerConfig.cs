@@ -1,4 +1,5 @@
 using System.Text;
+using OrleansKv.Traffic;
 using static OrleansKv.Redis.Operands;
 
 namespace OrleansKv.Redis;
@@ -21,7 +22,8 @@ internal sealed class ServerConfig(NodeLimits limits, RedisOptions options)
         ("maxclients", options.MaxConnections), ("maxmemory", 0), ("maxmemory-clients", options.MaxBufferedBytes),
         ("maxmemory-policy", "noeviction"), ("notify-keyspace-events", ""), ("port", options.Tls ? 0 : options.Port),
         ("proto-max-bulk-len", limits.MaxValueBytes), ("replica-read-only", "yes"), ("replicaof", ""), ("save", ""),
-        ("slave-read-only", "yes"), ("slaveof", ""), ("timeout", 0), ("tls-port", options.Tls ? options.Port : 0),
+        ("slave-read-only", "yes"), ("slaveof", ""), ("slowlog-log-slower-than", (long)SlowRequests.Threshold.TotalMicroseconds),
+        ("slowlog-max-len", SlowRequests.Capacity), ("timeout", 0), ("tls-port", options.Tls ? options.Port : 0),
     ];
 
     public Reply Get(byte[][] command)

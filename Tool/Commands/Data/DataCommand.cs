@@ -29,6 +29,7 @@ internal static class DataCommand
         ListCommand.Create(console), WatchCommand.Create(console), ExportCommand.Create(console), ImportCommand.Create(console),
         KeysCommand.Create(console), HotCommand.Create(console), LockCommand.Create(console), MigrateCommand.Create(console),
         ReplicateCommand.Create(console), PaceCommand.Create(console), ScrubCommand.Create(console), RecoverCommand.Create(console),
+        TopCommand.Create(console), AuditCommand.Create(console),
     ];
 
     /// <summary>Makes a command that talks to a cluster.</summary>

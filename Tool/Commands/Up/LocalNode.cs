@@ -12,6 +12,7 @@ using OrleansKv.Ring;
 using OrleansKv.Silo.Nodes;
 using OrleansKv.Silo.Seeds;
 using OrleansKv.Storage.Files;
+using OrleansKv.Traffic;
 
 namespace OrleansKv.Silo.Up;
 
@@ -25,14 +26,16 @@ internal sealed class LocalNode : IRunningNode
     private readonly CancellationTokenSource _killed = new();
     private volatile bool _isSilent;
 
-    private LocalNode(UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds, MemoryLinks links, ProcessLoad load)
+    private LocalNode(
+        UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds, MemoryLinks links,
+        (ProcessLoad Load, AdmissionControl Admission) process)
     {
         _directory = new KillableDirectory(new SystemStoreDirectory(store.DirectoryOf(node.Name)));
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         // Of a node that was killed nothing is heard, as of a process.
         UpLogging.Configure(builder.Logging, () => _isSilent);
         builder.Services.AddSingleton<IHostLifetime, LedLifetime>();
-        builder.Services.AddSingleton(load);
+        builder.Services.AddSingleton(process.Load).AddSingleton(process.Admission);
         builder.UseOrleans(silo =>
         {
             NodeSilo.Configure(
@@ -76,10 +79,10 @@ internal sealed class LocalNode : IRunningNode
     public RedisListener? Listener { get; private set; }
 
     public static async Task<IRunningNode> StartAsync(
-        UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds, MemoryLinks links, ProcessLoad load,
-        CancellationToken cancellationToken)
+        UpNode node, KvNodeOptions options, StoreSettings store, RunSeeds seeds, MemoryLinks links,
+        (ProcessLoad Load, AdmissionControl Admission) process, CancellationToken cancellationToken)
     {
-        var started = new LocalNode(node, options, store, seeds, links, load);
+        var started = new LocalNode(node, options, store, seeds, links, process);
         try
         {
             await started._host.StartAsync(cancellationToken);

@@ -172,7 +172,7 @@ internal sealed class UpApplication(UpCluster cluster, WebApplication frontDoor,
         }
         else
         {
-            builder.Services.AddSingleton<ICoordinators>(new LocalCoordinators(cluster));
+            builder.Services.AddSingleton<ICoordinators>(new LocalCoordinators(cluster)).AddSingleton(cluster.Admission);
             builder.Services.AddSingleton(LocalGrains.Of(() => cluster.EntryFrom(0)?.Grains ?? throw new InvalidOperationException("No node is running.")));
         }
         builder.Services.AddKvServer(settings.Api ?? new ApiOptions { MaxValueBytes = coordination.MaxValueBytes });

@@ -9,6 +9,7 @@ using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Seeds;
 using OrleansKv.Silo.Seeds;
+using OrleansKv.Traffic;
 
 namespace OrleansKv.Silo.Up;
 
@@ -40,6 +41,7 @@ internal sealed partial class UpCluster : IAsyncDisposable
         _options = options;
         _store = store;
         HasFaults = hasFaults;
+        Admission = ProcessAdmission.Create("(all)", options.Coordination, TimeProvider.System);
         var logger = _logs.CreateLogger<UpCluster>();
         _supervisor = new Supervisor(TimeSpan.FromMinutes(1), (name, reason, delay) =>
         {
@@ -61,6 +63,9 @@ internal sealed partial class UpCluster : IAsyncDisposable
 
     /// <summary>The requests that the front door has handed to nodes in this process.</summary>
     public ProcessLoad Load { get; } = new();
+
+    /// <summary>One for the front door and all nodes in this process, which share its processors.</summary>
+    public AdmissionControl Admission { get; }
 
     /// <summary>The names of the nodes, running or not.</summary>
     public ImmutableArray<string> Nodes => [.. _nodes.Select(node => node.Name)];
@@ -188,7 +193,7 @@ internal sealed partial class UpCluster : IAsyncDisposable
         var seeds = SeedsOf(_nodes.Select(static each => each.Ports), _run);
         var running = node.Running = HasFaults
             ? await ChildNode.StartAsync(node, _options, _store, seeds, cancellationToken)
-            : await LocalNode.StartAsync(node, _options, _store, seeds, _links, Load, cancellationToken);
+            : await LocalNode.StartAsync(node, _options, _store, seeds, _links, (Load, Admission), cancellationToken);
         running.Ring?.Became += ring => NoteRemoved(RemovedNode.AllOf(ring));
         _ = FollowAsync(node, running);
     }

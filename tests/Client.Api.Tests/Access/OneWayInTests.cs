@@ -56,10 +56,10 @@ public sealed class OneWayInTests
 
     private ValueTask<Denial?> SendAsync(
         AccessGate gate, string? key, AccessNeed need = AccessNeed.Read, Action<ClientBudget?>? run = null) =>
-        gate.RunAsync(new ClientRequest(key, IPAddress.Loopback, new(need, "b")), budget =>
+        gate.RunAsync(new ClientRequest(key, IPAddress.Loopback, new(need, "b")), admitted =>
         {
             _ranWith.Add(RequestContext.Get(PresentedKey.ContextName));
-            run?.Invoke(budget);
+            run?.Invoke(admitted.Budget);
             return Task.CompletedTask;
         }, CancellationToken.None);
 }

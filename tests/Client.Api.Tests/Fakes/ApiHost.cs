@@ -37,7 +37,7 @@ public sealed class ApiHost : IAsyncDisposable
 
     public static async Task<ApiHost> StartAsync(
         ApiOptions? options = null, bool kestrel = true, Func<Type, long, object>? getGrain = null, TimeSpan? bodyGrace = null, bool hasGateways = false,
-        bool hasPage = false, TimeProvider? time = null, ILocalSiloDetails? silo = null)
+        bool hasPage = false, TimeProvider? time = null, ILocalSiloDetails? silo = null, Action<IServiceCollection>? configure = null)
     {
         var cluster = new FakeCluster();
         var log = new RecordingLogger();
@@ -50,6 +50,7 @@ public sealed class ApiHost : IAsyncDisposable
             builder.Services.AddSingleton(time);
         if (silo is not null)
             builder.Services.AddSingleton(silo);
+        configure?.Invoke(builder.Services);
         builder.Services.AddKvServer(options ?? new ApiOptions());
         if (kestrel)
             builder.WebHost.UseKestrel(server =>

@@ -208,6 +208,7 @@ public sealed partial class DocumentTests : ApiTest
             SlowAsync("POST", TransactionsPath, TransactionsPath),
             SlowAsync("POST", PlansPath, PlansPath),
             SlowAsync("POST", KeysPath, KeysPath),
+            SlowAsync("PUT", KeysPath + "/{id}/limits", KeysPath + "/slow/limits"),
             SlowAsync("POST", LinksPath, LinksPath),
             SlowAsync("PUT", LinkPath, LinksPath + "/slow"),
             SlowAsync("POST", LinkPath + "/verify", LinksPath + "/slow/verify"),
@@ -232,7 +233,8 @@ public sealed partial class DocumentTests : ApiTest
             await FaultsAsync(status => Answers(status, "GET", path, path));
         }
         foreach (var (status, method, path) in new[] { (202, "POST", "/v1/cluster/repair"), (200, "GET", "/v1/cluster/repair"), (200, "POST", "/v1/cluster/anti-entropy/pause"), (200, "POST", "/v1/cluster/anti-entropy/resume"),
-            (200, "POST", "/v1/cluster/pace"), (202, "POST", "/v1/cluster/scrub"), (200, "GET", "/v1/cluster/scrub") })
+            (200, "POST", "/v1/cluster/pace"), (202, "POST", "/v1/cluster/scrub"), (200, "GET", "/v1/cluster/scrub"),
+            (200, "GET", "/v1/cluster/top"), (200, "GET", "/v1/cluster/audit") })
         {
             await Answers(status, method, path, path);
             await Answers(400, method, path, path + "?x=1");
@@ -368,6 +370,16 @@ public sealed partial class DocumentTests : ApiTest
         await Answers(404, "DELETE", onePath, KeysPath + "/none");
         await Answers(409, "DELETE", onePath, KeysPath + "/last");
         await FaultsAsync(status => Answers(status, "DELETE", onePath, KeysPath + "/some"), [.. codes, KvErrorCode.StoreFull]);
+
+        const string limitsPath = onePath + "/limits", limits = KeysPath + "/some/limits";
+        await Answers(200, "PUT", limitsPath, limits, """{"requestsPerSecond":5,"bytesPerSecond":null}""");
+        foreach (var wrong in new[] { """{"requestsPerSecond":"5"}""", """{"requestsPerSecond":1.5}""", """{"rate":1}""" })
+            await Answers(400, "PUT", limitsPath, limits, wrong);
+        await Answers(404, "PUT", limitsPath, KeysPath + "/none/limits", "{}");
+        await Answers(409, "PUT", limitsPath, KeysPath + "/last/limits", "{}");
+        await Answers(413, "PUT", limitsPath, limits, "{}".PadRight(20_000));
+        await Answers(415, "PUT", limitsPath, limits, "{}", "text/plain");
+        await FaultsAsync(status => Answers(status, "PUT", limitsPath, limits, "{}"), [.. codes, KvErrorCode.StoreFull]);
 
         await Answers(400, "GET", HotPath, HotPath + "?seconds=0");
         // Four may look at a time.

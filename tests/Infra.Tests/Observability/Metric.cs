@@ -17,7 +17,7 @@ public sealed record Metric(string Name, string Type, string Meaning, IReadOnlyD
         ("kv_(requests_running|requests_writing_bytes|antientropy_oldest_seconds|antientropy_outofdate|tombstones|store_.*)", ["kv_node"]),
         ("kv_memory_.*|kv_deletions_unfinished|kv_changes_(journal_size_bytes|watchers)|kv_replication_lag_seconds", ["kv_node"]),
         ("kv_(transfer|disk|backup)_.*|kv_transactions_(entries|intents|oldest_seconds)", ["kv_node"]),
-        ("kv_node_drained|kv_scrub_.*", ["kv_node"]),
+        ("kv_node_drained|kv_scrub_.*|kv_admission_(limit|waiting)", ["kv_node"]),
         ("kv_node_sick", ["kv_node", "kv_cause"]),
         ("kv_bucket_.*", ["kv_node", "kv_bucket"]),
         ("kv_hints_(outstanding|data_bytes)", ["kv_node", "kv_target"]),

@@ -318,6 +318,20 @@ public sealed class RetryTests
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Client(Quick with { Timeout = TimeSpan.FromHours(1) }).GetAsync("b", "k", null, cancelled.Token));
     }
 
+    [Fact]
+    public async Task Retries_after_overload_end_with_their_budget_and_successes_earn_new_ones()
+    {
+        var client = Client(Quick with { MaxRetries = 1 });
+        FailTimes(int.MaxValue, "overloaded");
+        for (var i = 0; i < 3 * RetryBudget.Capacity; i++) await Assert.ThrowsAsync<KvException>(() => client.GetAsync("b", "k"));
+        Assert.InRange(_transport.Tried.Count, 4 * RetryBudget.Capacity, (4 * RetryBudget.Capacity) + 2);
+
+        FailTimes(1, "quorum-not-met");
+        for (var i = 0; i < RetryBudget.CallsPerRetry; i++) await client.GetAsync("b", "k");
+        FailTimes(1, "overloaded");
+        Assert.False((await client.GetAsync("b", "k")).IsFound);
+    }
+
     private FakeTransportClient Client(KvClientOptions? options = null) => new(options ?? Quick, _transport, null, _clock, static () => 0.5);
 
     private void FailTimes(int times, string failure) =>

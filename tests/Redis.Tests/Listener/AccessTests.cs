@@ -108,6 +108,41 @@ public sealed class AccessTests(AccessTests.Secured secured) : IClassFixture<Acc
     }
 
     [Fact]
+    public async Task SLOWLOG_is_for_administrators_and_shows_keys_only_to_those_who_may_list_them()
+    {
+        var text = AccessKeyText.Create();
+        var grant = new AccessGrant(null, AccessRights.Administer);
+        await Keys.AddAsync(new(AccessKeyText.IdOf(text), "ops", AccessKeyText.HashOf(text), default, null, [grant]));
+        using RespClient root = await ConnectAsync(_cluster.Up.Key!), ops = await ConnectAsync(text);
+        using var user = await ConnectAsync(await AddAsync("*", All));
+        const string Slow = "for i = 1, 2e7 do end return redis.call('set', KEYS[1], ARGV[1])";
+        Assert.Equal("+OK; :0", await root.RunAsync("SLOWLOG RESET; SLOWLOG LEN"));
+        await Eventually.TrueAsync(
+            async () => await root.CallAsync("EVAL", Slow, "1", "hidden", "value") == "+OK" && await root.RunAsync("SLOWLOG LEN") != ":0",
+            "a script was slow");
+
+        Assert.Matches(
+            @"^\*1 \*6 :\d+ :\d+ :\d{6,} \*2 \$4 EVAL \$6 hidden \$11 127.0.0.1:0 \$10 configured$", await root.RunAsync("SLOWLOG GET 1"));
+        Assert.Contains("*1 $4 EVAL $11", await ops.RunAsync("SLOWLOG GET -1"));
+        Assert.Matches("^-NOPERM.*; -NOPERM.*; -NOPERM", await user.RunAsync("SLOWLOG GET; SLOWLOG LEN; SLOWLOG RESET"));
+        Assert.Matches(@"^\*0; -ERR count should", await root.RunAsync("SLOWLOG GET 0; SLOWLOG GET -2"));
+    }
+
+    [Fact]
+    public async Task FLUSHDB_is_audited_and_a_limit_applies_to_an_open_connection()
+    {
+        var text = await AddAsync("redis-5", All);
+        var (id, grains) = (AccessKeyText.IdOf(text), _cluster.Up.Cluster.EntryFrom(0)!.Grains);
+        using var client = await ConnectAsync(text);
+        Assert.Matches(@"^\+OK; -ERR syntax.*; \+OK$", await client.RunAsync("SELECT 5; FLUSHDB NOW; FLUSHDB"));
+        var entry = Assert.Single((await grains.GetGrain<Audit.IAuditGrain>(0).GetAuditAsync(500)).Entries, each => each.AccessKey == id);
+        Assert.Equal(("127.0.0.1", "FLUSHDB: delete all keys of the bucket 'redis-5'"), (entry.Address, entry.Action));
+
+        await grains.GetGrain<IKeyLimitsGrain>(0).SetLimitsAsync(id, new(1));
+        Assert.Contains("-TRYAGAIN", await client.RunAsync("GET a; GET a; GET a; GET a"));
+    }
+
+    [Fact]
     public async Task A_key_expires_on_an_open_connection()
     {
         using var client = await ConnectAsync(await AddAsync("*", All, DateTimeOffset.UtcNow.AddSeconds(4)));

@@ -228,6 +228,7 @@ public sealed class LivePageTests(PageBrowser browser) : IClassFixture<PageBrows
 
     [Theory]
     [InlineData("", "Nodes up")]
+    [InlineData("top", "Busiest is")]
     [InlineData("nodes", "node-3")]
     [InlineData("nodes/node-1", "Load and disk")]
     [InlineData("ring", "node-3")]

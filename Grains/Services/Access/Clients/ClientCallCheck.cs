@@ -13,10 +13,11 @@ using OrleansKv.Transactions;
 namespace OrleansKv.Access.Clients;
 
 /// <summary>
-/// Checks the calls that clients make of the grains that are open to them: by the key that they bring, and what the method needs. Calls of
-/// other grains go on as they are.
+/// Checks the calls that clients make of the grains that are open to them: by the key that they bring, and what the method needs. Work
+/// on data then passes admission control, and administration is audited. Calls of other grains go on as they are.
 /// </summary>
-internal sealed class ClientCallCheck(AccessLookup access) : IAccessCheck
+internal sealed class ClientCallCheck(AccessLookup access, ClientAddresses addresses, ClientAdmission admission, AuditedCalls audit)
+    : IAccessCheck
 {
     /// <summary>How the names of clients begin that are silos' own programs. <see cref="GatewayGuard"/> keeps it from others.</summary>
     internal static ReadOnlySpan<byte> OwnPrefix => "hosted-"u8;
@@ -30,17 +31,30 @@ internal sealed class ClientCallCheck(AccessLookup access) : IAccessCheck
     /// <summary>Goes on with a call.</summary>
     /// <exception cref="AccessRefusedException">Its client may not make it.</exception>
     public Task InvokeAsync(IIncomingGrainCallContext context) =>
-        context.SourceId is { } source && source.IsClient() && access.State != AccessState.Off
-            && context.InterfaceMethod.DeclaringType!.Name != Cancellation
-            && (Presented is not null || !source.Key.AsSpan().StartsWith(OwnPrefix))
-            ? CheckAsync(context)
-            : context.Invoke();
+        context.SourceId is not { } source || !source.IsClient() || context.InterfaceMethod.DeclaringType!.Name == Cancellation
+            ? context.Invoke()
+            : access.State != AccessState.Off && (Presented is not null || !IsOwn(source)) ? CheckAsync(context) : RunAsync(context, null);
 
     /// <summary>A call without a key is the node's own, as in <see cref="InvokeAsync"/>.</summary>
     public Task<TResult> RunAsync<TResult>(AccessNeed need, object? request, Func<Task<TResult>> call) =>
         Presented is null ? call() : CheckAsync(need, request, call);
 
     private static string? Presented => RequestContext.Get(PresentedKey.ContextName) as string;
+
+    private static bool IsOwn(GrainId client) => client.Key.AsSpan().StartsWith(OwnPrefix);
+
+    /// <summary>Makes an allowed call. The doors of this process have admitted theirs already.</summary>
+    private Task RunAsync(IIncomingGrainCallContext context, AccessKey? key)
+    {
+        var (source, forwarded) = (context.SourceId!.Value, ClientAddresses.TakeForwarded());
+        var sender = addresses.Of(source.Key);
+        if (_needs.GetOrAdd(context.InterfaceMethod, NeedOf)
+            is not (AccessNeed.AdministerBucket or AccessNeed.AdministerCluster or AccessNeed.AdministerAndDelete))
+            return IsOwn(source) ? context.Invoke() : admission.RunAsync(context, new(key?.Name, forwarded ?? sender), key);
+        // A forwarded address is only the sender's word.
+        var isRelayed = forwarded is not null && sender is not null && forwarded != sender;
+        return audit.RunAsync(context, new(key?.Name, isRelayed ? $"{forwarded} via {sender}" : forwarded ?? sender));
+    }
 
     private async Task CheckAsync(IIncomingGrainCallContext context)
     {
@@ -50,7 +64,7 @@ internal sealed class ClientCallCheck(AccessLookup access) : IAccessCheck
         var request = context.Request.GetArgumentCount() > 0 ? context.Request.GetArgument(0) : null;
         var result = await CheckAsync(need, request, async () =>
         {
-            await context.Invoke();
+            await RunAsync(context, Caller.Key);
             return context.Result;
         });
         if (result is PutResult or DataResult or BulkResult or TransactionResult) context.Result = result;
@@ -144,7 +158,8 @@ internal static class ClientCalls
 {
     public static void AddTo(ISiloBuilder silo)
     {
-        silo.Services.AddSingleton<ClientCallCheck>();
+        silo.Services.AddSingleton<ClientCallCheck>().AddSingleton<ClientAddresses>();
+        silo.Services.AddSingleton<ClientAdmission>().AddSingleton<AuditedCalls>();
         silo.Services.AddSingleton<ClientCallFilter>(static services => services.GetRequiredService<ClientCallCheck>().InvokeAsync);
         silo.Services.AddSingleton<ClosedGrains>().LogSparingly<ClosedGrains>();
         silo.Services.AddSingleton<Coordination.IAccessCheck>(static services => services.GetRequiredService<ClientCallCheck>());

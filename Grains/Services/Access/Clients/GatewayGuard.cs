@@ -1,10 +1,12 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Net;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Metadata;
 using OrleansKv.Catalog;
+using OrleansKv.Traffic;
 
 namespace OrleansKv.Access.Clients;
 
@@ -12,7 +14,8 @@ namespace OrleansKv.Access.Clients;
 /// Sees that every message through a gateway names a client as its sender, and goes where clients may. Orleans takes the sender's word: who
 /// speaks its protocol by himself could pass for a grain, whose calls need no key. It looks at the messages where they lie, and copies none.
 /// </summary>
-internal sealed class GatewayGuard(PipeReader messages, Func<ReadOnlySpan<byte>, bool> refuses) : DelegatingPipeReader(messages)
+internal sealed class GatewayGuard(PipeReader messages, Func<ReadOnlySpan<byte>, bool> refuses, Action<IdSpan>? named = null)
+    : DelegatingPipeReader(messages)
 {
     /// <summary>The lengths of a message's head and body.</summary>
     private const int Lengths = 2 * sizeof(int);
@@ -29,12 +32,25 @@ internal sealed class GatewayGuard(PipeReader messages, Func<ReadOnlySpan<byte>,
 
     private bool _hasGreeted;
 
+    /// <summary>The sender of the first message.</summary>
+    private IdSpan _client;
+
     /// <summary>Has the connections of a gateway watched.</summary>
-    public static void AddTo(IConnectionBuilder builder) => builder.Use(next => connection =>
+    public static void AddTo(IConnectionBuilder builder) => builder.Use(next => async connection =>
     {
         var closed = builder.ApplicationServices.GetRequiredService<ClosedGrains>();
-        connection.Transport = new DuplexPipe(new GatewayGuard(connection.Transport.Input, closed.Refuses), connection.Transport.Output);
-        return next(connection);
+        var addresses = builder.ApplicationServices.GetRequiredService<ClientAddresses>();
+        var address = Requester.Of(null, (connection.RemoteEndPoint as IPEndPoint)?.Address).Address;
+        var guard = new GatewayGuard(connection.Transport.Input, closed.Refuses, client => addresses.Add(client, connection, address));
+        connection.Transport = new DuplexPipe(guard, connection.Transport.Output);
+        try
+        {
+            await next(connection);
+        }
+        finally
+        {
+            addresses.Remove(guard._client, connection);
+        }
     });
 
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default) =>
@@ -87,10 +103,17 @@ internal sealed class GatewayGuard(PipeReader messages, Func<ReadOnlySpan<byte>,
     private bool IsAllowed(SequenceReader<byte> head) =>
         head.TryReadLittleEndian(out int flags) && head.TryReadLittleEndian(out long _)
         && TryReadText(ref head, out var type) && SpanOf(type).SequenceEqual("sys.client"u8)
-        && TryReadText(ref head, out var name) && !name.IsEmpty && !SpanOf(name).StartsWith(ClientCallCheck.OwnPrefix)
+        && TryReadText(ref head, out var name) && !name.IsEmpty && IsClient(SpanOf(name))
         && TryReadText(ref head, out var target)
         // An answer goes to whoever has asked.
         && (((flags >> KindShift) & KindMask) == Response || !refuses(SpanOf(target)));
+
+    private bool IsClient(ReadOnlySpan<byte> name)
+    {
+        if (name.StartsWith(ClientCallCheck.OwnPrefix)) return false;
+        if (_client.IsDefault) named?.Invoke(_client = new IdSpan(name.ToArray()));
+        return true;
+    }
 
     /// <summary>Reads a text behind its length and a hash. The length is written in one byte or in two, which the lowest bits tell.</summary>
     private static bool TryReadText(ref SequenceReader<byte> head, out ReadOnlySequence<byte> text)

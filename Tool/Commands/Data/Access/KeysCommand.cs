@@ -1,3 +1,4 @@
+using OrleansKv.Access;
 using OrleansKv.Client.Api;
 using OrleansKv.Client.Api.Access.Keys;
 using OrleansKv.Coordination;
@@ -6,7 +7,7 @@ using Spectre.Console;
 
 namespace OrleansKv.Silo.Data.Access;
 
-/// <summary><c>kv keys</c>: makes, lists and withdraws access keys.</summary>
+/// <summary><c>kv keys</c>: makes, lists, limits and withdraws access keys.</summary>
 internal static class KeysCommand
 {
     private const string Path = "v1/keys";
@@ -22,7 +23,7 @@ internal static class KeysCommand
     ];
 
     public static Command Create(DataConsole console) =>
-        new("keys", "Makes, lists and withdraws access keys.") { Add(console), List(console), Remove(console) };
+        new("keys", "Makes, lists, limits and withdraws access keys.") { Add(console), List(console), Limit(console), Remove(console) };
 
     private static Command Add(DataConsole console)
     {
@@ -97,17 +98,51 @@ internal static class KeysCommand
         var name = new Argument<string>("NAME") { Description = "The key's name, or its id." };
         return DataCommand.Create("remove", "Withdraws a key for good.", [name], console, async (parsed, cluster, cancellationToken) =>
         {
-            var wanted = parsed.GetValue(name)!;
-            var keys = JsonSerializer.Deserialize(
-                await SendAsync(cluster.Http, HttpMethod.Get, Path, null, cancellationToken), ApiJson.Default.AccessKeysDocument)!.Keys;
-            var found = keys.Where(key => key.Id == wanted || key.Name == wanted).ToList();
-            if (found.Count == 0) throw new CommandException($"There is no access key '{wanted}'.", ExitCode.NotFound);
-            if (found.Count > 1)
-                throw new CommandException($"{found.Count} keys are called '{wanted}': name the id, which 'keys list' shows.");
-            await SendAsync(cluster.Http, HttpMethod.Delete, $"{Path}/{Uri.EscapeDataString(found[0].Id)}", null, cancellationToken);
+            var key = await FindAsync(cluster.Http, parsed.GetValue(name)!, cancellationToken);
+            await SendAsync(cluster.Http, HttpMethod.Delete, $"{Path}/{Uri.EscapeDataString(key.Id)}", null, cancellationToken);
             return ExitCode.Done;
         });
     }
+
+    private static Command Limit(DataConsole console)
+    {
+        var name = new Argument<string>("NAME") { Description = "The key's name, or its id." };
+        var requests = Symbols.Value<int?>("--requests", "N", "Requests a second, at each node; 0 for no limit.");
+        var bytes = Symbols.Value<long?>("--bytes", "N", "Bytes of values a second, at each node; 0 for no limit.");
+        const string description = "Changes what a key may send and get in a second. A limit that is left out stays.";
+        return DataCommand.Create("limit", description, [name, requests, bytes], console, async (parsed, cluster, cancellationToken) =>
+        {
+            var (rate, volume) = (parsed.GetValue(requests), parsed.GetValue(bytes));
+            if (rate is null && volume is null) throw new CommandException("Name --requests, --bytes or both.", ExitCode.WrongCommandLine);
+            var key = await FindAsync(cluster.Http, parsed.GetValue(name)!, cancellationToken);
+            var limits = new KeyLimits(
+                rate == 0 ? null : rate ?? key.Limits?.RequestsPerSecond, volume == 0 ? null : volume ?? key.Limits?.BytesPerSecond);
+            using var content = JsonContent.Create(limits, KeysJson.Default.KeyLimits);
+            await SendAsync(cluster.Http, HttpMethod.Put, $"{Path}/{Uri.EscapeDataString(key.Id)}/limits", content, cancellationToken);
+            await console.WriteLineAsync(TerminalText.OneLine($"{key.Name}: {TextOf(limits) ?? "no limits"}"), cancellationToken);
+            return ExitCode.Done;
+        });
+    }
+
+    private static async Task<AccessKeyDocument> FindAsync(HttpClient http, string wanted, CancellationToken cancellationToken)
+    {
+        var keys = JsonSerializer.Deserialize(
+            await SendAsync(http, HttpMethod.Get, Path, null, cancellationToken), ApiJson.Default.AccessKeysDocument)!.Keys;
+        return keys.Where(key => key.Id == wanted || key.Name == wanted).ToList() switch
+        {
+            [] => throw new CommandException($"There is no access key '{wanted}'.", ExitCode.NotFound),
+            [var key] => key,
+            var found => throw new CommandException($"{found.Count} keys are called '{wanted}': name the id, which 'keys list' shows."),
+        };
+    }
+
+    private static string? TextOf(KeyLimits? limits) => limits switch
+    {
+        { RequestsPerSecond: { } requests, BytesPerSecond: { } bytes } => $"at most {requests} requests/s and {bytes} bytes/s",
+        { RequestsPerSecond: { } requests } => $"at most {requests} requests/s",
+        { BytesPerSecond: { } bytes } => $"at most {bytes} bytes/s",
+        _ => null,
+    };
 
     /// <summary>The body of an answer.</summary>
     /// <exception cref="CommandException">It was refused.</exception>
@@ -122,6 +157,7 @@ internal static class KeysCommand
         foreach (var key in keys)
         {
             var may = key.Grants.Select(static grant => $"{string.Join(", ", grant.Rights)} {grant.Buckets ?? "the cluster"}");
+            if (TextOf(key.Limits) is { } limits) may = may.Append(limits);
             table.AddRow(
                 new Text(TerminalText.OneLine(key.Name)),
                 new Text(TerminalText.OneLine(key.Id)),
@@ -139,4 +175,5 @@ internal sealed record NewKey(string Name, string? Expires, ImmutableArray<Acces
 /// <summary>The serializer of new keys, made at build time.</summary>
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 [JsonSerializable(typeof(NewKey))]
+[JsonSerializable(typeof(KeyLimits))]
 internal sealed partial class KeysJson : JsonSerializerContext;

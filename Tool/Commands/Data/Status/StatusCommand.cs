@@ -50,18 +50,17 @@ internal static class StatusCommand
 
     private static async Task ShowAsync(HttpClient http, DataConsole console, bool isWatched, CancellationToken cancellationToken)
     {
-        var (answers, found) = await AskAsync(http, [.. JsonPaths, "v1/cluster/ring", "metrics"], cancellationToken);
+        var (answers, found) = await AskAsync(http, [.. JsonPaths, "v1/cluster/ring"], cancellationToken);
         var state = await answers["v1/cluster"].ReadAsync(StatusJson.Default.ClusterState);
         var nodes = await answers["v1/cluster/nodes"].ReadAsync(StatusJson.Default.NodeStates);
         var ring = await answers["v1/cluster/ring"].ReadAsync(StatusJson.Default.RingShares);
         var plans = await answers["v1/cluster/plans"].ReadAsync(PlanJson.Default.PlanList);
-        var loads = new NodeLoads(await answers["metrics"]);
         var links = found?.Deserialize(ApiJson.Default.ReplicationView);
         await console.ShowAsync(
             screen =>
             {
                 if (isWatched && console.IsOutputTerminal) screen.Clear(home: true);
-                StatusText.Write(screen, state, nodes.Nodes, ring, loads, plans);
+                StatusText.Write(screen, state, nodes.Nodes, ring, plans);
                 if (links is not null) ReplicationText.WriteStatus(screen, links);
                 if (isWatched && !console.IsOutputTerminal) screen.WriteLine();
             },
@@ -115,8 +114,7 @@ internal static class StatusText
     /// <summary>More nodes than this do not fit on a screen: then only those are listed that need a look.</summary>
     private const int MostNodes = 20;
 
-    public static void Write(
-        IAnsiConsole screen, ClusterState cluster, ImmutableArray<NodeState> nodes, RingShares ring, NodeLoads loads, PlanList plans)
+    public static void Write(IAnsiConsole screen, ClusterState cluster, ImmutableArray<NodeState> nodes, RingShares ring, PlanList plans)
     {
         var summary = cluster.Summary;
         // Behind a plus there is the commit, which is longer than the line.
@@ -125,7 +123,7 @@ internal static class StatusText
         screen.WriteLine();
         var isLarge = nodes.Length > MostNodes;
         var shown = isLarge ? [.. nodes.Where(IsOfNote).Take(MostNodes)] : nodes;
-        if (shown.Length > 0) screen.Write(TableOf(shown, ring, loads));
+        if (shown.Length > 0) screen.Write(TableOf(shown, ring));
         const string ofNote = "those that are not up, are sick or drained, or keep hints";
         if (isLarge) screen.WriteLine(Invariant($"{shown.Length} of {nodes.Length} nodes are shown: {ofNote}"));
         if (shown.Length > 0 || isLarge) screen.WriteLine();
@@ -163,7 +161,7 @@ internal static class StatusText
                 $"These nodes did not answer, and are missing in the numbers: {string.Join(", ", summary.Unanswered)}"));
     }
 
-    private static Table TableOf(IReadOnlyList<NodeState> nodes, RingShares ring, NodeLoads loads)
+    private static Table TableOf(IReadOnlyList<NodeState> nodes, RingShares ring)
     {
         var all = Math.Max(1, ring.Members.Sum(static member => member.HomeReplicas));
         var table = DataConsole.TableOf("node", "zone", "status", "share", "requests", "data", "hints", "may differ");
@@ -176,8 +174,8 @@ internal static class StatusText
                 new Text(TerminalText.OneLine(node.Zone)),
                 new Text(TerminalText.OneLine(StatusOf(node)), new Style(ColorOf(node))),
                 new Text(share is { } ranges ? Invariant($"{100.0 * ranges / all:0} %") : Unknown),
-                new Text(loads.RequestsOf(node.Node)?.ToString(CultureInfo.InvariantCulture) ?? Unknown),
-                new Text(loads.BytesOf(node.Node) is { } bytes ? PlanText.Bytes(bytes) : Unknown),
+                new Text(node.Load?.Running.ToString(CultureInfo.InvariantCulture) ?? Unknown),
+                new Text(node.Load?.StoreBytes is { } bytes ? PlanText.Bytes(bytes) : Unknown),
                 new Text(node.Hints?.Sum(static hints => hints.Count).ToString(CultureInfo.InvariantCulture) ?? Unknown),
                 new Text(node.AntiEntropy?.RangesOutOfDate.ToString(CultureInfo.InvariantCulture) ?? Unknown));
         }
