@@ -26,10 +26,13 @@ internal sealed class AdmissionControl(AdmissionBounds bounds, TimeProvider time
     internal static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// A flow's requests wait no longer once one of them has been refused. Its queue would otherwise stay as long as its deadlines, and
-    /// take that long to drain after the overload.
+    /// A flow's requests wait no longer while most of them are refused. Its queue would otherwise stay as long as its deadlines, and take
+    /// that long to drain after the overload.
     /// </summary>
-    internal static readonly TimeSpan OverloadPatience = TimeSpan.FromSeconds(1);
+    internal static readonly TimeSpan OverloadPatience = TimeSpan.FromSeconds(1.25);
+
+    /// <summary>Thousands of answers at once would hold up the calls of other nodes in the thread pool.</summary>
+    private const int RefusalsPerTick = 256;
 
     private static readonly TimeSpan Never = Timeout.InfiniteTimeSpan;
 
@@ -242,8 +245,8 @@ internal sealed class AdmissionControl(AdmissionBounds bounds, TimeProvider time
 
     private static bool Refuse(Ticket ticket, TimeSpan now)
     {
-        (ticket.State, ticket.Flow.RefusedAt) = (TicketState.Ended, now);
-        ticket.Flow.CountsAt(now).Refused++;
+        ticket.State = TicketState.Ended;
+        ticket.Flow.CountRefusal(now);
         TrafficMeter.Refusals.Add(1);
         return false;
     }
@@ -284,13 +287,14 @@ internal sealed class AdmissionControl(AdmissionBounds bounds, TimeProvider time
         for (var i = _backlogged.Count - 1; i >= 0; i--)
         {
             var flow = _backlogged[i];
-            var longest = now - flow.RefusedAt < OverloadPatience ? OverloadPatience : TimeSpan.MaxValue;
-            for (var place = flow.Waiters.First; place is not null;)
+            var longest = flow.IsOverloadedAt(now) ? OverloadPatience : TimeSpan.MaxValue;
+            for (var (place, left) = (flow.Waiters.First, RefusalsPerTick); place is not null && left > 0;)
             {
                 (var ticket, place) = (place.Value, place.Next);
                 if (ticket.Patience is not { } patience || now - ticket.QueuedAt < (patience < longest ? patience : longest)) continue;
                 Dequeue(ticket, now);
                 ticket.Turn!.SetResult(Refuse(ticket, now));
+                left--;
             }
         }
     }

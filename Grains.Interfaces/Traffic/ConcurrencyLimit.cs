@@ -7,16 +7,16 @@ namespace OrleansKv.Traffic;
 /// </summary>
 internal sealed class ConcurrencyLimit
 {
-    internal const int Least = 8, Initial = 32, Most = 1 << 16;
+    internal const int Least = 16, Initial = 32, Most = 1 << 16;
 
     /// <summary>The least limit for a flow that is alone. Nobody gains from a lower one.</summary>
     internal const int LeastAlone = 64;
 
     /// <summary>The latency to keep while several flows are active.</summary>
-    internal static readonly TimeSpan Target = TimeSpan.FromMilliseconds(15);
+    internal static readonly TimeSpan Target = TimeSpan.FromMilliseconds(20);
 
     /// <summary>The latency for a flow that is alone. Batches are full long before that.</summary>
-    internal static readonly TimeSpan TargetAlone = TimeSpan.FromMilliseconds(200);
+    internal static readonly TimeSpan TargetAlone = TimeSpan.FromMilliseconds(300);
 
     /// <summary>Work queues at a log or a peer if that adds more than this.</summary>
     internal static readonly TimeSpan QueueDelay = TimeSpan.FromMilliseconds(2);

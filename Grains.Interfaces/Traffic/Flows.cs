@@ -19,8 +19,16 @@ internal sealed class Flow(FlowClient client, string bucket)
     /// <summary>Figures cover the present period and the one before.</summary>
     internal static readonly TimeSpan Period = TimeSpan.FromSeconds(5);
 
+    /// <summary>Work fades with this time constant, so that a load which has ended is not blamed for the next one.</summary>
+    private static readonly TimeSpan Fading = TimeSpan.FromSeconds(1.5);
+
     private readonly FlowCounts?[] _counts = new FlowCounts?[2];
+    private (double Sum, TimeSpan At) _work;
     private double _surcharge;
+
+    /// <summary>Rises while over half of its requests are refused.</summary>
+    private int _strain;
+    private TimeSpan _refusedAt;
     private TimeSpan? _slowAt;
 
     public FlowClient Client => client;
@@ -39,7 +47,6 @@ internal sealed class Flow(FlowClient client, string bucket)
 
     public Requester LastSender { get; set; }
     public TimeSpan SeenAt { get; set; }
-    public TimeSpan? RefusedAt { get; set; }
 
     /// <summary>What its requests have lately cost beyond what was known of them, as with reads of large values.</summary>
     public int Surcharge => (int)_surcharge;
@@ -51,6 +58,15 @@ internal sealed class Flow(FlowClient client, string bucket)
     public bool GoesBefore(Flow other) => (Client.Held, Held, Turn).CompareTo((other.Client.Held, other.Held, other.Turn)) < 0;
 
     public bool IsIdleAt(TimeSpan now) => Held + Waiters.Count == 0 && now - SeenAt > 2 * Period;
+
+    /// <summary>A few refusals after a stall are no overload. A shorter patience would only make them last.</summary>
+    public bool IsOverloadedAt(TimeSpan now) => _strain >= 16 && now - _refusedAt < AdmissionControl.OverloadPatience;
+
+    public void CountRefusal(TimeSpan now)
+    {
+        (_strain, _refusedAt) = (Math.Min(_strain + 1, 512), now);
+        CountsAt(now).Refused++;
+    }
 
     public FlowCounts CountsAt(TimeSpan now)
     {
@@ -65,7 +81,8 @@ internal sealed class Flow(FlowClient client, string bucket)
         var (counts, latency) = (CountsAt(SeenAt = ticket.EndedAt), ticket.EndedAt - ticket.ArrivedAt);
         counts.Requests += ticket.Requests;
         counts.Bytes += ticket.Bytes;
-        counts.Work += ticket.Cost * (ticket.EndedAt - ticket.AdmittedAt).TotalSeconds;
+        _work = (WorkAt(ticket.EndedAt) + (ticket.Cost * (ticket.EndedAt - ticket.AdmittedAt).TotalSeconds), ticket.EndedAt);
+        _strain = Math.Max(0, _strain - 1);
         counts.Latencies[Latencies.BinOf(latency)] += ticket.Requests;
         _surcharge += (ticket.Cost - ticket.KnownCost - _surcharge) / 8;
         // A greedy flow would otherwise push all others out of the record.
@@ -80,9 +97,11 @@ internal sealed class Flow(FlowClient client, string bucket)
         return new(
             client.Name, LastSender.Key is null ? null : LastSender.Address, LastSender.Key is not null, bucket,
             recent.Sum(static each => each.Requests), recent.Sum(static each => each.Bytes), recent.Sum(static each => each.Refused),
-            recent.Sum(static each => each.Work), recent.Sum(static each => each.Waited), Waiters.Count,
+            WorkAt(now) / Fading.TotalSeconds, recent.Sum(static each => each.Waited), Waiters.Count,
             Latencies.Sum(recent.Select(static each => each.Latencies)));
     }
+
+    private double WorkAt(TimeSpan now) => _work.Sum * Math.Exp((_work.At - now) / Fading);
 }
 
 /// <summary>What a flow has done in one period. See <see cref="FlowReport"/>.</summary>
@@ -92,7 +111,6 @@ internal sealed class FlowCounts(long period)
     public long Requests { get; set; }
     public long Bytes { get; set; }
     public long Refused { get; set; }
-    public double Work { get; set; }
     public double Waited { get; set; }
     public int[] Latencies { get; } = new int[Traffic.Latencies.Bins];
 }

@@ -47,7 +47,7 @@ internal sealed record TrafficReport(
 /// <param name="Requests">Requests that have ended.</param>
 /// <param name="Bytes">Their bytes in and out.</param>
 /// <param name="Refused">Requests that were refused for overload or by a rate limit.</param>
-/// <param name="Work">The sum of each request's cost times the seconds that it ran.</param>
+/// <param name="Work">The cost that it has lately had running, on average.</param>
 /// <param name="Waited">The seconds that requests have spent in the fair queue.</param>
 /// <param name="Waiting">Requests that are there now.</param>
 /// <param name="Latencies">A histogram: see <see cref="Traffic.Latencies"/>.</param>

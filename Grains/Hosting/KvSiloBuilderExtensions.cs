@@ -115,7 +115,6 @@ public static class KvSiloBuilderExtensions
             grains.GetGrain<IRingGrain>(node).GetTokensAsync().AsTask(),
             grains.GetGrain<IAntiEntropyGrain>(node).StartAsync().AsTask(),
             grains.GetGrain<IScrubGrain>(node).StartAsync().AsTask(),
-            grains.GetGrain<INodeAuditGrain>(node).StartAsync().AsTask(),
             grains.GetGrain<ISweepGrain>(node).StartAsync().AsTask(),
             grains.GetGrain<IReplicatorGrain>(node).StartAsync().AsTask(),
             grains.GetGrain<IReapGrain>(node).StartAsync().AsTask());

@@ -51,14 +51,14 @@ internal static class TopViews
         var where = isSpread ? $"{buckets.Count} buckets, such as '{buckets[0].Key}'" : $"the bucket '{cause.Key}'";
         var load = Invariant($"{who} in {where}: {row.WorkPercent:0} % of the work, ")
             + Invariant($"{row.RequestsPerSecond:N0} requests/s, {row.BytesPerSecond / 1e6:0.0} MB/s");
-        var queued = Math.Max(row.Waiting, cause.Sum(static part => part.Flow.Waited / part.Report.Seconds));
-        return queued >= 1
-            ? Invariant($"Overload by {load}, {queued:N0} waiting. {sickness}").TrimEnd()
+        // A queue may be empty at this moment, and yet have been long.
+        return row.Waiting > 0 || cause.Sum(static part => part.Flow.Waited / part.Report.Seconds) >= 1
+            ? Invariant($"Overload by {load}, {row.Waiting:N0} waiting. {sickness}").TrimEnd()
             : $"{sickness}No overload. Busiest is {load}.";
     }
 
     private readonly record struct Part(TrafficReport Report, FlowReport Flow)
     {
-        public double Work => Flow.Work / Report.Seconds;
+        public double Work => Flow.Work;
     }
 }

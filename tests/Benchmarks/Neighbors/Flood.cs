@@ -103,9 +103,9 @@ internal sealed class Flood(IPEndPoint[] doors, int keys) : IDisposable
             Count(buffer.AsSpan(0, length));
             _idle.Enqueue(connection);
         }
-        catch (SocketException)
+        catch (SocketException exception)
         {
-            Interlocked.Increment(ref _failed);
+            Fail(exception.Message);
             socket.Dispose();
         }
 
@@ -118,7 +118,12 @@ internal sealed class Flood(IPEndPoint[] doors, int keys) : IDisposable
             Interlocked.Add(ref _done, _clock.Elapsed < _time ? 1 : 0);
         else if (answer.StartsWith("HTTP/1.1 503"u8) && answer.IndexOf("Retry-After"u8) >= 0 && answer.IndexOf("not-done"u8) >= 0)
             Interlocked.Increment(ref _refused);
-        else Interlocked.Increment(ref _failed);
+        else Fail(Encoding.ASCII.GetString(answer[(answer.IndexOf("\r\n\r\n"u8) + 4)..]));
+    }
+
+    private void Fail(string reason)
+    {
+        if (Interlocked.Increment(ref _failed) == 1) Console.WriteLine($"The first failure: {reason}");
     }
 
     private sealed record Connection(Socket Socket, byte[] Buffer);

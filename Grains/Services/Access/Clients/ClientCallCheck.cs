@@ -160,6 +160,8 @@ internal static class ClientCalls
     {
         silo.Services.AddSingleton<ClientCallCheck>().AddSingleton<ClientAddresses>();
         silo.Services.AddSingleton<ClientAdmission>().AddSingleton<AuditedCalls>();
+        silo.AddStartupTask(static (services, _) => services.GetRequiredService<IGrainFactory>()
+            .GetGrain<Audit.INodeAuditGrain>(services.GetRequiredService<Peers>().Node).StartAsync().AsTask());
         silo.Services.AddSingleton<ClientCallFilter>(static services => services.GetRequiredService<ClientCallCheck>().InvokeAsync);
         silo.Services.AddSingleton<ClosedGrains>().LogSparingly<ClosedGrains>();
         silo.Services.AddSingleton<Coordination.IAccessCheck>(static services => services.GetRequiredService<ClientCallCheck>());
