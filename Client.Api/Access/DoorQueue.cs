@@ -29,15 +29,28 @@ internal sealed class DoorQueue(FrontDoorAdmission door, ProblemWriter problems,
         }
 
         if (who.Address is { } address) RequestContext.Set(Requester.ContextName, address);
-        if (control is not null) context.Features.Set(new Sender(who));
+        if (control is not null) context.Features.Set(new Sender(who, key));
         return handler(context);
     }
 
     /// <summary>For a request that names its bucket only in its body.</summary>
-    public Task RunAsync(HttpContext context, (string Operation, ObjectKey Key) about, long bytes, int keys, RequestDelegate handler) =>
-        context.Features.Get<Sender>() is { } sender
-            ? RunAsync(context, control!.Arrive(sender.Who, about.Key.Bucket, bytes, keys), handler, about)
-            : handler(context);
+    public Task RunAsync(HttpContext context, (string Operation, ObjectKey Key) about, GrowingRoom body, int keys, RequestDelegate handler)
+    {
+        if (context.Features.Get<Sender>() is not { } sender) return handler(context);
+        // The node refuses it later. Until then it must not seem to load another's bucket.
+        var bucket = sender.Key?.Allows(AccessNeed.Bucket, about.Key.Bucket) == false ? FlowTable.Others : about.Key.Bucket;
+        var (bytes, ticket) = (body.Bytes, control!.Arrive(sender.Who, bucket, body.Bytes, keys));
+        if (ticket.IsAdmitted) return RunAsync(context, ticket, handler, about);
+        // The queue has its own bound of bytes. Those that wait must leave the door's room to the others.
+        body.Force(0);
+        return RunAsync(context, ticket, Admitted, about);
+
+        Task Admitted(HttpContext admitted)
+        {
+            body.Force(bytes);
+            return handler(admitted);
+        }
+    }
 
     /// <summary>Null where requests do not wait here.</summary>
     public static Ticket? TicketOf(HttpContext context) => context.Features.Get<Ticket>();
@@ -78,5 +91,5 @@ internal sealed class DoorQueue(FrontDoorAdmission door, ProblemWriter problems,
         }
     }
 
-    private sealed record Sender(Requester Who);
+    private sealed record Sender(Requester Who, AccessKey? Key);
 }

@@ -27,8 +27,13 @@ internal sealed class ImportEndpoints(
     public async Task StoreAsync(HttpContext context)
     {
         BodyReader.SetServerLimit(context, 2L * MaxBytes);
-        using var room = admission.Reserve(BodyReader.MostBytes(context.Request, MaxBytes)) ?? throw new BadInputException(
-            "The front door holds as many bytes as it may. Nothing was written: try again later.", ProblemKind.Overloaded);
+        using var room = new GrowingRoom(admission);
+        if (!room.TryResize(BodyReader.MostBytes(context.Request, MaxBytes)))
+        {
+            throw new BadInputException(
+                "The front door holds as many bytes as it may. Nothing was written: try again later.", ProblemKind.Overloaded);
+        }
+
         var (bytes, budget) = (await body.ReadAsync(context, MaxBytes), context.Features.Get<ClientBudget>());
         limits.Spend(budget, bytes.Length);
         var document = Read(bytes);
@@ -36,8 +41,9 @@ internal sealed class ImportEndpoints(
         var keys = document.Keys.TakeWhile((_, i) => i == 0 || budget is null || limits.WaitOf(budget) is null).Select(static key =>
             new ImportedKey(key.Key, ImmutableCollectionsMarshal.AsImmutableArray(key.Value), key.ContentType, key.ExpiresAt));
         var batch = new ImportBatch([.. keys], document.IfAbsent);
+        room.Force(bytes.Length);
         await queue.RunAsync(
-            context, ("import", new(document.Bucket, "")), bytes.Length, batch.Keys.Length, _ => StoreAsync(context, document, batch));
+            context, ("import", new(document.Bucket, "")), room, batch.Keys.Length, _ => StoreAsync(context, document, batch));
     }
 
     private async Task StoreAsync(HttpContext context, ImportDocument document, ImportBatch batch)

@@ -47,6 +47,7 @@ internal sealed class ProblemWriter(ApiOptions options)
             WriteJson(json, context, kind, detail, error, addFields);
 
         var response = context.Response;
+        if (kind == ProblemKind.Overloaded && Access.DoorQueue.TicketOf(context) is { } ticket) ticket.IsRefused = true;
         if (kind.Status == StatusCodes.Status503ServiceUnavailable)
             response.Headers.RetryAfter = _retryAfter;
         if (EventSourceRetry.Applies(context, kind)) return EventSourceRetry.SendAsync(context, body.WrittenSpan);

@@ -35,7 +35,7 @@ internal sealed class TransactionEndpoint(
         // Each operation counts as a request. The gate has counted the first one.
         if (budget is not null) limits.SpendRequests(budget, request.Operations.Length - 1);
         if (request.Operations.IsEmpty) await RunAsync(context, request, room);
-        else await queue.RunAsync(context, ("transaction", request.Operations[0].Key), room.Bytes, request.Operations.Length, Admitted);
+        else await queue.RunAsync(context, ("transaction", request.Operations[0].Key), room, request.Operations.Length, Admitted);
 
         Task Admitted(HttpContext _) => RunAsync(context, request with { Timeout = DoorQueue.LeftOf(context, request.Timeout) }, room);
     }

@@ -48,10 +48,11 @@ internal sealed class AccessGate(IAccessAnswers answers, ClientLimits limits, Ad
 
     private Admission Limit(ClientRequest request, AccessKey? key, bool isCounted)
     {
-        var budget = limits.BudgetOf(key?.Id, request.Address, key?.Limits);
         // An administrator must be able to raise a limit that its own key has used up.
-        var isExempt = key?.Limits is not null && request.Needed.Need == AccessNeed.AdministerCluster && key.Allows(request.Needed.Need, null);
-        if (!isCounted || isExempt || limits.WaitOf(budget) is not { } wait) return new(null, key, budget);
+        if (key?.Limits is not null && request.Needed.Need == AccessNeed.AdministerCluster && key.Allows(request.Needed.Need, null))
+            key = null;
+        var budget = limits.BudgetOf(key?.Id, request.Address, key?.Limits);
+        if (!isCounted || limits.WaitOf(budget) is not { } wait) return new(null, key, budget);
         traffic?.CountRefusal(Requester.Of(key, request.Address), request.Needed.Buckets is [{ } bucket, ..] ? bucket : "");
         return new(Denial.RateLimited with { RetryAfter = wait });
     }

@@ -14,11 +14,6 @@ internal sealed class AdmissionControl(AdmissionBounds bounds, TimeProvider time
 
     internal static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>
-    /// A flow that holds less, or under a quarter of the limit, may pass the limit. So a modest client does not wait for a greedy one.
-    /// </summary>
-    internal const int ModestShare = 4;
-
     /// <summary>A request that takes longer without a queue waits for a lock, a peer or its client. It holds no share then.</summary>
     internal static readonly TimeSpan IdleHold = TimeSpan.FromMilliseconds(250);
 
@@ -59,8 +54,6 @@ internal sealed class AdmissionControl(AdmissionBounds bounds, TimeProvider time
     public int Limit => _limit.Value;
 
     public int Waiting => Volatile.Read(ref _waiting);
-
-    private int Ceiling => (2 * Limit) + (4 * ModestShare);
 
     private TimeSpan Now => time.GetElapsedTime(_started);
 
@@ -171,8 +164,11 @@ internal sealed class AdmissionControl(AdmissionBounds bounds, TimeProvider time
         }
     }
 
-    private bool HasRoomFor(Flow flow) =>
-        _held < Limit || (flow.Held < Math.Max(ModestShare, Limit / 4) && _held < Ceiling);
+    /// <summary>
+    /// A modest flow may pass the limit, and so need not wait for a greedy one. A modest client may pass it further, since a greedy client
+    /// can have many modest flows.
+    /// </summary>
+    private bool HasRoomFor(Flow flow) => _held < (flow.Client.Held < Limit / 4 ? 4 : flow.Held < Limit / 4 ? 2 : 1) * Limit;
 
     private bool TryAdmit(Ticket ticket, TimeSpan now)
     {

@@ -79,7 +79,8 @@ internal sealed class Flow(FlowClient client, string bucket)
     public bool Count(Ticket ticket)
     {
         var (counts, latency) = (CountsAt(SeenAt = ticket.EndedAt), ticket.EndedAt - ticket.ArrivedAt);
-        counts.Requests += ticket.Requests;
+        if (ticket.IsRefused) counts.Refused++;
+        else counts.Requests += ticket.Requests;
         counts.Bytes += ticket.Bytes;
         _work = (WorkAt(ticket.EndedAt) + (ticket.Cost * (ticket.EndedAt - ticket.AdmittedAt).TotalSeconds), ticket.EndedAt);
         _strain = Math.Max(0, _strain - 1);
@@ -148,9 +149,6 @@ internal sealed class FlowTable
 
     internal const int MaxClients = 1_024, MaxFlows = 2_048, MaxFlowsOfClient = 512;
 
-    /// <summary>Longer names are refused later, and must not take memory here.</summary>
-    private const int MaxBucketLength = 64;
-
     private readonly Dictionary<string, FlowClient> _clients = new(StringComparer.Ordinal);
     private TimeSpan _sweptAt;
     private int _count;
@@ -164,11 +162,10 @@ internal sealed class FlowTable
             client = CollectionsMarshal.GetValueRefOrAddDefault(_clients, name, out _) ??= new(name);
         }
 
-        if (bucket.Length == 0) bucket = Others;
         if (!client.Flows.TryGetValue(bucket, out var flow))
         {
             var fits = client.Flows.Count == 0 || (_count < MaxFlows && client.Flows.Count < MaxFlowsOfClient);
-            if (!fits || bucket.Length > MaxBucketLength) bucket = Others;
+            if (!fits || !IsName(bucket)) bucket = Others;
             if (!client.Flows.TryGetValue(bucket, out flow)) (flow, _count) = (client.Flows[bucket] = new(client, bucket), _count + 1);
         }
 
@@ -181,6 +178,10 @@ internal sealed class FlowTable
         .. _clients.Values.SelectMany(static client => client.Flows.Values).Select(flow => flow.Report(now))
             .Where(static flow => flow.Requests + flow.Refused + flow.Waiting > 0),
     ];
+
+    /// <summary>Other names are refused later. They must not take memory here, or show in the figures.</summary>
+    private static bool IsName(string bucket) =>
+        bucket.Length is > 0 and <= 64 && bucket.All(static each => char.IsAsciiLetterOrDigit(each) || each is '.' or '_' or '-');
 
     private void Sweep(TimeSpan now)
     {

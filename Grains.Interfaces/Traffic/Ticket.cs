@@ -71,6 +71,9 @@ internal sealed class Ticket : IDisposable
     /// <summary>How many requests it stands for: Redis commands for one key run together.</summary>
     public int Requests { get; set; } = 1;
 
+    /// <summary>Whether a fixed limit has refused it after its admission.</summary>
+    public bool IsRefused { get; set; }
+
     /// <summary>What it was known to cost when it arrived.</summary>
     public int KnownCost { get; private set; }
 

@@ -16,6 +16,9 @@ internal sealed class KeyQueues(IKeyStore store, StoreCaller caller, RedisOption
     private const int MaxBatchReadBytes = 16 << 20;
     private const int MaxWaitingBytes = 8 << 20;
 
+    /// <summary>For a pipeline that waits for admission. Commands that are parsed only to wait make garbage collections long.</summary>
+    private const int HeldBackDepth = 16;
+
     private readonly Lock _lock = new();
     private readonly Dictionary<ScriptKey, Queue<QueuedWork>> _waiting = [];
 
@@ -29,6 +32,8 @@ internal sealed class KeyQueues(IKeyStore store, StoreCaller caller, RedisOption
 
     /// <summary>When the commands that are being added were read from the socket.</summary>
     public long ArrivedAt { get; set; }
+
+    private int Depth => caller.IsHeldBack.Value ? Math.Min(HeldBackDepth, options.MaxPipelineDepth) : options.MaxPipelineDepth;
 
     /// <summary>Queues work until <see cref="Start"/>, so that commands which arrived together can go together.</summary>
     public void Add(QueuedWork work)
@@ -61,7 +66,7 @@ internal sealed class KeyQueues(IKeyStore store, StoreCaller caller, RedisOption
     public Task WhenRoom()
     {
         Task room;
-        lock (_lock) room = _count < options.MaxPipelineDepth && _bytes < MaxWaitingBytes ? Task.CompletedTask : Signal.Wait(ref _room);
+        lock (_lock) room = _count < Depth && _bytes < MaxWaitingBytes ? Task.CompletedTask : Signal.Wait(ref _room);
         if (!room.IsCompleted) Start();
         return room;
     }
@@ -193,7 +198,7 @@ internal sealed class KeyQueues(IKeyStore store, StoreCaller caller, RedisOption
     {
         _count -= done.Count;
         for (var i = 0; i < done.Count; i++) _bytes -= done[i].Bytes;
-        if (_count <= options.MaxPipelineDepth / 2 && _bytes < MaxWaitingBytes) Signal.Set(ref _room);
+        if (_count <= Depth / 2 && _bytes < MaxWaitingBytes) Signal.Set(ref _room);
         if (_count == 0) Signal.Set(ref _idle);
     }
 }

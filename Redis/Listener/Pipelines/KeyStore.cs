@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using OrleansKv.Access;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
@@ -21,6 +22,9 @@ internal sealed record StoreCaller(ReplyQueue Replies, CancellationToken Aborted
     public SemaphoreSlim Turn { get; } = new(1);
 
     public SemaphoreSlim ScriptTurn { get; } = new(1);
+
+    /// <summary>Whether its latest batch had to wait for admission.</summary>
+    public StrongBox<bool> IsHeldBack { get; } = new();
 
     /// <summary>Its client at present.</summary>
     public Func<Requester> Who { get; init; } = static () => default;
@@ -118,7 +122,7 @@ internal sealed partial class KeyStore(
     {
         var effort = batch.FirstScript?.Effort switch { ScriptEffort.Medium => 16, ScriptEffort.Large => 128, _ => 0 };
         var ticket = admission.Arrive(caller.Who(), key.Bucket, bytes, batch.Keys.Length + effort + (batch.Commands.Length / 8));
-        ticket.Requests = Math.Max(1, batch.Commands.Length);
+        (ticket.Requests, caller.IsHeldBack.Value) = (Math.Max(1, batch.Commands.Length), !ticket.IsAdmitted);
         return ticket;
     }
 

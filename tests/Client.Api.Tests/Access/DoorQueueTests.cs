@@ -23,8 +23,9 @@ public sealed class DoorQueueTests : IAsyncLifetime
         _running = [.. tickets.TakeWhile(static each => each.IsAdmitted)];
     }
 
-    public async Task InitializeAsync() =>
-        _host = await ApiHost.StartAsync(new() { MaxConcurrentRequests = 32 }, configure: services => services.AddSingleton(_control));
+    public async Task InitializeAsync() => _host = await ApiHost.StartAsync(
+        new() { MaxConcurrentRequests = 32, MaxValueBytes = 1_000, MaxValueBytesInFlight = 2_000 },
+        configure: services => services.AddSingleton(_control));
 
     public async Task DisposeAsync() => await _host.DisposeAsync();
 
@@ -60,6 +61,22 @@ public sealed class DoorQueueTests : IAsyncLifetime
         Assert.Contains("summary", await _host.Client.GetStringAsync("/v1/cluster/top"));
         _running.ForEach(static each => each.Dispose());
         Assert.All(await Task.WhenAll(waiting), static answer => Assert.Equal(HttpStatusCode.NoContent, answer.StatusCode));
+    }
+
+    [Fact]
+    public async Task Transactions_that_wait_leave_the_room_for_values_to_others()
+    {
+        var body = """{"operations":[{"op":"get","bucket":"greedy","key":"k"}]}""".PadRight(2_000);
+        var waiting = new List<Task<HttpResponseMessage>>();
+        while (waiting.Count < 3)
+        {
+            waiting.Add(_host.Client.PostAsync("/v1/transactions", new StringContent(body, null, "application/json")));
+            await WaitingAsync(waiting.Count);
+        }
+
+        Assert.Equal(HttpStatusCode.NoContent, (await PutAsync("modest", "5s")).StatusCode);
+        _running.ForEach(static each => each.Dispose());
+        await Task.WhenAll(waiting);
     }
 
     [Theory]

@@ -33,6 +33,15 @@ public sealed class AdmissionControlTests
     }
 
     [Fact]
+    public void A_client_with_many_buckets_leaves_room_for_a_modest_one()
+    {
+        for (var i = 0; i < 100; i++) Fill(Greedy, $"b{i}");
+
+        Assert.False(_control.Arrive(Greedy, "another").IsAdmitted);
+        Assert.True(_control.Arrive(Modest, "a").IsAdmitted);
+    }
+
+    [Fact]
     public void Clients_that_both_wait_come_to_hold_the_same_cost_whatever_their_requests_cost_and_however_many_buckets_they_use()
     {
         var running = new Queue<Ticket>(Fill(Greedy, "a"));

@@ -30,6 +30,7 @@ public sealed class OrleansClientTests
         Assert.Contains("the access key 'shop' from 127.0.0.1 in the bucket 'b'", top.Summary);
         Assert.True(Assert.Single(top.Clients) is { Name: "shop", RequestsPerSecond: > 0, RefusedPerSecond: > 0 });
 
+        await kv.Grains.GetGrain<Scrub.IClusterScrubGrain>(0).RequestScrubAsync("nobody");
         await kv.KillAsync("Silo_2");
         RequestContext.Set(PresentedKey.ContextName, shopText);
         RequestContext.Set(Requester.ContextName, "192.0.2.7");

@@ -11,7 +11,8 @@ internal sealed class SessionScript(Random random, Comparison comparison)
     // These describe the server, act on other connections, or never succeed here. The listener's own tests have them.
     private static readonly CommandSpec[] Exempt = Rows(
         "info role wait config config|get acl pubsub pubsub|channels pubsub|shardchannels pubsub|numpat client client|info client|list "
-        + "client|kill client|reply client|setinfo config|set auth function memory cluster asking readonly readwrite script script|kill");
+        + "client|kill client|reply client|setinfo config|set auth function memory cluster asking readonly readwrite script script|kill "
+        + "slowlog slowlog|get slowlog|len slowlog|reset");
 
     private static readonly string[] Shebangs =
         ["lua", "lua flags=", "lua flags=no-writes", "lua  flags=allow-oom,no-cluster", "lua flags=x", "lua x=1", "sh"];

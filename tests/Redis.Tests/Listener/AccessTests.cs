@@ -115,15 +115,25 @@ public sealed class AccessTests(AccessTests.Secured secured) : IClassFixture<Acc
         await Keys.AddAsync(new(AccessKeyText.IdOf(text), "ops", AccessKeyText.HashOf(text), default, null, [grant]));
         using RespClient root = await ConnectAsync(_cluster.Up.Key!), ops = await ConnectAsync(text);
         using var user = await ConnectAsync(await AddAsync("*", All));
-        const string Slow = "for i = 1, 2e7 do end return redis.call('set', KEYS[1], ARGV[1])";
+        await root.RunAsync("GET a");
         Assert.Equal("+OK; :0", await root.RunAsync("SLOWLOG RESET; SLOWLOG LEN"));
+        // Requests that never end keep their shares for a quarter of a second, and the SET waits behind them.
+        var admission = _cluster.Up.Cluster.Admission;
         await Eventually.TrueAsync(
-            async () => await root.CallAsync("EVAL", Slow, "1", "hidden", "value") == "+OK" && await root.RunAsync("SLOWLOG LEN") != ":0",
-            "a script was slow");
+            async () =>
+            {
+                var ahead = Enumerable.Range(0, 200).Select(_ => admission.Arrive(new("configured", null), "redis-0")).ToList();
+                var turns = Task.WhenAll(ahead.Select(static each => each.WaitAsync(CancellationToken.None).AsTask()));
+                Assert.Equal("+OK", await root.RunAsync("SET hidden value"));
+                await turns;
+                ahead.ForEach(static each => each.Dispose());
+                return await root.RunAsync("SLOWLOG LEN") != ":0";
+            },
+            "a SET was slow");
 
         Assert.Matches(
-            @"^\*1 \*6 :\d+ :\d+ :\d{6,} \*2 \$4 EVAL \$6 hidden \$11 127.0.0.1:0 \$10 configured$", await root.RunAsync("SLOWLOG GET 1"));
-        Assert.Contains("*1 $4 EVAL $11", await ops.RunAsync("SLOWLOG GET -1"));
+            @"^\*1 \*6 :\d+ :\d+ :\d{6,} \*2 \$3 SET \$6 hidden \$11 127.0.0.1:0 \$10 configured$", await root.RunAsync("SLOWLOG GET 1"));
+        Assert.Contains("*1 $3 SET $11", await ops.RunAsync("SLOWLOG GET -1"));
         Assert.Matches("^-NOPERM.*; -NOPERM.*; -NOPERM", await user.RunAsync("SLOWLOG GET; SLOWLOG LEN; SLOWLOG RESET"));
         Assert.Matches(@"^\*0; -ERR count should", await root.RunAsync("SLOWLOG GET 0; SLOWLOG GET -2"));
     }

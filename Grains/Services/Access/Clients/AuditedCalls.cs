@@ -16,14 +16,16 @@ internal sealed class AuditedCalls(IAuditTrail trail, TimeProvider time)
 {
     private const string Restore = "restore records from a backup";
 
-    /// <summary>A restore comes in many batches. They share an entry until there is such a pause.</summary>
+    /// <summary>A restore comes in many batches. They share an entry, until the next restore's check or such a pause.</summary>
     private static readonly TimeSpan RestorePause = TimeSpan.FromMinutes(1);
 
     private readonly Lock _lock = new();
-    private (Requester Who, long At)? _restore;
+    private (Requester Who, long At, bool IsSure)? _restore;
 
     public async Task RunAsync(IIncomingGrainCallContext context, Requester who)
     {
+        if (context.Request.GetArgumentCount() > 0 && context.Request.GetArgument(0) is RestoreStep.Check)
+            lock (_lock) _restore = null;
         try
         {
             await context.Invoke();
@@ -63,12 +65,14 @@ internal sealed class AuditedCalls(IAuditTrail trail, TimeProvider time)
             ("SetPaceAsync", [var percent]) => $"set the pace to {(percent is null ? "its default" : $"{percent} %")}",
             (nameof(IBackupGrain.CompleteAsync), _) => "complete a backup",
             (_, [BackupRecords] or [RestoreStep.Store, _]) => Restore,
-            (_, [RestoreStep.Access, _]) => "restore access keys from a backup",
+            (_, [RestoreStep.Access, _]) =>
+                $"restore access keys from a backup. {string.Join(' ', (result as RestoreReceipt)?.Notes ?? [])}".TrimEnd(),
             (_, [LinkRequest { Action: not (LinkAction.List or LinkAction.Verify) } link]) =>
-                $"{EnumText.Of(link.Action)} the {(link.Action == LinkAction.Promote ? "copy" : "link")} '{link.Name}'",
+                $"{EnumText.Of(link.Action)} the {(link.Action == LinkAction.Promote ? "copy" : "link")} '{link.Name}'"
+                + (link.Buckets.IsDefaultOrEmpty ? "" : $" of {string.Join(", ", link.Buckets)}") + HostsOf(link.Target.Urls),
             (_, [ImmutableArray<RingChange> { IsDefault: false } changes]) =>
                 $"stage the plan {(result as RingPlanReply)?.Plans.FirstOrDefault()?.Plan.Id}: "
-                + string.Join(", ", changes.Select(static each => $"{EnumText.Of(each.Kind)} {each.Node}")),
+                + string.Join(", ", changes.Select(TextOf)),
             (nameof(IPlanGrain.CommitAsync), [string id]) => $"commit the plan {id}",
             (nameof(IPlanGrain.CancelAsync), [string id]) => $"cancel the plan {id}",
             (nameof(IRecoveryGrain.RecoverAsync), [ImmutableArray<string> { IsDefaultOrEmpty: false } dead]) =>
@@ -93,6 +97,14 @@ internal sealed class AuditedCalls(IAuditTrail trail, TimeProvider time)
         RingPlanReply { Refusal: not null } or RingPlanReply { IsUnknown: true } => null,
         DrainReply { Status: DrainStatus.UnknownNode or DrainStatus.Refused } => null,
         DrainReply drain => drain.Status == DrainStatus.Done,
+        RepairStarted { Exchanges: 0, Unreached.IsEmpty: false } => null,
+        RepairStarted repair => repair.Unreached.IsEmpty,
+        ImmutableArray<NodeScrubAnswer> nodes => nodes.All(static each => each.Failure is not null)
+            ? null
+            : nodes.All(static each => each.Failure is null),
+        ImmutableArray<NodeRepairStatus> nodes => nodes.All(static each => each.Failure is null),
+        // The nodes that did not take a pace.
+        ImmutableArray<string> missed => missed.IsEmpty,
         _ => true,
     };
 
@@ -106,6 +118,14 @@ internal sealed class AuditedCalls(IAuditTrail trail, TimeProvider time)
     private static string GrantsOf(AccessKey key) => key.Grants.IsDefault ? "" : string.Join(
         "; ", key.Grants.Select(static grant => $"{grant.Rights.ToString().ToLowerInvariant()} {grant.Buckets ?? "the cluster"}"));
 
+    private static string TextOf(RingChange change) => $"{EnumText.Of(change.Kind)} {change.Node}"
+        + (change.By is null ? "" : $" by {change.By}") + (change.Weight is null ? "" : $" weight={change.Weight}");
+
+    /// <summary>The rest of a URL may hold a secret.</summary>
+    private static string HostsOf(ImmutableArray<string> urls) => urls.IsDefaultOrEmpty
+        ? ""
+        : $" to {string.Join(", ", urls.Select(static url => Uri.TryCreate(url, UriKind.Absolute, out var uri) ? uri.Authority : "?"))}";
+
     private static string KeyOf(string id, object? result) => result is AccessReply { Keys: [var key] } ? $"'{key.Name}' ({id})" : id;
 
     private static string RateOf(long? limit) => limit is null ? "unlimited" : $"{limit}";
@@ -116,8 +136,9 @@ internal sealed class AuditedCalls(IAuditTrail trail, TimeProvider time)
         {
             if (action == Restore)
             {
-                var goesOn = _restore is { } last && last.Who == who && time.GetElapsedTime(last.At) < RestorePause;
-                _restore = (who, time.GetTimestamp());
+                var goesOn = _restore is { } last && last.Who == who && (last.IsSure || !isSure)
+                    && time.GetElapsedTime(last.At) < RestorePause;
+                _restore = (who, time.GetTimestamp(), isSure || (goesOn && _restore!.Value.IsSure));
                 if (goesOn) return Task.CompletedTask;
             }
         }

@@ -11,6 +11,9 @@ namespace OrleansKv.Access.Clients;
 /// <summary>Takes the calls of Orleans clients and standalone front doors through the node's <see cref="AdmissionControl"/>.</summary>
 internal sealed class ClientAdmission(AdmissionControl admission, TimeProvider time)
 {
+    /// <summary>Deeper than any map may be.</summary>
+    private const int MaxDepth = 64;
+
     private static readonly RequestError Overloaded = new RequestError(KvErrorCode.Overloaded, AdmissionControl.Refusal).NotDone();
 
     private static readonly RequestError RateLimited = new RequestError(
@@ -31,7 +34,7 @@ internal sealed class ClientAdmission(AdmissionControl admission, TimeProvider t
         PutRequest put => new("put", put.Key, put.Timeout, put.Value.IsDefault ? 0 : put.Value.Length, NotAfter: put.NotAfter),
         DeleteRequest delete => new("delete", delete.Key, delete.Timeout, NotAfter: delete.NotAfter),
         TouchRequest touch => new("touch", touch.Key, touch.Timeout),
-        DataUpdate update => new("update", update.Key, update.Timeout),
+        DataUpdate update => new("update", update.Key, update.Timeout, BytesOf(update.Operation)),
         DataDelete delete => new("delete", delete.Key, delete.Timeout),
         DataRead read => new("get", read.Key, read.Timeout),
         KeyListRequest list => new("list", new(list.Bucket, null!), null),
@@ -39,7 +42,8 @@ internal sealed class ClientAdmission(AdmissionControl admission, TimeProvider t
             "bulk", new(bulk.Bucket, first.Key), bulk.Timeout, bulk.Puts.Sum(static put => (long)put.Value.Length), bulk.Puts.Length,
             bulk.NotAfter),
         TransactionRequest { Operations.IsDefaultOrEmpty: false } transaction => new(
-            "transaction", transaction.Operations[0].Key, transaction.Timeout, transaction.Bytes(), transaction.Operations.Length),
+            "transaction", transaction.Operations[0].Key, transaction.Timeout, transaction.Bytes(), transaction.Operations.Length,
+            transaction.NotAfter),
         string bucket when call.GetArgumentCount() > 1 && call.GetArgument(1) is ImportBatch batch =>
             new("import", new(bucket, null!), null, batch.Keys.Sum(static key => (long)key.Value.Length), batch.Keys.Length),
         _ => null,
@@ -61,11 +65,22 @@ internal sealed class ClientAdmission(AdmissionControl admission, TimeProvider t
     private static (long Bytes, int Rows) SizeOf(object? result) => result switch
     {
         GetResult { Siblings.IsDefault: false } read => (read.Siblings.Sum(static version => (long)version.Content.Value.Length), 0),
+        DataResult data => (BytesOf(data.Value), 0),
         NamePage page => (0, page.Names.Length),
         ValuePage page => (page.Keys.Sum(static listed => listed.ValueBytes()), page.Keys.Length),
         TransactionResult done => (done.Results.Sum(static result => (long)(result.Value?.Content.Value.Length ?? 0)), 0),
         _ => default,
     };
+
+    /// <summary>Counts characters. An operation has not been checked yet, so any part may be missing.</summary>
+    private static long BytesOf(DataOperation? operation, int depth = 0) => operation is null || depth > MaxDepth ? 0
+        : BytesOf(operation.Add) + BytesOf(operation.Remove) + (operation.Json?.Length ?? 0)
+            + (operation.Fields.IsDefault ? 0 : operation.Fields.Sum(field => BytesOf(field.Operation, depth + 1)));
+
+    private static long BytesOf(DataValue? value) => value is null ? 0
+        : BytesOf(value.Elements) + (value.Json?.Length ?? 0) + value.Fields.Sum(static field => field.Name.Length + BytesOf(field.Value));
+
+    private static long BytesOf(ImmutableArray<string> texts) => texts.IsDefault ? 0 : texts.Sum(static text => (long)(text?.Length ?? 0));
 
     private async Task RunAsync(IIncomingGrainCallContext context, Work work, Requester who, AccessKey? key)
     {
