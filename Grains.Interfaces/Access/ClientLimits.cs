@@ -132,7 +132,7 @@ internal sealed class ClientBudget
     public (long Requests, long Bytes) Rates { get; set; }
 }
 
-/// <summary>What an access key may send and get in a second, at each door. Null: no limit. The names of the properties are stored.</summary>
+/// <summary>What an access key may send and get in a second, at each door. Null: no limit. The names are stored.</summary>
 [GenerateSerializer, Immutable, Alias("kv.KeyLimits")]
 internal sealed record KeyLimits([property: Id(0)] int? RequestsPerSecond = null, [property: Id(1)] long? BytesPerSecond = null)
 {

@@ -85,8 +85,7 @@ internal sealed class AdmissionControl(AdmissionBounds bounds, TimeProvider time
         lock (_lock)
         {
             if (ticket.State == TicketState.Inside || TryAdmit(ticket, now)) return true;
-            var isFull = _waiting >= Bounds.MostWaiting || (_waitingBytes > 0 && _waitingBytes + ticket.Bytes > Bounds.MostWaitingBytes);
-            if (timeout is not null && (isFull || isCrowded) && flow.Waiters.Count > 0) return Refuse(ticket, now);
+            if (timeout is not null && flow.Waiters.Count > 0 && HasNoPlaceFor(ticket, isCrowded, now)) return Refuse(ticket, now);
             (ticket.State, ticket.QueuedAt, ticket.Patience) = (TicketState.Waiting, now, timeout * 0.75);
             ticket.Turn = new(TaskCreationOptions.RunContinuationsAsynchronously);
             if (flow.Waiters.Count == 0) _backlogged.Add(flow);
@@ -169,6 +168,19 @@ internal sealed class AdmissionControl(AdmissionBounds bounds, TimeProvider time
     /// can have many modest flows.
     /// </summary>
     private bool HasRoomFor(Flow flow) => _held < (flow.Client.Held < Limit / 4 ? 4 : flow.Held < Limit / 4 ? 2 : 1) * Limit;
+
+    /// <summary>
+    /// A flow that has overflowed keeps only a short queue, for as long as most of its requests are refused. To wait for a refusal would
+    /// cost each of them a connection and memory.
+    /// </summary>
+    private bool HasNoPlaceFor(Ticket ticket, bool isCrowded, TimeSpan now)
+    {
+        var flow = ticket.Flow;
+        var isFull = isCrowded || _waiting >= Bounds.MostWaiting
+            || (_waitingBytes > 0 && _waitingBytes + ticket.Bytes > Bounds.MostWaitingBytes);
+        flow.HasOverflowed = isFull || (flow.HasOverflowed && flow.IsOverloadedAt(now));
+        return isFull || (flow.HasOverflowed && flow.Waiters.Count >= Limit);
+    }
 
     private bool TryAdmit(Ticket ticket, TimeSpan now)
     {

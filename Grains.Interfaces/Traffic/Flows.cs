@@ -45,6 +45,9 @@ internal sealed class Flow(FlowClient client, string bucket)
     /// <summary>The number of its last admission.</summary>
     public long Turn { get; set; }
 
+    /// <summary>Whether its present overload has filled the queue.</summary>
+    public bool HasOverflowed { get; set; }
+
     public Requester LastSender { get; set; }
     public TimeSpan SeenAt { get; set; }
 

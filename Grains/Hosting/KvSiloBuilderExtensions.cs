@@ -209,7 +209,8 @@ public static class KvSiloBuilderExtensions
     private static void AddTraffic(this IServiceCollection services, CoordinationOptions options)
     {
         // Nodes in one process are given one for all.
-        services.TryAddSingleton(provider => ProcessAdmission.Create(NodeOf(provider), options, provider.GetRequiredService<TimeProvider>()));
+        services.TryAddSingleton(
+            provider => ProcessAdmission.Create(NodeOf(provider), options, provider.GetRequiredService<TimeProvider>()));
         services.AddSingleton<IAuditTrail, AuditTrail>();
     }
 

@@ -86,8 +86,10 @@ internal sealed class NeighborsBenchmark(string[] rows, string[] places, TimeSpa
         // The modest one is there before the greedy one, as it would be in production. The first second is not counted.
         await cluster.RunModestAsync(own, Onset);
         var (greedy, top) = (habit.RunAsync(cluster.Nodes, others, time + Onset), cluster.TopAsync(time / 2, token));
-        await cluster.RunModestAsync(own, Onset);
+        var first = cluster.RunModestAsync(own, Onset);
+        await Task.Delay(Onset, token);
         var modest = await cluster.RunModestAsync(own, time);
+        await first;
         var (rate, errors) = await greedy;
         var ratio = isJudged && _before.TryGetValue((habit.Name, place), out var earlier) ? rate / earlier : (double?)null;
         Console.WriteLine($"| {habit.Name} | {place} | {modest} | {modest.Errors} | {rate:N0} | {ratio:0.00} | {errors} |");

@@ -80,6 +80,18 @@ public sealed class AdmissionControlTests
     }
 
     [Fact]
+    public void A_flow_that_has_overflowed_is_refused_at_once_until_its_overload_is_over()
+    {
+        var running = Fill(Greedy, "a");
+        for (var i = 0; i < 3 * MostWaiting; i++) Wait(Greedy, "a", Timeout);
+        running.Take(10).ToList().ForEach(static each => each.Dispose());
+        Assert.Equal(TicketState.Ended, Wait(Greedy, "a", Timeout).Ticket.State);
+
+        _time.Advance(AdmissionControl.OverloadPatience);
+        for (var i = _control.Waiting; i < MostWaiting; i++) Assert.NotEqual(TicketState.Ended, Wait(Greedy, "a", Timeout).Ticket.State);
+    }
+
+    [Fact]
     public async Task A_client_that_leaves_gives_up_its_place()
     {
         using var left = new CancellationTokenSource();

@@ -22,7 +22,7 @@ internal sealed class ClientAdmission(AdmissionControl admission, TimeProvider t
     /// <summary>Only the limits of access keys apply here. Those of the settings belong to front doors.</summary>
     private readonly ClientLimits _limits = new(0, 0, time);
 
-    /// <summary>Makes the call when its turn has come, or answers it with a refusal. Calls that are no work on data go on at once.</summary>
+    /// <summary>Makes the call when its turn has come, or answers it with a refusal. Calls that touch no data go on at once.</summary>
     public Task RunAsync(IIncomingGrainCallContext context, Requester who, AccessKey? key) =>
         context.Request.GetArgumentCount() > 0 && WorkOf(context.Request) is { } work
             ? RunAsync(context, work, who, key)
