@@ -31,6 +31,7 @@ public sealed class OrleansClientTests
         Assert.True(Assert.Single(top.Clients) is { Name: "shop", RequestsPerSecond: > 0, RefusedPerSecond: > 0 });
 
         await kv.Grains.GetGrain<Scrub.IClusterScrubGrain>(0).RequestScrubAsync("nobody");
+        for (var i = 0; i < 3; i++) await kv.Grains.GetGrain<AntiEntropy.IRepairGrain>(0).StartAsync(null, null);
         await kv.KillAsync("Silo_2");
         RequestContext.Set(PresentedKey.ContextName, shopText);
         RequestContext.Set(Requester.ContextName, "192.0.2.7");
@@ -46,6 +47,7 @@ public sealed class OrleansClientTests
                 $" 127.0.0.1 add the access key 'root' ({root.Id}): administer the cluster",
                 $"root 127.0.0.1 add the access key 'shop' ({shop.Id}): read, write, delete, list, administer b",
                 $"root 127.0.0.1 limit the access key 'shop' ({shop.Id}): 1 requests/s, unlimited bytes/s",
+                "root 127.0.0.1 repair all ranges on all nodes",
                 "shop 192.0.2.7 delete the keys with a prefix in the bucket 'b'",
             ],
             audit.Entries.Select(static each => $"{each.AccessKey} {each.Address} {each.Action}"));

@@ -14,18 +14,21 @@ namespace OrleansKv.Access.Clients;
 /// <summary>Knows which calls of clients are administrative changes, and records those that were not refused.</summary>
 internal sealed class AuditedCalls(IAuditTrail trail, TimeProvider time)
 {
-    private const string Restore = "restore records from a backup";
+    private const string Restore = "restore records from a backup", RepairAll = "repair all ranges on all nodes";
 
-    /// <summary>A restore comes in many batches. They share an entry, until the next restore's check or such a pause.</summary>
-    private static readonly TimeSpan RestorePause = TimeSpan.FromMinutes(1);
+    /// <summary>
+    /// A restore comes in many batches, and a wait for health asks for repair again and again. Those calls share an entry, until such a
+    /// pause or the next restore's check.
+    /// </summary>
+    private static readonly TimeSpan RepeatPause = TimeSpan.FromMinutes(1);
 
     private readonly Lock _lock = new();
-    private (Requester Who, long At, bool IsSure)? _restore;
+    private (Requester Who, string Action, long At, bool IsSure)? _repeated;
 
     public async Task RunAsync(IIncomingGrainCallContext context, Requester who)
     {
         if (context.Request.GetArgumentCount() > 0 && context.Request.GetArgument(0) is RestoreStep.Check)
-            lock (_lock) _restore = null;
+            lock (_lock) _repeated = null;
         try
         {
             await context.Invoke();
@@ -59,6 +62,7 @@ internal sealed class AuditedCalls(IAuditTrail trail, TimeProvider time)
             (nameof(IDrainGrain.SetDrainedAsync), [string node, bool isDrained]) =>
                 isDrained ? $"drain {node}" : $"end the drain of {node}",
             (nameof(IClusterScrubGrain.RequestScrubAsync), [var node]) => $"scrub {node ?? "all nodes"}",
+            (nameof(IRepairGrain.StartAsync), [null, null]) => RepairAll,
             (nameof(IRepairGrain.StartAsync), [var range, var node]) =>
                 $"repair {(range is null ? "all ranges" : $"range {range}")} on {node ?? "all nodes"}",
             (nameof(IRepairGrain.SetPausedAsync), [bool isPaused]) => isPaused ? "pause anti-entropy" : "resume anti-entropy",
@@ -134,11 +138,11 @@ internal sealed class AuditedCalls(IAuditTrail trail, TimeProvider time)
     {
         lock (_lock)
         {
-            if (action == Restore)
+            if (action is Restore or RepairAll)
             {
-                var goesOn = _restore is { } last && last.Who == who && (last.IsSure || !isSure)
-                    && time.GetElapsedTime(last.At) < RestorePause;
-                _restore = (who, time.GetTimestamp(), isSure || (goesOn && _restore!.Value.IsSure));
+                var goesOn = _repeated is { } last && (last.Who, last.Action) == (who, action) && (last.IsSure || !isSure)
+                    && time.GetElapsedTime(last.At) < RepeatPause;
+                _repeated = (who, action, time.GetTimestamp(), isSure || (goesOn && _repeated!.Value.IsSure));
                 if (goesOn) return Task.CompletedTask;
             }
         }
