@@ -127,17 +127,25 @@ internal struct RecentFlows
     /// <summary>A flow counts as active for so long after its last request.</summary>
     internal static readonly TimeSpan Active = TimeSpan.FromSeconds(3);
 
-    private (uint Hash, TimeSpan At) _last, _other;
+    private (uint Hash, TimeSpan Since, TimeSpan At) _last, _other;
 
-    public readonly bool AreSeveral(TimeSpan now) => _other.Hash != 0 && now - _other.At < Active;
+    /// <summary>When flows were last active side by side. A flow that only follows another one is alone.</summary>
+    private TimeSpan? _sharedAt;
+
+    public readonly bool AreSeveral(TimeSpan now) => now - _sharedAt < Active;
 
     /// <summary>The hash 0 stands for no flow.</summary>
     public void Note(uint hash, TimeSpan at)
     {
         if (hash == 0) return;
-        if (hash == _last.Hash) _last.At = at > _last.At ? at : _last.At;
-        else if (_last.Hash == 0 || at >= _last.At) (_other, _last) = (_last, (hash, at));
-        else if (_other.Hash == 0 || at > _other.At) _other = (hash, at);
+        ref var slot = ref hash == _last.Hash ? ref _last : ref _other;
+        if (slot.Hash != 0 && at <= slot.At) return;
+        var isRecent = slot.Hash != 0 && at - slot.At < Active;
+        // A third flow.
+        if (isRecent && slot.Hash != hash) Share(slot.At);
+        slot = (hash, isRecent && slot.Hash == hash ? slot.Since : at, at);
+        if (_last.Hash == 0 || (_other.Hash != 0 && _other.At > _last.At)) (_last, _other) = (_other, _last);
+        if (_other.Hash != 0 && _other.At > _last.Since) Share(_other.At);
     }
 
     public readonly FlowNews Tell(TimeSpan now) => new(_last.Hash, now - _last.At, _other.Hash, now - _other.At);
@@ -147,4 +155,6 @@ internal struct RecentFlows
         Note(news.Last, now - news.LastAge);
         Note(news.Other, now - news.OtherAge);
     }
+
+    private void Share(TimeSpan at) => _sharedAt = _sharedAt > at ? _sharedAt : at;
 }

@@ -30,10 +30,29 @@ public sealed class ConcurrencyLimitTests
         here.Hear(there.Tell(theirs), now);
         Assert.False(here.AreSeveral(now));
 
-        there.Note(3, theirs);
-        here.Hear(there.Tell(theirs), now);
+        var second = TimeSpan.FromSeconds(1);
+        there.Note(3, theirs + second);
+        here.Note(1, now += 2 * second);
+        here.Hear(there.Tell(theirs + (2 * second)), now);
         Assert.True(here.AreSeveral(now));
         Assert.False(here.AreSeveral(now + RecentFlows.Active));
+    }
+
+    [Theory]
+    [InlineData("aaabbb", false)]
+    [InlineData("aaabaa", true)]
+    [InlineData("abcabc", true)]
+    [InlineData("aabb....aa", false)]
+    public void Flows_share_the_cluster_only_if_they_take_turns(string requests, bool areSeveral)
+    {
+        var (flows, now) = (default(RecentFlows), TimeSpan.Zero);
+        foreach (var flow in requests)
+        {
+            now += TimeSpan.FromSeconds(flow == '.' ? 1 : 0.1);
+            if (flow != '.') flows.Note(flow, now);
+        }
+
+        Assert.Equal(areSeveral, flows.AreSeveral(now));
     }
 
     /// <summary>The means of the last 100 of 200 steps.</summary>
