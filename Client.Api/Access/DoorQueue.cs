@@ -14,8 +14,6 @@ namespace OrleansKv.Client.Api.Access;
 /// </summary>
 internal sealed class DoorQueue(FrontDoorAdmission door, ProblemWriter problems, AdmissionControl? control = null)
 {
-    private static readonly RequestError Overloaded = new RequestError(KvErrorCode.Overloaded, AdmissionControl.Refusal).NotDone();
-
     /// <summary>Runs a request that has passed the gate. Work on data waits for its turn before its body is read.</summary>
     public Task RunAsync(HttpContext context, Permission needed, AccessKey? key, RequestDelegate handler)
     {
@@ -76,7 +74,7 @@ internal sealed class DoorQueue(FrontDoorAdmission door, ProblemWriter problems,
                 if (!await control!.WaitAsync(ticket, timeout, door.IsCrowded, context.RequestAborted))
                 {
                     context.RequestAborted.ThrowIfCancellationRequested();
-                    await problems.WriteAsync(context, Overloaded);
+                    await problems.WriteAsync(context, AdmissionControl.Refusal);
                     return;
                 }
             }

@@ -1,3 +1,5 @@
+using OrleansKv.Coordination;
+
 namespace OrleansKv.Traffic;
 
 /// <summary>
@@ -10,7 +12,9 @@ namespace OrleansKv.Traffic;
 /// <param name="pool">Measures the delay of the thread pool.</param>
 internal sealed class AdmissionControl(AdmissionBounds bounds, TimeProvider time, PoolDelay pool)
 {
-    public const string Refusal = "The node has more work than it can begin in time. Nothing was asked or written: try again later.";
+    public static readonly RequestError Refusal = new RequestError(
+        KvErrorCode.Overloaded,
+        "The node has more work than it can begin in time. Nothing was asked or written: try again later.").NotDone();
 
     internal static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(20);
 

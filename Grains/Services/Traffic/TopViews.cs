@@ -12,7 +12,7 @@ internal static class TopViews
     public static TopView Of(IReadOnlyList<TrafficReport> reports, ImmutableArray<string> unanswered, IReadOnlyList<string> sick, int rows)
     {
         var parts = reports.SelectMany(static report => report.Flows, static (report, flow) => new Part(report, flow)).ToList();
-        var work = parts.Sum(static part => part.Work);
+        var work = parts.Sum(static part => part.Flow.Work);
         var slow = reports.SelectMany(static report => report.Slow).OrderByDescending(static each => each.At.AddMilliseconds(each.TotalMs));
         return new(
             SummaryOf(parts, work, sick), Table(static part => part.Flow.Bucket), Table(static part => part.Flow.Client),
@@ -25,14 +25,16 @@ internal static class TopViews
     /// <summary>Who waits now goes first: the work of the last seconds may be that of a load which has ended.</summary>
     private static IEnumerable<IGrouping<string, Part>> Ranked(IEnumerable<Part> parts, Func<Part, string> nameOf) => parts.GroupBy(nameOf)
         .OrderByDescending(static group => group.Sum(static part => part.Flow.Waiting) is var waiting and > 1 ? waiting : 0)
-        .ThenByDescending(static group => group.Sum(static part => part.Work)).ThenBy(static group => group.Key, StringComparer.Ordinal);
+        .ThenByDescending(static group => group.Sum(static part => part.Flow.Work))
+        .ThenBy(static group => group.Key, StringComparer.Ordinal);
 
     private static TopRow RowOf(IGrouping<string, Part> parts, double work)
     {
         var latencies = Latencies.Sum(parts.Select(static part => (IReadOnlyList<int>)part.Flow.Latencies));
         return new(
-            parts.Key, work > 0 ? Math.Round(100 * parts.Sum(static part => part.Work) / work, 1) : 0, Rate(static flow => flow.Requests),
-            Rate(static flow => flow.Bytes), Latencies.Quantile(latencies, 0.5), Latencies.Quantile(latencies, 0.99),
+            parts.Key, work > 0 ? Math.Round(100 * parts.Sum(static part => part.Flow.Work) / work, 1) : 0,
+            Rate(static flow => flow.Requests), Rate(static flow => flow.Bytes),
+            Latencies.Quantile(latencies, 0.5), Latencies.Quantile(latencies, 0.99),
             parts.Sum(static part => part.Flow.Waiting), Rate(static flow => flow.Refused));
 
         double Rate(Func<FlowReport, long> count) => Math.Round(parts.Sum(part => count(part.Flow) / part.Report.Seconds), 1);
@@ -44,7 +46,8 @@ internal static class TopViews
         if (Ranked(parts, static part => part.Flow.Client).FirstOrDefault() is not { } client)
             return $"{sickness}No client has sent requests.";
         var buckets = Ranked(client, static part => part.Flow.Bucket).ToList();
-        var isSpread = buckets.Count > 2 && 3 * buckets[0].Sum(static part => part.Work) < client.Sum(static part => part.Work);
+        var isSpread = buckets.Count > 2
+            && 3 * buckets[0].Sum(static part => part.Flow.Work) < client.Sum(static part => part.Flow.Work);
         var cause = isSpread ? client : buckets[0];
         var (row, flow) = (RowOf(cause, work), cause.First().Flow);
         var who = flow.HasKey ? $"the access key '{client.Key}'{(flow.Address is null ? "" : $" from {flow.Address}")}" : client.Key;
@@ -57,8 +60,5 @@ internal static class TopViews
             : $"{sickness}No overload. Busiest is {load}.";
     }
 
-    private readonly record struct Part(TrafficReport Report, FlowReport Flow)
-    {
-        public double Work => Flow.Work;
-    }
+    private readonly record struct Part(TrafficReport Report, FlowReport Flow);
 }

@@ -14,8 +14,6 @@ internal sealed class ClientAdmission(AdmissionControl admission, TimeProvider t
     /// <summary>Deeper than any map may be.</summary>
     private const int MaxDepth = 64;
 
-    private static readonly RequestError Overloaded = new RequestError(KvErrorCode.Overloaded, AdmissionControl.Refusal).NotDone();
-
     private static readonly RequestError RateLimited = new RequestError(
         KvErrorCode.Overloaded, "You send more than the limits of your access key allow. Nothing was asked or written.").NotDone();
 
@@ -97,7 +95,7 @@ internal sealed class ClientAdmission(AdmissionControl admission, TimeProvider t
         if (work.NotAfter - time.GetUtcNow() is { } left && left < timeout) timeout = left;
         if (!ticket.IsAdmitted && !await admission.WaitAsync(ticket, timeout, isCrowded: false, context.Request.GetCancellationToken()))
         {
-            context.Result = RefusalOf(context, Overloaded);
+            context.Result = RefusalOf(context, AdmissionControl.Refusal);
             return;
         }
 

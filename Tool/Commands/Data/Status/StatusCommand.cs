@@ -12,13 +12,12 @@ namespace OrleansKv.Silo.Data.Status;
 /// <summary><c>kv status</c>: the cluster on one screen.</summary>
 internal static class StatusCommand
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
     private static readonly string[] JsonPaths = ["v1/cluster", "v1/cluster/nodes", "v1/cluster/plans"];
 
     public static Command Create(DataConsole console)
     {
         var json = DataCommand.Json();
-        var watch = new Option<bool>("--watch") { Description = "Shows it again every 2 seconds, until Ctrl-C." };
+        var watch = Watching.Option();
         var wait = new Option<bool>("--wait-healthy") { Description = "First waits until it is safe to stop a node." };
         var timeout = Symbols.Number("--timeout", "Seconds after which --wait-healthy gives up, with exit code 6.", 3_600, 1, 2_592_000);
         const string summary = "Shows nodes, load, hints, repair and plans.";
@@ -29,22 +28,12 @@ internal static class StatusCommand
             if (parsed.GetValue(wait)) await HealthWait.RunAsync(cluster.Http, console, parsed.GetValue(timeout), cancellationToken);
             else if (parsed.GetResult(timeout) is { Implicit: false })
                 throw new CommandException("--timeout needs --wait-healthy.", ExitCode.WrongCommandLine);
-            for (var looks = 0; looks == 0 || parsed.GetValue(watch); looks++)
-            {
-                if (looks > 0) await Task.Delay(Interval, cancellationToken);
-                try
-                {
-                    if (parsed.GetValue(json)) await WriteJsonAsync(cluster.Http, console, cancellationToken);
-                    else await ShowAsync(cluster.Http, console, isWatched: parsed.GetValue(watch), cancellationToken);
-                }
-                catch (HttpRequestException exception) when (looks > 0)
-                {
-                    // Who watches a cluster wants to see it come back.
-                    await console.SayAsync($"kv: {Failures.Unreachable(cluster.Url, Failures.ReasonOf(exception))}");
-                }
-            }
-
+            await Watching.RunAsync(parsed.GetValue(watch), cluster, console, LookAsync, cancellationToken);
             return ExitCode.Done;
+
+            Task LookAsync() => parsed.GetValue(json)
+                ? WriteJsonAsync(cluster.Http, console, cancellationToken)
+                : ShowAsync(cluster.Http, console, isWatched: parsed.GetValue(watch), cancellationToken);
         });
     }
 

@@ -11,32 +11,23 @@ namespace OrleansKv.Silo.Data.Status;
 /// <summary><c>kv top</c>: who loads the cluster, and the latest slow requests.</summary>
 internal static class TopCommand
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
-
     public static Command Create(DataConsole console)
     {
         var json = DataCommand.Json();
-        var watch = new Option<bool>("--watch") { Description = "Shows it again every 2 seconds, until Ctrl-C." };
+        var watch = Watching.Option();
         var limit = Symbols.Number("--limit", "How many rows each list has.", TrafficEndpoints.TopRows, 1, TrafficEndpoints.MaxRows);
         const string summary = "Shows who loads the cluster, and the latest slow requests.";
         return DataCommand.Create("top", summary, [watch, limit, json], console, async (parsed, cluster, cancellationToken) =>
         {
-            for (var looks = 0; looks == 0 || parsed.GetValue(watch); looks++)
-            {
-                if (looks > 0) await Task.Delay(Interval, cancellationToken);
-                try
-                {
-                    var body = await GetAsync(cluster.Http, "top", parsed.GetValue(limit), cancellationToken);
-                    if (parsed.GetValue(json)) await console.WriteJsonAsync(body, cancellationToken);
-                    else await ShowAsync(console, body, parsed.GetValue(watch), cancellationToken);
-                }
-                catch (HttpRequestException exception) when (looks > 0)
-                {
-                    await console.SayAsync($"kv: {Failures.Unreachable(cluster.Url, Failures.ReasonOf(exception))}");
-                }
-            }
-
+            await Watching.RunAsync(parsed.GetValue(watch), cluster, console, LookAsync, cancellationToken);
             return ExitCode.Done;
+
+            async Task LookAsync()
+            {
+                var body = await GetAsync(cluster.Http, "top", parsed.GetValue(limit), cancellationToken);
+                if (parsed.GetValue(json)) await console.WriteJsonAsync(body, cancellationToken);
+                else await ShowAsync(console, body, parsed.GetValue(watch), cancellationToken);
+            }
         });
     }
 
