@@ -62,7 +62,8 @@ internal sealed class NodeJournals(
     {
         if (Find(key.Bucket) is not { } journal) return null;
         if (cause == CommitCause.Removal && JournalEntry.NextExpiry(key, set, after: 0) == 0) return null;
-        if (cause == CommitCause.Exchange && held is { IsNothing: true } && firstCopies.IsUnderWay(range, journal.Head)) return null;
+        var isFirstCopy = held is { IsNothing: true } && (cause == CommitCause.Exchange || IsAcceptedAgain(set));
+        if (isFirstCopy && firstCopies.IsUnderWay(range, journal.Head)) return null;
         if (held is not null && set.IsRegister() && ShowsSame(held, set)) return null;
         var now = JournalEntry.NumberAt(time.GetUtcNow());
         var entry = JournalEntry.Of(key, set, deletions.CutoffOf(key), now / 1_000);
@@ -101,6 +102,10 @@ internal sealed class NodeJournals(
             else Open(new JournalHead(bucket, NextId(), at, n, []), [], JournalEntry.NumberAt(time.GetUtcNow()), isDamaged: false);
         }
     }
+
+    /// <summary>A read has a register accepted again, and so may bring a new replica its first copy.</summary>
+    private static bool IsAcceptedAgain(VersionSet set) =>
+        RegisterRecords.ProposalOf(set) is { } record && !RegisterNotes.Read(record.Notes).Lineage.Contains(record.Ballot);
 
     /// <summary>Reads, failed conditions, prepares and aborts also make a replica accept a record.</summary>
     private static bool ShowsSame(VersionSet held, VersionSet accepted)
