@@ -2,8 +2,10 @@ using System.Globalization;
 using System.Numerics;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using OrleansKv.Backup;
 using OrleansKv.Client.Api.Cluster;
+using OrleansKv.Client.Api.Objects;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
 
@@ -12,6 +14,9 @@ namespace OrleansKv.Client.Api.Backup;
 /// <summary>The routes that <c>kv backup</c> reads a cluster through.</summary>
 internal sealed class BackupEndpoints(ClusterGrains grains, ProblemWriter problems)
 {
+    /// <summary>Enough for the most keys of a page, each of the greatest length and with every character escaped.</summary>
+    internal const int MaxBodyBytes = 28 << 20;
+
     public async Task DescribeAsync(HttpContext context)
     {
         var (error, source) = await grains.Backup.DescribeAsync().AsTask().WaitAsync(context.RequestAborted);
@@ -20,8 +25,7 @@ internal sealed class BackupEndpoints(ClusterGrains grains, ProblemWriter proble
         else await JsonText.WriteAsync(context, source!, BackupApiJson.Default.BackupSource);
     }
 
-    /// <summary>Answers with a line of JSON, and the records behind it.</summary>
-    public async Task ReadAsync(HttpContext context)
+    public Task ReadAsync(HttpContext context)
     {
         var query = Parse(context, "cluster", "catalog", "range", "from", "bucket");
         var cursor = new BackupCursor(
@@ -30,6 +34,26 @@ internal sealed class BackupEndpoints(ClusterGrains grains, ProblemWriter proble
         {
             Pass = PassOf(context.Request),
         };
+        return AnswerAsync(context, cursor);
+    }
+
+    public async Task ReadChangedAsync(HttpContext context)
+    {
+        var cursor = await ReadBodyAsync(context, BackupApiJson.Default.BackupCursor);
+        await AnswerAsync(context, cursor.Keys is null ? throw new BadInputException("The body has no keys.") : cursor);
+    }
+
+    public async Task FollowAsync(HttpContext context)
+    {
+        var request = await ReadBodyAsync(context, BackupApiJson.Default.HistoryRequest);
+        var reply = await grains.Backup.FollowAsync(request).AsTask().WaitAsync(context.RequestAborted);
+        if (reply.Error is { } error) await problems.WriteAsync(context, error);
+        else await JsonText.WriteAsync(context, reply, BackupApiJson.Default.HistoryReply);
+    }
+
+    /// <summary>Answers with a line of JSON, and the records behind it.</summary>
+    private async Task AnswerAsync(HttpContext context, BackupCursor cursor)
+    {
         var (error, head, records) = await grains.Backup.ReadAsync(cursor).AsTask().WaitAsync(context.RequestAborted);
         if (error is not null)
         {
@@ -54,6 +78,24 @@ internal sealed class BackupEndpoints(ClusterGrains grains, ProblemWriter proble
             await problems.WriteAsync(context, error);
         else
             context.Response.StatusCode = StatusCodes.Status204NoContent;
+    }
+
+    private static async Task<T> ReadBodyAsync<T>(HttpContext context, JsonTypeInfo<T> type)
+    {
+        Parse(context);
+        if (!context.Request.HasJsonContentType())
+            throw new BadInputException("The body must have Content-Type: application/json.", ProblemKind.UnsupportedMediaType);
+        BodyReader.SetServerLimit(context, 2L * MaxBodyBytes);
+        var body = await BodyReader.ReadAsync(context.Request, MaxBodyBytes, context.RequestAborted)
+            ?? throw BodyReader.TooLarge("body", MaxBodyBytes);
+        try
+        {
+            return JsonSerializer.Deserialize(body, type) ?? throw new JsonException();
+        }
+        catch (JsonException exception)
+        {
+            throw new BadInputException($"The body is not as 'kv backup' sends it, at {exception.Path ?? "$"}.");
+        }
     }
 
     private static Guid? PassOf(HttpRequest request) => !request.Headers.TryGetValue(BackupCursor.PassHeader, out var text) ? null
@@ -82,4 +124,7 @@ internal sealed class BackupEndpoints(ClusterGrains grains, ProblemWriter proble
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(BackupSource))]
 [JsonSerializable(typeof(BackupPageHead))]
+[JsonSerializable(typeof(BackupCursor))]
+[JsonSerializable(typeof(HistoryRequest))]
+[JsonSerializable(typeof(HistoryReply))]
 internal sealed partial class BackupApiJson : JsonSerializerContext;

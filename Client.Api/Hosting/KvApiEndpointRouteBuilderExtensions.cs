@@ -65,6 +65,8 @@ public static class KvApiEndpointRouteBuilderExtensions
         var backup = routes.ServiceProvider.GetRequiredService<BackupEndpoints>();
         MapAdmin("/v1/cluster/backup", Get, backup.DescribeAsync);
         Map(AccessNeed.AdministerCluster, "/v1/cluster/backup/records", Get, backup.ReadAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/backup/changed", Post, backup.ReadChangedAsync);
+        Map(AccessNeed.AdministerCluster, "/v1/cluster/backup/history", Post, backup.FollowAsync);
         Map(AccessNeed.AdministerCluster, "/v1/cluster/backup/complete", Post, backup.CompleteAsync);
 
         var restore = routes.ServiceProvider.GetRequiredService<RestoreEndpoint>();

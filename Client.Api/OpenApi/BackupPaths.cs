@@ -12,6 +12,9 @@ internal static class BackupPaths
 {
     private static readonly ProblemKind[] Failures = [.. Always, ProblemKind.QuorumNotMet];
 
+    private static readonly ProblemKind[] FailuresWithBody =
+        [.. Failures, ProblemKind.RequestTimeout, ProblemKind.UnsupportedMediaType, ProblemKind.ValueTooLarge];
+
     private static OpenApiParameter Identity => Needed("cluster", DocumentSchemas.Text("The cluster's identity."));
 
     public static IEnumerable<(string Path, OpenApiPathItem Item)> All(OperationBuilder operations) =>
@@ -32,11 +35,27 @@ internal static class BackupPaths
             ],
             [(200, Bare("A line of JSON, and the records.").With(RestoreEndpoint.MediaType, AnyBytes()))],
             Failures)))),
+        ("/v1/cluster/backup/changed", Path((HttpMethod.Post, WithBody(operations.Operation(
+            "readChangedKeys", "A page of named keys, as they are now or at a cut.", [],
+            [(200, Bare("A line of JSON, and the records.").With(RestoreEndpoint.MediaType, AnyBytes()))], FailuresWithBody))))),
+        ("/v1/cluster/backup/history", Path((HttpMethod.Post, WithBody(operations.Operation(
+            "followChanges", "A step of a backup that follows the changes: it keeps the history, reads it, makes a cut or ends one.", [],
+            [(200, Bare("What the step found.").With("application/json", OfTheTool()))], FailuresWithBody))))),
         ("/v1/cluster/backup/complete", Path((HttpMethod.Post, operations.Operation(
             "completeBackup", "Records a complete backup, for the metric of its age.",
             [Identity, Needed("began", DocumentSchemas.Whole("When it began, in Unix milliseconds."))],
             [(204, Bare("The catalog has this backup, or a later one."))], Failures)))),
     ];
+
+    private static OpenApiMediaType OfTheTool() =>
+        new() { Schema = new OpenApiSchema { Type = JsonSchemaType.Object, Description = "Only `kv backup` writes and reads it." } };
+
+    private static OpenApiOperation WithBody(OpenApiOperation operation)
+    {
+        var body = new OpenApiRequestBody { Required = true, Description = $"At most {BackupEndpoints.MaxBodyBytes} bytes." };
+        operation.RequestBody = body.With("application/json", OfTheTool());
+        return operation;
+    }
 
     private static OpenApiParameter Needed(string name, IOpenApiSchema schema)
     {

@@ -19,6 +19,9 @@ internal interface IBackupGrain : IGrainWithIntegerKey
     /// <summary>Records in the catalog when a complete backup began, in Unix milliseconds.</summary>
     [Alias("Complete"), ResponseTimeout("00:01:00"), AllowClients(AccessNeed.AdministerCluster)]
     ValueTask<RequestError?> CompleteAsync(string cluster, long began);
+
+    [Alias("Follow"), ResponseTimeout("00:01:00"), AllowClients(AccessNeed.AdministerCluster)]
+    ValueTask<HistoryReply> FollowAsync(HistoryRequest request);
 }
 
 /// <summary>A replica, as a backup reads it.</summary>
@@ -28,6 +31,10 @@ internal interface IReplicaBackupGrain : IGrainWithStringKey
     /// <summary>The first records between two key hashes, both included: of one bucket, or of all.</summary>
     [Alias("ReadHashes")]
     ValueTask<HeldRecords> ReadHashesAsync(long ringVersion, ulong first, ulong last, string? bucket);
+
+    /// <summary>The first records of keys in the order of their hashes, up to a hash, with their intents: now, or at a cut.</summary>
+    [Alias("ReadChanged")]
+    ValueTask<HeldRecords> ReadChangedAsync(long ringVersion, ImmutableArray<ObjectKey> keys, ulong last, Guid? cut);
 }
 
 /// <summary>What a backup needs beside the records.</summary>
@@ -59,9 +66,19 @@ internal sealed record BackupCursor(
     /// <summary>The HTTP header for <see cref="Pass"/>. An earlier release ignores it, but would refuse a query parameter.</summary>
     public const string PassHeader = "X-Kv-Backup-Pass";
 
+    public const int MostKeys = 2_048;
+
     /// <summary>New for each walk through the ranges, so that its pages can skip empty nodes. With null, they read all.</summary>
     [Id(5)]
     public Guid? Pass { get; init; }
+
+    /// <summary>The only keys to read, in the order of their hashes; null for all.</summary>
+    [Id(6)]
+    public ImmutableArray<ObjectKey>? Keys { get; init; }
+
+    /// <summary>The cut at which to read those keys, which are linearizable; null for now.</summary>
+    [Id(7)]
+    public Guid? Cut { get; init; }
 }
 
 /// <summary>One merged copy of each key in an interval of hashes, as packed records.</summary>
@@ -85,6 +102,14 @@ internal sealed record BackupPageHead(
 {
     /// <summary>Stands for all buckets without properties of their own.</summary>
     public const string DefaultBuckets = "$default";
+
+    /// <summary>The linearizable keys that must be read again: their state may not be chosen, or waits for a transaction.</summary>
+    [Id(5)]
+    public ImmutableArray<ObjectKey>? Unsure { get; init; }
+
+    /// <summary>Why the cut cannot be read, so that another is needed; null if it can.</summary>
+    [Id(6)]
+    public string? Void { get; init; }
 }
 
 /// <summary>All that a replica holds from the first hash of the request up to <paramref name="Last"/>.</summary>
@@ -99,4 +124,9 @@ internal sealed record BackupPageHead(
 internal sealed record HeldRecords(
     [property: Id(0)] ExchangeStatus Status, [property: Id(1)] ImmutableArray<CallBatch> Records,
     [property: Id(2)] ImmutableArray<ObjectKey> Damaged, [property: Id(3)] ulong Last = 0, [property: Id(4)] int PlainUpTo = 0,
-    [property: Id(5)] int VotesUpTo = 0, [property: Id(6)] TimeSpan Rest = default);
+    [property: Id(5)] int VotesUpTo = 0, [property: Id(6)] TimeSpan Rest = default)
+{
+    /// <summary>The keys whose intents were left out of the records.</summary>
+    [Id(7)]
+    public ImmutableArray<ObjectKey>? Locked { get; init; }
+}

@@ -52,6 +52,7 @@ public sealed partial class KeyRangeGrain(
             Deletions = Get<Peers>().Deletions,
             Catalog = Get<Peers>().Catalog,
             Journal = services.GetService<NodeJournals>(),
+            History = services.GetService<NodeHistory>(),
             Witness = services.GetService<IWitness>(),
             Marks = services.GetService<Membership.NodeMarks>(),
         };
@@ -72,7 +73,7 @@ public sealed partial class KeyRangeGrain(
         _reapingByName = new ReapingByName(_replica, _check, _reaping, buckets.StateOf, time, logger);
         services.GetService<RangeReapers>()?[id.Range] = new RangeReaper(_replica, Indexes, _check, _reaping, Get<Peers>());
         _listing = new ReplicaListing(id, _replica.Reads, Indexes, completeness, buckets, node.Deletions, logger);
-        _backup = new ReplicaBackup(_replica, range, Indexes, completeness, Get<TransferPace>());
+        _backup = new ReplicaBackup(_replica, range, Indexes, completeness, Get<TransferPace>(), services.GetService<NodeHistory>());
         links.Add(id.Range, new RangeConsensus(acceptor, Indexes, Get<Peers>(), links, Get<AnswerPages>(), Get<ScriptThreads>()));
         services.GetService<NodeScan>()?.Add(id.Range, new ReplicaScan(id.Range, _replica.Reads, Indexes, Get<Peers>()));
         replicas.Add(id.Range, _replica);
@@ -135,6 +136,9 @@ public sealed partial class KeyRangeGrain(
 
     ValueTask<HeldRecords> IReplicaBackupGrain.ReadHashesAsync(long ringVersion, ulong first, ulong last, string? bucket) =>
         _backup.ReadAsync(ringVersion, first, last, bucket);
+
+    ValueTask<HeldRecords> IReplicaBackupGrain.ReadChangedAsync(long ringVersion, ImmutableArray<ObjectKey> keys, ulong last, Guid? cut) =>
+        _backup.ReadChangedAsync(ringVersion, keys, last, cut);
 
     ValueTask<PageReply> IReapPageGrain.ConfirmAsync(long ringVersion, ImmutableArray<KeyDigest> keys) =>
         _reaping.ConfirmAsync(ringVersion, keys);

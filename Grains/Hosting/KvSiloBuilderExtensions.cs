@@ -195,7 +195,8 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<BucketCounter>().AddSingleton<Quotas>().AddLifecycle<BucketShares>();
         services.AddSingleton<EvictingQuotas>().AddSingleton<Evictor>();
         services.AddSingleton<IEvictionFigures>(static provider => provider.GetRequiredService<Evictor>());
-        services.AddSingleton<BackupPages>().AddLifecycle<BackupAge>();
+        services.AddSingleton<BackupPages>().AddSingleton<BucketGroups>().AddSingleton<ChosenStates>().AddLifecycle<BackupAge>();
+        services.AddSingleton<ClusterHistory>().AddSingleton<ClusterCuts>().AddLifecycle<NodeHistory>();
         services.AddSingleton(options.DataTypes.For(options.Coordination, options.Versioning));
         services.AddSingleton(provider => new ValueMerges(
             options.Merges, options.Coordination.MaxValueBytes, provider.GetRequiredService<ILogger<ValueMerges>>()));

@@ -29,6 +29,21 @@ internal interface ICommitJournal
     INumberedCommit? Begin(int range, ObjectKey key, VersionSet? held, VersionSet set, CommitCause cause);
 }
 
+/// <summary>The node's history for backups, and its cuts. Like a journal, it hears of a commit before the store does.</summary>
+internal interface ICommitHistory
+{
+    bool IsKept { get; }
+
+    /// <summary>True while a cut needs the states that commits replace.</summary>
+    bool HasCut { get; }
+
+    /// <summary>Completes when no present cut holds the node's votes.</summary>
+    Task Released { get; }
+
+    /// <inheritdoc cref="ICommitJournal.Begin"/>
+    INumberedCommit? Begin(int range, ObjectKey key, VersionSet? held, VersionSet set, CommitCause cause);
+}
+
 internal interface INumberedCommit
 {
     /// <summary>Lets readers see the number.</summary>

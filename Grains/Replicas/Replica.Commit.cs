@@ -41,9 +41,9 @@ internal sealed partial class Replica
         }
     }
 
-    /// <summary>Whether an accept can do without the stored record. The change feed and a full disk compare the two.</summary>
+    /// <summary>Whether an accept can do without the stored record. The change feed, a cut and a full disk need it.</summary>
     private bool ReplacesUnread(ObjectKey key, VersionSet record) =>
-        node.Journal?.Follows(key.Bucket) != true && node.Catalog?.MayHoldPlain(key.Bucket) != true
+        node.Journal?.Follows(key.Bucket) != true && node.History?.HasCut != true && node.Catalog?.MayHoldPlain(key.Bucket) != true
         && node.Disk != DiskLevel.Exhausted && store.HoldsLower(key, RegisterRecords.BallotOf(record));
 
     /// <summary>The one step by which anything reaches the store. Later writes of the key build on the set from this turn on.</summary>
@@ -54,15 +54,18 @@ internal sealed partial class Replica
         // A write in flight may have the same set and still fail. Only what was loaded is known to be durable.
         if (flight.BeginWrite(set))
         {
-            var isFollowed = node.Journal?.Follows(key.Bucket) == true;
+            var (isFollowed, isKept) = (node.Journal?.Follows(key.Bucket) == true, node.History?.IsKept == true);
             // Two exchanges may bring the same set at once.
             var isRepeat = cause == CommitCause.Exchange && ReferenceEquals(flight.Newest, set);
-            var held = isRepeat || flight.ShowsLoaded || ReferenceEquals(flight.Newest, flight.Loaded) ? flight.Loaded : null;
-            var numbered = isFollowed ? node.Journal!.Begin(id.Range, key, held, set, cause) : null;
-            flight.ShowsLoaded = isFollowed && numbered is null && cause == CommitCause.Write && set.IsRegister();
-            flight.Newest = set;
+            var stored = ReferenceEquals(flight.Newest, flight.Loaded) ? flight.Loaded : null;
+            var held = isRepeat || flight.ShowsLoaded ? flight.Loaded : stored;
+            INumberedCommit? numbered = null, kept = null;
             try
             {
+                if (isKept) kept = node.History!.Begin(id.Range, key, stored, set, cause);
+                if (isFollowed) numbered = node.Journal!.Begin(id.Range, key, held, set, cause);
+                flight.ShowsLoaded = isFollowed && numbered is null && cause == CommitCause.Write && set.IsRegister();
+                flight.Newest = set;
                 digest = await store.WriteAsync(key, set);
             }
             catch (StoreUnavailableException)
@@ -73,12 +76,14 @@ internal sealed partial class Replica
             finally
             {
                 numbered?.End(isStored: digest is not null);
+                kept?.End(isStored: digest is not null);
             }
 
             // A mark costs a sync. A relaxed store needs none for its plain records: they are refilled after any unclean stop.
             if (!node.Store.IsRelaxed || SyncedWrites.Include(key, set)) node.Marks?.NoteWrite();
             // The feed may have been switched on meanwhile, and a reader's listing have missed this write.
             if (!isFollowed) node.Journal?.Begin(id.Range, key, held, set, cause)?.End(isStored: true);
+            if (!isKept) node.History?.Begin(id.Range, key, stored, set, cause)?.End(isStored: true);
         }
 
         if (_searches.Count > 0) _searches.Remove(key.Bucket);

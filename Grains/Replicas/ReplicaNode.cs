@@ -21,6 +21,8 @@ internal sealed record ReplicaNode(
 
     public ICommitJournal? Journal { get; init; }
 
+    public ICommitHistory? History { get; init; }
+
     public NodeCatalog? Catalog { get; init; }
 
     public IWitness? Witness { get; init; }

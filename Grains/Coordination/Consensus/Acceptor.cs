@@ -46,6 +46,8 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
 
     public async ValueTask<ConsensusReply> VoteAsync(ConsensusRequest request)
     {
+        // A backup's cut holds votes for a moment, so that listings and feeds see no later state either.
+        if (node.History is { HasCut: true } early) await early.Released;
         var marks = MarksOf(request.Key.Bucket);
         if (!marks.IsLoaded) await LoadAsync(marks);
         if (Refuse(request, marks) is { } refusal) return refusal;
@@ -66,6 +68,8 @@ internal sealed class Acceptor(ReplicaNode node, IHeldKeys keys) : ICommitObserv
             ConsensusStep.List => await ListAsync(request.Key.Bucket, (ulong)request.Known),
             _ => ConsensusReply.Ok,
         };
+        // Nobody may act on a state that is after the cut here before all other nodes have made theirs.
+        if (node.History is { HasCut: true } late) await late.Released;
         // The store may have found damage meanwhile.
         return Abstain(request) ?? reply;
     }

@@ -37,6 +37,9 @@ internal sealed record CatalogChange
     /// <inheritdoc cref="CatalogState.LastBackup"/>
     public long LastBackup { get; init; }
 
+    /// <inheritdoc cref="CatalogState.HistoryUntil"/>
+    public long HistoryUntil { get; init; }
+
     public static string Write(params IEnumerable<CatalogChange> changes) => JsonSerializer.Serialize(changes.ToArray(), Json);
 
     public static CatalogChange[] Read(CatalogRecord record) => JsonSerializer.Deserialize<CatalogChange[]>(record.Changes, Json)!;

@@ -37,6 +37,9 @@ internal sealed record CatalogState
     /// <summary>When the last complete backup began, in Unix milliseconds; 0 if there was none.</summary>
     public long LastBackup { get; init; }
 
+    /// <summary>Until when the nodes keep a history for backups, in Unix milliseconds.</summary>
+    public long HistoryUntil { get; init; }
+
     public int Count => Buckets.Count + Keys.Count + Deletions.Count + Links.Count + Copies.Count;
 
     public BucketEntry EntryOf(string bucket) => Buckets.GetValueOrDefault(bucket) ?? new(bucket);
@@ -62,6 +65,7 @@ internal sealed record CatalogState
             Deletions = Set(Deletions, deletions, static each => each.Id, each => each.KnownSince() <= upTo),
             ForgottenUpTo = upTo,
             LastBackup = Math.Max(LastBackup, change.LastBackup),
+            HistoryUntil = Math.Max(HistoryUntil, change.HistoryUntil),
             Links = Set(Links, change.Links, static each => each.Link.Name, static each => each.Link.Target is null),
             Copies = Set(Copies, change.Copies, static each => each.Bucket),
         };
@@ -76,6 +80,7 @@ internal sealed record CatalogState
         Deletions = [.. Deletions.Values],
         ForgottenUpTo = ForgottenUpTo,
         LastBackup = LastBackup,
+        HistoryUntil = HistoryUntil,
         Links = [.. Links.Values],
         Copies = [.. Copies.Values],
     }));

@@ -16,6 +16,9 @@ internal sealed class NodeCatalog(DeletionTable deletions, ReplicationTable repl
     /// <summary>Raised with the name of a bucket whose entry may have changed.</summary>
     public event Action<string>? Learned;
 
+    /// <summary>Raised when <see cref="CatalogState.HistoryUntil"/> has changed.</summary>
+    public event Action? HistoryKept;
+
     public CatalogState State => Volatile.Read(ref _state);
 
     /// <summary>Completes when the node has tried to catch up after its start. A node without a stored copy must have succeeded.</summary>
@@ -49,6 +52,7 @@ internal sealed class NodeCatalog(DeletionTable deletions, ReplicationTable repl
             replication.Learn(new() { Checkpoints = [.. links.SelectMany(static each => each.Starts)], Copies = [.. after.Copies.Values] });
         }
 
+        if (after.HistoryUntil != before.HistoryUntil) HistoryKept?.Invoke();
         foreach (var bucket in changedBuckets) Learned?.Invoke(bucket);
     }
 

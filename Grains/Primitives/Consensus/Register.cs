@@ -118,7 +118,7 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
     private RegisterAnswer? Resolve(RegisterOperation operation)
     {
         if (operation.Doubts is not { } doubts) return null;
-        if (doubts.FirstOrDefault(doubt => Notes.Lineage.Contains(doubt.Ballot)) is { } chosen) return chosen.Answer;
+        if (doubts.FirstOrDefault(doubt => Notes.DescendsFrom(doubt.Ballot)) is { } chosen) return chosen.Answer;
         return doubts.Any(doubt => doubt.Ballot <= Notes.Horizon) ? new RegisterAnswer(AnswerKind.Unknown) : null;
     }
 

@@ -96,6 +96,9 @@ internal sealed class RegisterNotes
         }
     }
 
+    /// <summary>Whether the state descends from a change. A term goes on only from proposals that were chosen.</summary>
+    public bool DescendsFrom(long ballot) => Lineage.Exists(last => last >= ballot && CasPaxos.TermOf(last) == CasPaxos.TermOf(ballot));
+
     public void NoteChange(long ballot)
     {
         if (Lineage is [.., var last] && CasPaxos.TermOf(last) == CasPaxos.TermOf(ballot)) Lineage[^1] = ballot;

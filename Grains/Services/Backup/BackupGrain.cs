@@ -2,17 +2,21 @@ using System.Text;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using OrleansKv.Access.Clients;
+using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
+using OrleansKv.Changes;
 using OrleansKv.Configuration;
 using OrleansKv.Coordination;
 using OrleansKv.Pinning;
+using OrleansKv.Ring;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Backup;
 
 /// <summary>Serves <c>kv backup</c>.</summary>
 internal sealed class BackupGrain(
     Peers peers, ClusterCatalog catalog, BucketLookup buckets, BackupPages pages, RequestRunner runner, WorkUnderWay requests,
-    IOptions<ClusterOptions> options) : WorkerGrain, IBackupGrain, IOpenToClients
+    ClusterHistory history, ClusterCuts cuts, IOptions<ClusterOptions> options) : WorkerGrain, IBackupGrain, IOpenToClients
 {
     private DateTimeOffset Deadline => peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
 
@@ -27,15 +31,14 @@ internal sealed class BackupGrain(
         ImmutableArray<string> gaps = 2 * absent.Count <= ring.Ring.Members.Length ? []
             : [$"Bucket properties, deletions and access keys may be out of date: {string.Join(", ", absent)} did not answer."];
         if (gaps.IsEmpty && reach.Error is not null && catalog.Doubt.Refuse() is { } doubt) gaps = [doubt.Detail];
-        var snapshot = (state with { Links = state.Links.Clear() }).Snapshot();
-        var defaults = Encoding.UTF8.GetString(BucketDocument.Write(buckets.Defaults).AsSpan());
-        return new BackupSourceReply(null, new BackupSource(options.Value.ClusterId, now, ring.KeyRanges, snapshot, defaults, gaps));
+        return new BackupSourceReply(null, SourceOf(state, now) with { Gaps = gaps });
     }
 
     public async ValueTask<BackupPage> ReadAsync(BackupCursor cursor)
     {
         if (cursor.Range < 0 || cursor.Range >= peers.Ring.Snapshot.KeyRanges)
             return BackupPage.Of(RequestRules.Invalid($"The key ranges are 0 to {peers.Ring.Snapshot.KeyRanges - 1}."));
+        if (CheckKeys(cursor) is { } invalid) return BackupPage.Of(invalid);
         // A node that has missed a deletion would bring its keys back.
         if (peers.Catalog.State.Version < cursor.Catalog) await catalog.SyncAsync(Deadline);
         if (Check(cursor.Cluster) is { } refusal) return BackupPage.Of(refusal);
@@ -59,6 +62,36 @@ internal sealed class BackupGrain(
         var time = Math.Min(began, peers.Time.GetUtcNow().ToUnixTimeMilliseconds());
         return Check(cluster)
             ?? await catalog.ChangeAsync(state => new(time <= state.LastBackup ? null : new() { LastBackup = time }), Deadline);
+    }
+
+    public async ValueTask<HistoryReply> FollowAsync(HistoryRequest request) => Check(request.Cluster) is { } refusal
+        ? HistoryReply.Of(refusal)
+        : request switch
+        {
+            { Step: HistoryStep.Keep } => await history.KeepAsync(request.IsRepository),
+            { Step: HistoryStep.Read, Cursor: null } => await history.StartAsync(),
+            { Step: HistoryStep.Read, Cursor: { } cursor } => await history.ReadAsync(cursor, request.Cut, request.IsRepository),
+            { Step: HistoryStep.Cut } => await cuts.CutAsync(request, SourceOf),
+            { Step: HistoryStep.End, Cut: { } cut } => cuts.End(cut),
+            _ => HistoryReply.Of(RequestRules.Invalid("The step must be 'Keep', 'Read', 'Cut', or 'End' with a cut.")),
+        };
+
+    private BackupSource SourceOf(CatalogState state, DateTimeOffset now)
+    {
+        var snapshot = (state with { Links = state.Links.Clear(), LastBackup = 0, HistoryUntil = 0 }).Snapshot();
+        var defaults = Encoding.UTF8.GetString(BucketDocument.Write(buckets.Defaults).AsSpan());
+        return new BackupSource(options.Value.ClusterId, now, peers.Ring.Snapshot.KeyRanges, snapshot, defaults, []);
+    }
+
+    private RequestError? CheckKeys(BackupCursor cursor)
+    {
+        if (cursor.Keys is not { } keys) return cursor.Cut is null ? null : RequestRules.Invalid("A cut is read by keys.");
+        var isSound = keys.Length is > 0 and <= BackupCursor.MostKeys
+            && keys.All(key => JournalEntry.OfHistory(key) is not null
+                && KeySpace.RangeOf(key.Bucket, key.Key, peers.Ring.Snapshot.KeyRanges) == cursor.Range)
+            && keys.Zip(keys.Skip(1)).All(static pair => KeyHash.Of(pair.First) <= KeyHash.Of(pair.Second));
+        return isSound ? null
+            : RequestRules.Invalid($"Name 1 to {BackupCursor.MostKeys} keys of the range, in the order of their hashes.");
     }
 
     private RequestError? Check(string cluster) => peers.Catalog.State switch

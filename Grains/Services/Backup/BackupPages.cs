@@ -8,16 +8,21 @@ using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
+using OrleansKv.Ring;
 using OrleansKv.Telemetry;
+using OrleansKv.Transactions;
 using OrleansKv.Transfer;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Backup;
 
-/// <summary>Makes a backup's pages: it reads an interval of hashes from its holders, and merges the copies. Safe for any grain.</summary>
-internal sealed class BackupPages(Peers peers, BucketLookup buckets, ILogger<BackupPages> logger)
+/// <summary>
+/// Makes a backup's pages: it reads an interval of hashes or some keys from their holders, and merges the copies. Safe for any grain.
+/// </summary>
+internal sealed class BackupPages(
+    Peers peers, BucketLookup buckets, BucketGroups groups, NodeHistory history, ChosenStates chosen, ILogger<BackupPages> logger)
 {
-    private const int FallbacksAtOnce = 8, NamesShown = 10;
+    private const int FallbacksAtOnce = 8;
     private const int MaxPageBytes = MessageSize.Most - (8 << 20);
 
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10), SkippedFor = TimeSpan.FromSeconds(20);
@@ -29,25 +34,75 @@ internal sealed class BackupPages(Peers peers, BucketLookup buckets, ILogger<Bac
 
     private readonly BackupHolders _holders = new(peers);
 
-    private volatile Tuple<CatalogState, List<BucketGroup>>? _groups;
-
     public async Task<BackupPage> ReadAsync(BackupCursor cursor)
     {
-        var ring = peers.Ring.Snapshot;
+        if (cursor.Cut is { } id) return history.Find(id) is { } cut ? await ReadAtCutAsync(cursor, cut) : Void("The cut has ended.");
+        if (await ReadRangeAsync(cursor, cut: null) is not { } page) return BackupPage.Of(OtherRing);
+        // A full copy leaves unsure registers to the changes, which it copies later.
+        if (cursor.Keys is not null) await chosen.ConfirmAsync(page.Records);
+        var unsure = page.Records.Where(static each => !each.IsSure || ChosenStates.WriterOf(each.Record.Set) is not null);
+        var result = PageOf(page, [.. page.Locked.Union(unsure.Select(static each => each.Record.Key))]);
+        if (page.Rest.TotalMilliseconds >= 1) await Task.Delay(page.Rest < LongestRest ? page.Rest : LongestRest, peers.Time);
+        return result;
+    }
+
+    private static BackupPage Void(string reason) => new(null, new(0, null, [], [], []) { Void = reason }, []);
+
+    /// <summary>The registers at a cut, with the writes of the transactions that had committed by then.</summary>
+    private async Task<BackupPage> ReadAtCutAsync(BackupCursor cursor, NodeCut cut)
+    {
+        if (await ReadChosenAsync(cursor, cut) is not { } page) return Void("A write at that moment has not reached a majority.");
+        var (tables, undecided) = (new Dictionary<ObjectKey, VersionSet?>(), new List<ObjectKey>());
+        for (var i = 0; i < page.Records.Count; i++)
+        {
+            var (key, set) = page.Records[i].Record;
+            if (ChosenStates.WriterOf(set) is not { } writer) continue;
+            var name = TransactionTable.KeyOf(writer.N, writer.Table);
+            if (!tables.TryGetValue(name, out var table))
+            {
+                var range = KeySpace.RangeOf(name.Bucket, name.Key, cut.Ring.KeyRanges);
+                if (await ReadChosenAsync(cursor with { Range = range, Keys = [name] }, cut) is not { Gaps: [] } read)
+                    return Void("Too few replicas knew how a transaction had ended at that moment.");
+                tables[name] = table = read.Records.FirstOrDefault()?.Record.Set;
+            }
+
+            if (ChosenStates.Commit(set, table) is { } committed) page.Records[i] = new(new(key, committed));
+            else undecided.Add(key);
+        }
+
+        return PageOf(page, [.. undecided]);
+    }
+
+    /// <summary>Null if the page has a state that the cluster has not gone on from.</summary>
+    private async Task<MergedPage?> ReadChosenAsync(BackupCursor cursor, NodeCut cut)
+    {
+        // The replicas that a later raise of N has added may not have been filled at the cut.
+        if (cursor.Keys!.Value.Any(key => cut.Catalog.EntryOf(key.Bucket).Properties?.N < buckets.PropertiesOf(key.Bucket).N)) return null;
+        if (await ReadRangeAsync(cursor, cut) is not { } page) return null;
+        if (!page.Gaps.IsEmpty) return page;
+        await chosen.ConfirmAsync(page.Records);
+        return page.Records.TrueForAll(static each => each.IsSure) ? page : null;
+    }
+
+    /// <summary>Null if the ring has changed.</summary>
+    private async Task<MergedPage?> ReadRangeAsync(BackupCursor cursor, NodeCut? cut)
+    {
+        var ring = cut?.Ring ?? peers.Ring.Snapshot;
         var (layout, last) = (ring.LayoutOf(cursor.Range), ulong.MaxValue);
-        var answers = new Dictionary<string, HeldRecords?>(StringComparer.Ordinal);
+        var (answers, homes) = (new Dictionary<string, HeldRecords?>(StringComparer.Ordinal), layout.ReadList.Where(IsMember));
         // Hand-offs move keys toward the head of the preference list, and a node drops its copy only afterwards. Reading in the same
         // direction misses none. The homes of wide buckets are fallbacks of narrow ones, so they too are read one after the other.
-        var steps = (await _holders.FindFallbacksAsync(ring, cursor)).Chunk(FallbacksAtOnce)
-            .Concat(layout.ReadList.Where(node => !ring.IsRemoved(node)).Reverse().Chunk(1));
+        var steps = cut is null
+            ? (await _holders.FindFallbacksAsync(ring, cursor)).Chunk(FallbacksAtOnce).Concat(homes.Reverse().Chunk(1))
+            : [[.. homes.Intersect(layout.ReadList.Take(cursor.Keys!.Value.Max(key => buckets.PropertiesOf(key.Bucket).N)))]];
         foreach (var nodes in steps)
         {
             foreach (var (node, answer) in nodes.Zip(await Task.WhenAll(nodes.Select(AskAsync))))
             {
-                if (answer?.Status == ExchangeStatus.StaleRing)
+                if (answer?.Status == ExchangeStatus.StaleRing && cut is null)
                 {
                     if (peers.Sync is { } sync && node != peers.Node) await sync.WithAsync(node);
-                    return BackupPage.Of(OtherRing);
+                    return null;
                 }
 
                 answers[node] = answer?.Status == ExchangeStatus.Ok ? answer : null;
@@ -55,10 +110,10 @@ internal sealed class BackupPages(Peers peers, BucketLookup buckets, ILogger<Bac
             }
         }
 
-        var rest = answers.Values.Max(static answer => answer?.Rest ?? TimeSpan.Zero);
-        var page = PageOf(cursor, last, answers, new PageCoverage(layout.ReadList, answers, node => ring.MemberOf(node)?.Zone));
-        if (rest.TotalMilliseconds >= 1) await Task.Delay(rest < LongestRest ? rest : LongestRest, peers.Time);
-        return page;
+        var coverage = new PageCoverage(layout.ReadList, answers, node => ring.MemberOf(node)?.Zone);
+        return Merge(cursor, last, answers, coverage, ring.Moves(cursor.Range));
+
+        bool IsMember(string node) => !ring.IsRemoved(node);
 
         Task<HeldRecords?> AskAsync(string node) => ReadNodeAsync(node, cursor, layout.Version, last);
     }
@@ -70,8 +125,11 @@ internal sealed class BackupPages(Peers peers, BucketLookup buckets, ILogger<Bac
         if (isLate || (node != peers.Node && peers.StandingOf(node) >= Standing.Silent)) return null;
         try
         {
-            return await peers.Grains.Replica<IReplicaBackupGrain>(cursor.Range, node)
-                .ReadHashesAsync(ringVersion, cursor.From, last, cursor.Bucket).AsTask().WaitAsync(CallTimeout, peers.Time);
+            var replica = peers.Grains.Replica<IReplicaBackupGrain>(cursor.Range, node);
+            var reading = cursor.Keys is { } keys
+                ? replica.ReadChangedAsync(ringVersion, keys, last, cursor.Cut)
+                : replica.ReadHashesAsync(ringVersion, cursor.From, last, cursor.Bucket);
+            return await reading.AsTask().WaitAsync(CallTimeout, peers.Time);
         }
         catch (Exception exception)
         {
@@ -81,11 +139,9 @@ internal sealed class BackupPages(Peers peers, BucketLookup buckets, ILogger<Bac
         }
     }
 
-    private BackupPage PageOf(BackupCursor cursor, ulong last, Dictionary<string, HeldRecords?> answers, PageCoverage coverage)
+    private static BackupPage PageOf(MergedPage page, ImmutableArray<ObjectKey> unsure)
     {
-        var damage = answers.SelectMany(static each => (each.Value?.Damaged ?? []).Select(key => (Key: key, Node: each.Key)))
-            .Where(each => KeyHash.Of(each.Key) <= last).ToLookup(static each => each.Key, static each => each.Node);
-        var records = Merge(cursor, last, answers, coverage, damage);
+        var records = page.Records.ConvertAll(static each => new KeyVersions(each.Record.Key, each.Record.Set.WithoutIntent()));
         var packed = PackedRecords.Pack(records);
         if (packed.Sum(static chunk => (long)chunk.Value.Length) > MaxPageBytes)
         {
@@ -93,14 +149,8 @@ internal sealed class BackupPages(Peers peers, BucketLookup buckets, ILogger<Bac
             return BackupPage.Of(RequestRules.Invalid($"The siblings of a key in '{bucket}' exceed {MaxPageBytes} bytes. Resolve them."));
         }
 
-        var lost = damage.Where(nodes => coverage.HasGap(Redundancy.Of(buckets.PropertiesOf(nodes.Key.Bucket)), nodes)).ToList();
-        var groups = GroupBuckets()
-            .Append(new([BackupPageHead.DefaultBuckets], "buckets with the default properties", Redundancy.Of(buckets.Defaults)));
-        var gaps = lost.Select(DescribeDamage).Union(groups.Select(each => coverage.GapOf(each.Names, each.Redundancy)).OfType<string>());
-        var warnings = groups.Select(each => coverage.WarningOf(each.Names, each.Redundancy)).Append(coverage.Absence).OfType<string>();
-        var incomplete = groups.Where(each => coverage.HasGap(each.Redundancy, [])).SelectMany(static each => each.Buckets)
-            .Union(lost.Select(static each => CellNames.OwnerOf(each.Key.Bucket)));
-        return new(null, new(records.Count, last == ulong.MaxValue ? null : last + 1, [.. gaps], [.. warnings], [.. incomplete]), packed);
+        var next = page.Last == ulong.MaxValue ? (ulong?)null : page.Last + 1;
+        return new(null, new(records.Count, next, page.Gaps, page.Warnings, page.Incomplete) { Unsure = unsure }, packed);
     }
 
     /// <summary>It names the key, so it is for the administrator's answer and never for a log.</summary>
@@ -112,50 +162,70 @@ internal sealed class BackupPages(Peers peers, BucketLookup buckets, ILogger<Bac
             + "If no replica has it any more, restore it or write it again.";
     }
 
-    private List<KeyVersions> Merge(
-        BackupCursor cursor, ulong last, Dictionary<string, HeldRecords?> answers, PageCoverage coverage, ILookup<ObjectKey, string> damage)
+    private MergedPage Merge(BackupCursor cursor, ulong last, Dictionary<string, HeldRecords?> answers, PageCoverage coverage, bool moves)
+    {
+        var damage = answers.SelectMany(static each => (each.Value?.Damaged ?? []).Select(key => (Key: key, Node: each.Key)))
+            .Where(each => KeyHash.Of(each.Key) <= last).ToLookup(static each => each.Key, static each => each.Node);
+        var lost = damage.Where(nodes => coverage.HasGap(Redundancy.Of(buckets.PropertiesOf(nodes.Key.Bucket)), nodes)).ToList();
+        var all = cursor.Keys is { } keys ? groups.Of(keys.Select(static key => CellNames.OwnerOf(key.Bucket)).Distinct()) : groups.All();
+        var gaps = lost.Select(DescribeDamage).Union(all.Select(each => coverage.GapOf(each.Names, each.Redundancy)).OfType<string>());
+        var warnings = all.Select(each => coverage.WarningOf(each.Names, each.Redundancy)).Append(coverage.Absence).OfType<string>();
+        var incomplete = all.Where(each => coverage.HasGap(each.Redundancy, [])).SelectMany(static each => each.Buckets)
+            .Union(lost.Select(static each => CellNames.OwnerOf(each.Key.Bucket)));
+        return new(MergeRecords(cursor, last, answers, coverage, damage, moves), last, [.. gaps], [.. warnings], [.. incomplete])
+        {
+            Locked = [.. answers.Values.SelectMany(static answer => answer?.Locked ?? []).Where(key => KeyHash.Of(key) <= last)],
+            Rest = answers.Values.Select(static answer => answer?.Rest ?? TimeSpan.Zero).DefaultIfEmpty().Max(),
+        };
+    }
+
+    private List<PageRecord> MergeRecords(
+        BackupCursor cursor, ulong last, Dictionary<string, HeldRecords?> answers, PageCoverage coverage, ILookup<ObjectKey, string> damage,
+        bool moves)
     {
         // A plain write that waits to be set aside must not be joined with the register of the same name.
-        var merged = new Dictionary<(ObjectKey Key, bool IsRegister), VersionSet>();
+        var merged = new Dictionary<(ObjectKey Key, bool IsRegister), (VersionSet Set, int Holders)>();
         foreach (var (node, answer) in answers)
         {
             foreach (var (key, held) in PackedRecords.Unpack(answer?.Records ?? []))
             {
                 if (KeyHash.Of(key) > last) break;
                 // Only an empty bucket changes its kind. So these keys are later than the backup, and do not fit its catalog.
-                if (peers.Catalog.EmptiedAt(key.Bucket) > cursor.Catalog) continue;
+                if (cursor.Keys is null && peers.Catalog.EmptiedAt(key.Bucket) > cursor.Catalog) continue;
                 var (bucket, isRegister) = (buckets.PropertiesOf(key.Bucket), held.IsRegister());
                 // A replica without a vote may hold a register that the others have deleted and reaped.
                 if (isRegister && Redundancy.Of(bucket) is var voters && !coverage.IsSound(node, voters)
                     && !coverage.HasGap(voters, damage[key])) continue;
                 if (peers.Deletions.Apply(key, held) is not { IsNothing: false } set) continue;
-                ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(merged, (key, isRegister), out _);
+                ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(merged, (key, isRegister), out var isKnown);
+                var later = isKnown ? RegisterRecords.BallotOf(set).CompareTo(RegisterRecords.BallotOf(known.Set)) : 1;
                 // Of a register, the highest ballot wins, as it would for a new proposer.
-                known = known is null ? set
-                    : VersionSets.Sync(known, set, bucket.Kind().IsLinearizable ? ConflictPolicy.Siblings : bucket.Conflict);
+                known = later > 0 ? (set, 1)
+                    : isRegister ? (known.Set, known.Holders + (later == 0 ? 1 : 0))
+                    : (VersionSets.Sync(known.Set, set, bucket.Kind().IsLinearizable ? ConflictPolicy.Siblings : bucket.Conflict), 0);
             }
         }
 
-        return [.. merged.Select(static each => new KeyVersions(each.Key.Key, each.Value)).Where(each => !IsDeletedRegister(each))];
+        // A deletion may be later than the cut. The restore applies those of the cut's catalog.
+        return
+        [
+            .. from each in merged
+            let record = new KeyVersions(each.Key.Key, each.Value.Set)
+            where cursor.Cut is not null || !PointRecords.IsDeletedRegister(peers.Deletions, record)
+            select new PageRecord(record, !each.Key.IsRegister || IsSure(record.Key, each.Value.Holders)),
+        ];
+
+        // While the range moves, a write needs the majority of the other replicas too.
+        bool IsSure(ObjectKey key, int holders) => Redundancy.Of(buckets.PropertiesOf(key.Bucket)) is var voters
+            && ((holders >= coverage.MajorityOf(voters) && !(moves && cursor.Keys is not null)) || coverage.HasGap(voters, damage[key]));
     }
 
-    private bool IsDeletedRegister(KeyVersions held) => peers.Deletions.CutoffOf(held.Key) is > 0 and var cutoff
-        && RegisterRecords.ProposalOf(held.Set)?.Written.UnixMilliseconds <= cutoff;
-
-    /// <summary>The catalog may have many buckets, but they have few kinds of redundancy.</summary>
-    private List<BucketGroup> GroupBuckets()
+    /// <summary>The records of a page, with their intents, and what the page covers.</summary>
+    private sealed record MergedPage(
+        List<PageRecord> Records, ulong Last, ImmutableArray<string> Gaps, ImmutableArray<string> Warnings, ImmutableArray<string> Incomplete)
     {
-        var state = peers.Catalog.State;
-        if (_groups is { } known && ReferenceEquals(known.Item1, state)) return known.Item2;
-        var groups = state.Buckets.Values.Where(static entry => entry.Properties is not null)
-            .GroupBy(static entry => Redundancy.Of(entry.Properties!), static entry => entry.Name)
-            .Select(static names => new BucketGroup(names, Shorten([.. names.Select(static name => $"'{name}'")]), names.Key)).ToList();
-        _groups = new(state, groups);
-        return groups;
+        public ImmutableArray<ObjectKey> Locked { get; init; }
 
-        static string Shorten(List<string> names) =>
-            string.Join(", ", names.Take(NamesShown)) + (names.Count > NamesShown ? $" and {names.Count - NamesShown} more buckets" : "");
+        public TimeSpan Rest { get; init; }
     }
-
-    private sealed record BucketGroup(IEnumerable<string> Buckets, string Names, Redundancy Redundancy);
 }

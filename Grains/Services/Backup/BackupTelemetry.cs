@@ -8,6 +8,9 @@ internal static partial class BackupLog
 {
     [LoggerMessage(1940, LogLevel.Debug, "Node {Node} did not answer a backup's read of range {Range}: {Reason}")]
     public static partial void NotReadForBackup(this ILogger logger, string node, int range, string reason);
+
+    [LoggerMessage(1941, LogLevel.Debug, "Node {Node} did not answer a backup's call for its history or a cut: {Reason}")]
+    public static partial void NotFollowedForBackup(this ILogger logger, string node, string reason);
 }
 
 internal static class BackupMetrics

@@ -33,6 +33,8 @@ internal sealed class PageCoverage(
         homes.IndexOf(node) is >= 0 and var place && place < bucket.N && answers.GetValueOrDefault(node) is { } answer
         && (bucket.Consistency == Consistency.Linearizable ? answer.VotesUpTo : answer.PlainUpTo) >= Math.Min(bucket.N, homes.Length);
 
+    public int MajorityOf(Redundancy bucket) => QuorumArithmetic.Majority(Math.Min(bucket.N, homes.Length));
+
     /// <summary>True if a whole write quorum is missing. A local one is a majority of the replicas in any zone.</summary>
     public bool HasGap(Redundancy bucket, IEnumerable<string> damaged) =>
         homes.Take(bucket.N).GroupBy(node => bucket.IsLocal ? zoneOf(node) : null).Any(nodes =>

@@ -11,7 +11,7 @@ namespace OrleansKv.Backup;
 
 /// <summary>A replica's side of a backup: its records in the order of their hashes. Used in the replica's turns.</summary>
 internal sealed class ReplicaBackup(
-    Replica replica, IRangeStore store, ReplicaIndexes indexes, RangeCompleteness completeness, TransferPace pace)
+    Replica replica, IRangeStore store, ReplicaIndexes indexes, RangeCompleteness completeness, TransferPace pace, NodeHistory? history)
 {
     /// <summary>A larger record has a page of its own.</summary>
     public const int PageBytes = 2 << 20;
@@ -30,10 +30,14 @@ internal sealed class ReplicaBackup(
             if (bucket is null ? keys.Count > 0 : keys.Holds(bucket))
                 (page, end) = await keys.ScanAsync(scan => List(scan, first, last, bucket));
             var (records, damaged) = await ReadAsync(WithUnlisted(page, first, end, bucket));
+            var packed = PackedRecords.Pack(records.Select(static each => each.Set.HasIntent() ? new(each.Key, each.Set.WithoutIntent()) : each));
             // By a newer ring, a hand-over may have dropped keys before the scan came to them.
             return replica.Reads.IsStale(ringVersion) ? Stale : new HeldRecords(
-                ExchangeStatus.Ok, PackedRecords.Pack(records), [.. damaged], end, Math.Min(plain, UpTo(RecordKinds.Plain)),
-                Math.Min(votes, UpTo(RecordKinds.Votes)), pace.Spend(begun).Rest);
+                ExchangeStatus.Ok, packed, [.. damaged], end, Math.Min(plain, UpTo(RecordKinds.Plain)),
+                Math.Min(votes, UpTo(RecordKinds.Votes)), pace.Spend(begun).Rest)
+            {
+                Locked = [.. records.Where(static each => each.Set.HasIntent()).Select(static each => each.Key)],
+            };
         }
         catch (IOException exception)
         {
@@ -41,6 +45,45 @@ internal sealed class ReplicaBackup(
         }
 
         int UpTo(RecordKinds kinds) => completeness.CompleteUpTo(replica.Id.Range, ringVersion, kinds);
+    }
+
+    /// <summary>Changed keys are not paced: their copy must be faster than their writers.</summary>
+    public async ValueTask<HeldRecords> ReadChangedAsync(long ringVersion, ImmutableArray<ObjectKey> keys, ulong last, Guid? cutId)
+    {
+        var cut = cutId is { } id ? history?.Find(id) : null;
+        if (IsStale()) return Stale;
+        var (before, records, damaged, bytes) = (cut?.State.Ranges[replica.Id.Range] ?? Now(), new List<KeyVersions>(), new List<ObjectKey>(), 0L);
+        try
+        {
+            for (var i = 0; i < keys.Length && KeyHash.Of(keys[i]) is var hash && hash <= last; i++)
+            {
+                var set = await ReadSoundAsync(keys[i], listed: null);
+                if (cut is not null && set is { } now)
+                {
+                    set = history!.StateAt(cut, keys[i], now);
+                    if (set is null) return Stale;
+                }
+
+                if (set is null) damaged.Add(keys[i]);
+                else if (!set.IsNothing) records.Add(new KeyVersions(keys[i], set));
+                if ((bytes += ExchangeSize.Of(keys[i], set ?? VersionSet.Empty)) > PageBytes) last = hash;
+            }
+        }
+        catch (IOException exception)
+        {
+            return new HeldRecords(replica.Reads.NotRead(exception).Status, [], []);
+        }
+
+        // Damage that is found after a cut may have been there before.
+        var after = Now();
+        return IsStale() ? Stale : new HeldRecords(
+            ExchangeStatus.Ok, PackedRecords.Pack(records), [.. damaged], last, Math.Min(before.PlainUpTo, after.PlainUpTo),
+            Math.Min(before.VotesUpTo, after.VotesUpTo));
+
+        // The states of a cut stay as they were, whatever the ring does afterwards.
+        bool IsStale() => cutId is null ? replica.Reads.IsStale(ringVersion) : cut?.Ring.VersionOf(replica.Id.Range) != ringVersion;
+
+        CutRange Now() => NodeHistory.RangeOf(completeness, replica.Id.Range, ringVersion);
     }
 
     /// <summary>Keys with the same hash are never split between pages.</summary>
@@ -82,18 +125,23 @@ internal sealed class ReplicaBackup(
         for (var i = 0; i < page.Count; i++)
         {
             var key = page[i].State.Key;
-            try
-            {
-                if ((listed[i] ?? await replica.Reads.ReadRecordAsync(key)) is not { } set) continue;
-                if (set.Verify()) records.Add(new KeyVersions(key, set.WithoutIntent()));
-                else damaged.Add(key);
-            }
-            catch (RecordDamagedException)
-            {
-                damaged.Add(key);
-            }
+            if (await ReadSoundAsync(key, listed[i]) is not { } set) damaged.Add(key);
+            else if (!set.IsNothing) records.Add(new KeyVersions(key, set));
         }
 
         return (records, damaged);
+    }
+
+    /// <summary>Empty for a missing key, and null for a damaged one.</summary>
+    private async ValueTask<VersionSet?> ReadSoundAsync(ObjectKey key, VersionSet? listed)
+    {
+        try
+        {
+            return (listed ?? await replica.Reads.ReadRecordAsync(key) ?? VersionSet.Empty) is var set && set.Verify() ? set : null;
+        }
+        catch (RecordDamagedException)
+        {
+            return null;
+        }
     }
 }

@@ -15,7 +15,7 @@ namespace OrleansKv.Silo.Backup;
 /// <param name="doors">Front doors of one cluster.</param>
 /// <param name="patience">How long one request is repeated.</param>
 /// <param name="say">Tells the operator why the backup waits.</param>
-internal sealed class BackupClient(IReadOnlyList<Door> doors, TimeSpan patience, Action<string> say) : IDisposable
+internal sealed class BackupClient(IReadOnlyList<Door> doors, TimeSpan patience, Action<string> say) : IBackupCalls, IDisposable
 {
     private const string Route = "v1/cluster/backup";
 
@@ -34,10 +34,22 @@ internal sealed class BackupClient(IReadOnlyList<Door> doors, TimeSpan patience,
 
     public Task<(BackupPageHead Head, ImmutableArray<KeyVersions> Records)> ReadAsync(BackupCursor at, CancellationToken cancellationToken)
     {
+        if (at.Keys is not null)
+        {
+            var keys = JsonSerializer.SerializeToUtf8Bytes(at, BackupApiJson.Default.BackupCursor);
+            return CallAsync(HttpMethod.Post, $"{Route}/changed", body => ParsePage(body, at), cancellationToken, json: keys);
+        }
+
         var path = Invariant($"{Route}/records?cluster={at.Cluster}&catalog={at.Catalog}&range={at.Range}&from={at.From}");
         if (at.Bucket is not null) path += $"&bucket={Uri.EscapeDataString(at.Bucket)}";
         return CallAsync(HttpMethod.Get, path, body => ParsePage(body, at), cancellationToken, pass: at.Pass);
     }
+
+    public Task<HistoryReply> FollowAsync(HistoryRequest request, CancellationToken cancellationToken) => CallAsync(
+        HttpMethod.Post, $"{Route}/history",
+        static body => JsonSerializer.Deserialize(body, BackupApiJson.Default.HistoryReply) ?? throw new JsonException("it is null"),
+        cancellationToken, json: JsonSerializer.SerializeToUtf8Bytes(request, BackupApiJson.Default.HistoryRequest),
+        ifUnknown: new HistoryReply(HistoryStatus.Unsupported, "The front door runs an earlier release."));
 
     /// <summary>The backup is good even if the cluster cannot record it, so that is only a warning.</summary>
     public async Task CompleteAsync(string cluster, DateTimeOffset began, CancellationToken cancellationToken)
@@ -53,7 +65,6 @@ internal sealed class BackupClient(IReadOnlyList<Door> doors, TimeSpan patience,
         }
     }
 
-    /// <summary>Another front door may be on the larger side of a partition.</summary>
     public void UseNextDoor() => Volatile.Write(ref _current, (_current + 1) % doors.Count);
 
     /// <summary>Says each reason for a wait once.</summary>
@@ -86,7 +97,7 @@ internal sealed class BackupClient(IReadOnlyList<Door> doors, TimeSpan patience,
 
     private Task<T> CallAsync<T>(
         HttpMethod method, string path, Func<byte[], T> parse, CancellationToken cancellationToken, TimeSpan? longest = null,
-        Guid? pass = null)
+        Guid? pass = null, byte[]? json = null, T? ifUnknown = default)
     {
         var (at, tries) = (0, 0);
         return Patience.RepeatAsync(() => Patience.WithinRateAsync(AttemptAsync, cancellationToken), GoesOn, Retry, cancellationToken);
@@ -98,10 +109,12 @@ internal sealed class BackupClient(IReadOnlyList<Door> doors, TimeSpan patience,
             {
                 using var request = new HttpRequestMessage(method, path);
                 if (pass is not null) request.Headers.Add(BackupCursor.PassHeader, pass.ToString());
+                if (json is not null) request.Content = new ByteArrayContent(json) { Headers = { ContentType = new("application/json") } };
                 using var response = await _clients[at].SendAsync(request, cancellationToken);
                 var (status, body) = (response.StatusCode, await response.Content.ReadAsByteArrayAsync(cancellationToken));
                 var result = response.IsSuccessStatusCode ? parse(body) : default;
                 _hasAnswered = true;
+                if (status == HttpStatusCode.NotFound && ifUnknown is HistoryReply) return ifUnknown;
                 return response.IsSuccessStatusCode
                     ? result!
                     : throw Patience.Passing(status, PassingReason(doors[at], (int)status, Encoding.UTF8.GetString(body)));

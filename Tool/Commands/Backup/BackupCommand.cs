@@ -1,16 +1,17 @@
 using System.Reflection;
+using OrleansKv.Coordination;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Plans;
 
 namespace OrleansKv.Silo.Backup;
 
-/// <summary><c>kv backup</c>: writes a running cluster to one stream, verifies such a stream, or copies local data directories.</summary>
+/// <summary><c>kv backup</c>: writes a running cluster to one stream or a repository, verifies those, or copies data directories.</summary>
 internal sealed class BackupCommand
 {
     private readonly Argument<string> _target = new("TARGET")
     {
-        Description = "The file, or - for standard output. For a copy of data directories: an empty directory, or none yet.",
+        Description = "The file, - for standard output, or a repository. For a copy of data directories: an empty directory, or none yet.",
     };
 
     private readonly Option<DirectoryInfo?> _data = new("--data")
@@ -25,8 +26,24 @@ internal sealed class BackupCommand
 
     private readonly Option<bool> _verify = new("--verify")
     {
-        Description = "Makes no backup, but checks the file, or - for standard input. It needs no cluster.",
+        Description = "Makes no backup, but checks the file or repository, or - for standard input. It needs no cluster.",
     };
+
+    private readonly Option<bool> _repository = new("--repository")
+    {
+        Description = "Adds a restore point to the directory TARGET: only the changes, if it has one. The default if it has.",
+    };
+
+    private readonly Option<bool> _full = new("--full") { Description = "Makes that point a full backup." };
+
+    private readonly Option<bool> _follow = new("--follow") { Description = "Adds a restore point every minute, until Ctrl-C." };
+
+    private readonly Option<TimeSpan?> _every = Duration("--every", "With --follow: another interval than a minute, such as 10s or 1h.");
+
+    private readonly Option<bool> _list = new("--list") { Description = "Makes no backup, but lists the repository's restore points." };
+
+    private readonly Option<TimeSpan?> _prune = Duration(
+        "--prune", "Removes the points that no time within this age needs, such as 14d. Alone, it makes no backup.");
 
     private readonly Option<bool> _allowIncomplete = new("--allow-incomplete")
     {
@@ -64,10 +81,17 @@ internal sealed class BackupCommand
         Stream stream, string name, TextWriter output, ProgressLine progress, CancellationToken cancellationToken)
     {
         var reader = await BackupReader.OpenAsync(stream, name, cancellationToken);
-        var summary = await reader.VerifyAsync(count => progress.Show(() => $"{count} records checked"), cancellationToken);
+        var count = 0L;
+        var summary = await reader.VerifyAsync(
+            (_, _, records) =>
+            {
+                Interlocked.Add(ref count, records.Length);
+                progress.Show(() => $"{count} records checked");
+            },
+            cancellationToken);
         progress.Clear();
         await output.WriteLineAsync(string.Create(
-            CultureInfo.InvariantCulture, $"{name}: {Describe(reader.Header, summary)}, as of {reader.Header.Began:u}"));
+            CultureInfo.InvariantCulture, $"{name}: {Describe(reader.Header, summary)}, as of {summary.Moment?.Time ?? reader.Header.Began:u}"));
         var exitCode = Report(summary, progress);
         await output.WriteLineAsync(exitCode == ExitCode.Done ? "ok" : "INCOMPLETE");
         return exitCode;
@@ -76,12 +100,24 @@ internal sealed class BackupCommand
     private static string Describe(BackupHeader header, BackupSummary summary) => TerminalText.Lines(string.Create(
         CultureInfo.InvariantCulture, $"{summary.Records:N0} records of cluster {header.Cluster} ({header.Catalog.Cluster})"));
 
-    private static int Report(BackupSummary summary, ProgressLine progress)
+    public static int Report(BackupSummary summary, ProgressLine progress)
     {
         foreach (var warning in summary.Warnings) progress.Say(TerminalText.Lines($"Warning: {warning}"));
         foreach (var gap in summary.Gaps) progress.Say(TerminalText.Lines($"kv: The backup is incomplete. {gap}"));
         return summary.Gaps.IsEmpty ? ExitCode.Done : ExitCode.Failed;
     }
+
+    private static Option<TimeSpan?> Duration(string name, string description) => new(name)
+    {
+        Description = description,
+        HelpName = "TIME",
+        CustomParser = result =>
+        {
+            if (TtlText.TryParse(result.Tokens[0].Value, out var time)) return time;
+            result.AddError($"{name} must be {TtlText.Rule}; it is '{result.Tokens[0].Value}'.");
+            return null;
+        },
+    };
 
     private static bool IsGiven(ParseResult parsed, string option) => parsed.GetResult(option) is { Tokens.Count: > 0 };
 
@@ -89,9 +125,9 @@ internal sealed class BackupCommand
 
     private Command Build()
     {
-        var command = new Command("backup", "Backs up a cluster into one file, or copies data directories.")
+        var command = new Command("backup", "Backs up a cluster into one file or a repository, or copies data directories.")
         {
-            _target, _stream, _verify, _allowIncomplete, _wait, _fallbacks, _data,
+            _target, _stream, _repository, _full, _follow, _every, _list, _prune, _verify, _allowIncomplete, _wait, _fallbacks, _data,
         };
         var door = DoorOptions.OfMachine(command);
         command.SetAction((parsed, cancellationToken) => RunAsync(parsed, door, cancellationToken));
@@ -105,14 +141,23 @@ internal sealed class BackupCommand
         var (hasUrl, hasPort) = (IsGiven(parsed, "--url"), IsGiven(parsed, "--port"));
         var isStream = parsed.GetValue(_stream) || parsed.GetValue(_allowIncomplete) || IsGiven(parsed, _wait.Name)
             || IsGiven(parsed, _fallbacks.Name);
-        if (parsed.GetValue(_verify))
+        var (follows, lists, age) = (parsed.GetValue(_follow), parsed.GetValue(_list), parsed.GetValue(_prune));
+        var addsPoint = parsed.GetValue(_repository) || parsed.GetValue(_full) || follows;
+        if (parsed.GetValue(_every) is { } every && (!follows || every < TimeSpan.FromSeconds(1) || every > TimeSpan.FromDays(7)))
+            throw Misuse("--every needs --follow, and must be 1s to 7d.");
+        if (parsed.GetValue(_verify) || lists)
         {
             // Otherwise a job that means "back up, then verify" would report success for yesterday's file.
-            return isStream || hasUrl || hasPort || data is not null
-                ? throw Misuse("--verify checks a backup that exists, and takes no other option. Make the backup first.")
-                : await VerifyAsync(target, cancellationToken);
+            return isStream || hasUrl || hasPort || data is not null || addsPoint || age is not null || (lists && parsed.GetValue(_verify))
+                ? throw Misuse($"{(lists ? "--list shows" : "--verify checks")} a backup that exists, and takes no other option. Make the backup first.")
+                : lists ? await RepositoryAt(target, parsed).ListAsync(cancellationToken) : await VerifyAsync(target, parsed, cancellationToken);
         }
 
+        var isRepository = addsPoint || age is not null || Repository.IsAt(target);
+        if (isRepository && (target == StandardStreams.Dash || File.Exists(target) || data is not null || parsed.GetValue(_stream)))
+            throw Misuse("A repository is a directory, and is read from the cluster. It takes neither --data nor --stream.");
+        if (age is not null && !addsPoint && !hasUrl && !hasPort) return await RepositoryAt(target, parsed).PruneAsync(age.Value, cancellationToken);
+        isStream |= isRepository;
         // Whoever names a .kvb file does not mean a copy of data that happens to lie here.
         isStream |= target == StandardStreams.Dash || (data is null && target.EndsWith(".kvb", StringComparison.Ordinal));
         if (isStream && data is not null)
@@ -137,30 +182,45 @@ internal sealed class BackupCommand
             }
         }
 
-        return wrongVariable is null ? await StreamAsync(target, door, parsed, cancellationToken) : throw Misuse(wrongVariable);
+        if (wrongVariable is not null) throw Misuse(wrongVariable);
+        var progress = new ProgressLine(_error, _console.IsErrorTerminal);
+        var others = (parsed.GetValue(_fallbacks) ?? []).Select(url => door with { Url = url });
+        using var client = new BackupClient([door, .. others], PatienceOf(parsed), progress.Say);
+        if (!isRepository) return await StreamAsync(target, client, progress, parsed, cancellationToken);
+        var (repository, isFull) = (RepositoryAt(target, parsed, progress), parsed.GetValue(_full));
+        if (follows) return await repository.FollowAsync(client, isFull, parsed.GetValue(_every) ?? TimeSpan.FromMinutes(1), age, cancellationToken);
+        var exitCode = await repository.AddAsync(client, isFull, cancellationToken);
+        return exitCode == ExitCode.Done && age is not null ? await repository.PruneAsync(age.Value, cancellationToken) : exitCode;
     }
 
-    private async Task<int> VerifyAsync(string target, CancellationToken cancellationToken)
+    private TimeSpan PatienceOf(ParseResult parsed) => TimeSpan.FromSeconds(parsed.GetValue(_wait));
+
+    private RepositoryCommand RepositoryAt(string target, ParseResult parsed, ProgressLine? progress = null) =>
+        new(new Repository(target), _output, progress ?? new ProgressLine(_error, _console.IsErrorTerminal), PatienceOf(parsed))
+        {
+            AllowsGaps = parsed.GetValue(_allowIncomplete),
+        };
+
+    private async Task<int> VerifyAsync(string target, ParseResult parsed, CancellationToken cancellationToken)
     {
+        if (Repository.IsAt(target)) return await RepositoryAt(target, parsed).VerifyAsync(cancellationToken);
         var isPiped = target == StandardStreams.Dash;
         if (isPiped && _console.IsInputTerminal) throw Misuse("Standard input is a terminal. Name a file, or pipe a backup in.");
-        if (!isPiped && Directory.Exists(target)) throw Misuse($"{target} is a directory. Check it with 'kv store check {target}'.");
+        if (!isPiped && Directory.Exists(target)) throw Misuse($"{target} has no restore point. Check a copy of data with 'kv store check {target}'.");
         await using var file = isPiped ? null : File.OpenRead(target);
         var progress = new ProgressLine(_error, _console.IsErrorTerminal);
         return await VerifyAsync(file ?? _console.Input, isPiped ? "The input" : target, _output, progress, cancellationToken);
     }
 
-    private async Task<int> StreamAsync(string target, Door door, ParseResult parsed, CancellationToken cancellationToken)
+    private async Task<int> StreamAsync(
+        string target, BackupClient client, ProgressLine progress, ParseResult parsed, CancellationToken cancellationToken)
     {
         var isPiped = target is StandardStreams.Dash or "/dev/stdout" or "/dev/fd/1" or "/proc/self/fd/1";
         if (isPiped && _console.IsOutputTerminal) throw Misuse("Standard output is a terminal. Name a file, or pipe the backup on.");
-        var (watch, patience) = (Stopwatch.StartNew(), TimeSpan.FromSeconds(parsed.GetValue(_wait)));
-        var progress = new ProgressLine(_error, _console.IsErrorTerminal);
-        var others = (parsed.GetValue(_fallbacks) ?? []).Select(url => door with { Url = url });
-        using var client = new BackupClient([door, .. others], patience, progress.Say);
+        var watch = Stopwatch.StartNew();
         using var file = isPiped ? null : new OutputFile(target, isPrivate: true);
         var (writer, place) = (new BackupWriter(file?.Stream ?? _console.Output), isPiped ? "standard output" : Path.GetFullPath(target));
-        using var backup = new ClusterBackup(client, writer, patience, parsed.GetValue(_allowIncomplete), progress);
+        var backup = new ClusterBackup(client, writer, PatienceOf(parsed), parsed.GetValue(_allowIncomplete), progress);
         try
         {
             var (header, summary) = await backup.RunAsync(cancellationToken);

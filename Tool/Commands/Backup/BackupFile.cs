@@ -3,7 +3,9 @@ using System.IO.Compression;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Backup;
 using OrleansKv.Catalog;
+using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 using OrleansKv.Silo.Data;
 using OrleansKv.Transfer;
@@ -19,7 +21,8 @@ namespace OrleansKv.Silo.Backup;
 /// </summary>
 internal static class BackupFile
 {
-    public const byte Format = 1;
+    /// <summary>Format 2 may have frames of changes, which replace earlier records. Without a restore point, a backup has format 1.</summary>
+    public const byte PlainFormat = 1, Format = 2;
 
     public const int HeadBytes = 9;
 
@@ -43,6 +46,7 @@ internal enum FrameKind : byte
 {
     Header = (byte)'H',
     Records = (byte)'R',
+    Changes = (byte)'C',
     Summary = (byte)'S',
 }
 
@@ -100,7 +104,25 @@ internal sealed record BackupPiece(FrameKind Kind, int Length, ReadOnlyMemory<by
 /// <param name="Defaults">The properties of buckets that have none of their own, as the catalog would store them.</param>
 internal sealed record BackupHeader(string Program, DateTimeOffset Began, string Cluster, CatalogRecord Catalog, string Defaults)
 {
+    /// <summary>The id of the restore point that the backup ends with; null in format 1.</summary>
+    public Guid? Point { get; init; }
+
+    /// <summary>The point that an increment adds to. Its catalog here has no entries.</summary>
+    public Guid? Parent { get; init; }
+
     public CatalogState ReadCatalog() => CatalogState.Empty.Apply(Catalog);
+
+    public BucketProperties ReadDefaults() => BucketDocument.Read(Encoding.UTF8.GetBytes(Defaults));
+}
+
+/// <summary>The cut that a backup ends with.</summary>
+/// <param name="Time">The moment of the linearizable buckets, by the cluster's clock.</param>
+/// <param name="Catalog">The catalog at that moment; null if it has the same entries as the one before.</param>
+/// <param name="CatalogDigest">The SHA-256 of those entries.</param>
+/// <param name="Next">Where an increment goes on.</param>
+internal sealed record BackupMoment(DateTimeOffset Time, CatalogRecord? Catalog, string CatalogDigest, ResumePoint Next)
+{
+    public static string DigestOf(CatalogRecord catalog) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(catalog.Changes)));
 }
 
 /// <summary>The last frame of a backup stream.</summary>
@@ -112,35 +134,70 @@ internal sealed record BackupHeader(string Program, DateTimeOffset Began, string
 /// <param name="Incomplete">The buckets that the gaps are in, as the pages name them; null if they may be in any.</param>
 internal sealed record BackupSummary(
     DateTimeOffset Ended, long Records, long Bytes, ImmutableArray<string> Gaps, ImmutableArray<string> Warnings,
-    string[]? Incomplete = null);
+    string[]? Incomplete = null)
+{
+    /// <summary>Null if the linearizable buckets are not of one moment, or there are none.</summary>
+    public BackupMoment? Moment { get; init; }
+}
 
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(BackupHeader))]
 [JsonSerializable(typeof(BackupSummary))]
+[JsonSerializable(typeof(StoredPoint))]
 internal sealed partial class BackupFileJson : JsonSerializerContext;
 
-/// <summary>Writes a backup stream, one call at a time.</summary>
+/// <summary>Writes a backup stream. Several threads may write records at once.</summary>
 internal sealed class BackupWriter(Stream stream)
 {
-    private byte[] _checksum = [.. BackupFile.Signature, BackupFile.Format];
+    private readonly Lock _lock = new();
+    private Task _writing = Task.CompletedTask;
+
+    /// <summary>That of the last frame, which covers all before it.</summary>
+    public byte[] Checksum { get; private set; } = [];
 
     public long Length { get; private set; }
 
+    public long Records { get; private set; }
+
+    /// <summary>The size of the records before compression.</summary>
+    public long RecordBytes { get; private set; }
+
     public async Task BeginAsync(BackupHeader header, CancellationToken cancellationToken)
     {
-        await PutAsync(_checksum, cancellationToken);
+        Checksum = [.. BackupFile.Signature, header.Point is null ? BackupFile.PlainFormat : BackupFile.Format];
+        await PutAsync(Checksum, cancellationToken);
         var json = JsonSerializer.SerializeToUtf8Bytes(header, BackupFileJson.Default.BackupHeader);
         await WriteAsync(BackupPiece.Compress(FrameKind.Header, json), cancellationToken);
+    }
+
+    public Task WriteAsync(FrameKind kind, List<KeyVersions> records, CancellationToken cancellationToken)
+    {
+        if (records.Count == 0) return Task.CompletedTask;
+        var chunks = PackedRecords.Pack(records);
+        var bytes = new ArrayBufferWriter<byte>(chunks.Sum(static chunk => chunk.Value.Length));
+        foreach (var chunk in chunks) bytes.Write(chunk.Value.AsSpan());
+        var piece = BackupPiece.Compress(kind, bytes.WrittenSpan);
+        lock (_lock)
+        {
+            (Records, RecordBytes) = (Records + records.Count, RecordBytes + piece.Length);
+            return _writing = WriteAfterAsync(_writing);
+        }
+
+        async Task WriteAfterAsync(Task earlier)
+        {
+            await earlier;
+            await WriteAsync(piece, cancellationToken);
+        }
     }
 
     public async Task WriteAsync(BackupPiece piece, CancellationToken cancellationToken)
     {
         var head = piece.Head();
-        _checksum = BackupFile.ChecksumOf(_checksum, head, piece.Body.Span);
+        Checksum = BackupFile.ChecksumOf(Checksum, head, piece.Body.Span);
         await PutAsync(head, cancellationToken);
         await PutAsync(piece.Body, cancellationToken);
-        await PutAsync(_checksum, cancellationToken);
+        await PutAsync(Checksum, cancellationToken);
     }
 
     public async Task EndAsync(BackupSummary summary, CancellationToken cancellationToken)

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text.Json.Serialization.Metadata;
+using OrleansKv.AntiEntropy;
 using OrleansKv.Silo.Data;
 using OrleansKv.Versioning;
 
@@ -20,6 +21,9 @@ internal sealed class BackupReader
 
     public BackupHeader Header { get; private set; } = null!;
 
+    /// <summary>That of the last frame that was read.</summary>
+    public byte[] Checksum => _checksum;
+
     /// <summary>Known once all records are read.</summary>
     public BackupSummary Summary => _summary ?? throw new InvalidOperationException("The backup has not been read to its end.");
 
@@ -33,17 +37,18 @@ internal sealed class BackupReader
     }
 
     public static async Task<BackupSummary> VerifyAsync(Stream stream, string name, CancellationToken cancellationToken) =>
-        await (await OpenAsync(stream, name, cancellationToken)).VerifyAsync(static _ => { }, cancellationToken);
+        await (await OpenAsync(stream, name, cancellationToken)).VerifyAsync(static (_, _, _) => { }, cancellationToken);
 
-    /// <summary>Decodes every record, and checks every value. It reports how many records it has checked so far.</summary>
-    public async Task<BackupSummary> VerifyAsync(Action<long> report, CancellationToken cancellationToken)
+    /// <summary>Decodes every record, and checks every value. It reports each frame with its number, from any thread.</summary>
+    public async Task<BackupSummary> VerifyAsync(Action<int, FrameKind, ImmutableArray<KeyVersions>> report, CancellationToken cancellationToken)
     {
         var count = 0L;
-        await Parallel.ForEachAsync(ReadAsync(cancellationToken), cancellationToken, (piece, _) =>
+        await Parallel.ForEachAsync(ReadAsync(cancellationToken).Index(), cancellationToken, (frame, _) =>
         {
-            var records = piece.Records();
+            var records = frame.Item.Records();
             if (!records.All(static record => record.Set.Verify())) throw Damaged("a value does not match its checksum");
-            report(Interlocked.Add(ref count, records.Length));
+            Interlocked.Add(ref count, records.Length);
+            report(frame.Index, frame.Item.Kind, records);
             return default;
         });
         return count == Summary.Records ? Summary : throw Damaged($"it has {count} records, and should have {Summary.Records}");
@@ -53,7 +58,7 @@ internal sealed class BackupReader
     public async IAsyncEnumerable<BackupPiece> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         BackupPiece piece;
-        while ((piece = await ReadFrameAsync(cancellationToken)).Kind == FrameKind.Records) yield return piece;
+        while ((piece = await ReadFrameAsync(cancellationToken)).Kind is FrameKind.Records or FrameKind.Changes) yield return piece;
         var summary = Parse(piece, FrameKind.Summary, BackupFileJson.Default.BackupSummary);
         if (await FillAsync(new byte[1], cancellationToken) > 0) throw Damaged($"other data follows its end at byte {_position - 1}");
         _summary = summary;
@@ -66,9 +71,9 @@ internal sealed class BackupReader
         if (!BackupFile.Signature.StartsWith(_checksum.AsSpan(0, Math.Min(read, BackupFile.Signature.Length))))
             throw new CommandException($"{_name} is not a backup of 'kv backup'. If you encrypted or compressed it, undo that first.");
         if (read < _checksum.Length) throw CutOff();
-        if (_checksum[^1] == BackupFile.Format) return;
+        if (_checksum[^1] is BackupFile.PlainFormat or BackupFile.Format) return;
         throw new CommandException(
-            $"{_name} has format {_checksum[^1]}; this program reads {BackupFile.Format}. Use the version that made it, or a later one.");
+            $"{_name} has format {_checksum[^1]}, which is too new for this program. Use the version that made it, or a later one.");
     }
 
     private async Task<BackupPiece> ReadFrameAsync(CancellationToken cancellationToken)

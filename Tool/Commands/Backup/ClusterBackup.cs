@@ -2,13 +2,10 @@ using System.Collections.Concurrent;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
 using OrleansKv.Catalog;
-using OrleansKv.Consensus;
 using OrleansKv.Coordination;
-using OrleansKv.DataTypes;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Plans;
-using OrleansKv.Transfer;
 
 namespace OrleansKv.Silo.Backup;
 
@@ -19,7 +16,6 @@ namespace OrleansKv.Silo.Backup;
 /// <param name="allowsGaps">Whether to go on without them after that.</param>
 /// <param name="progress">Shows how far it is.</param>
 internal sealed class ClusterBackup(BackupClient client, BackupWriter writer, TimeSpan patience, bool allowsGaps, ProgressLine progress)
-    : IDisposable
 {
     private const int RangesAtOnce = 4;
 
@@ -28,53 +24,149 @@ internal sealed class ClusterBackup(BackupClient client, BackupWriter writer, Ti
 
     /// <summary>A node that is only busy or has just started gets this long before the backup does without it.</summary>
     private static readonly TimeSpan ShortWait = TimeSpan.FromSeconds(1), Poll = TimeSpan.FromMilliseconds(250);
-
-    private readonly SemaphoreSlim _writing = new(1);
+    private static readonly TimeSpan HistoryPoll = TimeSpan.FromSeconds(2);
 
     /// <summary>The warnings and gaps so far; true for a gap.</summary>
     private readonly ConcurrentDictionary<string, bool> _notes = [];
     private readonly ConcurrentDictionary<string, bool> _incomplete = [];
     private int _gaps;
-    private long _records;
-    private long _bytes;
+    private bool _mayLackAny;
     private int _rangesDone;
 
+    /// <summary>Writes a single backup. It follows the changes only if there is a linearizable bucket.</summary>
     /// <exception cref="CommandException">The backup failed. The stream then has no end mark, and never verifies.</exception>
     public async Task<(BackupHeader Header, BackupSummary Summary)> RunAsync(CancellationToken cancellationToken)
     {
         var source = await DescribeAsync(cancellationToken);
-        var header = new BackupHeader(BackupCommand.Version, source.Now, source.Name, source.Catalog, source.Defaults);
-        var catalog = header.ReadCatalog();
-        await writer.BeginAsync(header, cancellationToken);
-        await CopyAsync(source, catalog, bucket: null, cancellationToken);
+        var isNeeded = CatalogState.Empty.Apply(source.Catalog).Buckets.Values
+            .Any(static entry => entry.Properties is { Consistency: Consistency.Linearizable, IsDropped: false });
+        var changes = isNeeded ? ChangesOf(source, isRepository: false) : null;
+        try
+        {
+            await (changes?.BeginAsync(from: null, cancellationToken) ?? Task.CompletedTask);
+        }
+        catch (NoMomentException exception)
+        {
+            // A rolling upgrade must not stop the nightly backup.
+            if (exception.Status != HistoryStatus.Unsupported) DoWithoutMoment(exception);
+            else _notes[$"The linearizable buckets are not of one moment until all nodes are upgraded. {exception.Message}"] = false;
+            changes = null;
+        }
 
-        var end = await DescribeAsync(cancellationToken);
-        if (end.Catalog.Cluster != catalog.Cluster) throw new CommandException("Another cluster answers than when the backup began.");
-        var latest = CatalogState.Empty.Apply(end.Catalog);
-        // A write that is set aside moves to another key range, which may have been read already. So these buckets come last.
-        foreach (var bucket in SetAsideIn(catalog).Union(SetAsideIn(latest))) await CopyAsync(source, catalog, bucket, cancellationToken);
-        foreach (var deletion in latest.Deletions.Values.Where(each => !catalog.Deletions.ContainsKey(each.Id)))
-            _notes[$"Keys of '{deletion.Bucket}' were emptied or dropped during the backup. It may have only some of them."] = false;
+        return await WriteAsync(source, changes is null ? null : Guid.NewGuid(), parent: null, changes, cancellationToken);
+    }
+
+    /// <summary>Writes a point of a repository: the changes since its parent, or else a full backup.</summary>
+    /// <remarks><paramref name="cluster"/>: the identity that the repository's other points have.</remarks>
+    /// <exception cref="NoMomentException">The cluster lacks the history since the parent.</exception>
+    /// <exception cref="CommandException">The backup failed.</exception>
+    public async Task<(BackupHeader Header, BackupSummary Summary)> AddPointAsync(
+        Guid id, string? cluster, StoredPoint? parent, CancellationToken cancellationToken)
+    {
+        var source = await DescribeAsync(cancellationToken);
+        if ((cluster ?? source.Catalog.Cluster) != source.Catalog.Cluster)
+            throw new CommandException($"The repository is of cluster {cluster}, and this is {source.Catalog.Cluster}. Use a new directory.");
+        var changes = ChangesOf(source, isRepository: true);
+        try
+        {
+            await changes.BeginAsync(parent?.Moment!.Next, cancellationToken);
+        }
+        catch (NoMomentException exception)
+        {
+            var advice = exception.Status == HistoryStatus.Unsupported ? " A repository needs all nodes upgraded." : "";
+            throw new CommandException($"No backup was made. {exception.Message}{advice}");
+        }
+
+        return await WriteAsync(source, id, parent, changes, cancellationToken);
+    }
+
+    private ChangeCopy ChangesOf(BackupSource source, bool isRepository) => new(client, source, isRepository, patience, TimeProvider.System)
+    {
+        AllowsGaps = allowsGaps,
+        Write = (head, records, cancellation) =>
+        {
+            Note(head.Gaps, head.Warnings);
+            foreach (var name in head.Incomplete) _incomplete[name] = true;
+            progress.Show(() => string.Create(CultureInfo.InvariantCulture, $"Copying changes, {writer.Records:N0} records in all"));
+            return writer.WriteAsync(FrameKind.Changes, records, cancellation);
+        },
+    };
+
+    private async Task<(BackupHeader Header, BackupSummary Summary)> WriteAsync(
+        BackupSource source, Guid? id, StoredPoint? parent, ChangeCopy? changes, CancellationToken cancellationToken)
+    {
+        // The full copy leaves out the buckets that are later than its catalog. So the changes must begin before that.
+        if (changes is not null && parent is null) source = await DescribeAsync(cancellationToken, source);
+        var catalog = parent is null ? source.Catalog : source.Catalog with { Changes = CatalogChange.Write() };
+        var header = new BackupHeader(BackupCommand.Version, source.Now, source.Name, catalog, source.Defaults) { Point = id, Parent = parent?.Id };
+        await writer.BeginAsync(header, cancellationToken);
+        var end = parent is null ? await CopyAllAsync(source, changes, cancellationToken) : source;
+        var moment = changes is null ? null : await FinishAsync(changes, header, parent, cancellationToken);
+        if (changes is not null) end = await DescribeAsync(cancellationToken, source);
 
         var notes = _notes.ToLookup(static note => note.Value, static note => note.Key);
         var summary = new BackupSummary(
-            end.Now, _records, _bytes, [.. notes[true].Order(StringComparer.Ordinal)], [.. notes[false].Order(StringComparer.Ordinal)],
-            source.Gaps.IsEmpty && end.Gaps.IsEmpty ? [.. _incomplete.Keys.Order(StringComparer.Ordinal)] : null);
+            end.Now, writer.Records, writer.RecordBytes, [.. notes[true].Order(StringComparer.Ordinal)],
+            [.. notes[false].Order(StringComparer.Ordinal)], _mayLackAny ? null : [.. _incomplete.Keys.Order(StringComparer.Ordinal)])
+        {
+            Moment = moment,
+        };
         await writer.EndAsync(summary, cancellationToken);
         return (header, summary);
     }
 
-    public void Dispose() => _writing.Dispose();
-
-    /// <summary>The record as a restore can store it under the backup's catalog; null if it is of a bucket that was made later.</summary>
-    internal static KeyVersions? Fit(KeyVersions record, CatalogState catalog, BucketProperties defaults)
+    /// <summary>Returns the cluster as it was at the end.</summary>
+    private async Task<BackupSource> CopyAllAsync(BackupSource source, ChangeCopy? changes, CancellationToken cancellationToken)
     {
-        var entry = catalog.Buckets.GetValueOrDefault(CellNames.OwnerOf(record.Key.Bucket));
-        if (record.Set.IsRegister()) return entry?.Properties?.Kind().IsLinearizable == true ? record : null;
-        if (CellNames.IsBucket(record.Key.Bucket)) return (entry?.Properties ?? defaults).Type is not null ? record : null;
-        return entry?.IsFenced() == true
-            ? new KeyVersions((StrayWrites.BucketBeside(entry.Name), record.Key.Key), StoreCopyReader.WithOwnActors(record.Set))
-            : record;
+        var catalog = CatalogState.Empty.Apply(source.Catalog);
+        var copying = CopyAsync(source, catalog, bucket: null, changes, cancellationToken);
+        try
+        {
+            while (changes is not null && !await Waits.EndsWithinAsync(copying, HistoryPoll, TimeProvider.System))
+                await changes.PollAsync(cancellationToken);
+        }
+        finally
+        {
+            await copying;
+        }
+
+        var end = await DescribeAsync(cancellationToken, source);
+        var latest = CatalogState.Empty.Apply(end.Catalog);
+        // A write that is set aside moves to another key range, which may have been read already. So these buckets come last.
+        foreach (var bucket in SetAsideIn(catalog).Union(SetAsideIn(latest))) await CopyAsync(source, catalog, bucket, changes, cancellationToken);
+        foreach (var deletion in latest.Deletions.Values.Where(each => changes is null && !catalog.Deletions.ContainsKey(each.Id)))
+            _notes[$"Keys of '{deletion.Bucket}' were emptied or dropped during the backup. It may have only some of them."] = false;
+        return end;
+    }
+
+    private async Task<BackupMoment?> FinishAsync(ChangeCopy changes, BackupHeader header, StoredPoint? parent, CancellationToken cancellation)
+    {
+        try
+        {
+            var (cut, next) = await changes.FinishAsync(takesGaps: _gaps > 0, cancellation);
+            Note(cut.Gaps, []);
+            _mayLackAny |= !cut.Gaps.IsEmpty;
+            var (before, digest) = (parent?.Moment!.CatalogDigest ?? BackupMoment.DigestOf(header.Catalog), BackupMoment.DigestOf(cut.Catalog));
+            return new(cut.Now, digest == before ? null : cut.Catalog, digest, next);
+        }
+        catch (NoMomentException exception) when (parent is null || exception.Status is not (HistoryStatus.Lost or HistoryStatus.Uncovered))
+        {
+            DoWithoutMoment(exception);
+            return null;
+        }
+    }
+
+    private void DoWithoutMoment(NoMomentException exception)
+    {
+        if (!allowsGaps)
+        {
+            throw new CommandException(
+                $"No backup was made, because it would not be of one moment. {TerminalText.OneLine(exception.Message)} "
+                + "Mend that and run it again, or save what is left with --allow-incomplete.");
+        }
+
+        Note([$"It is not of one moment. {exception.Message}"], []);
+        _mayLackAny = true;
     }
 
     private static HashSet<string> SetAsideIn(CatalogState catalog) =>
@@ -83,12 +175,18 @@ internal sealed class ClusterBackup(BackupClient client, BackupWriter writer, Ti
             .Where(catalog.Buckets.ContainsKey),
     ];
 
-    private Task<BackupSource> DescribeAsync(CancellationToken cancellationToken) =>
-        InsistAsync(() => client.DescribeAsync(cancellationToken), static source => (source.Gaps, []), cancellationToken);
-
-    private Task CopyAsync(BackupSource source, CatalogState catalog, string? bucket, CancellationToken cancellationToken)
+    private async Task<BackupSource> DescribeAsync(CancellationToken cancellationToken, BackupSource? first = null)
     {
-        var defaults = BucketDocument.Read(Encoding.UTF8.GetBytes(source.Defaults));
+        var source = await InsistAsync(() => client.DescribeAsync(cancellationToken), static each => (each.Gaps, []), cancellationToken);
+        _mayLackAny |= !source.Gaps.IsEmpty;
+        return (first ?? source).Catalog.Cluster == source.Catalog.Cluster
+            ? source
+            : throw new CommandException("Another cluster answers than when the backup began.");
+    }
+
+    private Task CopyAsync(BackupSource source, CatalogState catalog, string? bucket, ChangeCopy? changes, CancellationToken cancellationToken)
+    {
+        var point = new PointRecords(catalog, BucketDocument.Read(Encoding.UTF8.GetBytes(source.Defaults)));
         var later = bucket is null ? SetAsideIn(catalog) : [];
         var pass = Guid.NewGuid();
         var options = new ParallelOptions { MaxDegreeOfParallelism = RangesAtOnce, CancellationToken = cancellationToken };
@@ -100,12 +198,13 @@ internal sealed class ClusterBackup(BackupClient client, BackupWriter writer, Ti
                 var (head, records) = await InsistAsync(
                     () => client.ReadAsync(cursor, cancellation), static page => (page.Head.Gaps, page.Head.Warnings), cancellation);
                 foreach (var name in head.Incomplete) _incomplete[name] = true;
-                var kept = records.Where(each => !later.Contains(each.Key.Bucket)).Select(each => Fit(each, catalog, defaults));
-                await WriteAsync([.. kept.OfType<KeyVersions>()], cancellation);
+                var kept = records.Where(each => !later.Contains(each.Key.Bucket)).Select(point.Fit);
+                changes?.Add(head.Unsure ?? []);
+                await writer.WriteAsync(FrameKind.Records, [.. kept.OfType<KeyVersions>()], cancellation);
                 next = head.Next;
                 progress.Show(() => string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{_rangesDone} of {source.KeyRanges} key ranges, {_records:N0} records, {PlanText.Bytes(writer.Length)}"));
+                    $"{_rangesDone} of {source.KeyRanges} key ranges, {writer.Records:N0} records, {PlanText.Bytes(writer.Length)}"));
             }
 
             if (bucket is null) Interlocked.Increment(ref _rangesDone);
@@ -142,30 +241,16 @@ internal sealed class ClusterBackup(BackupClient client, BackupWriter writer, Ti
                 // A lone damaged copy is discarded, so this may be the last time that anybody knows its name.
                 foreach (var gap in damage.Except(gaps).Take(MostGaps - _notes.Count))
                     _notes[$"Check this key, which has since been repaired or discarded. {gap}"] = false;
-                foreach (var warning in warnings) _notes[warning] = false;
-                foreach (var gap in gaps.Where(gap => !_notes.ContainsKey(gap)))
-                    if (_notes.TryAdd(_gaps < MostGaps ? gap : "There are more gaps than these.", true)) Interlocked.Increment(ref _gaps);
+                Note(gaps, warnings);
                 return answer;
             }
         }
     }
 
-    private async Task WriteAsync(List<KeyVersions> records, CancellationToken cancellationToken)
+    private void Note(ImmutableArray<string> gaps, ImmutableArray<string> warnings)
     {
-        if (records.Count == 0) return;
-        var chunks = PackedRecords.Pack(records);
-        var bytes = new ArrayBufferWriter<byte>(chunks.Sum(static chunk => chunk.Value.Length));
-        foreach (var chunk in chunks) bytes.Write(chunk.Value.AsSpan());
-        var piece = BackupPiece.Compress(FrameKind.Records, bytes.WrittenSpan);
-        await _writing.WaitAsync(cancellationToken);
-        try
-        {
-            await writer.WriteAsync(piece, cancellationToken);
-            (_records, _bytes) = (_records + records.Count, _bytes + piece.Length);
-        }
-        finally
-        {
-            _writing.Release();
-        }
+        foreach (var warning in warnings) _notes[warning] = false;
+        foreach (var gap in gaps.Where(gap => !_notes.ContainsKey(gap)))
+            if (_notes.TryAdd(_gaps < MostGaps ? gap : "There are more gaps than these.", true)) Interlocked.Increment(ref _gaps);
     }
 }

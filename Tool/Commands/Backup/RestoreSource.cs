@@ -4,6 +4,8 @@ using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
+using OrleansKv.Silo.Data;
+using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Silo.Backup;
 
@@ -33,47 +35,119 @@ internal abstract class RestoreSource : IAsyncDisposable
     public abstract ValueTask DisposeAsync();
 }
 
-/// <summary>A <see cref="BackupFile"/>. One that can be read twice is verified first.</summary>
-internal sealed class StreamSource(Stream stream, string name, RestoreSelection selection) : RestoreSource
+/// <summary>Backup streams. If they can be read twice, they are verified first, and <see cref="ReadPasses"/> can be repeated.</summary>
+internal abstract class LayeredSource(RestoreSelection selection) : RestoreSource
 {
-    private BackupReader? _reader;
-    private BackupSummary? _summary;
+    private BackupLayers? _layers;
 
     public override IEnumerable<string> Gaps =>
-        _summary is { Gaps: [_, ..] gaps } && MayLackSelection() ? gaps.Select(static gap => $"The backup is incomplete. {gap}") : [];
+        Summary is { Gaps: [_, ..] gaps } && MayLackSelection() ? gaps.Select(static gap => $"The backup is incomplete. {gap}") : [];
 
-    public override IEnumerable<string> Warnings => (_summary?.Warnings ?? []).Select(static warning => $"The backup says: {warning}")
-        .Concat(_summary is { Gaps: [_, ..] } && !MayLackSelection() ? [$"The backup has gaps, but none in '{selection.Bucket}'."] : []);
+    public override IEnumerable<string> Warnings => (Summary?.Warnings ?? []).Select(static warning => $"The backup says: {warning}")
+        .Concat(Summary is { Gaps: [_, ..] } && !MayLackSelection() ? [$"The backup has gaps, but none in '{selection.Bucket}'."] : []);
+
+    protected BackupHeader Header { get; set; } = null!;
+
+    protected BackupSummary? Summary { get; set; }
 
     public override async Task<BackupContents> OpenAsync(RestoreProgress progress, CancellationToken cancellationToken)
     {
-        if (stream.CanSeek)
+        if (await FindLayersAsync(progress, cancellationToken) is { } layers)
         {
             progress.Begin(static () => "Verifying the backup");
-            var start = stream.Position;
-            _summary = await BackupReader.VerifyAsync(stream, name, cancellationToken);
-            stream.Position = start;
+            _layers = await BackupLayers.OpenAsync(layers, selection, cancellationToken);
+            (Header, Summary) = (_layers.Header, _layers.Summary);
         }
 
-        progress.Begin(static () => "Waiting for the backup to begin");
-        _reader = await BackupReader.OpenAsync(stream, name, cancellationToken);
-        var (header, catalog) = (_reader.Header, _reader.Header.ReadCatalog());
-        var defaults = BucketDocument.Read(Encoding.UTF8.GetBytes(header.Defaults));
-        return new(header.Cluster, catalog.Cluster, header.Began, defaults, [.. BucketRecord.AllOf(catalog)], [.. catalog.Keys.Values]);
+        var (catalog, taken) = (Header.ReadCatalog(), Summary?.Moment?.Time ?? Header.Began);
+        return new(Header.Cluster, catalog.Cluster, taken, Header.ReadDefaults(), [.. BucketRecord.AllOf(catalog)], [.. catalog.Keys.Values]);
     }
 
-    public override IEnumerable<IAsyncEnumerable<RecordPiece>> ReadPasses(DateTimeOffset now) => [ReadAsync()];
+    public override IEnumerable<IAsyncEnumerable<RecordPiece>> ReadPasses(DateTimeOffset now) => [_layers!.ReadAsync()];
 
-    public override ValueTask DisposeAsync() => stream.DisposeAsync();
+    /// <summary>Null for a stream that is read once. The header is set then.</summary>
+    protected abstract Task<IReadOnlyList<BackupLayer>?> FindLayersAsync(RestoreProgress progress, CancellationToken cancellationToken);
 
-    private bool MayLackSelection() => selection.Bucket is not { } bucket || _summary!.Incomplete is not { } names
+    private bool MayLackSelection() => selection.Bucket is not { } bucket || Summary!.Incomplete is not { } names
         || Array.Exists(names, name => name == BackupPageHead.DefaultBuckets
-            ? _reader!.Header.ReadCatalog().Buckets.GetValueOrDefault(bucket)?.Properties is null
+            ? Header.ReadCatalog().Buckets.GetValueOrDefault(bucket)?.Properties is null
             : name == bucket || StrayWrites.BucketBeside(name) == bucket);
+}
 
-    private async IAsyncEnumerable<RecordPiece> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
+/// <summary>One <see cref="BackupFile"/>, which may come through a pipe.</summary>
+internal sealed class StreamSource(Stream stream, string name, RestoreSelection selection) : LayeredSource(selection)
+{
+    private BackupReader? _pipe;
+    private FileStream? _copy;
+
+    /// <summary>Whether even a pipe must be verified first, and readable twice.</summary>
+    public bool IsReadTwice { get; init; }
+
+    public override IEnumerable<IAsyncEnumerable<RecordPiece>> ReadPasses(DateTimeOffset now) =>
+        _pipe is null ? base.ReadPasses(now) : [ReadOnceAsync()];
+
+    public override async ValueTask DisposeAsync()
     {
-        await foreach (var piece in _reader!.ReadAsync(cancellationToken)) yield return () => piece.Records();
-        _summary = _reader.Summary;
+        await stream.DisposeAsync();
+        if (_copy is not null) await _copy.DisposeAsync();
+    }
+
+    protected override async Task<IReadOnlyList<BackupLayer>?> FindLayersAsync(RestoreProgress progress, CancellationToken cancellationToken)
+    {
+        if (stream.CanSeek) return [LayerOf(stream, stream.Position)];
+        progress.Begin(static () => "Waiting for the backup to begin");
+        var reader = await BackupReader.OpenAsync(stream, name, cancellationToken);
+        if (reader.Header.Point is null && !IsReadTwice)
+        {
+            (_pipe, Header) = (reader, reader.Header);
+            return null;
+        }
+
+        // Its last frames replace earlier records, so none can be sent before the end.
+        progress.Begin(static () => "Reading the backup");
+        try
+        {
+            var writer = new BackupWriter(_copy = CreateTemporary());
+            await writer.BeginAsync(reader.Header, cancellationToken);
+            await foreach (var piece in reader.ReadAsync(cancellationToken)) await writer.WriteAsync(piece, cancellationToken);
+            await writer.EndAsync(reader.Summary, cancellationToken);
+            return [LayerOf(_copy, start: 0)];
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            throw new CommandException(
+                $"The backup could not be copied to {Path.GetTempPath()}: {exception.Message} Set TMPDIR to a directory with room for it.");
+        }
+    }
+
+    /// <summary>Where the system allows it, the file has no name. So no other process can open it, and a kill leaves nothing.</summary>
+    private static FileStream CreateTemporary()
+    {
+        var (path, isWindows) = (Path.Combine(Path.GetTempPath(), $".kv-{Guid.NewGuid():N}.part"), OperatingSystem.IsWindows());
+        var options = new FileStreamOptions
+        {
+            Mode = FileMode.CreateNew,
+            Access = FileAccess.ReadWrite,
+            Options = isWindows ? FileOptions.DeleteOnClose : FileOptions.None,
+            BufferSize = 0,
+        };
+        var file = new FileStream(path, options.ForOwnerOnly());
+        if (!isWindows) File.Delete(path);
+        return file;
+    }
+
+    private BackupLayer LayerOf(Stream seekable, long start) => new(
+        name,
+        () =>
+        {
+            seekable.Position = start;
+            return seekable;
+        },
+        LeavesOpen: true);
+
+    private async IAsyncEnumerable<RecordPiece> ReadOnceAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        await foreach (var piece in _pipe!.ReadAsync(cancellationToken)) yield return () => piece.Records();
+        Summary = _pipe.Summary;
     }
 }

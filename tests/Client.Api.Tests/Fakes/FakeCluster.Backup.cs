@@ -17,5 +17,8 @@ public sealed partial class FakeCluster : IBackupGrain
 
     ValueTask<RequestError?> IBackupGrain.CompleteAsync(string cluster, long began) => BackupFaultAsync();
 
+    async ValueTask<HistoryReply> IBackupGrain.FollowAsync(HistoryRequest request) =>
+        new(HistoryStatus.Ok) { Error = await BackupFaultAsync() };
+
     private async ValueTask<RequestError?> BackupFaultAsync() => Fault is null ? null : await Fault(CancellationToken.None);
 }

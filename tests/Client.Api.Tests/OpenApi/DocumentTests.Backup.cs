@@ -1,3 +1,5 @@
+using System.Text;
+using OrleansKv.Client.Api.Backup;
 using OrleansKv.Coordination;
 
 namespace OrleansKv.Client.Api.OpenApi;
@@ -21,6 +23,27 @@ public sealed partial class DocumentTests
 
             async Task Answers(int status, string query) =>
                 Note(provoked, await SendAsync(HttpMethod.Parse(method), path + query), status, method, path);
+        }
+
+        (string Path, string Good)[] posts =
+        [
+            ("/v1/cluster/backup/changed", """{"cluster":"id","catalog":1,"range":0,"keys":[{"bucket":"b","key":"k"}]}"""),
+            ("/v1/cluster/backup/history", """{"step":"Keep","cluster":"id"}"""),
+        ];
+        foreach (var (path, good) in posts)
+        {
+            await Answers(200, good.PadRight(BackupEndpoints.MaxBodyBytes));
+            await Answers(413, good.PadRight(BackupEndpoints.MaxBodyBytes + 1));
+            foreach (var bad in (string[])["", "null", "[]", """{"cluster":null}""", """{"cluster":"id","catalog":1,"range":0}"""])
+                await Answers(400, bad);
+            await Answers(415, good, "text/plain");
+            await FaultsAsync(status => Answers(status, good), KvErrorCode.QuorumNotMet);
+
+            async Task Answers(int status, string body, string type = "application/json")
+            {
+                var request = new HttpRequestMessage(HttpMethod.Post, path) { Content = new StringContent(body, Encoding.UTF8, type) };
+                Note(provoked, await SendAsync(request), status, "POST", path);
+            }
         }
     }
 }

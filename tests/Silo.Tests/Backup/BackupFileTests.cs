@@ -32,7 +32,7 @@ public sealed class BackupFileTests
     public async Task Other_files_later_formats_and_frames_without_records_are_named_as_such()
     {
         Assert.Contains("is not a backup", await RefusalOfAsync("{\"key\":1}"u8.ToArray()));
-        Assert.Contains("has format 2", await RefusalOfAsync([.. BackupFile.Signature, 2]));
+        Assert.Contains("has format 3", await RefusalOfAsync([.. BackupFile.Signature, 3]));
         using var stream = new MemoryStream(Join(await WriteAsync("one")));
         var refusal = await Assert.ThrowsAsync<CommandException>(() => BackupReader.VerifyAsync(stream, "f", default));
         Assert.Contains("whole records", refusal.Message);

@@ -55,6 +55,9 @@ internal sealed class Journal(JournalStore store, JournalHead head, List<Journal
         }
     }
 
+    /// <summary>The number of the last commit that has begun.</summary>
+    public long Last => Volatile.Read(ref _last);
+
     /// <summary>The highest number whose commit has ended. It may be acknowledged while an earlier one still holds the end back.</summary>
     public long LastEnded => Volatile.Read(ref _lastEnded);
 

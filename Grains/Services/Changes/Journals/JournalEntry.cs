@@ -46,6 +46,10 @@ internal readonly record struct JournalEntry(long Number, string Key, bool IsCel
         static ulong Mix(ulong hash, long value) => KeyHash.Mix(hash + (ulong)value);
     }
 
+    /// <summary>The entry of a history, which has all buckets. Null for the cluster's own records.</summary>
+    public static JournalEntry? OfHistory(ObjectKey key) =>
+        CellNames.OwnerOf(key.Bucket) is ['$', ..] ? null : new(0, $"{key.Bucket}/{key.Key}", IsCell: false, Stamp: 0);
+
     /// <summary>The first time after the given one at which a part of the set expires; 0 if there is none.</summary>
     public static long NextExpiry(ObjectKey key, VersionSet set, long after)
     {
@@ -94,4 +98,6 @@ internal readonly record struct JournalEntry(long Number, string Key, bool IsCel
     }
 
     public ObjectKey KeyIn(string bucket) => new(IsCell ? CellNames.BucketOf(bucket) : bucket, Key);
+
+    public ObjectKey KeyInHistory() => Key.Split('/', 2) is [var bucket, var key] ? new(bucket, key) : throw new InvalidDataException();
 }

@@ -1,5 +1,6 @@
 using System.Buffers;
 using OrleansKv.AntiEntropy;
+using OrleansKv.Backup;
 using OrleansKv.Configuration;
 using OrleansKv.Consensus;
 using OrleansKv.Coordination;
@@ -14,16 +15,19 @@ namespace OrleansKv.Changes;
 /// <summary>Serves and trims a node's journals, and numbers the keys that expire; pinned to the node.</summary>
 internal sealed class JournalGrain(
     NodeJournals journals, JournalStore store, BucketLookup buckets, Peers peers, RangeCompleteness completeness, ChangesOptions options,
-    INodeStore nodeStore, ILogger<JournalGrain> logger) : PinnedGrain, IJournalGrain
+    INodeStore nodeStore, NodeHistory history, ILogger<JournalGrain> logger) : PinnedGrain, IJournalGrain
 {
     /// <summary>Bound the work for one call, or for one journal in one tick.</summary>
     private const int MaxPages = 256, MaxReplyBytes = 128 << 10;
     private const int ReadsAtOnce = 16;
 
+    /// <summary>Enough for a backup that runs while only deletes pass.</summary>
+    private const long HistoryOnFullDisk = 1 << 20;
+
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
 
     private readonly ServedEntries _served = new();
-    private readonly long _maxBytes = nodeStore is MemoryNodeStore ? ProcessMemory.Limit(options.MaxBytes) : options.MaxBytes;
+    private readonly long _maxBytes = Limit(nodeStore, options.MaxBytes), _maxBackupBytes = Limit(nodeStore, options.MaxBackupBytes);
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
@@ -52,7 +56,7 @@ internal sealed class JournalGrain(
         if (request.After is not { } after)
         {
             // A write that was just acknowledged may still be on its way to a replica. It is no news there.
-            foreach (var page in isPoll ? [] : journal.RecentPages())
+            foreach (var page in isPoll || journal.Head.IsHistory ? [] : journal.RecentPages())
                 foreach (var entry in await journal.ReadAsync(page))
                     if (entry.Number <= end) _served.Add(journal, entry);
             return new(JournalStatus.Ok, new(journal.Run, end), new([]), end, IsEnd: true);
@@ -87,6 +91,8 @@ internal sealed class JournalGrain(
         return states.DrainToImmutable();
     }
 
+    private static long Limit(INodeStore store, long bytes) => store is MemoryNodeStore ? ProcessMemory.Limit(bytes) : bytes;
+
     /// <summary>A register keeps its notes, which have its revision.</summary>
     private static VersionSet WithoutValues(VersionSet set) =>
         set.IsRegister() ? set with { Siblings = [set.WithoutValues().Siblings[0], set.Siblings[1]] } : set.WithoutValues();
@@ -120,7 +126,7 @@ internal sealed class JournalGrain(
             {
                 if (entry.Number <= upTo || entry.Number > last) continue;
                 if (entry.Name is var name && !name.StartsWith(request.Prefix, StringComparison.Ordinal)) continue;
-                if (request.Wait == TimeSpan.Zero)
+                if (request.Wait == TimeSpan.Zero && !head.IsHistory)
                 {
                     if (names.Add(name) && names.Count > request.MaxKeys) return Reply(entry.Number - 1);
                     _served.Add(journal, entry);
@@ -145,15 +151,22 @@ internal sealed class JournalGrain(
 
     private async Task MaintainAsync()
     {
-        foreach (var journal in journals.All)
+        // An unchecked clock may be far ahead, and would empty the journal.
+        var knowsTime = peers.Clocks?.IsChecked != false;
+        foreach (var journal in journals.All.Where(static journal => !journal.Head.IsHistory))
         {
-            // An unchecked clock may be far ahead, and would empty the journal.
-            var knowsTime = peers.Clocks?.IsChecked != false;
             if (knowsTime) await NumberExpiredAsync(journal);
-            journal.Trim(knowsTime ? JournalEntry.NumberAt(peers.Time.GetUtcNow() - options.Retention) : 0, _maxBytes);
+            journal.Trim(Before(options.Retention), _maxBytes);
         }
+
+        history.Maintain(knowsTime);
+        // A full disk needs the space more than the next increment needs the history.
+        var isFull = nodeStore.Disk?.Level > DiskLevel.Normal;
+        journals.History?.Trim(Before(options.BackupRetention), isFull ? Math.Min(_maxBackupBytes, HistoryOnFullDisk) : _maxBackupBytes);
         await store.FlushAsync();
         await store.CollectGarbageAsync();
+
+        long Before(TimeSpan retention) => knowsTime ? JournalEntry.NumberAt(peers.Time.GetUtcNow() - retention) : 0;
     }
 
     /// <summary>Nothing is committed when a value expires. So entries carry their expiry, and their pages serve as timers.</summary>

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Serialization;
 using OrleansKv.Replicas;
 using OrleansKv.Storage;
 using OrleansKv.Versioning;
@@ -26,6 +27,13 @@ internal sealed record JournalHead(
 {
     public const string PageBucket = "$changes", KeyPrefix = "$changes/";
     public const int MaxRuns = 64;
+
+    /// <summary>Stands for the bucket in the journal that backups read: the node's history.</summary>
+    public const string History = "$backup";
+
+    /// <summary>An earlier release adds nothing to the history. It stores the head without this, and so the gap shows.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsHistory { get; init; }
 
     /// <summary>When the properties were written that opened the journal, as an entry's number.</summary>
     public long OpenedAt { get; init; } = JournalEntry.NumberAt(new HybridTimestamp(Written).Time);

@@ -45,6 +45,9 @@ internal sealed class NodeJournals(
 
     public IEnumerable<Journal> All => _journals.Values.Distinct().OrderBy(static journal => journal.Head.Bucket, StringComparer.Ordinal);
 
+    /// <summary>The journal of all buckets, while backups need it.</summary>
+    public Journal? History => Find(JournalHead.History);
+
     public Journal? Find(string bucket) => _isUsed && _journals.TryGetValue(bucket, out var journal) ? journal : null;
 
     public bool Follows(string bucket) => Find(bucket) is not null;
@@ -89,9 +92,7 @@ internal sealed class NodeJournals(
                 && (deletions.IsDropped(bucket, new(written))
                     || (known is { Properties.Changes: false } && known.Written.Value > written)))
             {
-                _journals.TryRemove(bucket, out _);
-                _journals.TryRemove(CellNames.BucketOf(bucket), out _);
-                journal.Close();
+                Close(journal);
                 journal = null;
             }
 
@@ -101,6 +102,24 @@ internal sealed class NodeJournals(
             if (journal is not null) journal.Update(head => at > head.Written ? head with { Written = at, N = n } : head);
             else Open(new JournalHead(bucket, NextId(), at, n, []), [], JournalEntry.NumberAt(time.GetUtcNow()), isDamaged: false);
         }
+    }
+
+    /// <remarks><paramref name="isWhole"/>: whether the node has had no commit before.</remarks>
+    public void OpenHistory(bool isWhole)
+    {
+        lock (store.Lock)
+        {
+            if (History is not null) return;
+            var now = JournalEntry.NumberAt(time.GetUtcNow());
+            var head = new JournalHead(JournalHead.History, NextId(), Written: 0, N: 0, []) { IsHistory = true, OpenedAt = isWhole ? 0 : now };
+            Open(head, [], now, isDamaged: false);
+        }
+    }
+
+    public void CloseHistory()
+    {
+        lock (store.Lock)
+            if (History is { } history) Close(history);
     }
 
     /// <summary>A read has a register accepted again, and so may bring a new replica its first copy.</summary>
@@ -130,6 +149,13 @@ internal sealed class NodeJournals(
         }
     }
 
+    private void Close(Journal journal)
+    {
+        _journals.TryRemove(journal.Head.Bucket, out _);
+        _journals.TryRemove(CellNames.BucketOf(journal.Head.Bucket), out _);
+        journal.Close();
+    }
+
     private async Task LoadAsync()
     {
         var keys = await store.OpenAsync();
@@ -146,9 +172,14 @@ internal sealed class NodeJournals(
 
         store.Discard(unused);
         _isUsed |= unused.Count > 0;
+        if (History is { Head.IsHistory: false }) CloseHistory();
         // The torn record may have been the page with their entries. Their stamps are not known, so the entries count as unsure.
         foreach (var key in _isUsed ? nodeStore.KeysAfterTornWrite() : [])
+        {
             Begin(range: 0, key, held: null, VersionSet.Empty, CommitCause.Write)?.End(isStored: false);
+            if (JournalEntry.OfHistory(key) is { } entry) History?.Append(entry, JournalEntry.NumberAt(time.GetUtcNow()))?.End(isStored: false);
+        }
+
         catalog.Learned += Follow;
         deletions.Dropped += Follow;
         foreach (var journal in All) Follow(journal.Head.Bucket);

@@ -1,0 +1,215 @@
+using OrleansKv.AntiEntropy;
+using OrleansKv.Catalog;
+using OrleansKv.Coordination;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Backup;
+
+/// <summary>The calls of a backup. Each is repeated until it has an answer.</summary>
+internal interface IBackupCalls
+{
+    Task<HistoryReply> FollowAsync(HistoryRequest request, CancellationToken cancellationToken);
+
+    Task<(BackupPageHead Head, ImmutableArray<KeyVersions> Records)> ReadAsync(BackupCursor at, CancellationToken cancellationToken);
+
+    void SayWaiting(string reason, TimeSpan waited);
+
+    /// <summary>Another front door may be on the larger side of a partition.</summary>
+    void UseNextDoor();
+}
+
+/// <summary>Where the next increment goes on: the positions in the histories, and the keys whose transactions were undecided.</summary>
+internal sealed record ResumePoint(HistoryCursor Cursor, ImmutableArray<ObjectKey> Open);
+
+/// <summary>The backup cannot be of one moment.</summary>
+/// <param name="status">Says whether a new full backup would help: it does if the history is lost or uncovered.</param>
+/// <param name="reason">A sentence.</param>
+internal sealed class NoMomentException(HistoryStatus status, string reason) : Exception(reason)
+{
+    public HistoryStatus Status => status;
+}
+
+/// <summary>
+/// Copies the keys that have changed since a position, and ends with their states at one cut. A later record of a key replaces the
+/// earlier ones, and an empty one says that the key is gone. It runs in <c>kv backup</c>, and calls the cluster.
+/// </summary>
+/// <param name="calls">The cluster.</param>
+/// <param name="source">Its identity and key ranges.</param>
+/// <param name="isRepository">See <see cref="HistoryRequest.IsRepository"/>.</param>
+/// <param name="patience">How long a step is tried again.</param>
+/// <param name="time">The clock for that.</param>
+internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool isRepository, TimeSpan patience, TimeProvider time)
+{
+    /// <summary>Bounds the memory for names. The histories keep the rest.</summary>
+    private const int MostNames = 500_000;
+
+    private const int RangesAtOnce = 4;
+
+    /// <summary>After so many cuts have failed, the nodes may be too far apart or too busy for a short hold.</summary>
+    private const int ShortHolds = 6;
+
+    private static readonly TimeSpan Retry = TimeSpan.FromMilliseconds(250);
+
+    private readonly Lock _lock = new();
+    private readonly HashSet<ObjectKey> _names = [];
+    private HistoryCursor _cursor = null!;
+    private long _catalog = source.Catalog.Version;
+    private long _keptAt;
+
+    /// <summary>The nodes keep the states of a cut in memory while it is read. So more changed keys than this are copied before it.</summary>
+    public int FewNames { get; init; } = 20_000;
+
+    /// <summary>Whether to go on without the replicas that stay away. Their gaps are then among the notes.</summary>
+    public bool AllowsGaps { get; init; }
+
+    /// <summary>Takes records, and the head of their page. It is called for several pages at once, but for no key twice at once.</summary>
+    public required Func<BackupPageHead, List<KeyVersions>, CancellationToken, Task> Write { get; init; }
+
+    /// <summary>Begins at an earlier cut, or with null at the present. A full copy must begin after that.</summary>
+    /// <exception cref="NoMomentException">The cluster keeps no history.</exception>
+    public async Task BeginAsync(ResumePoint? from, CancellationToken cancellationToken)
+    {
+        for (var since = time.GetTimestamp(); await KeepAsync(cancellationToken) is { Status: not HistoryStatus.Ok } refusal;)
+            await WaitAsync(refusal, since, cancellationToken);
+        _cursor = from?.Cursor ?? (await CallAsync(HistoryStep.Read, cursor: null, cut: null, cancellationToken)).Cursor!;
+        Add(from?.Open ?? []);
+    }
+
+    /// <summary>Has keys read again. Safe on any thread.</summary>
+    public void Add(IEnumerable<ObjectKey> keys)
+    {
+        lock (_lock) _names.UnionWith(keys);
+    }
+
+    /// <summary>To be called now and then during a full copy: nodes may leave, or trim their histories, before that ends.</summary>
+    public Task PollAsync(CancellationToken cancellationToken) => CollectAsync(cut: null, cancellationToken);
+
+    /// <summary>Returns the cut's time and catalog, and where the next increment goes on.</summary>
+    /// <remarks><paramref name="takesGaps"/>: whether the backup has gaps already, so that no wait can make it whole.</remarks>
+    /// <exception cref="NoMomentException">No cut succeeded in time.</exception>
+    public async Task<(BackupSource Moment, ResumePoint Next)> FinishAsync(bool takesGaps, CancellationToken cancellationToken)
+    {
+        var (since, backlog) = (time.GetTimestamp(), int.MaxValue);
+        for (var cuts = 0; ;)
+        {
+            var (reply, names) = (await CollectAsync(cut: null, cancellationToken), _names.Count);
+            // Where writers are as fast as the copy, the backlog stops shrinking.
+            if (reply.Status == HistoryStatus.More || (reply.Status == HistoryStatus.Ok && names > FewNames && names < backlog))
+            {
+                backlog = reply.Status == HistoryStatus.More ? int.MaxValue : names;
+                reply = await CopyAsync([.. _names], cut: null, takesGaps, cancellationToken);
+                if (_names.Count < names) since = time.GetTimestamp();
+                if (reply.Status == HistoryStatus.Ok && _names.Count < names) continue;
+            }
+
+            if (reply.Status == HistoryStatus.Ok) reply = await CutAsync(isPatient: cuts++ >= ShortHolds, takesGaps, cancellationToken);
+            if (reply.Status == HistoryStatus.Ok) return (reply.Source!, new(_cursor, [.. Sorted(_names)]));
+            if (AllowsGaps && !takesGaps && time.GetElapsedTime(since) >= patience) (takesGaps, since) = (true, time.GetTimestamp());
+            await WaitAsync(reply, since, cancellationToken);
+        }
+    }
+
+    private static IEnumerable<ObjectKey> Sorted(IEnumerable<ObjectKey> keys) => keys.OrderBy(KeyHash.Of);
+
+    private async Task<HistoryReply> CutAsync(bool isPatient, bool takesGaps, CancellationToken cancellationToken)
+    {
+        var made = await calls.FollowAsync(new(HistoryStep.Cut, source.Catalog.Cluster, isRepository, IsPatient: isPatient), cancellationToken);
+        var reply = made is { Source.Gaps: [var gap, ..] } && !takesGaps ? new(HistoryStatus.Void, gap) : made;
+        if (reply.Status == HistoryStatus.Ok)
+        {
+            var catalog = CatalogState.Empty.Apply(made.Source!.Catalog);
+            reply = await CollectAsync(made.Cut, cancellationToken);
+            var names = _names.ToLookup(key => catalog.EntryOf(key.Bucket).Properties?.Consistency == Consistency.Linearizable);
+            if (reply.Status == HistoryStatus.Ok) reply = await CopyAsync([.. names[true]], made.Cut, takesGaps, cancellationToken);
+            await CallAsync(HistoryStep.End, cursor: null, made.Cut, cancellationToken);
+            if (reply.Status == HistoryStatus.Ok) reply = await CopyAsync([.. names[false]], cut: null, takesGaps, cancellationToken);
+        }
+        else if (made.Cut is not null)
+        {
+            await CallAsync(HistoryStep.End, cursor: null, made.Cut, cancellationToken);
+        }
+
+        return reply.Status == HistoryStatus.Ok ? made : reply;
+    }
+
+    /// <summary>Reads names up to a cut. Without one, it stops at the histories' ends, or with "more" when it has enough names.</summary>
+    private async Task<HistoryReply> CollectAsync(BackupCut? cut, CancellationToken cancellationToken)
+    {
+        for (var since = time.GetTimestamp(); ;)
+        {
+            if (cut is null && time.GetElapsedTime(_keptAt) > ClusterHistory.ShortLease / 5) await KeepAsync(cancellationToken);
+            if (cut is null && _names.Count >= MostNames) return new(HistoryStatus.More);
+            var reply = await CallAsync(HistoryStep.Read, _cursor, cut, cancellationToken);
+            var hasAdvanced = reply.Cursor?.Nodes.SequenceEqual(_cursor.Nodes) == false;
+            (_cursor, _catalog) = (reply.Cursor ?? _cursor, Math.Max(_catalog, reply.Catalog));
+            Add(reply.Keys ?? []);
+            if (reply.Status != HistoryStatus.More) return reply;
+            if (hasAdvanced) since = time.GetTimestamp();
+            else if (time.GetElapsedTime(since) > 4 * Retry) return new(HistoryStatus.Void, "A node's disk has not stored its history.");
+            else await Task.Delay(Retry / 25, time, cancellationToken);
+        }
+    }
+
+    /// <summary>A name is done when its record is written, and sure. What a void cut has copied is as good as a copy without a cut.</summary>
+    private async Task<HistoryReply> CopyAsync(List<ObjectKey> keys, BackupCut? cut, bool takesGaps, CancellationToken cancellationToken)
+    {
+        var pages = new Queue<(int Range, ObjectKey[] Keys)>(
+            from range in keys.GroupBy(key => KeySpace.RangeOf(key.Bucket, key.Key, source.KeyRanges))
+            orderby range.Key
+            from some in Sorted(range).Chunk(BackupCursor.MostKeys)
+            select (range.Key, some));
+        string? failure = null;
+        await Task.WhenAll(Enumerable.Range(0, RangesAtOnce).Select(async _ =>
+        {
+            while (failure is null && Next() is var (range, some))
+                if (await CopyAsync(range, some, cut, takesGaps, cancellationToken) is { } reason) failure = reason;
+        }));
+        return failure is null ? new(HistoryStatus.Ok) : new(HistoryStatus.Void, failure);
+
+        (int, ObjectKey[])? Next()
+        {
+            lock (_lock) return pages.TryDequeue(out var page) ? page : null;
+        }
+    }
+
+    /// <summary>Returns why the keys could not be read; null if they were.</summary>
+    private async Task<string?> CopyAsync(int range, ObjectKey[] keys, BackupCut? cut, bool takesGaps, CancellationToken cancellationToken)
+    {
+        while (keys.Length > 0)
+        {
+            var cursor = new BackupCursor(source.Catalog.Cluster, _catalog, range) { Keys = [.. keys], Cut = cut?.Id };
+            var (head, records) = await calls.ReadAsync(cursor, cancellationToken);
+            if ((head.Void ?? (takesGaps ? null : head.Gaps.FirstOrDefault())) is { } reason) return reason;
+            var read = keys.TakeWhile(key => !(KeyHash.Of(key) >= head.Next)).ToList();
+            // With a gap, an earlier record may be the best that there is.
+            var gone = head.Gaps.IsEmpty ? read.Except(records.Select(static each => each.Key)) : [];
+            await Write(head, [.. records, .. gone.Select(static key => new KeyVersions(key, VersionSet.Empty))], cancellationToken);
+            lock (_lock) _names.ExceptWith(read.Except(head.Unsure ?? []));
+            keys = keys[read.Count..];
+        }
+
+        return null;
+    }
+
+    private async Task<HistoryReply> KeepAsync(CancellationToken cancellationToken)
+    {
+        var reply = await CallAsync(HistoryStep.Keep, cursor: null, cut: null, cancellationToken);
+        if (reply.Status == HistoryStatus.Ok) _keptAt = time.GetTimestamp();
+        return reply;
+    }
+
+    private Task<HistoryReply> CallAsync(HistoryStep step, HistoryCursor? cursor, BackupCut? cut, CancellationToken cancellationToken) =>
+        calls.FollowAsync(new(step, source.Catalog.Cluster, isRepository, cursor, cut), cancellationToken);
+
+    private Task WaitAsync(HistoryReply failure, long since, CancellationToken cancellationToken)
+    {
+        var waited = time.GetElapsedTime(since);
+        if (failure.Status is HistoryStatus.Lost or HistoryStatus.Unsupported || waited >= patience)
+            throw new NoMomentException(failure.Status, failure.Reason!);
+        calls.SayWaiting(failure.Reason!, waited);
+        calls.UseNextDoor();
+        return Task.Delay(Retry, time, cancellationToken);
+    }
+}

@@ -1,0 +1,61 @@
+using OrleansKv.AntiEntropy;
+using OrleansKv.Consensus;
+using OrleansKv.Coordination;
+using OrleansKv.Transactions;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Backup;
+
+/// <summary>A key's merged record in a page. A register is sure if a majority of its replicas has it.</summary>
+internal sealed record PageRecord(KeyVersions Record, bool IsSure = true);
+
+/// <summary>Turns the registers that replicas hold into states that clients may see: chosen ones, with transactions decided.</summary>
+internal sealed class ChosenStates(Peers peers, BucketLookup buckets, Registers registers)
+{
+    private const int ReadsAtOnce = 32;
+
+    /// <summary>
+    /// Reads the unsure registers by consensus, which finishes or fences a half-accepted write. Those whose key has gone on from the
+    /// given state become sure.
+    /// </summary>
+    public async Task ConfirmAsync(List<PageRecord> records)
+    {
+        foreach (var some in Enumerable.Range(0, records.Count).Where(i => !records[i].IsSure).Chunk(ReadsAtOnce))
+        {
+            var results = await Task.WhenAll(some.Select(i => IsChosenAsync(records[i].Record)));
+            foreach (var (i, isChosen) in some.Zip(results)) records[i] = records[i] with { IsSure = isChosen };
+            // Each further read could cost a time-out, and the keys are read again anyway.
+            if (results.Contains(false)) return;
+        }
+    }
+
+    /// <summary>The transaction whose write a register waits for; null for none.</summary>
+    public static TransactionId? WriterOf(VersionSet set) =>
+        StoredIntents.IntentOf(set) is { Staged: not null } intent ? intent.Owner : null;
+
+    /// <summary>
+    /// The register with its staged write, if the table's state has the commit. That came after all prepares, so the same cut has the
+    /// intent or the settled value in each other key. Null if the transaction is not committed in that state.
+    /// </summary>
+    public static VersionSet? Commit(VersionSet set, VersionSet? table)
+    {
+        var (record, id) = (RegisterRecords.ProposalOf(set)!, WriterOf(set)!);
+        var entries = TransactionTable.Read(RegisterRecords.ProposalOf(table)?.Content ?? RegisterRecords.Nothing).Entries;
+        if (!entries.Exists(entry => entry.Number == id.Number && entry.State == TransactionState.Committed)) return null;
+        var register = new Register(record, floor: 0);
+        register.Settle(new Verdict(id, IsCommitted: true));
+        return RegisterRecords.SetOf(register.Propose(record.Ballot));
+    }
+
+    private async Task<bool> IsChosenAsync(KeyVersions record)
+    {
+        // A state without any change only says that the key is missing.
+        if (RegisterNotes.Read(RegisterRecords.ProposalOf(record.Set)!.Notes).Lineage is not [.., var change]) return true;
+        // The proposer returns a doubt's answer if the key's state descends from the doubt's ballot. A read's own answer has content.
+        var doubt = new ConsensusReply(ConsensusStatus.Ok, change) { Answer = new(AnswerKind.Done) };
+        var deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
+        var n = buckets.PropertiesOf(record.Key.Bucket).N;
+        return await registers.RunAsync(record.Key, n, RegisterOperation.Read with { Doubts = [doubt] }, deadline)
+            is { Error: null, Answer: { Kind: AnswerKind.Done, Content: null } };
+    }
+}

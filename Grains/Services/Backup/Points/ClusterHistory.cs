@@ -1,0 +1,133 @@
+using OrleansKv.Catalog;
+using OrleansKv.Changes;
+using OrleansKv.Coordination;
+using OrleansKv.Membership;
+using OrleansKv.Replicas;
+using OrleansKv.Ring;
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.Backup;
+
+/// <summary>Reads the histories of all nodes, and judges whether they name every changed key. For the turns of a grain.</summary>
+internal sealed class ClusterHistory(
+    Peers peers, ClusterCatalog catalog, BucketLookup buckets, ChangesOptions options, ILogger<ClusterHistory> logger)
+{
+    /// <summary>A single backup asks again while it runs.</summary>
+    internal static readonly TimeSpan ShortLease = TimeSpan.FromMinutes(10);
+
+    /// <summary>The number before all entries of a node that has joined. Its history has a gap unless it began outside the ring.</summary>
+    private const long Joined = 1;
+
+    /// <summary>A silent node is read from a time on, and its clock may be slow.</summary>
+    private static readonly TimeSpan ClockError = TimeSpan.FromMinutes(1);
+
+    private DateTimeOffset Deadline => peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
+
+    public async Task<HistoryReply> KeepAsync(bool isRepository)
+    {
+        if (peers.MembersAndSpares.FirstOrDefault(peers.IsOfEarlierRelease) is { } old)
+            return new(HistoryStatus.Unsupported, $"Node {old} runs an earlier release.");
+        var lease = isRepository && options.BackupRetention > ShortLease ? options.BackupRetention : ShortLease;
+        var until = (peers.Time.GetUtcNow() + lease).ToUnixTimeMilliseconds();
+        var error = await catalog.ChangeAsync(state => new(until <= state.HistoryUntil ? null : new() { HistoryUntil = until }), Deadline);
+        return error is null ? new(HistoryStatus.Ok) : new(HistoryStatus.Void, error.Detail);
+    }
+
+    /// <summary>A cursor at the present end of each history.</summary>
+    public async Task<HistoryReply> StartAsync()
+    {
+        var (ring, now) = (peers.Ring.Snapshot, JournalEntry.NumberAt(peers.Time.GetUtcNow() - ClockError));
+        var ends = await AskAsync(ring.Nodes.ToDictionary(static node => node, static _ => (JournalPosition?)null));
+        var nodes = ring.Nodes.Select(node => ends.TryGetValue(node, out var end) ? new(node, end.From.Run, end.UpTo) : Silent(node));
+        return new(HistoryStatus.Ok) { Cursor = new(ring.Version, [.. nodes]) };
+
+        NodePosition Silent(string node) => new(node, Run: 0, now);
+    }
+
+    public async Task<HistoryReply> ReadAsync(HistoryCursor cursor, BackupCut? cut, bool isRepository)
+    {
+        var ring = peers.Ring.Snapshot;
+        if (ring.Version < cursor.RingVersion) return new(HistoryStatus.Void, $"Node {peers.Node} has not caught up with the ring.");
+        var (nodes, lost) = (Follow(cursor, ring), cursor.Lost);
+        var ends = cut?.Ends.DistinctBy(static end => end.Node).ToDictionary(static end => end.Node);
+        var replies = await AskAsync(nodes.Values.Where(each => ends?.ContainsKey(each.Node) != false)
+            .ToDictionary(static each => each.Node, static each => (JournalPosition?)new(each.Run, each.Number)));
+        if (ends?.Values.Where(end => replies.GetValueOrDefault(end.Node)?.From.Run != end.Run).ToList() is [var missing, ..])
+            return new(HistoryStatus.Void, $"Node {missing.Node} has stopped answering.");
+
+        var (keys, hasMore) = (new HashSet<ObjectKey>(), false);
+        foreach (var (node, reply) in replies)
+        {
+            var last = Math.Min(reply.UpTo, ends?[node].Number ?? long.MaxValue);
+            var entries = JournalEntry.Unpack(reply.Entries!.Value.AsSpan(), reply.From.Number);
+            keys.UnionWith(entries.TakeWhile(entry => entry.Number <= last).Select(static entry => entry.KeyInHistory()));
+            nodes[node] = new(node, reply.From.Run, last);
+            if (reply.Status == JournalStatus.Gap) lost++;
+            if (ends is null ? !reply.IsEnd : last < ends[node].Number) hasMore = true;
+            else if (ends is null && !ring.Nodes.Contains(node)) nodes.Remove(node);
+        }
+
+        // A node that has left is read for as long as it runs.
+        if (ends is null) lost += nodes.Keys.Except(ring.Nodes).Except(replies.Keys).ToList().Count(nodes.Remove);
+        // The keys may be of a bucket that is new to this node.
+        if (keys.Count > 0) await catalog.SyncAsync(Deadline);
+        var hasMoved = cursor.HasMoved || ring.State.Ranges.Any(ranges => ranges.Version > cursor.RingVersion);
+        var next = new HistoryCursor(ring.Version, [.. nodes.Values], lost, hasMoved);
+        var absent = nodes.Keys.Except(replies.Keys).ToList();
+        return Judge(next, absent, hasMore, Math.Min(LeastCopies(isRepository), cursor.Nodes.Length)) with
+        {
+            Keys = [.. keys.Where(key => isRepository || peers.Catalog.StateOf(key.Bucket) == BucketState.Linearizable)],
+            Catalog = peers.Catalog.State.Version,
+        };
+    }
+
+    /// <summary>
+    /// Each acknowledged write is in the histories of as many nodes as it has copies. While no history is lost and no range has moved,
+    /// those are the range's replicas, which the cut counts. Otherwise they may be any nodes.
+    /// </summary>
+    internal static HistoryReply Judge(HistoryCursor cursor, List<string> absent, bool hasMore, int copies)
+    {
+        var lost = $"{cursor.Lost} of the nodes have lost or trimmed their history, or have left";
+        if (cursor.Lost >= Math.Max(1, copies)) return new(HistoryStatus.Lost, $"{lost}.") { Cursor = cursor };
+        if (hasMore) return new(HistoryStatus.More) { Cursor = cursor };
+        if ((cursor.Lost == 0 && !cursor.HasMoved) || cursor.Lost + absent.Count < copies)
+            return new(HistoryStatus.Ok) { Cursor = cursor with { Lost = 0, HasMoved = false } };
+        var reason = $"{(cursor.Lost > 0 ? lost : "Key ranges have moved")}, and {string.Join(", ", absent)} did not answer.";
+        return new(HistoryStatus.Uncovered, reason) { Cursor = cursor };
+    }
+
+    /// <summary>Adds the nodes that have joined, also those that have left again.</summary>
+    private static SortedDictionary<string, NodePosition> Follow(HistoryCursor cursor, RingSnapshot ring)
+    {
+        var nodes = new SortedDictionary<string, NodePosition>(StringComparer.Ordinal);
+        foreach (var position in cursor.Nodes) nodes[position.Node] = position;
+        var passers = ring.State.Former.Where(former => former.Version > cursor.RingVersion).Select(static former => former.Node);
+        foreach (var node in ring.Nodes.Union(passers)) nodes.TryAdd(node, new(node, Run: 0, Joined));
+        return nodes;
+    }
+
+    /// <summary>The fewest nodes that an acknowledged write is on. A bucket whose N has risen had fewer.</summary>
+    private int LeastCopies(bool isRepository) => peers.Catalog.State.Buckets.Values
+        .Where(static entry => entry.Properties is not null)
+        .Select(entry => entry.Properties! with { N = peers.Catalog.FirstNOf(entry.Name, entry.Properties.N) })
+        .Append(buckets.Defaults)
+        .Where(bucket => isRepository || bucket.Consistency == Consistency.Linearizable)
+        .Select(Redundancy.Of).Select(static each => each.IsLocal ? 1 : Math.Min(each.W, each.N)).DefaultIfEmpty(int.MaxValue).Min();
+
+    /// <summary>The histories that answer.</summary>
+    private async Task<SortedDictionary<string, JournalReply>> AskAsync(Dictionary<string, JournalPosition?> positions)
+    {
+        var (replies, history) = (new SortedDictionary<string, JournalReply>(StringComparer.Ordinal), buckets.Defaults);
+        await Task.WhenAll(positions.Where(each => each.Key == peers.Node || peers.StandingOf(each.Key) < Standing.Silent).Select(AskAsync));
+        return replies;
+
+        async Task AskAsync(KeyValuePair<string, JournalPosition?> node)
+        {
+            var request = new JournalRequest(new(JournalHead.History, history, default), node.Value, "", int.MaxValue);
+            var answers = await peers.AskAllAsync(
+                [node.Key], (IJournalGrain journal) => journal.ReadAsync(request), 2 * peers.Options.ReplicaTimeout,
+                (name, exception) => logger.NotFollowedForBackup(name, exception.Reason()));
+            if (answers.GetValueOrDefault(node.Key) is { Entries: not null } reply) replies[node.Key] = reply;
+        }
+    }
+}

@@ -1,0 +1,249 @@
+using System.Text.RegularExpressions;
+using OrleansKv.AntiEntropy;
+using OrleansKv.Backup;
+using OrleansKv.Silo.Data;
+using OrleansKv.Storage.Files;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Silo.Backup;
+
+/// <summary>A directory of restore points. Each has two files, which never change: a backup stream, and a <see cref="StoredPoint"/>.</summary>
+internal sealed partial class Repository(string path)
+{
+    private const int RecordBytesPerFrame = 2 << 20;
+
+    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>As long as a cluster keeps a tombstone by default.</summary>
+    private static readonly TimeSpan TombstonesKeptFor = TimeSpan.FromDays(1);
+
+    /// <summary>By name. A backup that follows reads only the new ones each time.</summary>
+    private readonly Dictionary<string, StoredPoint> _stored = [];
+
+    public string Path { get; } = System.IO.Path.GetFullPath(path);
+
+    /// <summary>Oldest first. After an interrupted pruning, a full backup follows the increment that it replaces.</summary>
+    public List<StoredPoint> Points { get; private set; } = [];
+
+    /// <summary>Sentences on the files of which not even the stream can be read.</summary>
+    public List<string> Unreadable { get; } = [];
+
+    /// <summary>The number after all that files have.</summary>
+    public long NextNumber { get; private set; } = 1;
+
+    public static bool IsAt(string path) => Directory.Exists(path) && NamesIn(path).Any();
+
+    /// <summary>Finds the points. One whose small file is missing or damaged is read from its stream.</summary>
+    public async Task LoadAsync(CancellationToken cancellationToken)
+    {
+        var (names, points) = (Directory.Exists(Path) ? NamesIn(Path).Distinct().ToList() : [], new List<StoredPoint>());
+        Unreadable.Clear();
+        foreach (var gone in _stored.Keys.Except(names).ToList()) _stored.Remove(gone);
+        foreach (var name in names)
+        {
+            var file = FileOf(name, StoredPoint.Extension);
+            if (!_stored.ContainsKey(name) && File.Exists(file)
+                && StoredPoint.Read(await File.ReadAllBytesAsync(file, cancellationToken)) is { } read && read.Name == name)
+                _stored[name] = read;
+            try
+            {
+                points.Add(_stored.GetValueOrDefault(name) ?? await ReadStreamAsync(name, cancellationToken));
+            }
+            catch (CommandException exception)
+            {
+                Unreadable.Add(exception.Message);
+            }
+        }
+
+        Points = [.. points.OrderBy(static point => point.Number).ThenBy(static point => point.Parent is null)];
+        NextNumber = names.Select(NumberOf).DefaultIfEmpty().Max() + 1;
+    }
+
+    /// <summary>By point, why it cannot be restored; null if its files and those that it needs are there. It reads no stream.</summary>
+    public Dictionary<Guid, string?> FindMissing()
+    {
+        var missing = new Dictionary<Guid, string?>();
+        foreach (var point in Points)
+        {
+            var file = new FileInfo(FileOf(point.Name, StoredPoint.StreamExtension));
+            missing[point.Id] = !file.Exists ? $"{file.Name} is missing."
+                : file.Length != point.Bytes ? $"{file.Name} has {file.Length} bytes, and should have {point.Bytes}."
+                : point.Parent is { } parent ? missing.GetValueOrDefault(parent, $"The point before {file.Name} is missing.")
+                : null;
+        }
+
+        return missing;
+    }
+
+    /// <summary>The streams of a point, from its full backup on.</summary>
+    /// <exception cref="CommandException">A file is missing.</exception>
+    public List<BackupLayer> LayersOf(StoredPoint point)
+    {
+        if (FindMissing()[point.Id] is { } missing) throw new CommandException($"Point {point.Number} cannot be read: {missing}");
+        var (byId, layers) = (Points.ToLookup(static each => each.Id), new List<BackupLayer>());
+        for (var next = (Guid?)point.Id; next is { } id; next = byId[id].Last().Parent)
+        {
+            var file = FileOf(byId[id].Last().Name, StoredPoint.StreamExtension);
+            layers.Add(new(System.IO.Path.GetFileName(file), () => File.OpenRead(file)));
+        }
+
+        layers.Reverse();
+        return layers;
+    }
+
+    /// <summary>Reads every byte. Returns a sentence for each file that is missing or damaged.</summary>
+    public async Task<List<string>> VerifyAsync(Action<StoredPoint> report, CancellationToken cancellationToken)
+    {
+        var problems = Unreadable.Union(FindMissing().Values.OfType<string>()).ToList();
+        foreach (var point in Points)
+        {
+            report(point);
+            try
+            {
+                if (!_stored.ContainsKey(point.Name))
+                    problems.Add($"{point.Name}{StoredPoint.Extension} is missing or damaged. The next backup writes it again.");
+                else if ((await ReadStreamAsync(point.Name, cancellationToken)).Checksum != point.Checksum)
+                    problems.Add($"{point.Name}{StoredPoint.StreamExtension} is another backup than the one that was stored.");
+            }
+            catch (CommandException exception)
+            {
+                problems.Add(exception.Message);
+            }
+        }
+
+        return [.. problems.Distinct()];
+    }
+
+    /// <summary>Keeps other writers out, and tidies up after one that was killed.</summary>
+    /// <exception cref="CommandException">Another writer does not end in time.</exception>
+    public async Task<IDisposable> LockAsync(TimeSpan patience, CancellationToken cancellationToken)
+    {
+        DurableFiles.CreateDirectory(Path, isPrivate: true);
+        var held = await WaitForLockAsync(patience, cancellationToken);
+        try
+        {
+            foreach (var partial in Directory.GetFiles(Path, ".kv-*.part")) File.Delete(partial);
+            await LoadAsync(cancellationToken);
+            foreach (var point in Points.Where(point => !_stored.ContainsKey(point.Name))) Store(point);
+            return held;
+        }
+        catch
+        {
+            await held.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>Adds a point. <paramref name="write"/> writes its stream. For the holder of the lock.</summary>
+    public async Task<StoredPoint> AddAsync(
+        long number, Guid id, bool isFull, Func<BackupWriter, Task<(BackupHeader Header, BackupSummary Summary)>> write)
+    {
+        using var file = new OutputFile(FileOf(StoredPoint.NameOf(number, id, isFull), StoredPoint.StreamExtension), isPrivate: true);
+        var writer = new BackupWriter(file.Stream);
+        var (header, summary) = await write(writer);
+        file.Commit();
+        return Store(StoredPoint.Of(number, header, summary, writer.Length, writer.Checksum));
+    }
+
+    /// <summary>
+    /// Removes the points that no time from <paramref name="since"/> on needs, and returns how many. The first one that stays becomes a
+    /// full backup. For the holder of the lock.
+    /// </summary>
+    /// <exception cref="CommandException">That point cannot be read. Nothing is removed then.</exception>
+    public async Task<int> PruneAsync(DateTimeOffset since, CancellationToken cancellationToken)
+    {
+        // A point with gaps must not take the place of the last whole one.
+        if (Points.FindLast(point => point.Time <= since && point.IsComplete) is not { } first) return 0;
+        var old = NamesIn(Path).Distinct().Where(name => NumberOf(name) <= first.Number).OrderDescending(StringComparer.Ordinal).ToList();
+        if (old is [_]) return 0;
+        // This also verifies all that stays of the old points.
+        var layers = await BackupLayers.OpenAsync(LayersOf(first), new(), cancellationToken);
+        if (first.Parent is not null) first = await AddAsync(first.Number, first.Id, isFull: true, writer => MergeAsync(layers, writer));
+        // Newest first, so that an interruption leaves no point without its parent.
+        foreach (var name in old.Where(name => name != first.Name))
+        {
+            File.Delete(FileOf(name, StoredPoint.Extension));
+            File.Delete(FileOf(name, StoredPoint.StreamExtension));
+        }
+
+        return old.Count(name => NumberOf(name) < first.Number);
+
+        Task<(BackupHeader, BackupSummary)> MergeAsync(BackupLayers all, BackupWriter to) => WriteMergedAsync(all, to, cancellationToken);
+    }
+
+    private static async Task<(BackupHeader, BackupSummary)> WriteMergedAsync(
+        BackupLayers layers, BackupWriter writer, CancellationToken cancellationToken)
+    {
+        var (frame, bytes, endedBy) = (new List<KeyVersions>(), 0L, layers.Summary.Ended - TombstonesKeptFor);
+        await writer.BeginAsync(layers.Header, cancellationToken);
+        await foreach (var piece in layers.ReadAsync(cancellationToken))
+        {
+            // Otherwise the repository would keep every key that the cluster ever had.
+            foreach (var record in piece().Where(record => !(record.Set.EndsAt() < endedBy)))
+            {
+                frame.Add(record);
+                if ((bytes += ExchangeSize.Of(record.Key, record.Set)) >= RecordBytesPerFrame) await FlushAsync();
+            }
+        }
+
+        await FlushAsync();
+        var moment = layers.Summary.Moment is { } last ? last with { Catalog = null } : null;
+        var summary = layers.Summary with { Records = writer.Records, Bytes = writer.RecordBytes, Moment = moment };
+        await writer.EndAsync(summary, cancellationToken);
+        return (layers.Header, summary);
+
+        async Task FlushAsync()
+        {
+            await writer.WriteAsync(FrameKind.Records, frame, cancellationToken);
+            (frame, bytes) = ([], 0);
+        }
+    }
+
+    private static IEnumerable<string> NamesIn(string directory) =>
+        from file in Directory.EnumerateFiles(directory)
+        let match = FileName().Match(System.IO.Path.GetFileName(file))
+        where match.Success
+        select match.Groups[1].Value;
+
+    private static long NumberOf(string name) => long.Parse(name.AsSpan(0, name.IndexOf('-')), CultureInfo.InvariantCulture);
+
+    [GeneratedRegex(@"^([0-9]{8,12}-[0-9a-f]{8}-(?:full|changes))\.(?:kvb|point)$")]
+    private static partial Regex FileName();
+
+    private string FileOf(string name, string extension) => System.IO.Path.Combine(Path, name + extension);
+
+    private StoredPoint Store(StoredPoint point)
+    {
+        using var file = new OutputFile(FileOf(point.Name, StoredPoint.Extension), isPrivate: true);
+        file.Stream.Write(point.Write());
+        file.Commit();
+        return _stored[point.Name] = point;
+    }
+
+    /// <exception cref="CommandException">The stream is missing or damaged.</exception>
+    private async Task<StoredPoint> ReadStreamAsync(string name, CancellationToken cancellationToken)
+    {
+        var file = new FileInfo(FileOf(name, StoredPoint.StreamExtension));
+        await using var stream = file.Exists ? file.OpenRead() : throw new CommandException($"{file.Name} is missing.");
+        var reader = await BackupReader.OpenAsync(stream, file.Name, cancellationToken);
+        var summary = await reader.VerifyAsync(static (_, _, _) => { }, cancellationToken);
+        var point = StoredPoint.Of(NumberOf(name), reader.Header, summary, stream.Length, reader.Checksum);
+        return point.Name == name ? point : throw new CommandException($"{file.Name} is another backup than its name says.");
+    }
+
+    private async Task<FileStream> WaitForLockAsync(TimeSpan patience, CancellationToken cancellationToken)
+    {
+        var file = FileOf(".kv-lock", "");
+        for (var watch = Stopwatch.StartNew(); ; await Task.Delay(Poll, cancellationToken))
+        {
+            try
+            {
+                return new FileStream(file, FileMode.OpenOrCreate, FileAccess.Write, FileShare.None, 0, FileOptions.DeleteOnClose);
+            }
+            catch (IOException) when (File.Exists(file) || watch.Elapsed < Poll)
+            {
+                if (watch.Elapsed >= patience) throw new CommandException($"Another 'kv backup' is writing to {Path}.");
+            }
+        }
+    }
+}
