@@ -35,6 +35,7 @@ internal sealed class SimArguments
         Description = "All clients run transactions that append to lists. Their history is checked for strict serializability.",
     };
     private readonly Option<bool> _raises = new("--raises") { Description = "All buckets begin with a small n, which rises." };
+    private readonly Option<bool> _backups = new("--backups") { Description = "Only transactions, while backups and increments are taken." };
     private readonly Option<bool?> _changes = new("--changes")
     {
         Description = "Every run has mirrors that follow change feeds; with 'false', none has. Otherwise half of the runs have some.",
@@ -81,6 +82,7 @@ internal sealed class SimArguments
         {
             _seed, _runs, _minutes, _faults, _fixedRing, _linearizable, _changes, _scenario, _nodes, _clients, _operations, _injections,
             _planted, _trace, _hashes, _shrink, _shrinkMinutes, _jobs, _replication, _defaults, _wrongClock, _transactions, _raises,
+            _backups,
         };
     }
 
@@ -119,6 +121,7 @@ internal sealed class SimArguments
                 Linearizable = parsed.GetValue(_linearizable),
                 Transactions = parsed.GetValue(_transactions),
                 Raises = parsed.GetValue(_raises),
+                Backups = parsed.GetValue(_backups),
                 Changes = parsed.GetValue(_changes),
                 Defaults = parsed.GetValue(_defaults),
                 Scenario = parsed.GetValue(_scenario) ?? (ShapesRandomRun(parsed) ? null : DirectedScenario.Finding(planted)?.Name),
@@ -147,7 +150,7 @@ internal sealed class SimArguments
 
     private bool ShapesRandomRun(ParseResult parsed) =>
         new Option[] { _faults, _fixedRing, _linearizable, _changes, _defaults, _nodes, _clients, _operations, _injections, _shrink }
-            .Concat([_wrongClock, _transactions, _raises]).Any(option => parsed.GetResult(option) is { Implicit: false });
+            .Concat([_wrongClock, _transactions, _raises, _backups]).Any(option => parsed.GetResult(option) is { Implicit: false });
 
     private List<string> ErrorsTogether(ParseResult parsed)
     {
@@ -171,9 +174,9 @@ internal sealed class SimArguments
         if (parsed.GetValue(_transactions)
             && new Option[] { _replication, _linearizable, _changes }.Any(option => parsed.GetResult(option) is { Implicit: false }))
             errors.Add("--transactions has its own clients: leave out --replication, --linearizable and --changes.");
-        if (parsed.GetValue(_raises)
+        if (Array.Find([_raises, _backups], option => parsed.GetValue(option)) is { } own
             && new Option[] { _replication, _linearizable, _transactions }.Any(option => parsed.GetResult(option) is { Implicit: false }))
-            errors.Add("--raises has its own clients: leave out --replication, --linearizable and --transactions.");
+            errors.Add($"{own.Name} has its own clients: leave out --replication, --linearizable and --transactions.");
         if (seed > ulong.MaxValue - (ulong)(runs - 1)) errors.Add("--seed and --runs go beyond the last seed.");
         return errors;
     }

@@ -98,6 +98,11 @@ internal sealed class History(SimulationPlan plan)
 
     public List<Raises.MissedWrite> MissedWrites { get; } = [];
 
+    /// <summary>Each with the buckets of <see cref="KeptKeys"/> that it follows to its end.</summary>
+    public List<(Backups.RestoredState State, string[] Buckets)> RestorePoints { get; } = [];
+
+    public List<Backups.KeptKey> KeptKeys { get; } = [];
+
     /// <summary>The readers of change feeds.</summary>
     public List<Mirror> Mirrors { get; } = [];
 

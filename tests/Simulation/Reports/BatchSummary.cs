@@ -36,6 +36,8 @@ internal sealed record BatchSummary
 
     public int Raises { get; init; }
 
+    public int RestorePoints { get; init; }
+
     public long Handovers { get; init; }
 
     public long Returns { get; init; }
@@ -67,6 +69,7 @@ internal sealed record BatchSummary
             LinearizableRuns = LinearizableRuns + Math.Sign(result.LinearizableCalls),
             Commits = Commits + result.Commits,
             Raises = Raises + result.Raises,
+            RestorePoints = RestorePoints + result.RestorePoints,
             RunsWithCommits = RunsWithCommits + Math.Sign(result.Commits),
             Handovers = Handovers + result.Handovers,
             Returns = Returns + result.Returns,

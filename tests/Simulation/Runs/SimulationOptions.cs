@@ -23,6 +23,9 @@ internal sealed record SimulationOptions
     /// <summary>True if all buckets begin with a small N, which rises during the faults.</summary>
     public bool Raises { get; init; }
 
+    /// <summary>True if all clients run transactions, while backups are taken.</summary>
+    public bool Backups { get; init; }
+
     /// <summary>Whether mirrors follow change feeds. Null: the seed decides, unless <see cref="Linearizable"/> is given.</summary>
     public bool? Changes { get; init; }
 

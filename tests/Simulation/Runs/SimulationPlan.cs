@@ -175,10 +175,11 @@ internal sealed record SimulationPlan
         if (!plan.Faults.Overlaps([StaleRing.FaultName, ChangedRing.FaultName]))
             plan = plan with { NodeOptions = nodeOptions with { Handoff = nodeOptions.Handoff with { SweepInterval = TimeSpan.FromHours(1) } } };
         plan = options.Raises ? WithRaises(plan, options)
+            : options.Backups ? WithBackups(plan, options)
             : options.Transactions ? OnlyLinearizable(plan, options) with { HasTransactions = true, RegisterClients = 0 }
             : options.Linearizable == true ? OnlyLinearizable(plan, options)
             : AddRegisterClients(ChooseForgetting(plan), options);
-        if (options.Defaults ?? Randomness.Stream(options.Seed, "defaults").Chance(options.Raises ? 0.02 : 0.125))
+        if (options.Defaults ?? Randomness.Stream(options.Seed, "defaults").Chance(options.Raises || options.Backups ? 0.02 : 0.125))
             plan = WithDefaults(plan);
         // Nodes that may join are there only where the ring changes.
         return !plan.Faults.Contains(ChangedRing.FaultName)
@@ -210,7 +211,8 @@ internal sealed record SimulationPlan
     {
         var random = Randomness.Stream(plan.Seed, "first n");
         var needsTwo = plan.VictimStaysDead || plan.Faults.Overlaps(FaultCatalog.Destructive) || plan.Faults.Contains(StaleRing.FaultName);
-        var (hasTransactions, node) = (random.Chance(0.3), plan.NodeOptions with { Ring = plan.NodeOptions.Ring with { KeyRanges = 8 } });
+        var (hasTransactions, node) = (random.Chance(0.3) || options.Backups, plan.NodeOptions);
+        node = node with { Ring = node.Ring with { KeyRanges = 8 } };
         return plan with
         {
             NodeOptions = node,
@@ -224,6 +226,22 @@ internal sealed record SimulationPlan
             Clients = Chosen(options.Clients, 3),
             RegisterClients = hasTransactions ? 0 : Chosen(options.Clients, 3),
             HasTransactions = hasTransactions,
+        };
+    }
+
+    /// <summary>These runs have a plain bucket too, which needs its syncs and close clocks. Some have little room for the history.</summary>
+    private static SimulationPlan WithBackups(SimulationPlan plan, SimulationOptions options)
+    {
+        var (only, isTight) = (OnlyLinearizable(plan, options), Randomness.Stream(plan.Seed, "history").Chance(0.2));
+        var changes = isTight ? plan.NodeOptions.Changes with { MaxBackupBytes = 4_096 } : plan.NodeOptions.Changes;
+        return only with
+        {
+            HasTransactions = true,
+            RegisterClients = 0,
+            NodeOptions = only.NodeOptions with { Reaping = plan.NodeOptions.Reaping, Changes = changes },
+            MaxClockOffset = plan.MaxClockOffset,
+            HasOwnClocks = plan.HasOwnClocks,
+            Store = plan.Store,
         };
     }
 

@@ -37,6 +37,9 @@ internal sealed record SimulationResult
     /// <summary>The raises of N that began and ended during the faults.</summary>
     public int Raises { get; init; }
 
+    /// <summary>The backups and increments that were complete before the faults ended.</summary>
+    public int RestorePoints { get; init; }
+
     /// <summary>How often a sick node gave up its roles before the faults ended.</summary>
     public int Handovers { get; init; }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using OrleansKv.Simulation.Backups;
 using OrleansKv.Simulation.Catalog;
 using OrleansKv.Simulation.Changes;
 using OrleansKv.Simulation.Checks;
@@ -41,6 +42,7 @@ internal sealed class SimulationRun
     private readonly CatalogWorkload? _catalog;
     private readonly TransactionWorkload? _transactions;
     private readonly RaiseWorkload? _raises;
+    private readonly BackupWorkload? _backups;
     private readonly List<Task> _tasks = [];
     private ImmutableArray<SimulatedClient> _clients;
 
@@ -53,10 +55,12 @@ internal sealed class SimulationRun
         _deletions = new DeletionWorkload(_world);
         _conditions = new Conditions(_world);
         if (options.Raises) _raises = new RaiseWorkload(_world);
+        if (options.Backups) _backups = new BackupWorkload(_world);
         if (_world.Plan.HasTransactions) _transactions = new TransactionWorkload(_world);
         else if (options.Changes ?? (options.Linearizable is null && Randomness.Stream(options.Seed, "feeds").Chance(0.5)))
             _mirrors = new MirrorWorkload(_world);
-        if (options is { Linearizable: null, Scenario: null, Transactions: false, Raises: false }) _catalog = new CatalogWorkload(_world);
+        if (options is { Linearizable: null, Scenario: null, Transactions: false, Raises: false, Backups: false })
+            _catalog = new CatalogWorkload(_world);
         _catalog?.Configure();
     }
 
@@ -115,6 +119,7 @@ internal sealed class SimulationRun
         Await(_deletions.CreateAsync, BootLimit, "the buckets for deletions are made");
         if (_mirrors is not null) Await(_mirrors.CreateAsync, BootLimit, "the feeds are switched on");
         if (_raises is not null) Await(_raises.CreateAsync, BootLimit, "the buckets for raises are made");
+        if (_backups is not null) Await(_backups.CreateAsync, BootLimit, "the buckets for backups are made");
         RunSafetyPhase();
         RunLivenessPhase();
         RecordBeliefs();
@@ -161,6 +166,7 @@ internal sealed class SimulationRun
         if (_catalog is not null) _tasks.Add(_world.Outside.Run(_catalog.RunAsync));
         if (_transactions is not null) _tasks.Add(_world.Outside.Run(_transactions.RunAsync));
         if (_raises is not null) _tasks.Add(_world.Outside.Run(_raises.RunAsync));
+        if (_backups is not null) _tasks.Add(_world.Outside.Run(_backups.RunAsync));
         _world.Loop.RunUntil(() => _world.IsSafetyOver, TimeSpan.MaxValue);
     }
 
@@ -186,6 +192,7 @@ internal sealed class SimulationRun
         Await(_world.SettleRingAsync, LivenessLimit, "every change of the ring comes to its end");
         if (_raises is not null) Await(_raises.StopAsync, LivenessLimit, "the clients of raised buckets come to their end");
         if (_transactions is not null) Await(_transactions.FinishAsync, LivenessLimit, "a transaction commits on every key");
+        if (_backups is not null) Await(_backups.FinishAsync, LivenessLimit, "a backup and an increment succeed");
         Await(_registers.ReadAllAsync, LivenessLimit, "every linearizable key can be read");
         if (!_clients.IsEmpty) Await(() => new FinalReads(_world, _clients).RunAsync(), LivenessLimit, "every key can be read and written");
         Await(() => new FinalData(_world).RunAsync(), LivenessLimit, "every value that merges by itself can be read");
@@ -231,6 +238,7 @@ internal sealed class SimulationRun
         Handovers = _conditions.Handovers.Count(static handover => !handover.Condition.IsDrained),
         Returns = _conditions.Returns,
         Raises = _raises?.EndedEarly ?? 0,
+        RestorePoints = _backups?.Points ?? 0,
         Faults = _world.History.Faults.GroupBy(static fault => fault.Kind)
             .ToImmutableSortedDictionary(static kind => kind.Key, static kind => kind.Count(), StringComparer.Ordinal),
         Checks = CheckCatalog.All.Length - SwitchedOff.Reasons.Count,

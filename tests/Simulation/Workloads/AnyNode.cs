@@ -17,10 +17,13 @@ internal sealed class AnyNode(SimulatedWorld world, Random random)
     }
 
     /// <summary>Calls any node, and waits until the call has ended or the node has died. Null without an answer.</summary>
-    public async Task<T?> CallAsync<T>(Func<SimulatedNode, ValueTask<T>> call) where T : class
+    public Task<T?> CallAsync<T>(Func<SimulatedNode, ValueTask<T>> call) where T : class =>
+        world.Nodes.Where(static node => node.IsUp).ToList() is [_, ..] up ? CallAsync(world, random.Pick(up), call) : Task.FromResult<T?>(null);
+
+    /// <summary>The same for a given node.</summary>
+    public static async Task<T?> CallAsync<T>(SimulatedWorld world, SimulatedNode node, Func<SimulatedNode, ValueTask<T>> call) where T : class
     {
-        if (world.Nodes.Where(static node => node.IsUp).ToList() is not { Count: > 0 } up) return null;
-        var node = random.Pick(up);
+        if (!node.IsUp) return null;
         var process = node.Process!;
         var answer = process.Run(async () => node.IsUp ? await call(node) : null);
         while (!answer.IsCompleted && !process.IsDead) await Task.WhenAny(answer, world.DelayAsync(Retry));
