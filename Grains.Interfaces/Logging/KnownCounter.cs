@@ -7,7 +7,8 @@ namespace OrleansKv.Telemetry;
 /// </summary>
 internal sealed class KnownCounter
 {
-    private readonly (string Value, KeyValuePair<string, object?>[] Tags)[] _series;
+    private readonly string[] _values;
+    private readonly KeyValuePair<string, object?>[][] _tags;
     private readonly long[] _counts;
 
     /// <param name="meter">Whose instrument it is.</param>
@@ -18,15 +19,17 @@ internal sealed class KnownCounter
     /// <param name="values">All values of the tag.</param>
     public KnownCounter(Meter meter, string name, string unit, string description, string? tag = null, params string[] values)
     {
-        _series = tag is null ? [("", [])] : [.. values.Select(value => (value, new[] { new KeyValuePair<string, object?>(tag, value) }))];
-        _counts = new long[_series.Length];
+        _values = tag is null ? [""] : values;
+        _tags = tag is null ? [[]] : [.. values.Select(value => new[] { new KeyValuePair<string, object?>(tag, value) })];
+        _counts = new long[_values.Length];
         meter.CreateObservableCounter(name, Measure, unit, description);
     }
 
     /// <summary>Counts events.</summary>
     /// <param name="count">How many.</param>
     /// <param name="value">The tag's value, one of those that were named.</param>
-    public void Add(long count, string value = "") => Interlocked.Add(ref _counts[Array.FindIndex(_series, series => series.Value == value)], count);
+    public void Add(long count, string value = "") => Interlocked.Add(ref _counts[Array.IndexOf(_values, value)], count);
 
-    private IEnumerable<Measurement<long>> Measure() => _series.Select((series, i) => new Measurement<long>(Volatile.Read(ref _counts[i]), series.Tags));
+    private IEnumerable<Measurement<long>> Measure() =>
+        _tags.Select((tags, i) => new Measurement<long>(Volatile.Read(ref _counts[i]), tags));
 }

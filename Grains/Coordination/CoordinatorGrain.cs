@@ -180,7 +180,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         var (error, known) = await _reader.ReadAsync(target with { Deadline = deadline });
         var set = error is null ? VersionSets.Sync(written.Set!, known!) : written.Set!;
         // Another write may have replaced the version already.
-        return set.Siblings.Any(sibling => sibling.Dot == written.Dot) ? set : written.Set!;
+        return set.Find(written.Dot) is not null ? set : written.Set!;
     }
 
     /// <summary>
@@ -196,8 +196,8 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     private PutResult Written(ObjectKey key, CausalContext context, VersionSet set, Dot dot)
     {
         var next = set.Siblings.Length == 1 && set.Siblings[0].Dot == dot
-            ? ContextPruning.LimitDots(set.Context, [dot], _writer.Versioning.MaxSingleDots)
-            : context.ReplyContext(dot, set.Siblings.First(sibling => sibling.Dot == dot).Written, _writer.Versioning);
+            ? ContextPruning.LimitDots(set.Context, dot, _writer.Versioning.MaxSingleDots)
+            : context.ReplyContext(dot, set.Find(dot)!.Written, _writer.Versioning);
         var tag = VersionSetTag.Of(set, dot, _peers.Time.GetUtcNow());
         return new PutResult(null, _tokens.Encode(key, next, set.Siblings), tag) { RingVersion = RingVersion };
     }

@@ -94,7 +94,7 @@ internal sealed class ReplicaReference(int range, string node, Peers peers)
 
     /// <summary>A minter's reply, without the value that its caller has.</summary>
     public static MintDone Shorten(WriteReply reply, ValueContent sent, bool isEarly) =>
-        ReferenceEquals(reply.Set?.Siblings.FirstOrDefault(version => version.Dot == reply.Dot)?.Content, sent)
+        ReferenceEquals(reply.Set?.Find(reply.Dot)?.Content, sent)
             ? new MintDone(WithContent(reply, RegisterRecords.Nothing), LacksValue: true, isEarly)
             : new MintDone(reply, LacksValue: false, isEarly);
 
@@ -107,9 +107,8 @@ internal sealed class ReplicaReference(int range, string node, Peers peers)
 
     private static WriteReply WithContent(WriteReply reply, ValueContent content)
     {
-        var siblings = reply.Set!.Siblings;
-        var minted = siblings.First(version => version.Dot == reply.Dot);
-        return reply with { Set = reply.Set with { Siblings = siblings.Replace(minted, minted with { Content = content }) } };
+        var (set, minted) = (reply.Set!, reply.Set!.Find(reply.Dot)!);
+        return reply with { Set = set with { Siblings = set.Siblings.Replace(minted, minted with { Content = content }) } };
     }
 
     /// <summary>The reply is unwrapped where it arrives. An await here would cost each call another task.</summary>

@@ -59,7 +59,7 @@ internal sealed class ReadAnswers(int homes, ConflictPolicy conflict)
         {
             if (sibling.Content.IsTombstone || FindWhole(sibling.Dot) is not null) continue;
             for (var i = 0; i < leftOut.Length; i++)
-                if (_answers[i].IsDigest && !leftOut[i] && Find(_answers[i].Set!, sibling.Dot) is not null) return i;
+                if (_answers[i].IsDigest && !leftOut[i] && _answers[i].Set!.Find(sibling.Dot) is not null) return i;
         }
         return -1;
     }
@@ -67,9 +67,7 @@ internal sealed class ReadAnswers(int homes, ConflictPolicy conflict)
     private VersionedValue? FindWhole(Dot dot)
     {
         foreach (var (set, isDigest) in _answers)
-            if (set is not null && !isDigest && Find(set, dot) is { } version) return version;
+            if (set is not null && !isDigest && set.Find(dot) is { } version) return version;
         return null;
     }
-
-    private static VersionedValue? Find(VersionSet set, Dot dot) => set.Siblings.FirstOrDefault(sibling => sibling.Dot == dot);
 }

@@ -76,7 +76,7 @@ public static class CausalContexts
     public static CausalContext ReplyContext(this CausalContext clientContext, Dot dot, HybridTimestamp written, VersioningOptions options)
     {
         var context = clientContext.With(dot, written);
-        return ContextPruning.LimitDots(context, [dot], options.MaxSingleDots - 1);
+        return ContextPruning.LimitDots(context, dot, options.MaxSingleDots - 1);
     }
 
     internal static HybridTimestamp Later(HybridTimestamp left, HybridTimestamp right) => left.Value >= right.Value ? left : right;

@@ -52,6 +52,10 @@ internal static class ContextPruning
         return context with { Dots = [.. context.Dots.Where(kept.Contains).Concat(others).Order()] };
     }
 
+    /// <summary>The same for one kept dot. Most contexts are within the limit, and need no collection of it.</summary>
+    internal static CausalContext LimitDots(CausalContext context, Dot kept, int maxDots) =>
+        context.Dots.Length <= maxDots ? context : LimitDots(context, [kept], maxDots);
+
     /// <summary>Drops the entries beyond the limit, oldest first, those that cover a sibling last.</summary>
     private static CausalContext LimitVector(CausalContext context, ImmutableArray<VersionedValue> siblings, int maxEntries)
     {

@@ -16,8 +16,20 @@ public static class LiveValues
     public static ImmutableArray<VersionedValue> Live(this VersionSet set, DateTimeOffset now)
     {
         foreach (var sibling in set.Siblings)
-            if (!sibling.Content.IsLive(now)) return [.. set.Siblings.Where(each => each.Content.IsLive(now))];
+            if (!sibling.Content.IsLive(now)) return Filtered(set, now);
         return set.Siblings;
+
+        // Apart, so that the usual case makes no closure.
+        static ImmutableArray<VersionedValue> Filtered(VersionSet set, DateTimeOffset now) =>
+            set.Siblings.RemoveAll(each => !each.Content.IsLive(now));
+    }
+
+    /// <summary>The sibling with a dot; null for none.</summary>
+    internal static VersionedValue? Find(this VersionSet set, Dot dot)
+    {
+        foreach (var sibling in set.Siblings)
+            if (sibling.Dot == dot) return sibling;
+        return null;
     }
 
     /// <summary>Whether a join has dropped a live value of one of its sides.</summary>

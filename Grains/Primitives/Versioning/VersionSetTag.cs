@@ -45,9 +45,10 @@ public static class VersionSetTag
     /// replaces what the client has not seen.
     /// </summary>
     public static string? Of(VersionSet set, Dot seen, DateTimeOffset now) =>
-        set.Siblings is [var only] && only.Dot == seen
-            ? Of(set, now)
-            : Of(set with { Siblings = [.. set.Siblings.Where(sibling => sibling.Dot == seen || !sibling.Content.IsLive(now))] }, now);
+        set.Siblings is [var only] && only.Dot == seen ? Of(set, now) : Of(WithoutUnseen(set, seen, now), now);
+
+    private static VersionSet WithoutUnseen(VersionSet set, Dot seen, DateTimeOffset now) =>
+        set with { Siblings = [.. set.Siblings.Where(sibling => sibling.Dot == seen || !sibling.Content.IsLive(now))] };
 
     private static int WriteDots(VersionSet set, DateTimeOffset now, Span<byte> buffer)
     {
