@@ -27,6 +27,7 @@ internal sealed class GroupCommit<TWrite>(
     private bool _isClosed;
     private Exception? _failure;
     private volatile Func<List<TWrite>, ValueTask> _write = write;
+    private Func<ValueTask>? _commit;
 
     /// <summary>Why the store takes no more writes; null while it does.</summary>
     internal Exception? Failure => Volatile.Read(ref _failure);
@@ -57,7 +58,7 @@ internal sealed class GroupCommit<TWrite>(
             _queuedBytes += append.Length;
         }
 
-        if (begins) _ = run(CommitAsync).AsTask();
+        if (begins) BeginBatch();
         return append.Done;
     }
 
@@ -107,6 +108,8 @@ internal sealed class GroupCommit<TWrite>(
             : null;
     }
 
+    private void BeginBatch() => _ = run(_commit ??= CommitAsync).AsTask();
+
     /// <summary>Takes what waits by now, writes it, tells those who wait for it, and has the next batch begin.</summary>
     private async ValueTask CommitAsync()
     {
@@ -134,7 +137,7 @@ internal sealed class GroupCommit<TWrite>(
         // Only now may another batch begin: replicas rely on it that writes complete in the order in which they came.
         bool goesOn;
         lock (_lock) goesOn = _isRunning = _queue.Count > 0;
-        if (goesOn) _ = run(CommitAsync).AsTask();
+        if (goesOn) BeginBatch();
     }
 
     /// <summary>Each who waits throws one of its own: an exception takes along the way that it went.</summary>

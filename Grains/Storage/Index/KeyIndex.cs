@@ -63,10 +63,9 @@ internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
     /// <exception cref="StoreUnavailableException">The index is damaged.</exception>
     public ValueTask<T> RunAsync<T>(Func<T> work) => engine.RunAsync(() =>
     {
-        T result = default!;
-        Guard(() => result = work());
+        var result = Guard(work);
         ThrowIfDamaged();
-        return result;
+        return result!;
     });
 
     public async ValueTask RunAsync(Action work) => await RunAsync(() =>
@@ -96,13 +95,16 @@ internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
         .Select(async some => await RunAsync(() => Array.ForEach(some, each => this[each.Range].Find(each.Key)))));
 
     /// <summary>Changes rows, on a thread that may block. It does not throw for damage: the rebuild will bring the change.</summary>
-    public void Change(Action change)
+    public void Change(Action change) => Change(change, static change => change());
+
+    /// <summary>The same without a closure, for each batch of the log.</summary>
+    public void Change<TState>(TState state, Action<TState> change)
     {
         lock (Writer)
         {
             try
             {
-                if (Damage is null) change();
+                if (Damage is null) change(state);
             }
             catch (Exception exception) when (exception is not ObjectDisposedException)
             {
@@ -126,7 +128,7 @@ internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
     /// <exception cref="StoreUnavailableException">The index is damaged.</exception>
     public void MakeRoom()
     {
-        if (Rows.UnwrittenBytes > MaxBuffers * bufferBytes) Guard(() => Spill());
+        if (Rows.UnwrittenBytes > MaxBuffers * bufferBytes) Guard(Spill);
         ThrowIfDamaged();
     }
 
@@ -181,16 +183,18 @@ internal sealed class KeyIndex(IOrderedIndex engine, long bufferBytes)
         if (Damage is { } damage) throw new StoreUnavailableException($"The index is being rebuilt: {damage.Message}", damage);
     }
 
-    private void Guard(Action work)
+    private T? Guard<T>(Func<T> work)
     {
         try
         {
-            if (Damage is null) work();
+            if (Damage is null) return work();
         }
         catch (IOException exception) when (exception is not (StoreFullException or StoreUnavailableException))
         {
             Interlocked.CompareExchange(ref _damage, exception, null);
         }
+
+        return default;
     }
 
     private LogPosition Spill()

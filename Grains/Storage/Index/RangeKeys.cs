@@ -40,7 +40,12 @@ internal sealed partial class RangeKeys(KeyIndex index, int range)
         get
         {
             lock (_lock)
-                return [.. _buckets.Values.Where(static each => each.Totals != default).Select(static each => (each.Name, each.Totals))];
+            {
+                var held = new List<(string, BucketTotals)>(_buckets.Count);
+                foreach (var (name, bucket) in _buckets)
+                    if (bucket.Totals != default) held.Add((name, bucket.Totals));
+                return held;
+            }
         }
     }
 

@@ -344,19 +344,27 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
     }
 
     /// <summary>Makes a batch that is in the log visible to reads.</summary>
-    private void Apply(KeyIndex index, IReadOnlyList<PendingRecord> batch) => index.Change(() =>
+    private void Apply(KeyIndex index, IReadOnlyList<PendingRecord> batch) => index.Change((_log, index, batch), static state =>
     {
+        var (log, index, batch) = state;
         // Each start begins a segment, so one that the index has not reached has no earlier record of a key.
-        if (_log.Newest is { } newest && newest.Number != index.Position.Segment) index.Position = LogPosition.StartOf(newest);
-        foreach (var append in batch) append.Apply();
+        if (log.Newest is { } newest && newest.Number != index.Position.Segment) index.Position = LogPosition.StartOf(newest);
+        for (var i = 0; i < batch.Count; i++) batch[i].Apply();
     });
+
+    /// <summary>A method of its own, so that a batch without copies makes no closure.</summary>
+    private static IReadOnlyList<PendingRecord> CopiesFirst(KeyIndex index, IReadOnlyList<PendingRecord> batch)
+    {
+        index.Change(() => batch = SegmentLog.CopiesFirst(batch));
+        return batch;
+    }
 
     private async ValueTask WriteAsync(IReadOnlyList<PendingRecord> batch)
     {
         try
         {
             var index = _recovered.Index;
-            if (batch.Any(static append => append.IsCopy)) index.Change(() => batch = SegmentLog.CopiesFirst(batch));
+            if (batch.Any(static append => append.IsCopy)) batch = CopiesFirst(index, batch);
             if (batch.Any(static append => append.Length > 0)) index.MakeRoom();
             await _log.WriteAsync(batch);
             await _directory.CheckFilesAsync(all: false);

@@ -137,16 +137,37 @@ internal sealed class SegmentLog(
             return;
         }
 
-        var controls = pending?.Encode() ?? [];
-        if (seals || _newest is null || _newest.IsSealed || checked(length + LengthOf(controls)) > _newest.Capacity - _newest.End)
+        var records = pending is null ? batch : [.. pending.Encode(), .. batch];
+        if (seals || _newest is null || _newest.IsSealed || LengthOf(records) > _newest.Capacity - _newest.End)
         {
             // A new segment begins with all that the log has to know, so that no older one is needed for it.
             pending = epochs.TakePending(all: true)!;
             await RotateAsync(pending.Encode(), length);
-            controls = [];
+            records = batch;
         }
 
-        await WriteAsync(_newest!, controls.Count == 0 ? batch : [.. controls, .. batch]);
+        var (segment, bytes) = (_newest!, LengthOf(records));
+        if (bytes > 0)
+        {
+            var buffers = Place(records, segment.Number, segment.End, allBeforeIsDurable: !_hasUnsynced);
+            try
+            {
+                if (_preparation is not null) await _preparation.ClearAsync(segment.End + bytes);
+                await segment.File.WriteAsync(buffers, segment.End);
+            }
+            catch (StoreFullException)
+            {
+                await SealFullAsync(segment);
+                throw;
+            }
+
+            segment.End += bytes;
+            _preparation?.Continue();
+            _writtenBytes += bytes;
+            _hasUnsynced = true;
+            if (IsSyncDue(records)) await SyncAsync(segment);
+        }
+
         if (pending is not null) epochs.Confirm(pending);
     }
 
@@ -163,7 +184,12 @@ internal sealed class SegmentLog(
         foreach (var segment in _segments.Values) await segment.File.DisposeAsync();
     }
 
-    private static int LengthOf(IReadOnlyList<PendingRecord> records) => records.Sum(static record => record.Length);
+    private static int LengthOf(IReadOnlyList<PendingRecord> records)
+    {
+        var length = 0;
+        for (var i = 0; i < records.Count; i++) length = checked(length + records[i].Length);
+        return length;
+    }
 
     /// <summary>
     /// A copy must not come after a later record of its key: copies stand ahead of what else their batch brings, and without those whose keys earlier
@@ -174,33 +200,20 @@ internal sealed class SegmentLog(
             ? [.. records.Where(static record => record.IsCopy && record.IsOfNewest()), .. records.Where(static record => !record.IsCopy)]
             : records;
 
-    private async ValueTask WriteAsync(Segment segment, IReadOnlyList<PendingRecord> records)
+    /// <summary>
+    /// Part of a batch may be in the file. The next segment's header says where this one's data ended, so that it is never read.
+    /// Until there is one the length stays: a last segment that is shorter than it was made would have lost something.
+    /// </summary>
+    private async ValueTask SealFullAsync(Segment segment)
     {
-        var length = LengthOf(records);
-        if (length == 0) return;
-        var buffers = Place(records, segment.Number, segment.End, allBeforeIsDurable: !_hasUnsynced);
-        try
-        {
-            if (_preparation is not null) await _preparation.ClearAsync(segment.End + length);
-            await segment.File.WriteAsync(buffers, segment.End);
-        }
-        catch (StoreFullException)
-        {
-            // Part of the batch may be in the file. The next segment's header says where this one's data ended, so that it is never read.
-            // Until there is one the length stays: a last segment that is shorter than it was made would have lost something.
-            segment.IsSealed = true;
-            if (_preparation is not null) await _preparation.DoneAsync();
-            await NotFullAsync(segment.File.ClearAsync(segment.End));
-            throw;
-        }
-
-        segment.End += length;
-        _preparation?.Continue();
-        _writtenBytes += length;
-        _hasUnsynced = true;
-        var isDue = options.Fsync != FsyncPolicy.Never && time.GetElapsedTime(_lastSync) >= options.Fsync.LeastInterval;
-        if (isDue || records.Any(static record => record.MustSync)) await SyncAsync(segment);
+        segment.IsSealed = true;
+        if (_preparation is not null) await _preparation.DoneAsync();
+        await NotFullAsync(segment.File.ClearAsync(segment.End));
     }
+
+    private bool IsSyncDue(IReadOnlyList<PendingRecord> records) =>
+        (options.Fsync != FsyncPolicy.Never && time.GetElapsedTime(_lastSync) >= options.Fsync.LeastInterval)
+        || records.Any(static record => record.MustSync);
 
     /// <summary>
     /// Completes the records' frames. The first one says whether all before it is durable: recovery takes damage before such a
@@ -208,11 +221,11 @@ internal sealed class SegmentLog(
     /// </summary>
     private List<ReadOnlyMemory<byte>> Place(IReadOnlyList<PendingRecord> records, int segment, int offset, bool allBeforeIsDurable)
     {
-        var buffers = new List<ReadOnlyMemory<byte>>(records.Count + 1);
-        foreach (var record in records)
+        var buffers = new List<ReadOnlyMemory<byte>>(records.Count);
+        for (var i = 0; i < records.Count; i++)
         {
-            record.Place(StoreId, segment, offset, allBeforeIsDurable && buffers.Count == 0, buffers);
-            offset += record.Length;
+            records[i].Place(StoreId, segment, offset, allBeforeIsDurable && buffers.Count == 0, buffers);
+            offset += records[i].Length;
         }
 
         return buffers;
@@ -220,7 +233,15 @@ internal sealed class SegmentLog(
 
     private async ValueTask SyncAsync(Segment segment)
     {
-        await NotFullAsync(segment.File.SyncAsync());
+        try
+        {
+            await segment.File.SyncAsync();
+        }
+        catch (StoreFullException exception)
+        {
+            throw NotFull(exception);
+        }
+
         _hasUnsynced = false;
         _lastSync = time.GetTimestamp();
     }
@@ -297,6 +318,8 @@ internal sealed class SegmentLog(
     }
 
     /// <summary>A full disk is an answer to a write. In any other place it leaves unknown what is durable.</summary>
+    private static IOException NotFull(StoreFullException exception) => new(exception.Message, exception);
+
     private static async ValueTask NotFullAsync(ValueTask call)
     {
         try
@@ -305,7 +328,7 @@ internal sealed class SegmentLog(
         }
         catch (StoreFullException exception)
         {
-            throw new IOException(exception.Message, exception);
+            throw NotFull(exception);
         }
     }
 }
