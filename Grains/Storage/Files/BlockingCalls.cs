@@ -20,6 +20,16 @@ internal static class BlockingCalls
 
     internal static Task<T> RunAsync<T>(Func<T> call) => DiskThread.IsCurrent ? Task.FromResult(Translated(call)) : RunAsideAsync(call);
 
+    /// <summary>For the calls of each batch: on a <see cref="DiskThread"/> it allocates nothing.</summary>
+    internal static Task RunAsync<TState>(TState state, Action<TState> call)
+    {
+        if (!DiskThread.IsCurrent) return RunAsync(Bound(state, call));
+        Translated((state, call), static each => { each.call(each.state); return true; });
+        return Task.CompletedTask;
+
+        static Action Bound(TState state, Action<TState> call) => () => call(state);
+    }
+
     /// <summary>Runs a call on a thread that serves neither requests nor batches.</summary>
     internal static Task<T> RunAsideAsync<T>(Func<T> call)
     {
@@ -43,11 +53,13 @@ internal static class BlockingCalls
     internal static Task RunInPoolAsync(Func<ValueTask> work) => Task.Run(() => work().AsTask());
 
     /// <summary>Makes a call on this thread. Its failure is an I/O exception, of its own type for a full disk.</summary>
-    internal static T Translated<T>(Func<T> call)
+    internal static T Translated<T>(Func<T> call) => Translated(call, static call => call());
+
+    private static T Translated<TState, T>(TState state, Func<TState, T> call)
     {
         try
         {
-            return call();
+            return call(state);
         }
         catch (IOException exception) when (IsFull(exception))
         {

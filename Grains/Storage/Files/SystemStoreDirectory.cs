@@ -115,7 +115,8 @@ public sealed class SystemStoreDirectory : IStoreDirectory
     async ValueTask<(long Total, long Free)?> IStoreDirectory.GetSpaceAsync() =>
         await BlockingCalls.RunAsync(() => IndexDirectory.SpaceOf(_path));
 
-    async ValueTask IStoreDirectory.CheckFilesAsync(bool all) => await BlockingCalls.RunAsync(() => _held?.Check(all));
+    async ValueTask IStoreDirectory.CheckFilesAsync(bool all) =>
+        await BlockingCalls.RunAsync((Held: _held, All: all), static check => check.Held?.Check(check.All));
 
     /// <summary>A file that exists keeps its mode: a change of the lock's would make the store take itself for a copy.</summary>
     private static FileStream OpenPrivate(string path, FileShare share)
@@ -191,7 +192,10 @@ internal sealed class SystemStoreFile(SafeFileHandle handle, SafeFileHandle? wri
     async ValueTask<int> IStoreFile.ReadUncachedAsync(Memory<byte> buffer, long offset) =>
         await BlockingCalls.RunAsync(() => DirectReads.TryRead(handle, buffer.Span, offset)) ?? await ReadAsync(buffer, offset);
 
-    public async ValueTask WriteAsync(IReadOnlyList<ReadOnlyMemory<byte>> buffers, long offset) => await BlockingCalls.RunAsync(() =>
+    public async ValueTask WriteAsync(IReadOnlyList<ReadOnlyMemory<byte>> buffers, long offset) =>
+        await BlockingCalls.RunAsync((File: this, buffers, offset), static write => write.File.WriteMarked(write.buffers, write.offset));
+
+    private void WriteMarked(IReadOnlyList<ReadOnlyMemory<byte>> buffers, long offset)
     {
         CheckMark();
         _markOffset = null;
@@ -199,7 +203,7 @@ internal sealed class SystemStoreFile(SafeFileHandle handle, SafeFileHandle? wri
         if (buffers is not [var first, ..] || first.Length < _mark.Length) return;
         first[.._mark.Length].CopyTo(_mark);
         _markOffset = offset;
-    });
+    }
 
     /// <summary>A copy over the file keeps its inode. A restart would stop at the copy's end, and miss what is appended later.</summary>
     private void CheckMark()
@@ -212,8 +216,13 @@ internal sealed class SystemStoreFile(SafeFileHandle handle, SafeFileHandle? wri
     /// <summary>Most batches are many small records: to copy them takes less than to pin each and have the system gather them.</summary>
     private void Write(IReadOnlyList<ReadOnlyMemory<byte>> buffers, long offset)
     {
-        var length = buffers.Sum(static buffer => (long)buffer.Length);
-        if (buffers.Count == 1 || length > GatheredBytes)
+        if (buffers is [var only])
+        {
+            RandomAccess.Write(handle, only.Span, offset);
+            return;
+        }
+
+        if (buffers.Sum(static buffer => (long)buffer.Length) > GatheredBytes)
         {
             RandomAccess.Write(handle, buffers, offset);
             return;
@@ -230,7 +239,7 @@ internal sealed class SystemStoreFile(SafeFileHandle handle, SafeFileHandle? wri
         RandomAccess.Write(handle, gathered.AsSpan(0, at), offset);
     }
 
-    public async ValueTask SyncAsync() => await BlockingCalls.RunAsync(() => DurableFiles.Sync(handle));
+    public async ValueTask SyncAsync() => await BlockingCalls.RunAsync(handle, static file => DurableFiles.Sync(file));
 
     /// <summary>
     /// Space that was only reserved counts as unwritten, and each sync of data there has to note in the file system that it no
