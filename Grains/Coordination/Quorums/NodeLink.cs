@@ -3,6 +3,7 @@ using OrleansKv.Membership;
 using OrleansKv.Redis;
 using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
+using Batch = System.Collections.Immutable.ImmutableArray<OrleansKv.Replicas.Envelope>.Builder;
 
 namespace OrleansKv.Coordination;
 
@@ -34,7 +35,7 @@ internal sealed class NodeLink(
     private readonly ILinkGrain?[] _lanes = new ILinkGrain?[Lanes];
     private long _lastId = firstId;
     private uint _batches;
-    private List<Envelope>? _open;
+    private Batch? _open;
     private long _openBytes;
     private bool _isWatching;
     private bool _isPinging;
@@ -65,6 +66,8 @@ internal sealed class NodeLink(
     public LinkSender Self => new(self, nodes.AddressOf(self)?.Generation ?? 0);
 
     private ILinkGrain Grain => field ??= grains.GetGrain<ILinkGrain>(node);
+
+    private Action<object?> Send => field ??= batch => _ = SendAsync((Batch)batch!);
 
     private TimeSpan Now => time.GetElapsedTime(0);
 
@@ -168,20 +171,19 @@ internal sealed class NodeLink(
     private void AddToBatch(long id, LinkMessage message)
     {
         var bytes = BytesPerMessage + message.Bytes();
-        List<Envelope>? begun = null;
+        Batch? begun = null;
         lock (_lock)
         {
-            if (_open is null || _openBytes + bytes > MaxBatchBytes) (_open, _openBytes) = (begun = [], 0);
+            // A batch of one message then needs no second array.
+            if (_open is null || _openBytes + bytes > MaxBatchBytes)
+                (_open, _openBytes) = (begun = ImmutableArray.CreateBuilder<Envelope>(1), 0);
             _openBytes += bytes;
             _open.Add(new Envelope(id, message));
         }
-        if (begun is not null) SendLater(begun);
+        if (begun is not null) work.RunAfter(Send, begun);
     }
 
-    /// <summary>A method of its own, so that a message which joins a batch makes no closure.</summary>
-    private void SendLater(List<Envelope> batch) => work.RunAfter(() => _ = SendAsync(batch));
-
-    private async Task SendAsync(List<Envelope> batch)
+    private async Task SendAsync(Batch batch)
     {
         lock (_lock)
         {
@@ -189,9 +191,10 @@ internal sealed class NodeLink(
         }
         try
         {
+            var messages = batch.DrainToImmutable();
             // Packing copies each value once more, which does not pay for a large one.
-            var packs = batch[0].Message.Bytes() <= MaxBatchBytes;
-            var (whole, grain) = (new LinkBatch(Self, [.. batch]), batch.Exists(NeedsOrder) ? Grain : NextLane());
+            var packs = messages[0].Message.Bytes() <= MaxBatchBytes;
+            var (whole, grain) = (new LinkBatch(Self, messages), messages.Any(NeedsOrder) ? Grain : NextLane());
             if (nodes.IsActive(node)) await (packs ? grain.DeliverPackedAsync(new(whole)) : grain.DeliverAsync(whole));
         }
         catch (Exception exception)
@@ -237,11 +240,13 @@ internal sealed class NodeLink(
     private void EndCalls(CallFailed? failure = null)
     {
         var now = Now;
-        List<OpenCall> ended;
+        List<OpenCall>? ended = null;
         lock (_lock)
         {
             failure ??= _failure;
-            ended = [.. _calls.Values.Where(call => call.EndsWith(failure) || now - call.Sent >= call.Wait)];
+            foreach (var (_, call) in _calls)
+                if (call.EndsWith(failure) || now - call.Sent >= call.Wait) (ended ??= []).Add(call);
+            if (ended is null) return;
             foreach (var call in ended) _calls.Remove(call.Id);
         }
         foreach (var call in ended) call.OnReply(failure ?? CallFailed.TimedOut);

@@ -42,9 +42,9 @@ internal interface ICallDispatcher
 internal sealed class ReadyWork(TaskScheduler scheduler)
 {
     /// <summary>Runs a short action after all work that is ready, in no grain's turn. The action must not throw.</summary>
-    public void RunAfter(Action action)
+    public void RunAfter(Action<object?> action, object state)
     {
         // It serves many callers, so it must not have the async locals of this one, such as its access key.
-        using (ExecutionContext.SuppressFlow()) new Task(action).Start(scheduler);
+        using (ExecutionContext.SuppressFlow()) new Task(action, state).Start(scheduler);
     }
 }

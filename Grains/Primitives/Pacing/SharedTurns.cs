@@ -9,6 +9,7 @@ internal sealed class SharedTurns : SynchronizationContext
     private readonly TaskScheduler _scheduler = TaskScheduler.Current;
     private readonly Lock _lock = new();
     private List<(SendOrPostCallback Step, object? State)> _waiting = [], _running = [];
+    private Action? _run;
 
     /// <summary>Runs a call in shared turns. It gets the caller's async locals, unless their flow is off.</summary>
     public Task<TResult> RunAsync<TResult>(Func<Task<TResult>> call)
@@ -27,7 +28,7 @@ internal sealed class SharedTurns : SynchronizationContext
         }
 
         // The turn serves many callers, so it must not have the async locals of this one, such as its access key.
-        using (ExecutionContext.SuppressFlow()) new Task(Run).Start(_scheduler);
+        using (ExecutionContext.SuppressFlow()) new Task(_run ??= Run).Start(_scheduler);
     }
 
     private void Run()
