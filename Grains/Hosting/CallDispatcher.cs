@@ -28,6 +28,8 @@ internal sealed class CallDispatcher(
     {
         try
         {
+            // A write's replies then leave in the replica's turns, and need none of the link's grain.
+            if (WriterOf(call) is { } replica) await replica.Turns;
             link.Post(id, call switch
             {
                 ReadCall read => new ReadDone(await peers.Own(read.Range).ReadAsync(read.Key, read.RingVersion, read.Digest)),
@@ -48,13 +50,21 @@ internal sealed class CallDispatcher(
         }
     }
 
+    /// <summary>Null for other calls, and for a replica that is not active.</summary>
+    private Replica? WriterOf(LinkMessage call) => call switch
+    {
+        StoreCall store => peers.OwnReplicas.Find(store.Range),
+        MintCall mint => peers.OwnReplicas.Find(mint.Range),
+        _ => null,
+    };
+
     private async Task<MintDone> MintAsync(NodeLink link, long id, MintCall mint)
     {
         var (early, sent) = (mint.TellsEarly ? new TaskCompletionSource<WriteReply>() : null, mint.Command.Content);
         // Only an active replica can tell early.
         var storing = (await peers.OpenOwnAsync(mint.Range)).MintAsync(mint.Command, mint.IsOperation, early);
-        if (early is not null && await Task.WhenAny(storing, early.Task) != storing)
-            link.Post(id, ReplicaReference.Shorten(await early.Task, sent, isEarly: true));
+        if (early is { Task.IsCompleted: false }) await Task.WhenAny(storing, early.Task);
+        if (early is not null && !storing.IsCompleted) link.Post(id, ReplicaReference.Shorten(await early.Task, sent, isEarly: true));
         return ReplicaReference.Shorten(await storing, sent, isEarly: false);
     }
 }

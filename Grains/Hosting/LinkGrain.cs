@@ -12,7 +12,7 @@ internal sealed class LinkGrain(CallDispatcher dispatcher, Resignation resignati
 
     public async ValueTask DeliverAsync(LinkBatch batch)
     {
-        // The replies that one sync has made ready then share a turn. An async method restores its caller's context itself.
+        // Calls that can go on together then share a turn. An async method restores its caller's context itself.
         SynchronizationContext.SetSynchronizationContext(_turns ??= new());
         if (!await KnowsAsync(batch.From)) return;
         var link = peers.Links.To(batch.From.Node);

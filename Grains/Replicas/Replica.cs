@@ -30,6 +30,8 @@ internal sealed partial class Replica(
 
     public KeyRangeId Id => id;
 
+    public Turns Turns => _turns;
+
     public IDotCounter Counter => store.Counter;
 
     public ReplicaReads Reads { get; } =
@@ -170,7 +172,7 @@ internal sealed partial class Replica(
     public async Task<WriteStatus> AcceptAsync(
         ObjectKey key, VersionSet record, CommitCause cause = CommitCause.Write, bool isLatest = false)
     {
-        if (record.Siblings.Any(version => IsDamaged(version.Content))) return WriteStatus.ChecksumMismatch;
+        if (CarriesDamage(record, arrived: VersionSet.Empty)) return WriteStatus.ChecksumMismatch;
         var flight = Enter(key);
         try
         {
