@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace OrleansKv.Membership;
 
 /// <summary>
@@ -61,7 +63,7 @@ internal sealed class Neighbor(string node)
     /// <summary>Few, so that the median follows at once when the whole network slows down.</summary>
     private const int Latest = 5;
 
-    private readonly Queue<TimeSpan> _roundTrips = new();
+    private readonly List<TimeSpan> _roundTrips = [];
     private List<TimeSpan> _untold = [];
     private TimeSpan _fastest, _queueing;
 
@@ -75,7 +77,8 @@ internal sealed class Neighbor(string node)
 
     public bool HasAnswered => _roundTrips.Count > 0;
 
-    public TimeSpan Median => Diagnosis.UpperMedian(_roundTrips.TakeLast(Latest)) ?? default;
+    /// <summary>The upper median of the latest round trips.</summary>
+    public TimeSpan Median { get; private set; }
 
     /// <summary>The slowest round trip is number 1.</summary>
     public TimeSpan Slowest(int place) => _roundTrips.OrderDescending().Take(place).LastOrDefault();
@@ -87,9 +90,13 @@ internal sealed class Neighbor(string node)
     {
         // The fastest rises slowly, so that it follows a new route, but not a load.
         _fastest = !HasAnswered || roundTrip < _fastest ? roundTrip : _fastest + ((roundTrip - _fastest) / 512);
-        if (_roundTrips.Count == Kept) _roundTrips.Dequeue();
-        _roundTrips.Enqueue(roundTrip);
+        if (_roundTrips.Count == Kept) _roundTrips.RemoveAt(0);
+        _roundTrips.Add(roundTrip);
         _untold.Add(roundTrip);
+        Span<TimeSpan> latest = stackalloc TimeSpan[Math.Min(Latest, _roundTrips.Count)];
+        CollectionsMarshal.AsSpan(_roundTrips)[^latest.Length..].CopyTo(latest);
+        latest.Sort();
+        Median = latest[latest.Length / 2];
         _queueing = Median - (1.5 * _fastest);
     }
 

@@ -30,11 +30,14 @@ internal sealed class OwnVitals(DiskMeter? disk, IProcessorTime processor, TimeP
     public Vitals Latest { get; private set; }
 
     /// <summary>What a neighbor compares itself with. It includes the period under way.</summary>
-    public Vitals Show() => Latest with
+    public Vitals Show()
     {
-        Write = _last.Select(static each => each.Write).Append(disk?.Writes.Latency).Max(),
-        Read = _last.Select(static each => each.Read).Append(disk?.Reads.Latency).Max(),
-    };
+        var (write, read) = (disk?.Writes.Latency, disk?.Reads.Latency);
+        foreach (var period in _last) (write, read) = (Longer(write, period.Write), Longer(read, period.Read));
+        return Latest with { Write = write, Read = read };
+
+        static TimeSpan? Longer(TimeSpan? one, TimeSpan? other) => one is null || other > one ? other : one;
+    }
 
     /// <summary>Notes that a timer was late. A disk call that spans a pause of the process says nothing about the disk.</summary>
     public void NotePause(TimeSpan pause) => _pause = pause > _pause ? pause : _pause;
