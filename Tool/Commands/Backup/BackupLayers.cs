@@ -63,7 +63,7 @@ internal sealed class BackupLayers
         return all;
     }
 
-    /// <summary>The records of the selection, and perhaps others. The pieces may be decoded in any order.</summary>
+    /// <summary>The records of the selection, and in format 1 the others too. The pieces may be decoded in any order.</summary>
     public async IAsyncEnumerable<RecordPiece> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var (point, frames) = (new PointRecords(Header.ReadCatalog(), Header.ReadDefaults()), 0);

@@ -35,7 +35,7 @@ internal abstract class RestoreSource : IAsyncDisposable
     public abstract ValueTask DisposeAsync();
 }
 
-/// <summary>Backup streams. If they can be read twice, they are verified first, and <see cref="ReadPasses"/> can be repeated.</summary>
+/// <summary>Backup streams. If they can be read twice, they are verified first.</summary>
 internal abstract class LayeredSource(RestoreSelection selection) : RestoreSource
 {
     private BackupLayers? _layers;
@@ -55,7 +55,7 @@ internal abstract class LayeredSource(RestoreSelection selection) : RestoreSourc
         if (await FindLayersAsync(progress, cancellationToken) is { } layers)
         {
             progress.Begin(static () => "Verifying the backup");
-            _layers = await BackupLayers.OpenAsync(layers, selection, cancellationToken);
+            _layers = await BackupLayers.OpenAsync(layers, new(selection.Bucket), cancellationToken);
             (Header, Summary) = (_layers.Header, _layers.Summary);
         }
 
@@ -80,9 +80,6 @@ internal sealed class StreamSource(Stream stream, string name, RestoreSelection 
     private BackupReader? _pipe;
     private FileStream? _copy;
 
-    /// <summary>Whether even a pipe must be verified first, and readable twice.</summary>
-    public bool IsReadTwice { get; init; }
-
     public override IEnumerable<IAsyncEnumerable<RecordPiece>> ReadPasses(DateTimeOffset now) =>
         _pipe is null ? base.ReadPasses(now) : [ReadOnceAsync()];
 
@@ -97,7 +94,7 @@ internal sealed class StreamSource(Stream stream, string name, RestoreSelection 
         if (stream.CanSeek) return [LayerOf(stream, stream.Position)];
         progress.Begin(static () => "Waiting for the backup to begin");
         var reader = await BackupReader.OpenAsync(stream, name, cancellationToken);
-        if (reader.Header.Point is null && !IsReadTwice)
+        if (reader.Header.Point is null)
         {
             (_pipe, Header) = (reader, reader.Header);
             return null;

@@ -40,6 +40,18 @@ public sealed class FewSeedsTests
         Assert.Equal(result.TraceHash, (await WorldThread.Start(() => SimulationRun.Execute(options))).TraceHash);
     }
 
+    [Fact]
+    public async Task Restore_points_are_of_one_moment_under_faults_and_a_run_is_the_same_each_time()
+    {
+        var options = new SimulationOptions { Seed = 1, Backups = true, Nodes = 3, Faults = ["crash", "delay"], Injections = 2 };
+        var result = await WorldThread.Start(() => SimulationRun.Execute(options));
+
+        SeedTests.AssertKept([result]);
+        Assert.NotEmpty(result.Faults);
+        Assert.True(result.RestorePoints > 2, $"{result.RestorePoints} points");
+        Assert.Equal(result.TraceHash, (await WorldThread.Start(() => SimulationRun.Execute(options))).TraceHash);
+    }
+
     [Theory]
     [Trait("Part", "slow")]
     [InlineData(PlantedBug.ReadTakesNoLock)]

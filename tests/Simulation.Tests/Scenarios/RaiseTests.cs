@@ -35,6 +35,21 @@ public sealed class RaiseTests
     });
 
     [Fact]
+    public Task Reads_during_a_raise_put_no_unchanged_key_into_the_feed() => Scenario.RunAsync(3, kv =>
+    {
+        var fed = Single with { Consistency = Consistency.Linearizable, Changes = true };
+        var keys = Fill(kv, fed);
+        // The journals forget which entries they have served.
+        var feed = new FeedSteps(kv, fed);
+        feed.Restart(0, 1, 2);
+        feed.Drain();
+        Change(kv, static bucket => bucket with { N = 3 });
+        for (var key = 0; Read(kv).RaisingTo is not null; key++) AssertHas(kv, key % 3, key % keys);
+
+        Assert.Empty(feed.Drain());
+    });
+
+    [Fact]
     public Task A_raise_waits_for_a_dead_node_and_the_bucket_serves_meanwhile() => Scenario.RunAsync(5, kv =>
     {
         var keys = Fill(kv, Single with { N = 3 });

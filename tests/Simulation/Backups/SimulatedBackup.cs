@@ -27,9 +27,6 @@ internal sealed class SimulatedBackup(SimulatedWorld world, Random random, bool 
 
     public bool IsRepository => isRepository;
 
-    /// <summary>The node that takes its calls; null for any.</summary>
-    public SimulatedNode? Door { get; set; }
-
     /// <summary>See <see cref="ChangeCopy.FewNames"/>.</summary>
     public int FewNames { get; init; } = int.MaxValue;
 
@@ -119,7 +116,7 @@ internal sealed class SimulatedBackup(SimulatedWorld world, Random random, bool 
     {
         for (var end = world.Now + patience; world.Now < end; await world.DelayAsync(Retry))
         {
-            var node = Door ?? (_door ??= random.Pick(world.Nodes));
+            var node = _door ??= random.Pick(world.Nodes);
             if (await Workloads.AnyNode.CallAsync(world, node, at => call(at.Service<IGrainFactory>().GetGrain<IBackupGrain>(0))) is { } answer
                 && isGood(answer))
                 return answer;

@@ -1,9 +1,10 @@
+using System.Text.RegularExpressions;
 using OrleansKv.Silo.Data;
 
 namespace OrleansKv.Silo.Backup;
 
 /// <summary>The times of restore points, as people type and read them.</summary>
-internal static class PointTime
+internal static partial class PointTime
 {
     private static readonly string[] Clocks = ["H:mm", "H:mm:ss", "H:mm:ss.FFFFFFF"];
     private static readonly string[] Dates = [.. Clocks.SelectMany(static clock => (string[])[$"yyyy-MM-dd'T'{clock}", $"yyyy-MM-dd {clock}"])];
@@ -17,7 +18,7 @@ internal static class PointTime
     /// <exception cref="CommandException">It is no time, or the zone's clocks showed it twice or never.</exception>
     public static DateTimeOffset Parse(string text, TimeZoneInfo zone, DateTimeOffset now)
     {
-        var (typed, culture) = (text.Trim(), CultureInfo.InvariantCulture);
+        var (typed, culture) = (Fraction().Replace(text.Trim(), ".$1"), CultureInfo.InvariantCulture);
         string[] zoned = [.. Dates.SelectMany(static date => Zones.Select(suffix => date + suffix))];
         if (DateTimeOffset.TryParseExact(typed, zoned, culture, DateTimeStyles.AssumeUniversal, out var exact)) return exact;
         if (TimeOnly.TryParseExact(typed, Clocks, culture, DateTimeStyles.None, out var clock))
@@ -35,6 +36,10 @@ internal static class PointTime
     private static DateTimeOffset InZone(DateTime local, TimeZoneInfo zone) => zone.IsAmbiguousTime(local) || zone.IsInvalidTime(local)
         ? throw Misuse(string.Create(CultureInfo.InvariantCulture, $"--at: the clocks were changed around {local:s}. Add an offset, such as +01:00."))
         : new DateTimeOffset(local, zone.GetUtcOffset(local));
+
+    /// <summary>The command <c>date</c> writes nanoseconds, after a comma.</summary>
+    [GeneratedRegex("[.,]([0-9]{1,7})[0-9]*")]
+    private static partial Regex Fraction();
 
     private static CommandException Misuse(string message) => new(message, ExitCode.WrongCommandLine);
 }

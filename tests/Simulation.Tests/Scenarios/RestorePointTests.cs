@@ -1,0 +1,133 @@
+using OrleansKv.Backup;
+using OrleansKv.Changes;
+using OrleansKv.Coordination;
+using OrleansKv.Ring;
+using OrleansKv.Simulation.Backups;
+using OrleansKv.Versioning;
+
+namespace OrleansKv.Simulation.Tests.Scenarios;
+
+/// <summary>Cuts and increments of the linearizable bucket "b".</summary>
+public sealed class RestorePointTests
+{
+    private static readonly BucketProperties Registers = FeedSteps.Fed with { Consistency = Consistency.Linearizable };
+
+    [Fact]
+    public Task A_backup_that_dies_in_a_cut_holds_writes_for_a_fifth_of_a_second_and_its_states_are_forgotten() => Scenario.RunAsync(3, kv =>
+    {
+        var (feed, _) = Begin(kv);
+        var cut = Guid.NewGuid();
+        for (var node = 0; node < 3; node++)
+            Assert.True(kv.At(node, at => CutOf(at).HoldAsync(cut, TimeSpan.FromMilliseconds(200))));
+        var held = feed.BeginWrites(0, 1);
+        kv.Pass(TimeSpan.FromMilliseconds(150));
+        Assert.False(held.IsCompleted);
+        kv.Pass(TimeSpan.FromMilliseconds(100));
+        Assert.True(held is { IsCompleted: true, Result: [{ Error: null }] });
+        Assert.Null(kv.At(0, at => CutOf(at).ReleaseAsync(cut)));
+
+        Assert.True(kv.At(0, at => CutOf(at).HoldAsync(cut, TimeSpan.FromMilliseconds(200))));
+        Assert.NotNull(kv.At(0, at => CutOf(at).ReleaseAsync(cut)));
+        Assert.True(kv.Nodes[0].Service<NodeHistory>().HasCut);
+        kv.Pass(31);
+        Assert.All(kv.Nodes, static node => Assert.False(node.Service<NodeHistory>().HasCut));
+
+        static ICutGrain CutOf(World.SimulatedNode node) => node.Service<IGrainFactory>().GetGrain<ICutGrain>(node.Name);
+    });
+
+    [Fact]
+    public Task Increments_go_on_through_a_dead_node_a_lost_disk_a_join_and_a_leave() => Scenario.RunAsync(4, kv =>
+    {
+        var (feed, backup) = Begin(kv);
+        var keys = 20;
+        Step(() => kv.Nodes[3].Kill());
+        Step(() => feed.Restart(3));
+        Step(() => feed.Restart(0, 1, 2, 3));
+        Step(() =>
+        {
+            kv.Nodes[2].Kill();
+            kv.Nodes[2].Wipe();
+            feed.Restart(2);
+        });
+        Step(() => feed.ChangeRing(RingChangeKind.Join, 4, 5));
+        Step(() =>
+        {
+            feed.ChangeRing(RingChangeKind.Leave, 3);
+            kv.Nodes[3].Kill();
+        });
+
+        void Step(Action trouble)
+        {
+            feed.Write(keys, 10);
+            trouble();
+            kv.Pass(5);
+            feed.Write(keys + 10, 10);
+            var state = Take(kv, backup);
+            Assert.True(state.IsIncrement, backup.Failure?.Message);
+            Assert.Equal(FeedSteps.Keys(0, keys += 20), KeysOf(state));
+        }
+    }, spares: 2);
+
+    [Fact]
+    public Task A_key_that_was_deleted_and_reaped_between_two_points_is_gone() => Scenario.RunAsync(3, kv =>
+    {
+        var (_, backup) = Begin(kv);
+        kv.Write(0, Scenario.Put("b", 0) with { Ttl = TimeSpan.FromSeconds(1) });
+        kv.Pass(300);
+        Assert.All(Enumerable.Range(0, 3), node => Assert.False(kv.Holds(node, "b", 0)));
+
+        var state = Take(kv, backup);
+        Assert.True(state.IsIncrement);
+        Assert.Equal(FeedSteps.Keys(1, 19), KeysOf(state));
+    });
+
+    [Fact]
+    public Task An_abandoned_repository_costs_bounded_space_and_later_none() => Scenario.RunAsync(3, kv =>
+    {
+        var (feed, backup) = Begin(kv);
+        for (var round = 0; round < 10; round++) feed.Write(20, 200);
+        kv.Pass(1);
+        Assert.All(kv.Nodes, static node => Assert.InRange(node.Service<NodeJournals>().History!.Bytes, 1, 8_192));
+
+        kv.Pass(ClusterHistory.ShortLease + TimeSpan.FromSeconds(1));
+        Assert.All(kv.Nodes, static node => Assert.Null(node.Service<NodeJournals>().History));
+        var state = Take(kv, backup);
+        Assert.Equal((false, HistoryStatus.Lost), (state.IsIncrement, backup.Failure?.Status));
+        Assert.Equal(FeedSteps.Keys(0, 220), KeysOf(state));
+    }, changes: new() { MaxBackupBytes = 8_192, BackupRetention = TimeSpan.FromMinutes(5) }, keyRanges: 8);
+
+    [Fact]
+    public Task A_backup_fails_if_two_histories_are_lost_during_its_copy() => Scenario.RunAsync(3, kv =>
+    {
+        var (feed, _) = Begin(kv);
+        var backup = kv.NewBackup(isRepository: false);
+        backup.AfterCopy = async () =>
+        {
+            await feed.BeginWrites(20, 5);
+            foreach (var node in kv.Nodes.Skip(1)) node.Service<NodeJournals>().CloseHistory();
+            backup.AfterCopy = null;
+        };
+
+        kv.Run(async () => Assert.Null(await backup.TakeAsync()));
+        Assert.Equal(FeedSteps.Keys(0, 25), KeysOf(Take(kv, backup)));
+    });
+
+    private static (FeedSteps Feed, SimulatedBackup Backup) Begin(Scenario kv)
+    {
+        var (feed, backup) = (new FeedSteps(kv, Registers), kv.NewBackup(isRepository: true));
+        feed.Write(0, 20);
+        Assert.Equal(FeedSteps.Keys(0, 20), KeysOf(Take(kv, backup)));
+        return (feed, backup);
+    }
+
+    private static RestoredState Take(Scenario kv, SimulatedBackup backup)
+    {
+        RestoredState? state = null;
+        kv.Run(async () => state = await backup.TakeAsync());
+        Assert.True(state is not null, backup.Failure?.Message);
+        return state;
+    }
+
+    private static List<string> KeysOf(RestoredState state) =>
+        [.. state.Sets.Where(static each => !each.Value.Siblings[0].Content.IsTombstone).Select(static each => each.Key.Key).Order()];
+}
