@@ -65,7 +65,9 @@ internal sealed class RestoreEndpoint(ClusterGrains grains, FrontDoorAdmission a
                 "check" => RestoreStep.Check,
                 "store" => RestoreStep.Store,
                 "access" => RestoreStep.Access,
-                _ => throw new BadInputException("step must be 'check', 'store' or 'access'."),
+                "compare" => RestoreStep.Compare,
+                "replace" => RestoreStep.Replace,
+                _ => throw new BadInputException("step must be 'check', 'store', 'access', 'compare' or 'replace'."),
             };
         }
         return step;

@@ -39,7 +39,7 @@ internal static class RepairPaths
         var operation = operations.Operation(
             "restore",
             "Takes records of a backup, as `kv restore` sends them, and joins them with what the replicas hold.",
-            [InQuery("step", DocumentSchemas.Choice("What to do with the body.", "check", "store", "access"))],
+            [InQuery("step", DocumentSchemas.Choice("What to do with the body.", "check", "store", "access", "compare", "replace"))],
             [(200, operations.Json("What the step found or did.", "RestoreReceipt")), (204, Bare("Without a step: they are stored."))],
             [
                 .. Always, ProblemKind.RequestTimeout, ProblemKind.UnsupportedMediaType, ProblemKind.ValueTooLarge,
@@ -70,7 +70,8 @@ internal static class RepairSchemas
             ("kept", Array(Text("A bucket whose properties stay."))),
             ("superseded", Whole("Records whose value lost to a newer version.")),
             ("refused", Array(Object(("bucket", Text("A bucket whose records were left out.")), ("reason", Text("Why."))))),
-            ("notes", Array(Text("A sentence for the operator."))))),
+            ("notes", Array(Text("A sentence for the operator."))),
+            ("same", Whole("Keys that were as `compare` or `replace` names them.")))),
         .. ScrubPaths.Schemas(),
         ("RepairRound", Round()),
         ("Repair", Object(("rounds", Array(Reference("RepairRound", document))), ("nodes", Array(Node())))),

@@ -37,6 +37,12 @@ internal enum RestoreStep
 
     /// <summary>The body is a JSON array of access keys.</summary>
     Access,
+
+    /// <summary>Changes nothing. The body is that of <see cref="Replace"/>.</summary>
+    Compare,
+
+    /// <summary>The body names a bucket, and what readers are to see of some keys. Those that differ get new writes.</summary>
+    Replace,
 }
 
 /// <summary>What a step of a restore found or did.</summary>
@@ -64,6 +70,10 @@ internal sealed record RestoreReceipt
     /// <summary>Sentences for the operator.</summary>
     [Id(5)]
     public ImmutableArray<string> Notes { get; init; } = [];
+
+    /// <summary>How many keys were already as a comparison or a replacement names them. Cells of data types are not counted.</summary>
+    [Id(6)]
+    public int Same { get; init; }
 }
 
 /// <summary>A bucket whose records were left out, while the others were stored.</summary>

@@ -126,7 +126,7 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
     /// Removes all cells whose paths begin with a prefix, some after the others: a request that runs out of time has less to do when it is
     /// sent again.
     /// </summary>
-    private async Task<(RequestError? Error, int Done)> RemoveAsync(
+    public async Task<(RequestError? Error, int Done)> RemoveAsync(
         DataTarget target, string prefix, ulong id, Dictionary<string, VersionSet>? written)
     {
         var (pages, done) = (new CellPages(peers, WithReadsOfRemoval(target), prefix, withContent: false), 0);
@@ -219,7 +219,7 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
     /// Counts in the first cell of a counter, or in a share where that is full. The replica says which: a counter that was deleted begins
     /// anew in the end.
     /// </summary>
-    private async Task<(string Path, RequestError? Error, VersionSet? Set)> IncrementAsync(
+    public async Task<(string Path, RequestError? Error, VersionSet? Set)> IncrementAsync(
         DataTarget target, string path, CellOperation operation)
     {
         var first = target.CellAt(path);

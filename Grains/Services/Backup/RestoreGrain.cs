@@ -19,6 +19,7 @@ public sealed class RestoreGrain(IServiceProvider services) : WorkerGrain, IRest
     /// <summary>As long as replicas may take for a call: nobody waits for an answer here but the restore.</summary>
     internal static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
 
+    private readonly IServiceProvider _services = services;
     private readonly Peers _peers = services.GetRequiredService<Peers>();
     private readonly RestoreActivity _activity = services.GetRequiredService<RestoreActivity>();
     private readonly WorkUnderWay _requests = services.GetRequiredService<WorkUnderWay>();
@@ -39,7 +40,9 @@ public sealed class RestoreGrain(IServiceProvider services) : WorkerGrain, IRest
     {
         RestoreStep.Check => TakeAsync(body, sets => _buckets.CheckAsync(sets.FindAll(IsProperties))),
         RestoreStep.Access => _access.AddAsync(body.Value),
-        _ => TakeAsync(body, StoreAsync),
+        RestoreStep.Compare or RestoreStep.Replace => ReplaceAsync(body, writes: step == RestoreStep.Replace),
+        RestoreStep.Store => TakeAsync(body, StoreAsync),
+        _ => Task.FromResult(new RestoreReceipt { Error = RequestRules.Invalid("This node's release does not know the step.") }),
     });
 
     private static bool IsProperties(KeyVersions held) => held.Key.Bucket == BucketLookup.ReservedBucket;
@@ -52,14 +55,24 @@ public sealed class RestoreGrain(IServiceProvider services) : WorkerGrain, IRest
         sets.RemoveAll(static held => RegisterRecords.IsInternal(held.Key.Bucket));
         foreach (var (key, set) in sets)
             if (Check(key, set) is { } refusal) return new() { Error = refusal };
-        if (_runner.Enter(records.Value.Length) is { } overload) return new() { Error = overload };
+        return await AdmitAsync(records, () => use(sets));
+    }
+
+    private async Task<RestoreReceipt> ReplaceAsync(BackupRecords body, bool writes) =>
+        ReplaceRequest.Read(body.Value.AsSpan()) is { } request
+            ? await AdmitAsync(body, () => ActivatorUtilities.CreateInstance<ReplaceBatch>(_services).RunAsync(request, writes))
+            : new() { Error = RequestRules.Invalid("The body is not a line that names a bucket, followed by whole records.") };
+
+    private async Task<RestoreReceipt> AdmitAsync(BackupRecords body, Func<Task<RestoreReceipt>> run)
+    {
+        if (_runner.Enter(body.Value.Length) is { } overload) return new() { Error = overload };
         try
         {
-            return await use(sets);
+            return await run();
         }
         finally
         {
-            _requests.End(records.Value.Length);
+            _requests.End(body.Value.Length);
         }
     }
 

@@ -21,34 +21,71 @@ internal static class RestoreCommand
         var prefix = new Option<string?>("--prefix") { Description = "Restores only its keys that begin with this.", HelpName = "PREFIX" };
         var name = new Option<string?>("--as") { Description = "Puts its keys into this other bucket.", HelpName = "BUCKET" };
         var keys = new Option<bool>("--access-keys") { Description = "Also adds the backup's access keys, as the last step." };
-        var yes = new Option<bool>("--yes") { Description = "Merges into another cluster or bucket that has data, without asking." };
+        var replace = new Option<bool>("--replace")
+        {
+            Description = "Makes the bucket or prefix as it was: also undoes later writes and deletes, and deletes later keys.",
+        };
+        var yes = new Option<bool>("--yes") { Description = "Replaces, or merges into a cluster or bucket that has data, without asking." };
         var command = new Command("restore", "Brings a backup, or one bucket of it, into a running cluster of any size.")
         {
-            backups, bucket, prefix, name, keys, yes,
+            backups, bucket, prefix, name, replace, keys, yes,
         };
         var door = DoorOptions.OfClusterOrPort(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var (paths, screen) = (parsed.GetValue(backups)!, console ?? DataConsole.OfProcess());
             var selection = Select(parsed.GetValue(bucket), parsed.GetValue(prefix), parsed.GetValue(name));
+            if (parsed.GetValue(replace)) CheckReplace(selection, parsed.GetValue(keys));
             var isPiped = paths is [StandardStreams.Dash];
             if (isPiped && screen.IsInputTerminal) throw Misuse("Standard input is a terminal. Pipe a backup in, or name its file.");
             await using var progress = new RestoreProgress(error, screen.IsErrorTerminal, TimeProvider.System);
-            using var client = new RestoreClient(door.Read(parsed), progress.Fail);
+            var cluster = door.Read(parsed);
+            using var client = new RestoreClient(cluster, progress.Fail);
             await using var source = isPiped
                 ? new StreamSource(console?.Input ?? OpenInput(), "Standard input", selection)
                 : Find(paths, selection);
+            if (parsed.GetValue(replace)) return await ReplaceAsync();
             var run = new RestoreRun(source, selection, client, progress) { WithAccessKeys = parsed.GetValue(keys) };
             if (await run.PrepareAsync(cancellationToken) is { } risk)
             {
                 progress.Say(risk);
                 progress.Begin(null);
-                await using var terminal = console is null && isPiped ? OpenTerminal() : null;
-                var answers = !screen.IsErrorTerminal ? null : screen.IsInputTerminal ? screen.Input : terminal;
-                if (!parsed.GetValue(yes)) await ConfirmAsync(answers, error, selection, cancellationToken);
+                if (!parsed.GetValue(yes)) await ConfirmMergeAsync();
             }
 
             return await run.RunAsync(output, cancellationToken);
+
+            // Scripts for earlier releases have no --yes, and go on. None of them has --as.
+            async Task ConfirmMergeAsync()
+            {
+                var agrees = await AskAsync("Merge them? This cannot be undone. [y/N] ");
+                if (agrees is null && selection.NewName is not null)
+                    throw Misuse("Nothing was restored. Choose another name, or add --yes.");
+                if (agrees is false) throw new CommandException("Nothing was restored.");
+            }
+
+            async Task<int> ReplaceAsync()
+            {
+                // Such a source has several states of a key, and only a merge on the replicas tells which one counts.
+                if (source.DistinctKeys is not null)
+                    throw Misuse("--replace cannot use backups of directories. Restore them into a new cluster, and back that up.");
+                using var pages = new BackupClient([cluster], Patience.Longest, progress.Say);
+                using var replacing = new ReplaceRun(source, selection, client, pages, progress);
+                foreach (var line in await replacing.PrepareAsync(cancellationToken)) await output.WriteLineAsync(line);
+                var agrees = parsed.GetValue(yes) ? true
+                    : await AskAsync(replacing.HasWork ? "Replace them? What they hold now is lost. [y/N] " : null);
+                if (agrees is null) throw Misuse("Nothing was changed. There is no terminal to ask at: add --yes to replace the keys.");
+                if (agrees is false) throw new CommandException("Nothing was changed.");
+                return await replacing.RunAsync(output, cancellationToken);
+            }
+
+            // Null without a terminal. With one, no question counts as agreed.
+            async Task<bool?> AskAsync(string? question)
+            {
+                await using var terminal = console is null && isPiped ? OpenTerminal() : null;
+                var answers = !screen.IsErrorTerminal ? null : screen.IsInputTerminal ? screen.Input : terminal;
+                return answers is null ? null : question is null || await AgreesAsync(question, answers, error, cancellationToken);
+            }
         });
         return command;
     }
@@ -61,6 +98,13 @@ internal static class RestoreCommand
         if (prefix is "") throw Misuse("--prefix is empty. Leave it out to restore all keys.");
         if (RequestRules.CheckBucket(bucket) is { } wrong) throw Misuse($"--bucket: {wrong.Detail}");
         return RequestRules.CheckBucket(name ?? bucket) is { } bad ? throw Misuse($"--as: {bad.Detail}") : new(bucket, prefix ?? "", name);
+    }
+
+    private static void CheckReplace(RestoreSelection selection, bool withAccessKeys)
+    {
+        if (selection.Bucket is null) throw Misuse("--replace needs --bucket.");
+        if (selection.NewName is not null) throw Misuse("--replace takes a bucket back to its own keys, and cannot be used with --as.");
+        if (withAccessKeys) throw Misuse("--replace cannot be used with --access-keys. Restore those with another command.");
     }
 
     private static RestoreSource Find(string[] paths, RestoreSelection selection)
@@ -93,15 +137,12 @@ internal static class RestoreCommand
         }
     }
 
-    /// <summary>Scripts for earlier releases have no <c>--yes</c>, and go on. None of them has <c>--as</c>.</summary>
-    private static async Task ConfirmAsync(Stream? answers, TextWriter error, RestoreSelection selection, CancellationToken cancellation)
+    private static async Task<bool> AgreesAsync(string question, Stream answers, TextWriter error, CancellationToken cancellation)
     {
-        if (answers is null && selection.NewName is not null) throw Misuse("Nothing was restored. Choose another name, or add --yes.");
-        if (answers is null) return;
-        await error.WriteAsync("Merge them? This cannot be undone. [y/N] ");
+        await error.WriteAsync(question);
         using var input = new StreamReader(answers, leaveOpen: true);
         // A read of the terminal ignores the token.
         var answer = await input.ReadLineAsync(cancellation).AsTask().WaitAsync(cancellation);
-        if (answer?.Trim().ToLowerInvariant() is not ("y" or "yes")) throw new CommandException("Nothing was restored.");
+        return answer?.Trim().ToLowerInvariant() is "y" or "yes";
     }
 }

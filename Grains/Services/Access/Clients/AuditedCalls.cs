@@ -15,6 +15,7 @@ namespace OrleansKv.Access.Clients;
 internal sealed class AuditedCalls(IAuditTrail trail, TimeProvider time)
 {
     private const string Restore = "restore records from a backup", RepairAll = "repair all ranges on all nodes";
+    private const string Replace = "replace keys from a backup in the bucket";
 
     /// <summary>
     /// A restore comes in many batches, and a wait for health asks for repair again and again. Those calls share an entry, until such a
@@ -27,7 +28,7 @@ internal sealed class AuditedCalls(IAuditTrail trail, TimeProvider time)
 
     public async Task RunAsync(IIncomingGrainCallContext context, Requester who)
     {
-        if (context.Request.GetArgumentCount() > 0 && context.Request.GetArgument(0) is RestoreStep.Check)
+        if (context.Request.GetArgumentCount() > 0 && context.Request.GetArgument(0) is RestoreStep.Check or RestoreStep.Compare)
             lock (_lock) _repeated = null;
         try
         {
@@ -69,6 +70,7 @@ internal sealed class AuditedCalls(IAuditTrail trail, TimeProvider time)
             ("SetPaceAsync", [var percent]) => $"set the pace to {(percent is null ? "its default" : $"{percent} %")}",
             (nameof(IBackupGrain.CompleteAsync), _) => "complete a backup",
             (_, [BackupRecords] or [RestoreStep.Store, _]) => Restore,
+            (_, [RestoreStep.Replace, BackupRecords body]) => $"{Replace} '{ReplaceRequest.ReadHead(body.Value.AsSpan())?.Bucket}'",
             (_, [RestoreStep.Access, _]) =>
                 $"restore access keys from a backup. {string.Join(' ', (result as RestoreReceipt)?.Notes ?? [])}".TrimEnd(),
             (_, [LinkRequest { Action: not (LinkAction.List or LinkAction.Verify) } link]) =>
@@ -139,7 +141,7 @@ internal sealed class AuditedCalls(IAuditTrail trail, TimeProvider time)
     {
         lock (_lock)
         {
-            if (action is Restore or RepairAll)
+            if (action is Restore or RepairAll || action.StartsWith(Replace, StringComparison.Ordinal))
             {
                 var goesOn = _repeated is { } last && (last.Who, last.Action) == (who, action) && (last.IsSure || !isSure)
                     && time.GetElapsedTime(last.At) < RepeatPause;
