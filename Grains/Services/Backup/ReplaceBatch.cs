@@ -3,7 +3,6 @@ using OrleansKv.Consensus;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Membership;
-using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Versioning;
 

@@ -1,4 +1,3 @@
-using OrleansKv.Silo.Linearizable;
 using static OrleansKv.Silo.Backup.ReplaceTests;
 using static OrleansKv.Silo.Backup.RestoreCluster;
 
