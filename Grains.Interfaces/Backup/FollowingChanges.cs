@@ -8,7 +8,9 @@ namespace OrleansKv.Backup;
 [Alias("kv.ICutGrain")]
 internal interface ICutGrain : IGrainWithStringKey
 {
-    /// <summary>Notes the node's state, and holds its votes until the release or the end of the lease. False if it keeps no history.</summary>
+    /// <summary>
+    /// Notes the node's state, and holds its votes until the release or the end of the lease. False if it keeps no history.
+    /// </summary>
     [Alias("Hold")]
     ValueTask<bool> HoldAsync(Guid cut, TimeSpan lease);
 
@@ -53,7 +55,9 @@ internal enum HistoryStep
     /// <summary>Has the nodes keep a history for some more time.</summary>
     Keep,
 
-    /// <summary>Returns the keys that changed after the cursor, up to the cut if there is one. Without a cursor, it returns the first.</summary>
+    /// <summary>
+    /// Returns the keys that changed after the cursor, up to the cut if there is one. Without a cursor, it returns the first.
+    /// </summary>
     Read,
 
     /// <summary>Makes a cut.</summary>
@@ -61,19 +65,31 @@ internal enum HistoryStep
 
     /// <summary>Lets the nodes forget a cut.</summary>
     End,
+
+    /// <summary>
+    /// Records the time of a complete point, without an entry in the audit trail: one each minute would push all others out.
+    /// </summary>
+    Complete,
 }
 
 /// <summary>A step of a backup that follows the cluster's changes. Each is safe to repeat.</summary>
 /// <param name="Step">The step.</param>
 /// <param name="Cluster">The cluster's identity.</param>
-/// <param name="IsRepository">A repository follows all buckets, for days. A single backup follows the linearizable ones while it runs.</param>
+/// <param name="IsRepository">
+/// A repository follows all buckets, for days. A single backup follows the linearizable ones while it runs.
+/// </param>
 /// <param name="Cursor">For a read.</param>
 /// <param name="Cut">For a read, and the end.</param>
 /// <param name="IsPatient">For a cut: whether to hold writes longer, because shorter holds have run out.</param>
 [GenerateSerializer, Immutable, Alias("kv.HistoryRequest")]
 internal sealed record HistoryRequest(
     [property: Id(0)] HistoryStep Step, [property: Id(1)] string Cluster, [property: Id(2)] bool IsRepository = false,
-    [property: Id(3)] HistoryCursor? Cursor = null, [property: Id(4)] BackupCut? Cut = null, [property: Id(5)] bool IsPatient = false);
+    [property: Id(3)] HistoryCursor? Cursor = null, [property: Id(4)] BackupCut? Cut = null, [property: Id(5)] bool IsPatient = false)
+{
+    /// <summary>When the complete point began, in Unix milliseconds.</summary>
+    [Id(6)]
+    public long Began { get; init; }
+}
 
 [GenerateSerializer, Alias("kv.HistoryStatus"), JsonConverter(typeof(JsonStringEnumConverter<HistoryStatus>))]
 internal enum HistoryStatus

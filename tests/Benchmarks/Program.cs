@@ -16,6 +16,7 @@ Dictionary<string, Func<string[], Task<int>>> benchmarks = new()
     ["https"] = args => AloneAsync(args, HttpsBenchmark.RunAsync),
     ["bulk"] = args => AloneAsync(args, BulkBenchmark.RunAsync),
     ["backup"] = BackupBenchmark.RunAsync,
+    ["points"] = PointsBenchmark.RunAsync,
     ["cache"] = args => AloneAsync(args, CacheBenchmark.RunAsync),
     ["peers"] = PeersBenchmark.RunAsync,
     ["against"] = AgainstBenchmark.RunAsync,

@@ -67,8 +67,9 @@ public sealed partial class RestorePointTests(ITestOutputHelper output) : IDispo
     private static async Task<List<JsonElement>> TransactAsync(Api api, Func<string, object> operation)
     {
         var results = new List<JsonElement>();
-        foreach (var some in Enumerable.Range(0, Accounts).Select(static account => operation($"{account}")).Chunk(100))
-            results.AddRange(JsonElement.Parse(await api.PostAsync("transactions", new { operations = some })).GetProperty("results").EnumerateArray());
+        foreach (var some in Enumerable.Range(0, Accounts).Select(account => operation($"{account}")).Chunk(100))
+            results.AddRange(
+                JsonElement.Parse(await api.PostAsync("transactions", new { operations = some })).GetProperty("results").EnumerateArray());
         return results;
     }
 
@@ -84,7 +85,8 @@ public sealed partial class RestorePointTests(ITestOutputHelper output) : IDispo
         var clients = Task.WhenAll(Enumerable.Range(0, 6).Select(client => Task.Run(() => TransferAsync(cluster, client, stop.Token))));
         try
         {
-            await ProcessCluster.EventuallyAsync("the nodes are warm", () => Task.FromResult(_transfers.Count(static each => each.IsDone) > 1_000));
+            await ProcessCluster.EventuallyAsync(
+                "the nodes are warm", () => Task.FromResult(_transfers.Count(static each => each.IsDone) > 1_000));
             _transfers.Clear();
             var faults = Task.CompletedTask;
             for (var round = 0; round < Rounds; round++)
@@ -129,7 +131,8 @@ public sealed partial class RestorePointTests(ITestOutputHelper output) : IDispo
             await cluster.DoAsync("kill", $"node-{node}");
             output.WriteLine($"node-{node} is killed");
             var done = _transfers.Count(static each => each.IsDone);
-            await ProcessCluster.EventuallyAsync("transfers go on", () => Task.FromResult(_transfers.Count(static each => each.IsDone) > done + 100));
+            await ProcessCluster.EventuallyAsync(
+                "transfers go on", () => Task.FromResult(_transfers.Count(static each => each.IsDone) > done + 100));
             await cluster.DoAsync("restart", $"node-{node}");
             await cluster.AwaitReadyAsync(node);
         }
@@ -160,7 +163,8 @@ public sealed partial class RestorePointTests(ITestOutputHelper output) : IDispo
             bool isDone;
             try
             {
-                isDone = await (isRedis ? OverRedisAsync(client % 3, from, to, amount) : OverHttpAsync(cluster.UrlOf(client + 1), from, to, amount));
+                isDone = await (
+                    isRedis ? OverRedisAsync(client % 3, from, to, amount) : OverHttpAsync(cluster.UrlOf(client + 1), from, to, amount));
             }
             catch (Exception exception) when (exception is HttpRequestException or IOException or SocketException)
             {
@@ -183,7 +187,8 @@ public sealed partial class RestorePointTests(ITestOutputHelper output) : IDispo
     {
         using var socket = new TcpClient();
         await socket.ConnectAsync("127.0.0.1", _redisPort + node);
-        await socket.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"MULTI\r\nDECRBY {from} {amount}\r\nINCRBY {to} {amount}\r\nEXEC\r\nQUIT\r\n"));
+        var commands = $"MULTI\r\nDECRBY {from} {amount}\r\nINCRBY {to} {amount}\r\nEXEC\r\nQUIT\r\n";
+        await socket.GetStream().WriteAsync(Encoding.ASCII.GetBytes(commands));
         using var replies = new StreamReader(socket.GetStream());
         return (await replies.ReadToEndAsync()).Contains("*2\r\n:", StringComparison.Ordinal);
     }

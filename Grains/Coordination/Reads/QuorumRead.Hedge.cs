@@ -15,8 +15,10 @@ internal sealed partial class QuorumRead
     private bool _isHedgeEmpty;
 
     /// <summary>
-    /// Asks one fallback more, if the quorum is not met when a home replica has taken longer than 99 % of its node's last answers did, and hedges are within
-    /// their share. In a strict quorum there is nobody to ask: all home replicas have been. Returns how much of the replicas' time has passed.
+    /// Asks one fallback more, if the quorum is not met when a home replica has taken longer than 99 % of its node's last answers did, and
+    /// hedges are within
+    /// their share. In a strict quorum there is nobody to ask: all home replicas have been. Returns how much of the replicas' time has
+    /// passed.
     /// </summary>
     private async ValueTask<TimeSpan> HedgeAsync()
     {

@@ -9,7 +9,6 @@ using OrleansKv.Configuration;
 using OrleansKv.Coordination;
 using OrleansKv.Pinning;
 using OrleansKv.Ring;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Backup;
 
@@ -73,12 +72,14 @@ internal sealed class BackupGrain(
             { Step: HistoryStep.Read, Cursor: { } cursor } => await history.ReadAsync(cursor, request.Cut, request.IsRepository),
             { Step: HistoryStep.Cut } => await cuts.CutAsync(request, SourceOf),
             { Step: HistoryStep.End, Cut: { } cut } => cuts.End(cut),
-            _ => HistoryReply.Of(RequestRules.Invalid("The step must be 'Keep', 'Read', 'Cut', or 'End' with a cut.")),
+            { Step: HistoryStep.Complete } =>
+                await CompleteAsync(request.Cluster, request.Began) is { } error ? HistoryReply.Of(error) : new(HistoryStatus.Ok),
+            _ => HistoryReply.Of(RequestRules.Invalid("The step must be 'Keep', 'Read', 'Cut', 'Complete', or 'End' with a cut.")),
         };
 
     private BackupSource SourceOf(CatalogState state, DateTimeOffset now)
     {
-        var snapshot = (state with { Links = state.Links.Clear(), LastBackup = 0, HistoryUntil = 0 }).Snapshot();
+        var snapshot = (state with { Links = state.Links.Clear() }).Snapshot();
         var defaults = Encoding.UTF8.GetString(BucketDocument.Write(buckets.Defaults).AsSpan());
         return new BackupSource(options.Value.ClusterId, now, peers.Ring.Snapshot.KeyRanges, snapshot, defaults, []);
     }

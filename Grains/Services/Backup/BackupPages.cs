@@ -222,7 +222,8 @@ internal sealed class BackupPages(
 
     /// <summary>The records of a page, with their intents, and what the page covers.</summary>
     private sealed record MergedPage(
-        List<PageRecord> Records, ulong Last, ImmutableArray<string> Gaps, ImmutableArray<string> Warnings, ImmutableArray<string> Incomplete)
+        List<PageRecord> Records, ulong Last, ImmutableArray<string> Gaps, ImmutableArray<string> Warnings,
+        ImmutableArray<string> Incomplete)
     {
         public ImmutableArray<ObjectKey> Locked { get; init; }
 

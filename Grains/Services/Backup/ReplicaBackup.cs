@@ -30,7 +30,8 @@ internal sealed class ReplicaBackup(
             if (bucket is null ? keys.Count > 0 : keys.Holds(bucket))
                 (page, end) = await keys.ScanAsync(scan => List(scan, first, last, bucket));
             var (records, damaged) = await ReadAsync(WithUnlisted(page, first, end, bucket));
-            var packed = PackedRecords.Pack(records.Select(static each => each.Set.HasIntent() ? new(each.Key, each.Set.WithoutIntent()) : each));
+            var packed =
+                PackedRecords.Pack(records.Select(static each => each.Set.HasIntent() ? new(each.Key, each.Set.WithoutIntent()) : each));
             // By a newer ring, a hand-over may have dropped keys before the scan came to them.
             return replica.Reads.IsStale(ringVersion) ? Stale : new HeldRecords(
                 ExchangeStatus.Ok, packed, [.. damaged], end, Math.Min(plain, UpTo(RecordKinds.Plain)),
@@ -52,7 +53,8 @@ internal sealed class ReplicaBackup(
     {
         var cut = cutId is { } id ? history?.Find(id) : null;
         if (IsStale()) return Stale;
-        var (before, records, damaged, bytes) = (cut?.State.Ranges[replica.Id.Range] ?? Now(), new List<KeyVersions>(), new List<ObjectKey>(), 0L);
+        var (before, records, damaged, bytes) =
+            (cut?.State.Ranges[replica.Id.Range] ?? Now(), new List<KeyVersions>(), new List<ObjectKey>(), 0L);
         try
         {
             for (var i = 0; i < keys.Length && KeyHash.Of(keys[i]) is var hash && hash <= last; i++)

@@ -52,12 +52,14 @@ internal sealed class BackupClient(IReadOnlyList<Door> doors, TimeSpan patience,
         ifUnknown: new HistoryReply(HistoryStatus.Unsupported, "The front door runs an earlier release."));
 
     /// <summary>The backup is good even if the cluster cannot record it, so that is only a warning.</summary>
-    public async Task CompleteAsync(string cluster, DateTimeOffset began, CancellationToken cancellationToken)
+    public async Task CompleteAsync(string cluster, DateTimeOffset began, CancellationToken cancellationToken, bool isAudited = true)
     {
         try
         {
-            var path = Invariant($"{Route}/complete?cluster={cluster}&began={began.ToUnixTimeMilliseconds()}");
-            await CallAsync(HttpMethod.Post, path, static body => body, cancellationToken, TimeSpan.FromSeconds(5));
+            var step = new HistoryRequest(HistoryStep.Complete, cluster) { Began = began.ToUnixTimeMilliseconds() };
+            var (path, json) = isAudited ? (Invariant($"{Route}/complete?cluster={cluster}&began={step.Began}"), null)
+                : ($"{Route}/history", JsonSerializer.SerializeToUtf8Bytes(step, BackupApiJson.Default.HistoryRequest));
+            await CallAsync(HttpMethod.Post, path, static body => body, cancellationToken, TimeSpan.FromSeconds(5), json: json);
         }
         catch (CommandException exception)
         {

@@ -91,7 +91,8 @@ internal sealed class BackupCommand
             cancellationToken);
         progress.Clear();
         await output.WriteLineAsync(string.Create(
-            CultureInfo.InvariantCulture, $"{name}: {Describe(reader.Header, summary)}, as of {summary.Moment?.Time ?? reader.Header.Began:u}"));
+            CultureInfo.InvariantCulture,
+            $"{name}: {Describe(reader.Header, summary)}, as of {summary.Moment?.Time ?? reader.Header.Began:u}"));
         var exitCode = Report(summary, progress);
         await output.WriteLineAsync(exitCode == ExitCode.Done ? "ok" : "INCOMPLETE");
         return exitCode;
@@ -148,15 +149,18 @@ internal sealed class BackupCommand
         if (parsed.GetValue(_verify) || lists)
         {
             // Otherwise a job that means "back up, then verify" would report success for yesterday's file.
-            return isStream || hasUrl || hasPort || data is not null || addsPoint || age is not null || (lists && parsed.GetValue(_verify))
-                ? throw Misuse($"{(lists ? "--list shows" : "--verify checks")} a backup that exists, and takes no other option. Make the backup first.")
-                : lists ? await RepositoryAt(target, parsed).ListAsync(cancellationToken) : await VerifyAsync(target, parsed, cancellationToken);
+            var what = lists ? "--list shows" : "--verify checks";
+            if (isStream || hasUrl || hasPort || data is not null || addsPoint || age is not null || (lists && parsed.GetValue(_verify)))
+                throw Misuse($"{what} a backup that exists, and takes no other option. Make the backup first.");
+            if (lists) return await RepositoryAt(target, parsed).ListAsync(cancellationToken);
+            return await VerifyAsync(target, parsed, cancellationToken);
         }
 
         var isRepository = addsPoint || age is not null || Repository.IsAt(target);
         if (isRepository && (target == StandardStreams.Dash || File.Exists(target) || data is not null || parsed.GetValue(_stream)))
             throw Misuse("A repository is a directory, and is read from the cluster. It takes neither --data nor --stream.");
-        if (age is not null && !addsPoint && !hasUrl && !hasPort) return await RepositoryAt(target, parsed).PruneAsync(age.Value, cancellationToken);
+        if (age is not null && !addsPoint && !hasUrl && !hasPort)
+            return await RepositoryAt(target, parsed).PruneAsync(age.Value, cancellationToken);
         isStream |= isRepository;
         // Whoever names a .kvb file does not mean a copy of data that happens to lie here.
         isStream |= target == StandardStreams.Dash || (data is null && target.EndsWith(".kvb", StringComparison.Ordinal));
@@ -188,7 +192,8 @@ internal sealed class BackupCommand
         using var client = new BackupClient([door, .. others], PatienceOf(parsed), progress.Say);
         if (!isRepository) return await StreamAsync(target, client, progress, parsed, cancellationToken);
         var (repository, isFull) = (RepositoryAt(target, parsed, progress), parsed.GetValue(_full));
-        if (follows) return await repository.FollowAsync(client, isFull, parsed.GetValue(_every) ?? TimeSpan.FromMinutes(1), age, cancellationToken);
+        if (follows)
+            return await repository.FollowAsync(client, isFull, parsed.GetValue(_every) ?? TimeSpan.FromMinutes(1), age, cancellationToken);
         var exitCode = await repository.AddAsync(client, isFull, cancellationToken);
         return exitCode == ExitCode.Done && age is not null ? await repository.PruneAsync(age.Value, cancellationToken) : exitCode;
     }
@@ -206,7 +211,8 @@ internal sealed class BackupCommand
         if (Repository.IsAt(target)) return await RepositoryAt(target, parsed).VerifyAsync(cancellationToken);
         var isPiped = target == StandardStreams.Dash;
         if (isPiped && _console.IsInputTerminal) throw Misuse("Standard input is a terminal. Name a file, or pipe a backup in.");
-        if (!isPiped && Directory.Exists(target)) throw Misuse($"{target} has no restore point. Check a copy of data with 'kv store check {target}'.");
+        if (!isPiped && Directory.Exists(target))
+            throw Misuse($"{target} has no restore point. Check a copy of data with 'kv store check {target}'.");
         await using var file = isPiped ? null : File.OpenRead(target);
         var progress = new ProgressLine(_error, _console.IsErrorTerminal);
         return await VerifyAsync(file ?? _console.Input, isPiped ? "The input" : target, _output, progress, cancellationToken);

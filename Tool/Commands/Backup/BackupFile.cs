@@ -21,7 +21,9 @@ namespace OrleansKv.Silo.Backup;
 /// </summary>
 internal static class BackupFile
 {
-    /// <summary>Format 2 may have frames of changes, which replace earlier records. Without a restore point, a backup has format 1.</summary>
+    /// <summary>
+    /// Format 2 may have frames of changes, which replace earlier records. Without a restore point, a backup has format 1.
+    /// </summary>
     public const byte PlainFormat = 1, Format = 2;
 
     public const int HeadBytes = 9;
@@ -122,7 +124,12 @@ internal sealed record BackupHeader(string Program, DateTimeOffset Began, string
 /// <param name="Next">Where an increment goes on.</param>
 internal sealed record BackupMoment(DateTimeOffset Time, CatalogRecord? Catalog, string CatalogDigest, ResumePoint Next)
 {
-    public static string DigestOf(CatalogRecord catalog) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(catalog.Changes)));
+    /// <summary>Without the times that each backup changes.</summary>
+    public static string DigestOf(CatalogRecord catalog)
+    {
+        var entries = (CatalogState.Empty.Apply(catalog) with { LastBackup = 0, HistoryUntil = 0 }).Snapshot().Changes;
+        return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(entries)));
+    }
 }
 
 /// <summary>The last frame of a backup stream.</summary>

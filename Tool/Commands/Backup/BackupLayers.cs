@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
-using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 using OrleansKv.Silo.Data;
@@ -47,7 +46,8 @@ internal sealed class BackupLayers
             await using var closing = layer.LeavesOpen ? null : stream;
             var reader = await BackupReader.OpenAsync(stream, layer.Name, cancellationToken);
             if (reader.Header.Parent != all.Header?.Point)
-                throw new CommandException($"{layer.Name} has only the changes since another backup. Name the directory of its repository.");
+                throw new CommandException(
+                    $"{layer.Name} has only the changes since another backup. Name the directory of its repository.");
             var (first, count) = (frames, 0);
             var summary = await reader.VerifyAsync(
                 (frame, kind, records) =>

@@ -40,7 +40,8 @@ internal sealed class BackupReader
         await (await OpenAsync(stream, name, cancellationToken)).VerifyAsync(static (_, _, _) => { }, cancellationToken);
 
     /// <summary>Decodes every record, and checks every value. It reports each frame with its number, from any thread.</summary>
-    public async Task<BackupSummary> VerifyAsync(Action<int, FrameKind, ImmutableArray<KeyVersions>> report, CancellationToken cancellationToken)
+    public async Task<BackupSummary> VerifyAsync(
+        Action<int, FrameKind, ImmutableArray<KeyVersions>> report, CancellationToken cancellationToken)
     {
         var count = 0L;
         await Parallel.ForEachAsync(ReadAsync(cancellationToken).Index(), cancellationToken, (frame, _) =>

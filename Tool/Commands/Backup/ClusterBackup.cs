@@ -65,7 +65,8 @@ internal sealed class ClusterBackup(BackupClient client, BackupWriter writer, Ti
     {
         var source = await DescribeAsync(cancellationToken);
         if ((cluster ?? source.Catalog.Cluster) != source.Catalog.Cluster)
-            throw new CommandException($"The repository is of cluster {cluster}, and this is {source.Catalog.Cluster}. Use a new directory.");
+            throw new CommandException(
+                $"The repository is of cluster {cluster}, and this is {source.Catalog.Cluster}. Use a new directory.");
         var changes = ChangesOf(source, isRepository: true);
         try
         {
@@ -98,7 +99,8 @@ internal sealed class ClusterBackup(BackupClient client, BackupWriter writer, Ti
         // The full copy leaves out the buckets that are later than its catalog. So the changes must begin before that.
         if (changes is not null && parent is null) source = await DescribeAsync(cancellationToken, source);
         var catalog = parent is null ? source.Catalog : source.Catalog with { Changes = CatalogChange.Write() };
-        var header = new BackupHeader(BackupCommand.Version, source.Now, source.Name, catalog, source.Defaults) { Point = id, Parent = parent?.Id };
+        var header =
+            new BackupHeader(BackupCommand.Version, source.Now, source.Name, catalog, source.Defaults) { Point = id, Parent = parent?.Id };
         await writer.BeginAsync(header, cancellationToken);
         var end = parent is null ? await CopyAllAsync(source, changes, cancellationToken) : source;
         var moment = changes is null ? null : await FinishAsync(changes, header, parent, cancellationToken);
@@ -133,20 +135,23 @@ internal sealed class ClusterBackup(BackupClient client, BackupWriter writer, Ti
         var end = await DescribeAsync(cancellationToken, source);
         var latest = CatalogState.Empty.Apply(end.Catalog);
         // A write that is set aside moves to another key range, which may have been read already. So these buckets come last.
-        foreach (var bucket in SetAsideIn(catalog).Union(SetAsideIn(latest))) await CopyAsync(source, catalog, bucket, changes, cancellationToken);
+        foreach (var bucket in SetAsideIn(catalog).Union(SetAsideIn(latest)))
+            await CopyAsync(source, catalog, bucket, changes, cancellationToken);
         foreach (var deletion in latest.Deletions.Values.Where(each => changes is null && !catalog.Deletions.ContainsKey(each.Id)))
             _notes[$"Keys of '{deletion.Bucket}' were emptied or dropped during the backup. It may have only some of them."] = false;
         return end;
     }
 
-    private async Task<BackupMoment?> FinishAsync(ChangeCopy changes, BackupHeader header, StoredPoint? parent, CancellationToken cancellation)
+    private async Task<BackupMoment?> FinishAsync(
+        ChangeCopy changes, BackupHeader header, StoredPoint? parent, CancellationToken cancellation)
     {
         try
         {
             var (cut, next) = await changes.FinishAsync(takesGaps: _gaps > 0, cancellation);
             Note(cut.Gaps, []);
             _mayLackAny |= !cut.Gaps.IsEmpty;
-            var (before, digest) = (parent?.Moment!.CatalogDigest ?? BackupMoment.DigestOf(header.Catalog), BackupMoment.DigestOf(cut.Catalog));
+            var (before, digest) =
+                (parent?.Moment!.CatalogDigest ?? BackupMoment.DigestOf(header.Catalog), BackupMoment.DigestOf(cut.Catalog));
             return new(cut.Now, digest == before ? null : cut.Catalog, digest, next);
         }
         catch (NoMomentException exception) when (parent is null || exception.Status is not (HistoryStatus.Lost or HistoryStatus.Uncovered))
@@ -184,7 +189,8 @@ internal sealed class ClusterBackup(BackupClient client, BackupWriter writer, Ti
             : throw new CommandException("Another cluster answers than when the backup began.");
     }
 
-    private Task CopyAsync(BackupSource source, CatalogState catalog, string? bucket, ChangeCopy? changes, CancellationToken cancellationToken)
+    private Task CopyAsync(
+        BackupSource source, CatalogState catalog, string? bucket, ChangeCopy? changes, CancellationToken cancellationToken)
     {
         var point = new PointRecords(catalog, BucketDocument.Read(Encoding.UTF8.GetBytes(source.Defaults)));
         var later = bucket is null ? SetAsideIn(catalog) : [];

@@ -14,12 +14,14 @@ internal static class RestoreCommand
     {
         var backups = new Argument<string[]>("FILE")
         {
-            Description = "The backup: a file, - for standard input, or the directories that its machines have made.",
+            Description = "The backup: a file, - for standard input, a repository, or the directories that its machines have made.",
             Arity = ArgumentArity.OneOrMore,
         };
         var bucket = new Option<string?>("--bucket") { Description = "Restores only this bucket.", HelpName = "BUCKET" };
         var prefix = new Option<string?>("--prefix") { Description = "Restores only its keys that begin with this.", HelpName = "PREFIX" };
         var name = new Option<string?>("--as") { Description = "Puts its keys into this other bucket.", HelpName = "BUCKET" };
+        var at =
+            Symbols.Value<string?>("--at", "TIME", "Takes a repository's last point up to this time, such as 14:05. Local without a zone.");
         var keys = new Option<bool>("--access-keys") { Description = "Also adds the backup's access keys, as the last step." };
         var replace = new Option<bool>("--replace")
         {
@@ -28,7 +30,7 @@ internal static class RestoreCommand
         var yes = new Option<bool>("--yes") { Description = "Replaces, or merges into a cluster or bucket that has data, without asking." };
         var command = new Command("restore", "Brings a backup, or one bucket of it, into a running cluster of any size.")
         {
-            backups, bucket, prefix, name, replace, keys, yes,
+            backups, at, bucket, prefix, name, replace, keys, yes,
         };
         var door = DoorOptions.OfClusterOrPort(command);
         command.SetAction(async (parsed, cancellationToken) =>
@@ -37,13 +39,18 @@ internal static class RestoreCommand
             var selection = Select(parsed.GetValue(bucket), parsed.GetValue(prefix), parsed.GetValue(name));
             if (parsed.GetValue(replace)) CheckReplace(selection, parsed.GetValue(keys));
             var isPiped = paths is [StandardStreams.Dash];
+            var time = parsed.GetValue(at) is { } typed
+                ? PointTime.Parse(typed, TimeZoneInfo.Local, DateTimeOffset.UtcNow)
+                : (DateTimeOffset?)null;
+            var repository = paths is [var path] && !isPiped && Repository.IsAt(path) ? new Repository(path) : null;
+            if (time is not null && repository is null) throw Misuse("--at needs a repository: a directory of 'kv backup --repository'.");
             if (isPiped && screen.IsInputTerminal) throw Misuse("Standard input is a terminal. Pipe a backup in, or name its file.");
             await using var progress = new RestoreProgress(error, screen.IsErrorTerminal, TimeProvider.System);
             var cluster = door.Read(parsed);
             using var client = new RestoreClient(cluster, progress.Fail);
             await using var source = isPiped
                 ? new StreamSource(console?.Input ?? OpenInput(), "Standard input", selection)
-                : Find(paths, selection);
+                : repository is null ? Find(paths, selection) : new RepositorySource(repository, time, selection);
             if (parsed.GetValue(replace)) return await ReplaceAsync();
             var run = new RestoreRun(source, selection, client, progress) { WithAccessKeys = parsed.GetValue(keys) };
             if (await run.PrepareAsync(cancellationToken) is { } risk)

@@ -60,7 +60,8 @@ internal abstract class LayeredSource(RestoreSelection selection) : RestoreSourc
         }
 
         var (catalog, taken) = (Header.ReadCatalog(), Summary?.Moment?.Time ?? Header.Began);
-        return new(Header.Cluster, catalog.Cluster, taken, Header.ReadDefaults(), [.. BucketRecord.AllOf(catalog)], [.. catalog.Keys.Values]);
+        return new(
+            Header.Cluster, catalog.Cluster, taken, Header.ReadDefaults(), [.. BucketRecord.AllOf(catalog)], [.. catalog.Keys.Values]);
     }
 
     public override IEnumerable<IAsyncEnumerable<RecordPiece>> ReadPasses(DateTimeOffset now) => [_layers!.ReadAsync()];
@@ -89,7 +90,8 @@ internal sealed class StreamSource(Stream stream, string name, RestoreSelection 
         if (_copy is not null) await _copy.DisposeAsync();
     }
 
-    protected override async Task<IReadOnlyList<BackupLayer>?> FindLayersAsync(RestoreProgress progress, CancellationToken cancellationToken)
+    protected override async Task<IReadOnlyList<BackupLayer>?> FindLayersAsync(
+        RestoreProgress progress, CancellationToken cancellationToken)
     {
         if (stream.CanSeek) return [LayerOf(stream, stream.Position)];
         progress.Begin(static () => "Waiting for the backup to begin");

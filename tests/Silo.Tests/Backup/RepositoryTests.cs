@@ -26,7 +26,7 @@ public sealed partial class RepositoryTests(RestoreCluster cluster) : IClassFixt
             await Up.SucceedAsync($"DELETE all-{kind}/keys/deleted");
         }
 
-        await Up.SucceedAsync("PUT all-linearizable/keys/same?ttl=50ms", "1");
+        await Up.SucceedAsync("PUT all-linearizable/keys/same?ttl=1s", "1");
         await Eventually.TrueAsync(async () => await ReadAsync(Up, "all-linearizable", "same") is ["404"], "the value has expired");
         var second = await AddAsync("an increment");
         var after = await ReadAllAsync(Up);
@@ -38,7 +38,10 @@ public sealed partial class RepositoryTests(RestoreCluster cluster) : IClassFixt
         Assert.Contains("has no point up to 2020-01-0", await KvAsync(Up, $"restore {_path} --at 2020-01-02T00:00", 1));
 
         static async Task<string[]> ReadAllAsync(UpApplication up) =>
-            [.. (await Task.WhenAll(Kinds.Keys.Select(kind => ReadAsync(up, $"all-{kind}", "same", "changed", "deleted", "new")))).SelectMany(static each => each)];
+        [
+            .. (await Task.WhenAll(Kinds.Keys.Select(kind => ReadAsync(up, $"all-{kind}", "same", "changed", "deleted", "new"))))
+                .SelectMany(static each => each),
+        ];
     }
 
     [Fact]
@@ -130,7 +133,7 @@ public sealed partial class RepositoryTests(RestoreCluster cluster) : IClassFixt
             await up.SucceedAsync("PUT b", HttpCalls.Linearizable);
             await AddAsync("a full backup", up);
             await up.Cluster.KillAsync("node-3");
-            await up.SucceedAsync("PUT b/keys/first", "1");
+            await Eventually.TrueAsync(async () => (await up.SendAsync("PUT b/keys/first", "1")).Status == 204, "a write passes");
             await AddAsync("an increment with 1 records", up);
             await up.SucceedAsync("PUT b/keys/second", "2");
         }
@@ -182,7 +185,8 @@ public sealed partial class RepositoryTests(RestoreCluster cluster) : IClassFixt
             var pipe = i == 0 ? new Pipe(await File.ReadAllBytesAsync(source)) : null;
             await KvAsync(Up, $"restore {(pipe is null ? source : "-")} --bucket bank --as bank-{i}", input: pipe);
             var balances = await ReadAsync(Up, $"bank-{i}", Enumerable.Range(0, Accounts).Select(static account => $"{account}"));
-            Assert.Equal(0, balances.Sum(static text => text is "404" ? 0 : long.Parse(text, System.Globalization.CultureInfo.InvariantCulture)));
+            Assert.Equal(
+                0, balances.Sum(static text => text is "404" ? 0 : long.Parse(text, System.Globalization.CultureInfo.InvariantCulture)));
             states.Add(string.Join(' ', balances));
         }
 
@@ -225,7 +229,8 @@ public sealed partial class RepositoryTests(RestoreCluster cluster) : IClassFixt
     {
         var said = new StringWriter();
         var console = new DataConsole { Input = Stream.Null, Output = Stream.Null, Error = said };
-        Assert.True(code == await KvCommandLine.RunAsync(["backup", _path, .. options.Split(' ')], said, said, console), $"{options}: {said}");
+        Assert.True(
+            code == await KvCommandLine.RunAsync(["backup", _path, .. options.Split(' ')], said, said, console), $"{options}: {said}");
         return said.ToString();
     }
 

@@ -22,6 +22,9 @@ internal sealed record HuntedBug(string Name, int MaxSeeds, ImmutableArray<strin
     /// <summary>Whether those runs raise the N of their buckets.</summary>
     public bool Raises { get; init; }
 
+    /// <summary>Whether those runs take backups.</summary>
+    public bool Backups { get; init; }
+
     /// <summary>True for a bug that few seeds meet.</summary>
     public bool IsRare => MaxSeeds > MostOfCommon;
 

@@ -3,7 +3,6 @@ using OrleansKv.Changes;
 using OrleansKv.Coordination;
 using OrleansKv.Ring;
 using OrleansKv.Simulation.Backups;
-using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Tests.Scenarios;
 
@@ -13,7 +12,7 @@ public sealed class RestorePointTests
     private static readonly BucketProperties Registers = FeedSteps.Fed with { Consistency = Consistency.Linearizable };
 
     [Fact]
-    public Task A_backup_that_dies_in_a_cut_holds_writes_for_a_fifth_of_a_second_and_its_states_are_forgotten() => Scenario.RunAsync(3, kv =>
+    public Task A_backup_that_dies_in_a_cut_holds_writes_only_for_its_lease_and_is_forgotten() => Scenario.RunAsync(3, kv =>
     {
         var (feed, _) = Begin(kv);
         var cut = Guid.NewGuid();

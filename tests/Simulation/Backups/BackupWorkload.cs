@@ -34,7 +34,8 @@ internal sealed class BackupWorkload(SimulatedWorld world)
     private const int FirstNumber = 1_000_000;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(4);
-    private static readonly BucketProperties Strong = new(3, QuorumSize.Quorum, QuorumSize.Quorum, ConflictPolicy.Siblings, Consistency.Strong);
+    private static readonly BucketProperties Strong =
+        new(3, QuorumSize.Quorum, QuorumSize.Quorum, ConflictPolicy.Siblings, Consistency.Strong);
     private static readonly (string Name, BucketProperties Properties)[] Kinds =
     [
         ("kept-strong", Strong),
@@ -59,6 +60,7 @@ internal sealed class BackupWorkload(SimulatedWorld world)
         SimulatedBackup Of(bool isRepository) => new(world, new Random(_random.Next()), isRepository, Patience)
         {
             FewNames = _random.Pick([0, 4, int.MaxValue]),
+            BeforeCut = AwaitIntentAsync,
         };
     }
 
@@ -71,7 +73,8 @@ internal sealed class BackupWorkload(SimulatedWorld world)
         {
             RestoredState? state = null;
             for (var tries = 0; tries < 5 && state is null; tries++) state = await backup.TakeAsync();
-            _points.Add((state ?? throw new SimulationStalledException($"No backup succeeds: {backup.Failure!.Message}"), backup.IsRepository));
+            _points.Add(
+                (state ?? throw new SimulationStalledException($"No backup succeeds: {backup.Failure!.Message}"), backup.IsRepository));
         }
 
         var lists = world.History.Transactions.SelectMany(static each => each.Steps).Select(static step => step.Key).Distinct().ToList();
@@ -89,6 +92,21 @@ internal sealed class BackupWorkload(SimulatedWorld world)
     private static ValueContent? ContentOf(RestoredState state, ObjectKey key) =>
         RegisterRecords.ProposalOf(state.Sets.GetValueOrDefault(key))?.Content;
 
+    /// <summary>A cut at a random time seldom meets a transaction. So most come right after a replica has stored an intent.</summary>
+    private async Task AwaitIntentAsync()
+    {
+        if (_random.Chance(0.2)) return;
+        var (stored, step) = (world.History.Stored, TimeSpan.FromMilliseconds(1));
+        for (var waits = 0; waits < 500 && !world.IsSafetyOver; waits++)
+        {
+            var seen = stored.Count;
+            await world.DelayAsync(step);
+            if (stored.Skip(seen).Any(static write => write.Set.HasIntent())) break;
+        }
+
+        await world.DelayAsync(_random.Exponential(_random.Pick([step, 5 * step])));
+    }
+
     private async Task BackUpAsync(SimulatedBackup backup)
     {
         for (var pause = TimeSpan.FromMilliseconds(_random.Pick([300, 1_000, 4_000])); !world.IsSafetyOver;)
@@ -102,13 +120,15 @@ internal sealed class BackupWorkload(SimulatedWorld world)
     {
         for (var number = 0; !world.IsSafetyOver; await world.DelayAsync(_random.Exponential(TimeSpan.FromMilliseconds(300))))
         {
-            var present = world.History.KeptKeys.FindAll(each => each.Key.Bucket == bucket && each is { PutDone: not null, DeleteSent: null });
+            var present =
+                world.History.KeptKeys.FindAll(each => each.Key.Bucket == bucket && each is { PutDone: not null, DeleteSent: null });
             if (present.Count > 0 && _random.Chance(0.4))
             {
                 var old = _random.Pick(present);
                 old.DeleteSent = world.Now;
                 var delete = new DeleteRequest(old.Key, null, null, null, null);
-                if (await Nodes.CallAsync(node => node.Coordinator.DeleteAsync(delete, default)) is { Error: null }) old.DeleteDone = world.Now;
+                if (await Nodes.CallAsync(node => node.Coordinator.DeleteAsync(delete, default)) is { Error: null })
+                    old.DeleteDone = world.Now;
                 continue;
             }
 

@@ -33,6 +33,8 @@ internal sealed class SimulatedBackup(SimulatedWorld world, Random random, bool 
     /// <summary>Runs between the full copy and the changes.</summary>
     public Func<Task>? AfterCopy { get; set; }
 
+    public Func<Task>? BeforeCut { get; init; }
+
     /// <summary>Why the last attempt at an increment or a point has failed.</summary>
     public NoMomentException? Failure { get; private set; }
 
@@ -54,12 +56,17 @@ internal sealed class SimulatedBackup(SimulatedWorld world, Random random, bool 
         }
     }
 
-    public Task<HistoryReply> FollowAsync(HistoryRequest request, CancellationToken cancellationToken) =>
-        CallAsync(grain => grain.FollowAsync(request), static reply => reply.Error is null);
-
-    public async Task<(BackupPageHead Head, ImmutableArray<KeyVersions> Records)> ReadAsync(BackupCursor at, CancellationToken cancellationToken)
+    public async Task<HistoryReply> FollowAsync(HistoryRequest request, CancellationToken cancellationToken)
     {
-        var page = await CallAsync(grain => grain.ReadAsync(at), page => page.Error is null && (at.Keys is not null || page.Head!.Gaps.IsEmpty));
+        if (request.Step == HistoryStep.Cut && BeforeCut is not null) await BeforeCut();
+        return await CallAsync(grain => grain.FollowAsync(request), static reply => reply.Error is null);
+    }
+
+    public async Task<(BackupPageHead Head, ImmutableArray<KeyVersions> Records)> ReadAsync(
+        BackupCursor at, CancellationToken cancellationToken)
+    {
+        var page =
+            await CallAsync(grain => grain.ReadAsync(at), page => page.Error is null && (at.Keys is not null || page.Head!.Gaps.IsEmpty));
         return (page.Head!, PackedRecords.Unpack(page.Records));
     }
 
@@ -85,7 +92,8 @@ internal sealed class SimulatedBackup(SimulatedWorld world, Random random, bool 
         var (moment, next) = await changes.FinishAsync(takesGaps: false, default);
         (_stored, _next) = (sets, next);
         world.Trace.Add(world.Now, "backup", from is null ? "full" : "increment", $"{sets.Count} records");
-        var point = new PointRecords(CatalogState.Empty.Apply(moment.Catalog), BucketDocument.Read(System.Text.Encoding.UTF8.GetBytes(moment.Defaults)));
+        var point = new PointRecords(
+            CatalogState.Empty.Apply(moment.Catalog), BucketDocument.Read(System.Text.Encoding.UTF8.GetBytes(moment.Defaults)));
         var left = sets.Select(each => point.Left(new(each.Key, each.Value))).OfType<KeyVersions>();
         return new(began, world.Now, from is not null, left.ToDictionary(static each => each.Key, static each => each.Set));
     }
@@ -117,9 +125,8 @@ internal sealed class SimulatedBackup(SimulatedWorld world, Random random, bool 
         for (var end = world.Now + patience; world.Now < end; await world.DelayAsync(Retry))
         {
             var node = _door ??= random.Pick(world.Nodes);
-            if (await Workloads.AnyNode.CallAsync(world, node, at => call(at.Service<IGrainFactory>().GetGrain<IBackupGrain>(0))) is { } answer
-                && isGood(answer))
-                return answer;
+            var answer = await Workloads.AnyNode.CallAsync(world, node, at => call(at.Service<IGrainFactory>().GetGrain<IBackupGrain>(0)));
+            if (answer is not null && isGood(answer)) return answer;
             _door = null;
         }
 

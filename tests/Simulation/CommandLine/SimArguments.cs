@@ -35,7 +35,8 @@ internal sealed class SimArguments
         Description = "All clients run transactions that append to lists. Their history is checked for strict serializability.",
     };
     private readonly Option<bool> _raises = new("--raises") { Description = "All buckets begin with a small n, which rises." };
-    private readonly Option<bool> _backups = new("--backups") { Description = "Only transactions, while backups and increments are taken." };
+    private readonly Option<bool> _backups =
+        new("--backups") { Description = "Only transactions, while backups and increments are taken." };
     private readonly Option<bool?> _changes = new("--changes")
     {
         Description = "Every run has mirrors that follow change feeds; with 'false', none has. Otherwise half of the runs have some.",

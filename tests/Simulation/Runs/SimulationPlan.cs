@@ -229,7 +229,9 @@ internal sealed record SimulationPlan
         };
     }
 
-    /// <summary>These runs have a plain bucket too, which needs its syncs and close clocks. Some have little room for the history.</summary>
+    /// <summary>
+    /// These runs have a plain bucket too, which needs its syncs and close clocks. Some have little room for the history.
+    /// </summary>
     private static SimulationPlan WithBackups(SimulationPlan plan, SimulationOptions options)
     {
         var (only, isTight) = (OnlyLinearizable(plan, options), Randomness.Stream(plan.Seed, "history").Chance(0.2));

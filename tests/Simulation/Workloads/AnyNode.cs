@@ -18,10 +18,13 @@ internal sealed class AnyNode(SimulatedWorld world, Random random)
 
     /// <summary>Calls any node, and waits until the call has ended or the node has died. Null without an answer.</summary>
     public Task<T?> CallAsync<T>(Func<SimulatedNode, ValueTask<T>> call) where T : class =>
-        world.Nodes.Where(static node => node.IsUp).ToList() is [_, ..] up ? CallAsync(world, random.Pick(up), call) : Task.FromResult<T?>(null);
+        world.Nodes.Where(static node => node.IsUp).ToList() is [_, ..] up
+            ? CallAsync(world, random.Pick(up), call)
+            : Task.FromResult<T?>(null);
 
     /// <summary>The same for a given node.</summary>
-    public static async Task<T?> CallAsync<T>(SimulatedWorld world, SimulatedNode node, Func<SimulatedNode, ValueTask<T>> call) where T : class
+    public static async Task<T?> CallAsync<T>(SimulatedWorld world, SimulatedNode node, Func<SimulatedNode, ValueTask<T>> call)
+        where T : class
     {
         if (!node.IsUp) return null;
         var process = node.Process!;

@@ -58,7 +58,9 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
     private long _catalog = source.Catalog.Version;
     private long _keptAt;
 
-    /// <summary>The nodes keep the states of a cut in memory while it is read. So more changed keys than this are copied before it.</summary>
+    /// <summary>
+    /// The nodes keep the states of a cut in memory while it is read. So more changed keys than this are copied before it.
+    /// </summary>
     public int FewNames { get; init; } = 20_000;
 
     /// <summary>Whether to go on without the replicas that stay away. Their gaps are then among the notes.</summary>
@@ -115,7 +117,8 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
 
     private async Task<HistoryReply> CutAsync(bool isPatient, bool takesGaps, CancellationToken cancellationToken)
     {
-        var made = await calls.FollowAsync(new(HistoryStep.Cut, source.Catalog.Cluster, isRepository, IsPatient: isPatient), cancellationToken);
+        var made =
+            await calls.FollowAsync(new(HistoryStep.Cut, source.Catalog.Cluster, isRepository, IsPatient: isPatient), cancellationToken);
         var reply = made is { Source.Gaps: [var gap, ..] } && !takesGaps ? new(HistoryStatus.Void, gap) : made;
         if (reply.Status == HistoryStatus.Ok)
         {
@@ -152,7 +155,9 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
         }
     }
 
-    /// <summary>A name is done when its record is written, and sure. What a void cut has copied is as good as a copy without a cut.</summary>
+    /// <summary>
+    /// A name is done when its record is written, and sure. What a void cut has copied is as good as a copy without a cut.
+    /// </summary>
     private async Task<HistoryReply> CopyAsync(List<ObjectKey> keys, BackupCut? cut, bool takesGaps, CancellationToken cancellationToken)
     {
         var pages = new Queue<(int Range, ObjectKey[] Keys)>(

@@ -27,7 +27,8 @@ internal sealed class ClusterCuts(
         _ = AskAsync(nodes.Where(node => !held.GetValueOrDefault(node)), node => node.EndAsync(id), lease);
         var released = await AskAsync(nodes.Where(held.GetValueOrDefault), node => node.ReleaseAsync(id), peers.Options.ReplicaTimeout);
         var states = released.Values.OfType<CutState>().ToDictionary(static state => state.End.Node);
-        var cut = new BackupCut(id, [.. states.Values.Select(static state => state.End).OrderBy(static end => end.Node, StringComparer.Ordinal)]);
+        var cut =
+            new BackupCut(id, [.. states.Values.Select(static state => state.End).OrderBy(static end => end.Node, StringComparer.Ordinal)]);
 
         var reason = (await catalog.SyncAsync(Deadline)).Error?.Detail;
         var (after, own) = (peers.Catalog.State, history.Find(id));

@@ -29,7 +29,8 @@ internal sealed class ClusterHistory(
             return new(HistoryStatus.Unsupported, $"Node {old} runs an earlier release.");
         var lease = isRepository && options.BackupRetention > ShortLease ? options.BackupRetention : ShortLease;
         var until = (peers.Time.GetUtcNow() + lease).ToUnixTimeMilliseconds();
-        var error = await catalog.ChangeAsync(state => new(until <= state.HistoryUntil ? null : new() { HistoryUntil = until }), Deadline);
+        // Always a change: a node that has closed its history, as after a wrong clock or an earlier release, then opens it again.
+        var error = await catalog.ChangeAsync(state => new(new() { HistoryUntil = Math.Max(until, state.HistoryUntil + 1) }), Deadline);
         return error is null ? new(HistoryStatus.Ok) : new(HistoryStatus.Void, error.Detail);
     }
 
@@ -118,7 +119,8 @@ internal sealed class ClusterHistory(
     private async Task<SortedDictionary<string, JournalReply>> AskAsync(Dictionary<string, JournalPosition?> positions)
     {
         var (replies, history) = (new SortedDictionary<string, JournalReply>(StringComparer.Ordinal), buckets.Defaults);
-        await Task.WhenAll(positions.Where(each => each.Key == peers.Node || peers.StandingOf(each.Key) < Standing.Silent).Select(AskAsync));
+        await Task.WhenAll(
+            positions.Where(each => each.Key == peers.Node || peers.StandingOf(each.Key) < Standing.Silent).Select(AskAsync));
         return replies;
 
         async Task AskAsync(KeyValuePair<string, JournalPosition?> node)

@@ -17,7 +17,8 @@ public sealed record ChangesOptions
     public int MaxWatchers { get; init; } = 10_000;
 
     /// <summary>
-    /// How long the nodes keep the history for a repository's next increment. After that it is a full backup. 1 s to 365 days; default 8 days.
+    /// How long the nodes keep the history for a repository's next increment. After that it is a full backup. 1 s to 365 days; default 8
+    /// days.
     /// </summary>
     public TimeSpan BackupRetention { get; init; } = TimeSpan.FromDays(8);
 

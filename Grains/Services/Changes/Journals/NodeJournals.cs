@@ -111,7 +111,8 @@ internal sealed class NodeJournals(
         {
             if (History is not null) return;
             var now = JournalEntry.NumberAt(time.GetUtcNow());
-            var head = new JournalHead(JournalHead.History, NextId(), Written: 0, N: 0, []) { IsHistory = true, OpenedAt = isWhole ? 0 : now };
+            var head =
+                new JournalHead(JournalHead.History, NextId(), Written: 0, N: 0, []) { IsHistory = true, OpenedAt = isWhole ? 0 : now };
             Open(head, [], now, isDamaged: false);
         }
     }
@@ -177,7 +178,8 @@ internal sealed class NodeJournals(
         foreach (var key in _isUsed ? nodeStore.KeysAfterTornWrite() : [])
         {
             Begin(range: 0, key, held: null, VersionSet.Empty, CommitCause.Write)?.End(isStored: false);
-            if (JournalEntry.OfHistory(key) is { } entry) History?.Append(entry, JournalEntry.NumberAt(time.GetUtcNow()))?.End(isStored: false);
+            if (JournalEntry.OfHistory(key) is { } entry)
+                History?.Append(entry, JournalEntry.NumberAt(time.GetUtcNow()))?.End(isStored: false);
         }
 
         catalog.Learned += Follow;

@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using OrleansKv.Silo.Data;
 
 namespace OrleansKv.Silo.Backup;
@@ -7,7 +6,8 @@ namespace OrleansKv.Silo.Backup;
 internal static partial class PointTime
 {
     private static readonly string[] Clocks = ["H:mm", "H:mm:ss", "H:mm:ss.FFFFFFF"];
-    private static readonly string[] Dates = [.. Clocks.SelectMany(static clock => (string[])[$"yyyy-MM-dd'T'{clock}", $"yyyy-MM-dd {clock}"])];
+    private static readonly string[] Dates =
+        [.. Clocks.SelectMany(static clock => (string[])[$"yyyy-MM-dd'T'{clock}", $"yyyy-MM-dd {clock}"])];
     private static readonly string[] Zones = ["'Z'", " 'Z'", " 'UTC'", "zzz", " zzz", "zz", " zz"];
 
     /// <summary>With the zone, and in a form that <see cref="Parse"/> reads.</summary>
@@ -34,7 +34,8 @@ internal static partial class PointTime
     }
 
     private static DateTimeOffset InZone(DateTime local, TimeZoneInfo zone) => zone.IsAmbiguousTime(local) || zone.IsInvalidTime(local)
-        ? throw Misuse(string.Create(CultureInfo.InvariantCulture, $"--at: the clocks were changed around {local:s}. Add an offset, such as +01:00."))
+        ? throw Misuse(
+            string.Create(CultureInfo.InvariantCulture, $"--at: the clocks were changed around {local:s}. Add an offset, such as +01:00."))
         : new DateTimeOffset(local, zone.GetUtcOffset(local));
 
     /// <summary>The command <c>date</c> writes nanoseconds, after a comma.</summary>

@@ -1,13 +1,13 @@
-using System.Text.RegularExpressions;
 using OrleansKv.AntiEntropy;
-using OrleansKv.Backup;
 using OrleansKv.Silo.Data;
 using OrleansKv.Storage.Files;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Silo.Backup;
 
-/// <summary>A directory of restore points. Each has two files, which never change: a backup stream, and a <see cref="StoredPoint"/>.</summary>
+/// <summary>
+/// A directory of restore points. Each has two files, which never change: a backup stream, and a <see cref="StoredPoint"/>.
+/// </summary>
 internal sealed partial class Repository(string path)
 {
     private const int RecordBytesPerFrame = 2 << 20;

@@ -4,7 +4,6 @@ using OrleansKv.Coordination;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Plans;
-using OrleansKv.Silo.Serve;
 
 namespace OrleansKv.Silo.Backup;
 
@@ -13,6 +12,8 @@ internal sealed class RepositoryCommand(Repository repository, TextWriter output
 {
     /// <summary>Pruning rewrites a full backup. So one that follows prunes only so many times within the age.</summary>
     private const int PrunesPerAge = 10;
+
+    private bool _hasAdded;
 
     public bool AllowsGaps { get; init; }
 
@@ -37,7 +38,8 @@ internal sealed class RepositoryCommand(Repository repository, TextWriter output
     {
         await LoadAsync(cancellationToken);
         var problems = await repository.VerifyAsync(point => progress.Show(() => $"Checking point {point.Number}"), cancellationToken);
-        var gaps = repository.Points.Where(static point => !point.IsComplete).Select(static point => $"Point {point.Number} is incomplete.");
+        var gaps =
+            repository.Points.Where(static point => !point.IsComplete).Select(static point => $"Point {point.Number} is incomplete.");
         progress.Clear();
         if (repository.Points is [var first, ..] points)
             await output.WriteLineAsync($"{repository.Path}: {points.Count} points, from {Show(first)} to {Show(points[^1])}");
@@ -64,7 +66,8 @@ internal sealed class RepositoryCommand(Repository repository, TextWriter output
         using var writing = await repository.LockAsync(patience, cancellationToken);
         var last = repository.Points.LastOrDefault();
         if (last is null || isFull) return await AddAsync(client, last, parent: null, cancellationToken);
-        var obstacle = repository.FindMissing()[last.Id] ?? (last is { IsComplete: true, Moment: not null } ? null : "The last one has gaps.");
+        var obstacle =
+            repository.FindMissing()[last.Id] ?? (last is { IsComplete: true, Moment: not null } ? null : "The last one has gaps.");
         try
         {
             if (obstacle is null) return await AddAsync(client, last, parent: last, cancellationToken);
@@ -78,7 +81,9 @@ internal sealed class RepositoryCommand(Repository repository, TextWriter output
         return await AddAsync(client, last, parent: null, cancellationToken);
     }
 
-    /// <summary>Adds a point at each interval, until Ctrl-C. Only the first one's failure ends it: that is mostly a wrong setting.</summary>
+    /// <summary>
+    /// Adds a point at each interval, until Ctrl-C. Only the first one's failure ends it: that is mostly a wrong setting.
+    /// </summary>
     public async Task<int> FollowAsync(BackupClient client, bool isFull, TimeSpan every, TimeSpan? age, CancellationToken cancellationToken)
     {
         using var signals = new StopSignals();
@@ -132,7 +137,9 @@ internal sealed class RepositoryCommand(Repository repository, TextWriter output
         var point = await repository.AddAsync(repository.NextNumber, id, isFull: parent is null, async writer =>
             made = await new ClusterBackup(client, writer, patience, AllowsGaps, progress)
                 .AddPointAsync(id, last?.Cluster, parent, cancellationToken));
-        if (point.IsComplete) await client.CompleteAsync(point.Cluster, made.Header!.Began, cancellationToken);
+        if (point.IsComplete)
+            await client.CompleteAsync(point.Cluster, made.Header!.Began, cancellationToken, !_hasAdded || parent is null);
+        _hasAdded = true;
         progress.Clear();
         await output.WriteLineAsync(string.Create(
             CultureInfo.InvariantCulture,

@@ -8,7 +8,8 @@ internal sealed class RepositorySource(Repository repository, DateTimeOffset? at
 {
     public override ValueTask DisposeAsync() => default;
 
-    protected override async Task<IReadOnlyList<BackupLayer>?> FindLayersAsync(RestoreProgress progress, CancellationToken cancellationToken)
+    protected override async Task<IReadOnlyList<BackupLayer>?> FindLayersAsync(
+        RestoreProgress progress, CancellationToken cancellationToken)
     {
         await repository.LoadAsync(cancellationToken);
         var point = repository.Points.FindLast(point => !(point.Time > at));
@@ -16,7 +17,8 @@ internal sealed class RepositorySource(Repository repository, DateTimeOffset? at
         if (repository.Unreadable is [var damage, ..] && repository.Points.TrueForAll(other => other.Number != point?.Number + 1))
             throw new CommandException($"{damage} Name an earlier time, or remove the files of that point.");
         if (point is null)
-            throw new CommandException($"The repository has no point up to {Show(at!.Value)}. Its first is of {Show(repository.Points[0].Time)}.");
+            throw new CommandException(
+                $"The repository has no point up to {Show(at!.Value)}. Its first is of {Show(repository.Points[0].Time)}.");
         progress.Say($"Point {point.Number} of {Show(point.Time)} is the last one{(at is { } time ? $" up to {Show(time)}" : "")}.");
         return repository.LayersOf(point);
 

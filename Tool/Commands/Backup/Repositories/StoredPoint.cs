@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using OrleansKv.Backup;
 
 namespace OrleansKv.Silo.Backup;
 
@@ -39,7 +38,9 @@ internal sealed record StoredPoint(
     public static StoredPoint? Read(byte[] bytes)
     {
         var json = bytes[..Math.Max(0, Array.IndexOf(bytes, (byte)'\n'))];
-        return WithChecksum(json).AsSpan().SequenceEqual(bytes) ? JsonSerializer.Deserialize(json, BackupFileJson.Default.StoredPoint) : null;
+        return WithChecksum(json).AsSpan().SequenceEqual(bytes)
+            ? JsonSerializer.Deserialize(json, BackupFileJson.Default.StoredPoint)
+            : null;
     }
 
     public byte[] Write() => WithChecksum(JsonSerializer.SerializeToUtf8Bytes(this, BackupFileJson.Default.StoredPoint));
