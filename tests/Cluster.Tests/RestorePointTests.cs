@@ -40,7 +40,6 @@ public sealed partial class RestorePointTests(ITestOutputHelper output) : IDispo
             await api.AwaitPutAsync($"buckets/{Bucket}", new { consistency = "linearizable" });
             await TransactAsync(api, static key => new { op = "put", bucket = Bucket, key, text = $"{Balance}" });
             var sources = await BackUpUnderLoadAsync(cluster);
-            await cluster.AwaitWholeAsync().WaitAsync(Eventually.Patience);
 
             var states = new HashSet<string>();
             foreach (var (i, source) in sources.Index())

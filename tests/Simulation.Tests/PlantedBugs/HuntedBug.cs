@@ -75,6 +75,7 @@ internal sealed record HuntedBug(string Name, int MaxSeeds, ImmutableArray<strin
         new(PlantedBug.UnreadKeyPassed, 30, ["mirrors-are-equal"]) { Changes = true },
         new(PlantedBug.PositionsAfterListing, 30, ["mirrors-are-equal"]) { Changes = true },
         new(PlantedBug.RaiseWithoutJointQuorum, 40, ["raises-keep-writes"], Faults: ["clog", "delay", "loss"]) { Raises = true },
+        new(PlantedBug.HistoryGapIgnored, 24, ["backups-keep-writes"], Faults: ["crash", "delay", "loss"]) { Backups = true },
         new(PlantedBug.RaisedBeforeFilled, 40, ["raises-keep-writes"], Faults: ["clog", "delay", "loss"]) { Raises = true },
         new(PlantedBug.LateCopyCounts, 80, ["increments-count-once"], Faults: ["cut-one-way", "slow-disk"]),
     ];

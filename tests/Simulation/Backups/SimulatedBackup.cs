@@ -27,6 +27,9 @@ internal sealed class SimulatedBackup(SimulatedWorld world, Random random, bool 
 
     public bool IsRepository => isRepository;
 
+    /// <summary>The node that takes all its calls; null for any.</summary>
+    public SimulatedNode? Door { get; init; }
+
     /// <summary>See <see cref="ChangeCopy.FewNames"/>.</summary>
     public int FewNames { get; init; } = int.MaxValue;
 
@@ -124,7 +127,7 @@ internal sealed class SimulatedBackup(SimulatedWorld world, Random random, bool 
     {
         for (var end = world.Now + patience; world.Now < end; await world.DelayAsync(Retry))
         {
-            var node = _door ??= random.Pick(world.Nodes);
+            var node = Door ?? (_door ??= random.Pick(world.Nodes));
             var answer = await Workloads.AnyNode.CallAsync(world, node, at => call(at.Service<IGrainFactory>().GetGrain<IBackupGrain>(0)));
             if (answer is not null && isGood(answer)) return answer;
             _door = null;

@@ -66,6 +66,7 @@ internal sealed record DirectedScenario(string Name, Func<Stage, Task> RunAsync,
         .. RecoveryScenarios.All,
         .. PreparedScenarios.All,
         .. ObserverScenarios.All,
+        .. CutScenarios.All,
         .. SicknessScenarios.All,
     ];
 
