@@ -78,7 +78,7 @@ internal sealed record BackupCursor(
 
     /// <summary>The cut at which to read those keys, which are linearizable; null for now.</summary>
     [Id(7)]
-    public Guid? Cut { get; init; }
+    public BackupCut? Cut { get; init; }
 }
 
 /// <summary>One merged copy of each key in an interval of hashes, as packed records.</summary>

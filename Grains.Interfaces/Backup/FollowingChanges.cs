@@ -38,12 +38,12 @@ internal readonly record struct NodePosition([property: Id(0)] string Node, [pro
 /// <summary>How far a backup has read the histories of all nodes. A repository stores it.</summary>
 /// <param name="RingVersion">The ring whose nodes it follows.</param>
 /// <param name="Nodes">Their positions.</param>
-/// <param name="Lost">The histories that have had a gap, or have left unread, since the others last made up for that.</param>
-/// <param name="HasMoved">Whether key ranges have moved since then.</param>
+/// <param name="CoveredAt">The ring's version when the histories were last known to have named every change.</param>
+/// <param name="Lost">The histories that have had a gap, or have left unread, since then.</param>
 [GenerateSerializer, Immutable, Alias("kv.HistoryCursor")]
 internal sealed record HistoryCursor(
-    [property: Id(0)] long RingVersion, [property: Id(1)] ImmutableArray<NodePosition> Nodes, [property: Id(2)] int Lost = 0,
-    [property: Id(3)] bool HasMoved = false);
+    [property: Id(0)] long RingVersion, [property: Id(1)] ImmutableArray<NodePosition> Nodes, [property: Id(2)] long CoveredAt,
+    [property: Id(3)] int Lost = 0);
 
 /// <summary>One moment of the linearizable buckets: where it is in the history of each node that took part.</summary>
 [GenerateSerializer, Immutable, Alias("kv.BackupCut")]

@@ -68,7 +68,7 @@ internal sealed class BackupGrain(
         : request switch
         {
             { Step: HistoryStep.Keep } => await history.KeepAsync(request.IsRepository),
-            { Step: HistoryStep.Read, Cursor: null } => await history.StartAsync(),
+            { Step: HistoryStep.Read, Cursor: null } => await history.StartAsync(request.IsRepository),
             { Step: HistoryStep.Read, Cursor: { } cursor } => await history.ReadAsync(cursor, request.Cut, request.IsRepository),
             { Step: HistoryStep.Cut } => await cuts.CutAsync(request, SourceOf),
             { Step: HistoryStep.End, Cut: { } cut } => cuts.End(cut),

@@ -36,7 +36,8 @@ internal sealed class BackupPages(
 
     public async Task<BackupPage> ReadAsync(BackupCursor cursor)
     {
-        if (cursor.Cut is { } id) return history.Find(id) is { } cut ? await ReadAtCutAsync(cursor, cut) : Void("The cut has ended.");
+        if (cursor.Cut is { Id: var id })
+            return history.Find(id) is { } cut ? await ReadAtCutAsync(cursor, cut) : Void("The cut has ended.");
         if (await ReadRangeAsync(cursor, cut: null) is not { } page) return BackupPage.Of(OtherRing);
         // A full copy leaves unsure registers to the changes, which it copies later.
         if (cursor.Keys is not null) await chosen.ConfirmAsync(page.Records);
@@ -123,11 +124,12 @@ internal sealed class BackupPages(
         var silo = peers.Nodes.AddressOf(node);
         var isLate = _late.TryGetValue(node, out var late) && Equals(late.Silo, silo) && peers.Time.GetElapsedTime(late.At) < SkippedFor;
         if (isLate || (node != peers.Node && peers.StandingOf(node) >= Standing.Silent)) return null;
+        if (cursor.Cut?.Ends.Any(end => end.Node == node) == false) return null;
         try
         {
             var replica = peers.Grains.Replica<IReplicaBackupGrain>(cursor.Range, node);
             var reading = cursor.Keys is { } keys
-                ? replica.ReadChangedAsync(ringVersion, keys, last, cursor.Cut)
+                ? replica.ReadChangedAsync(ringVersion, keys, last, cursor.Cut?.Id)
                 : replica.ReadHashesAsync(ringVersion, cursor.From, last, cursor.Bucket);
             return await reading.AsTask().WaitAsync(CallTimeout, peers.Time);
         }

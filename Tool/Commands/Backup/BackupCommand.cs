@@ -93,6 +93,8 @@ internal sealed class BackupCommand
         await output.WriteLineAsync(string.Create(
             CultureInfo.InvariantCulture,
             $"{name}: {Describe(reader.Header, summary)}, as of {summary.Moment?.Time ?? reader.Header.Began:u}"));
+        if (reader.Header.Parent is not null)
+            progress.Say("Warning: this is an increment, and no backup by itself. Verify the directory of its repository.");
         var exitCode = Report(summary, progress);
         await output.WriteLineAsync(exitCode == ExitCode.Done ? "ok" : "INCOMPLETE");
         return exitCode;

@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Backup;
-using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 using OrleansKv.Silo.Data;
 

@@ -121,15 +121,23 @@ internal sealed class ClusterBackup(BackupClient client, BackupWriter writer, Ti
     private async Task<BackupSource> CopyAllAsync(BackupSource source, ChangeCopy? changes, CancellationToken cancellationToken)
     {
         var catalog = CatalogState.Empty.Apply(source.Catalog);
-        var copying = CopyAsync(source, catalog, bucket: null, changes, cancellationToken);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var copying = CopyAsync(source, catalog, bucket: null, changes, stop.Token);
         try
         {
             while (changes is not null && !await Waits.EndsWithinAsync(copying, HistoryPoll, TimeProvider.System))
                 await changes.PollAsync(cancellationToken);
+            await copying;
+        }
+        catch (NoMomentException exception)
+        {
+            throw RefusalOf(exception);
         }
         finally
         {
-            await copying;
+            // After a failed poll, the copy must not write any more.
+            await stop.CancelAsync();
+            await copying.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         var end = await DescribeAsync(cancellationToken, source);
@@ -161,15 +169,13 @@ internal sealed class ClusterBackup(BackupClient client, BackupWriter writer, Ti
         }
     }
 
+    private static CommandException RefusalOf(NoMomentException exception) => new(
+        $"No backup was made, because it would not be of one moment. {TerminalText.OneLine(exception.Message)} "
+        + "Mend that and run it again, or save what is left with --allow-incomplete.");
+
     private void DoWithoutMoment(NoMomentException exception)
     {
-        if (!allowsGaps)
-        {
-            throw new CommandException(
-                $"No backup was made, because it would not be of one moment. {TerminalText.OneLine(exception.Message)} "
-                + "Mend that and run it again, or save what is left with --allow-incomplete.");
-        }
-
+        if (!allowsGaps) throw RefusalOf(exception);
         Note([$"It is not of one moment. {exception.Message}"], []);
         _mayLackAny = true;
     }

@@ -46,4 +46,22 @@ public sealed partial class DocumentTests
             }
         }
     }
+
+    private async Task ProvokeRestoreAsync(SortedSet<string> provoked)
+    {
+        async Task Answers(int status, string target = RestorePath, string contentType = "application/octet-stream", int bytes = 1)
+        {
+            var request = new HttpRequestMessage(HttpMethod.Post, target) { Content = new ByteArrayContent(new byte[bytes]) };
+            request.Content.Headers.ContentType = new(contentType);
+            Note(provoked, await SendAsync(request), status, "POST", RestorePath);
+        }
+
+        await Answers(204);
+        await Answers(200, RestorePath + "?step=check");
+        await Answers(400, RestorePath + "?step=other");
+        await Answers(400, RestorePath + "?x=1");
+        await Answers(413, bytes: (128 * 1024 * 1024) + 1);
+        await Answers(415, contentType: "application/json");
+        await FaultsAsync(status => Answers(status), KvErrorCode.QuorumNotMet, KvErrorCode.StoreFull);
+    }
 }

@@ -184,38 +184,6 @@ public sealed partial class DocumentTests : ApiTest
         await Answers(300, "HEAD", Object("k"), null);
     }
 
-    /// <summary>A body that never comes is given up after the server's grace period, which is shortened here.</summary>
-    private static async Task ProvokeSlowBodiesAsync(SortedSet<string> provoked)
-    {
-        await using var host = await ApiHost.StartAsync(bodyGrace: TimeSpan.FromSeconds(1.1));
-        async Task SlowAsync(string method, string path, string target, string contentType = "application/json")
-        {
-            await using var connection = await RawConnection.OpenAsync(host.Port);
-            await connection.WriteAsync($"{method} {target} HTTP/1.1\r\nHost: x\r\nContent-Type: {contentType}\r\nContent-Length: 9\r\n\r\n{{");
-            var response = await connection.ReadAsync();
-            Problem(response, 408, "request-timeout");
-            lock (provoked)
-                provoked.Add($"{method} {path} 408");
-        }
-
-        await Task.WhenAll(
-            SlowAsync("PUT", ObjectPath, Object("slow")),
-            SlowAsync("POST", ObjectPath, Object("slow")),
-            SlowAsync("POST", "/v1/buckets/{bucket}/keys", "/v1/buckets/slow/keys"),
-            SlowAsync("PUT", BucketPath, "/v1/buckets/slow"),
-            SlowAsync("PATCH", BucketPath, "/v1/buckets/slow"),
-            SlowAsync("POST", DeletionsPath, "/v1/buckets/slow/deletions"),
-            SlowAsync("POST", TransactionsPath, TransactionsPath),
-            SlowAsync("POST", PlansPath, PlansPath),
-            SlowAsync("POST", KeysPath, KeysPath),
-            SlowAsync("PUT", KeysPath + "/{id}/limits", KeysPath + "/slow/limits"),
-            SlowAsync("POST", LinksPath, LinksPath),
-            SlowAsync("PUT", LinkPath, LinksPath + "/slow"),
-            SlowAsync("POST", LinkPath + "/verify", LinksPath + "/slow/verify"),
-            SlowAsync("POST", BatchesPath, BatchesPath + "?bucket=slow", "application/octet-stream"),
-            SlowAsync("POST", RestorePath, RestorePath, "application/octet-stream"));
-    }
-
     private async Task ProvokeResourcesAsync(SortedSet<string> provoked)
     {
         async Task Answers(int status, string method, string path, string target, string? json = null, string contentType = "application/json")
@@ -321,24 +289,6 @@ public sealed partial class DocumentTests : ApiTest
                 await Answers(409, method, path, $"{PlansPath}/plan-2{end}");
             await FaultsAsync(fault => Answers(fault, method, path, $"{PlansPath}/plan-1{end}"));
         }
-    }
-
-    private async Task ProvokeRestoreAsync(SortedSet<string> provoked)
-    {
-        async Task Answers(int status, string target = RestorePath, string contentType = "application/octet-stream", int bytes = 1)
-        {
-            var request = new HttpRequestMessage(HttpMethod.Post, target) { Content = new ByteArrayContent(new byte[bytes]) };
-            request.Content.Headers.ContentType = new(contentType);
-            Note(provoked, await SendAsync(request), status, "POST", RestorePath);
-        }
-
-        await Answers(204);
-        await Answers(200, RestorePath + "?step=check");
-        await Answers(400, RestorePath + "?step=other");
-        await Answers(400, RestorePath + "?x=1");
-        await Answers(413, bytes: (128 * 1024 * 1024) + 1);
-        await Answers(415, contentType: "application/json");
-        await FaultsAsync(status => Answers(status), KvErrorCode.QuorumNotMet, KvErrorCode.StoreFull);
     }
 
     private async Task ProvokeAccessAsync(SortedSet<string> provoked)

@@ -117,6 +117,30 @@ public sealed partial class RepositoryTests(RestoreCluster cluster) : IClassFixt
     }
 
     [Fact]
+    public async Task A_whole_missing_point_is_noticed_and_pruning_leaves_the_files_of_a_running_restore()
+    {
+        await cluster.FillAsync("holes", "lww", "k");
+        var (first, second) = (await AddAsync("a full backup"), await AddAsync("an increment"));
+        await KvAsync(Up, $"backup {_path} --full");
+        Array.ForEach(Directory.GetFiles(_path, "00000002-*"), File.Delete);
+
+        Assert.Contains("between 1 and 3 are missing", await OfflineAsync("--verify", 1));
+        Assert.Contains($"use --at {first}", await KvAsync(Up, $"restore {_path} --at {second} --bucket holes", 1));
+        foreach (var at in (string[])[$" --at {first}", ""]) await KvAsync(Up, $"restore {_path}{at} --bucket holes");
+
+        await using (var progress = new RestoreProgress(TextWriter.Null, isTerminal: false, TimeProvider.System))
+        await using (var restoring = new RepositorySource(new(_path), PointTime.Parse(first, TimeZoneInfo.Utc, default), new()))
+        {
+            await restoring.OpenAsync(progress, default);
+            Assert.Contains("A restore may be reading", await OfflineAsync("--prune 1ms", 1));
+            Assert.Equal(4, Directory.GetFiles(_path).Length);
+        }
+
+        await OfflineAsync("--prune 1ms");
+        await OfflineAsync("--verify");
+    }
+
+    [Fact]
     public async Task Increments_go_on_through_restarts_and_a_lost_history_brings_a_full_backup_that_says_so()
     {
         using var data = new DataDirectory();

@@ -1,6 +1,8 @@
 using OrleansKv.Backup;
 using OrleansKv.Changes;
 using OrleansKv.Coordination;
+using OrleansKv.Deletions;
+using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Simulation.Backups;
 
@@ -109,6 +111,68 @@ public sealed class RestorePointTests
 
         kv.Run(async () => Assert.Null(await backup.TakeAsync()));
         Assert.Equal(FeedSteps.Keys(0, 25), KeysOf(Take(kv, backup)));
+    });
+
+    [Fact]
+    public Task A_backup_waits_at_its_start_for_the_only_replica_of_a_key() => Scenario.RunAsync(3, kv =>
+    {
+        var feed = new FeedSteps(kv, Registers with { N = 1 });
+        feed.Write(0, 20);
+        kv.Nodes[2].Kill();
+        kv.Pass(10);
+        var (backup, taking) = (kv.NewBackup(isRepository: false), default(Task<RestoredState?>));
+        kv.Run(() => Task.FromResult(taking = backup.TakeAsync()));
+        kv.Pass(3);
+        feed.Restart(2);
+
+        kv.Run(() => taking!);
+        Assert.Equal(FeedSteps.Keys(0, 20), KeysOf(taking!.Result ?? throw backup.Failure!));
+    });
+
+    [Fact]
+    public Task A_bucket_that_once_had_one_replica_is_backed_up_during_a_join_with_a_node_down() => Scenario.RunAsync(4, kv =>
+    {
+        var feed = new FeedSteps(kv, Registers with { N = 1 });
+        feed.Write(0, 20);
+        kv.MakeBucket("b", Registers);
+        kv.Pass(120);
+        var backup = kv.NewBackup(isRepository: true);
+        Take(kv, backup);
+        feed.ChangeRing(RingChangeKind.Join, 4);
+        kv.Nodes[3].Kill();
+        kv.Pass(10);
+
+        Assert.True(Take(kv, backup).IsIncrement, backup.Failure?.Message);
+    }, spares: 1);
+
+    [Fact]
+    public Task A_cut_that_outlasts_the_patience_is_made_again() => Scenario.RunAsync(3, kv =>
+    {
+        var (feed, backup) = Begin(kv);
+        feed.Write(20, 200);
+        Task? stall = null;
+        backup.AfterChanges = () => stall ??= kv.DelayAsync(TimeSpan.FromMinutes(1));
+
+        Assert.Equal(FeedSteps.Keys(0, 220), KeysOf(Take(kv, backup)));
+    });
+
+    [Fact]
+    public Task An_emptied_key_that_a_hand_over_takes_before_the_sweep_is_named() => Scenario.RunAsync(3, kv =>
+    {
+        var (_, backup) = Begin(kv);
+        var range = kv.Place("b", 0).Range;
+        var cutoff = kv.Nodes[0].Service<TimeProvider>().GetUtcNow().ToUnixTimeMilliseconds();
+        foreach (var (i, node) in kv.Nodes.Index())
+        {
+            Assert.True(kv.At(i, at =>
+            {
+                // Only the table knows it, so the point's catalog is like one that has forgotten it.
+                at.Service<DeletionTable>().Learn([new Deletion("d", "b", DeletionScope.Prefix, "k0", cutoff)]);
+                return new ValueTask<bool>(node.Service<OwnReplicas>().Find(range)!.RemoveAsync(("b", "k0")));
+            }));
+        }
+
+        Assert.Equal(FeedSteps.Keys(1, 19), KeysOf(Take(kv, backup)));
     });
 
     private static (FeedSteps Feed, SimulatedBackup Backup) Begin(Scenario kv)

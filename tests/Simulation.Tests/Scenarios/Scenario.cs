@@ -110,6 +110,8 @@ internal sealed class Scenario(SimulatedWorld world)
         return At(at, node => node.Replica(range).ReadAsync((bucket, $"k{key}"), ring.VersionOf(range))).Set is not null;
     }
 
+    public Task DelayAsync(TimeSpan time) => world.DelayAsync(time);
+
     public void Pass(int seconds) => Pass(TimeSpan.FromSeconds(seconds));
 
     public void Pass(TimeSpan time) => Run(() => world.DelayAsync(time));

@@ -60,6 +60,7 @@ internal sealed class BackupWorkload(SimulatedWorld world)
         SimulatedBackup Of(bool isRepository) => new(world, new Random(_random.Next()), isRepository, Patience)
         {
             FewNames = _random.Pick([0, 4, int.MaxValue]),
+            MostNames = _random.Pick([3, int.MaxValue, int.MaxValue]),
             BeforeCut = AwaitIntentAsync,
         };
     }

@@ -33,8 +33,13 @@ internal sealed class SimulatedBackup(SimulatedWorld world, Random random, bool 
     /// <summary>See <see cref="ChangeCopy.FewNames"/>.</summary>
     public int FewNames { get; init; } = int.MaxValue;
 
+    public int MostNames { get; init; } = int.MaxValue;
+
     /// <summary>Runs between the full copy and the changes.</summary>
     public Func<Task>? AfterCopy { get; set; }
+
+    /// <summary>Runs after each page of changes.</summary>
+    public Func<Task>? AfterChanges { get; set; }
 
     public Func<Task>? BeforeCut { get; init; }
 
@@ -83,10 +88,11 @@ internal sealed class SimulatedBackup(SimulatedWorld world, Random random, bool 
         var changes = new ChangeCopy(this, source, isRepository, patience, world.Clock)
         {
             FewNames = FewNames,
+            MostNames = MostNames,
             Write = (_, records, _) =>
             {
                 foreach (var (key, set) in records) sets[key] = set;
-                return Task.CompletedTask;
+                return AfterChanges?.Invoke() ?? Task.CompletedTask;
             },
         };
         await changes.BeginAsync(from, default);
@@ -109,12 +115,13 @@ internal sealed class SimulatedBackup(SimulatedWorld world, Random random, bool 
             for (ulong? next = 0; next is { } first;)
             {
                 (var head, var records) = await ReadAsync(new BackupCursor(catalog.Cluster, catalog.Version, range, first), default);
-                foreach (var (key, set) in records) sets[key] = set;
+                // As in a file, a change replaces the full copy's record even if it was written first.
+                foreach (var (key, set) in records) sets.TryAdd(key, set);
                 changes.Add(head.Unsure ?? []);
                 next = head.Next;
             }
 
-            if (random.Chance(0.1)) await changes.PollAsync(default);
+            if (random.Chance(0.25)) await changes.PollAsync(default);
         }
 
         await (AfterCopy?.Invoke() ?? Task.CompletedTask);

@@ -42,13 +42,13 @@ internal sealed class NoMomentException(HistoryStatus status, string reason) : E
 /// <param name="time">The clock for that.</param>
 internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool isRepository, TimeSpan patience, TimeProvider time)
 {
-    /// <summary>Bounds the memory for names. The histories keep the rest.</summary>
-    private const int MostNames = 500_000;
-
     private const int RangesAtOnce = 4;
 
     /// <summary>After so many cuts have failed, the nodes may be too far apart or too busy for a short hold.</summary>
     private const int ShortHolds = 6;
+
+    /// <summary>One attempt may outlast the patience, as when the backup's reader stalls.</summary>
+    private const int LeastAttempts = ShortHolds + 2;
 
     private static readonly TimeSpan Retry = TimeSpan.FromMilliseconds(250);
 
@@ -63,6 +63,9 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
     /// </summary>
     public int FewNames { get; init; } = 20_000;
 
+    /// <summary>Bounds the memory for names: so many are copied at once.</summary>
+    public int MostNames { get; init; } = 500_000;
+
     /// <summary>Whether to go on without the replicas that stay away. Their gaps are then among the notes.</summary>
     public bool AllowsGaps { get; init; }
 
@@ -75,7 +78,7 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
     {
         for (var since = time.GetTimestamp(); await KeepAsync(cancellationToken) is { Status: not HistoryStatus.Ok } refusal;)
             await WaitAsync(refusal, since, cancellationToken);
-        _cursor = from?.Cursor ?? (await CallAsync(HistoryStep.Read, cursor: null, cut: null, cancellationToken)).Cursor!;
+        _cursor = from?.Cursor ?? await StartAsync(cancellationToken);
         Add(from?.Open ?? []);
     }
 
@@ -86,7 +89,14 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
     }
 
     /// <summary>To be called now and then during a full copy: nodes may leave, or trim their histories, before that ends.</summary>
-    public Task PollAsync(CancellationToken cancellationToken) => CollectAsync(cut: null, cancellationToken);
+    /// <exception cref="NoMomentException">The history is lost, and no gaps are allowed.</exception>
+    public async Task PollAsync(CancellationToken cancellationToken)
+    {
+        var reply = await CollectAsync(cut: null, cancellationToken);
+        if (reply.Status == HistoryStatus.Lost && !AllowsGaps) throw new NoMomentException(reply.Status, reply.Reason!);
+        // A key that cannot be read now stays among the names.
+        if (reply.Status == HistoryStatus.More) await CopyAsync(Names(), cut: null, takesGaps: false, cancellationToken);
+    }
 
     /// <summary>Returns the cut's time and catalog, and where the next increment goes on.</summary>
     /// <remarks><paramref name="takesGaps"/>: whether the backup has gaps already, so that no wait can make it whole.</remarks>
@@ -94,26 +104,44 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
     public async Task<(BackupSource Moment, ResumePoint Next)> FinishAsync(bool takesGaps, CancellationToken cancellationToken)
     {
         var (since, backlog) = (time.GetTimestamp(), int.MaxValue);
-        for (var cuts = 0; ;)
+        for (var (cuts, failures) = (0, 0); ;)
         {
             var (reply, names) = (await CollectAsync(cut: null, cancellationToken), _names.Count);
-            // Where writers are as fast as the copy, the backlog stops shrinking.
-            if (reply.Status == HistoryStatus.More || (reply.Status == HistoryStatus.Ok && names > FewNames && names < backlog))
+            // Where writers are as fast as the copy, the backlog stops shrinking. A cut may have failed for the size of its values.
+            var isBehind = names > (cuts > 0 ? 0 : FewNames) && names < backlog;
+            if (reply.Status == HistoryStatus.More || (reply.Status == HistoryStatus.Ok && isBehind))
             {
                 backlog = reply.Status == HistoryStatus.More ? int.MaxValue : names;
-                reply = await CopyAsync([.. _names], cut: null, takesGaps, cancellationToken);
-                if (_names.Count < names) since = time.GetTimestamp();
+                reply = await CopyAsync(Names(), cut: null, takesGaps, cancellationToken);
+                if (_names.Count < names && cuts == 0) since = time.GetTimestamp();
                 if (reply.Status == HistoryStatus.Ok && _names.Count < names) continue;
             }
 
             if (reply.Status == HistoryStatus.Ok) reply = await CutAsync(isPatient: cuts++ >= ShortHolds, takesGaps, cancellationToken);
             if (reply.Status == HistoryStatus.Ok) return (reply.Source!, new(_cursor, [.. Sorted(_names)]));
             if (AllowsGaps && !takesGaps && time.GetElapsedTime(since) >= patience) (takesGaps, since) = (true, time.GetTimestamp());
-            await WaitAsync(reply, since, cancellationToken);
+            await WaitAsync(reply, since, cancellationToken, mayGiveUp: ++failures >= LeastAttempts);
+            backlog = int.MaxValue;
         }
     }
 
     private static IEnumerable<ObjectKey> Sorted(IEnumerable<ObjectKey> keys) => keys.OrderBy(KeyHash.Of);
+
+    private List<ObjectKey> Names()
+    {
+        lock (_lock) return [.. _names];
+    }
+
+    /// <summary>If too many nodes are silent, their return would end the backup. It goes on without those that stay away.</summary>
+    private async Task<HistoryCursor> StartAsync(CancellationToken cancellationToken)
+    {
+        for (var since = time.GetTimestamp(); ;)
+        {
+            var reply = await CallAsync(HistoryStep.Read, cursor: null, cut: null, cancellationToken);
+            if (reply.Status == HistoryStatus.Ok || time.GetElapsedTime(since) >= patience) return reply.Cursor!;
+            await WaitAsync(reply, since, cancellationToken, mayGiveUp: false);
+        }
+    }
 
     private async Task<HistoryReply> CutAsync(bool isPatient, bool takesGaps, CancellationToken cancellationToken)
     {
@@ -184,7 +212,7 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
     {
         while (keys.Length > 0)
         {
-            var cursor = new BackupCursor(source.Catalog.Cluster, _catalog, range) { Keys = [.. keys], Cut = cut?.Id };
+            var cursor = new BackupCursor(source.Catalog.Cluster, _catalog, range) { Keys = [.. keys], Cut = cut };
             var (head, records) = await calls.ReadAsync(cursor, cancellationToken);
             if ((head.Void ?? (takesGaps ? null : head.Gaps.FirstOrDefault())) is { } reason) return reason;
             var read = keys.TakeWhile(key => !(KeyHash.Of(key) >= head.Next)).ToList();
@@ -208,10 +236,10 @@ internal sealed class ChangeCopy(IBackupCalls calls, BackupSource source, bool i
     private Task<HistoryReply> CallAsync(HistoryStep step, HistoryCursor? cursor, BackupCut? cut, CancellationToken cancellationToken) =>
         calls.FollowAsync(new(step, source.Catalog.Cluster, isRepository, cursor, cut), cancellationToken);
 
-    private Task WaitAsync(HistoryReply failure, long since, CancellationToken cancellationToken)
+    private Task WaitAsync(HistoryReply failure, long since, CancellationToken cancellationToken, bool mayGiveUp = true)
     {
         var waited = time.GetElapsedTime(since);
-        if (failure.Status is HistoryStatus.Lost or HistoryStatus.Unsupported || waited >= patience)
+        if (failure.Status is HistoryStatus.Lost or HistoryStatus.Unsupported || (mayGiveUp && waited >= patience))
             throw new NoMomentException(failure.Status, failure.Reason!);
         calls.SayWaiting(failure.Reason!, waited);
         calls.UseNextDoor();

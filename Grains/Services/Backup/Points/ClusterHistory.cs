@@ -34,13 +34,16 @@ internal sealed class ClusterHistory(
         return error is null ? new(HistoryStatus.Ok) : new(HistoryStatus.Void, error.Detail);
     }
 
-    /// <summary>A cursor at the present end of each history.</summary>
-    public async Task<HistoryReply> StartAsync()
+    /// <summary>A cursor at the present end of each history. A silent node's may turn out to have begun later.</summary>
+    public async Task<HistoryReply> StartAsync(bool isRepository)
     {
         var (ring, now) = (peers.Ring.Snapshot, JournalEntry.NumberAt(peers.Time.GetUtcNow() - ClockError));
         var ends = await AskAsync(ring.Nodes.ToDictionary(static node => node, static _ => (JournalPosition?)null));
         var nodes = ring.Nodes.Select(node => ends.TryGetValue(node, out var end) ? new(node, end.From.Run, end.UpTo) : Silent(node));
-        return new(HistoryStatus.Ok) { Cursor = new(ring.Version, [.. nodes]) };
+        var (cursor, silent) = (new HistoryCursor(ring.Version, [.. nodes], ring.Version), ring.Nodes.Except(ends.Keys).ToList());
+        return silent.Count < LeastCopies(cursor, isRepository)
+            ? new(HistoryStatus.Ok) { Cursor = cursor }
+            : new(HistoryStatus.Uncovered, $"No answer from {string.Join(", ", silent)}.") { Cursor = cursor };
 
         NodePosition Silent(string node) => new(node, Run: 0, now);
     }
@@ -72,10 +75,8 @@ internal sealed class ClusterHistory(
         if (ends is null) lost += nodes.Keys.Except(ring.Nodes).Except(replies.Keys).ToList().Count(nodes.Remove);
         // The keys may be of a bucket that is new to this node.
         if (keys.Count > 0) await catalog.SyncAsync(Deadline);
-        var hasMoved = cursor.HasMoved || ring.State.Ranges.Any(ranges => ranges.Version > cursor.RingVersion);
-        var next = new HistoryCursor(ring.Version, [.. nodes.Values], lost, hasMoved);
-        var absent = nodes.Keys.Except(replies.Keys).ToList();
-        return Judge(next, absent, hasMore, Math.Min(LeastCopies(isRepository), cursor.Nodes.Length)) with
+        var next = new HistoryCursor(ring.Version, [.. nodes.Values], cursor.CoveredAt, lost);
+        return Judge(next, ring, absent: [.. nodes.Keys.Except(replies.Keys)], hasMore, LeastCopies(cursor, isRepository)) with
         {
             Keys = [.. keys.Where(key => isRepository || peers.Catalog.StateOf(key.Bucket) == BucketState.Linearizable)],
             Catalog = peers.Catalog.State.Version,
@@ -86,13 +87,14 @@ internal sealed class ClusterHistory(
     /// Each acknowledged write is in the histories of as many nodes as it has copies. While no history is lost and no range has moved,
     /// those are the range's replicas, which the cut counts. Otherwise they may be any nodes.
     /// </summary>
-    internal static HistoryReply Judge(HistoryCursor cursor, List<string> absent, bool hasMore, int copies)
+    private static HistoryReply Judge(HistoryCursor cursor, RingSnapshot ring, List<string> absent, bool hasMore, int copies)
     {
         var lost = $"{cursor.Lost} of the nodes have lost or trimmed their history, or have left";
-        if (cursor.Lost >= Math.Max(1, copies)) return new(HistoryStatus.Lost, $"{lost}.") { Cursor = cursor };
+        if (cursor.Lost >= copies) return new(HistoryStatus.Lost, $"{lost}.") { Cursor = cursor };
         if (hasMore) return new(HistoryStatus.More) { Cursor = cursor };
-        if ((cursor.Lost == 0 && !cursor.HasMoved) || cursor.Lost + absent.Count < copies)
-            return new(HistoryStatus.Ok) { Cursor = cursor with { Lost = 0, HasMoved = false } };
+        var hasMoved = ring.State.Ranges.Any(ranges => ranges.Version > cursor.CoveredAt);
+        if ((cursor.Lost == 0 && !hasMoved) || cursor.Lost + absent.Count < copies)
+            return new(HistoryStatus.Ok) { Cursor = cursor with { Lost = 0, CoveredAt = ring.Version } };
         var reason = $"{(cursor.Lost > 0 ? lost : "Key ranges have moved")}, and {string.Join(", ", absent)} did not answer.";
         return new(HistoryStatus.Uncovered, reason) { Cursor = cursor };
     }
@@ -107,13 +109,16 @@ internal sealed class ClusterHistory(
         return nodes;
     }
 
-    /// <summary>The fewest nodes that an acknowledged write is on. A bucket whose N has risen had fewer.</summary>
-    private int LeastCopies(bool isRepository) => peers.Catalog.State.Buckets.Values
+    /// <summary>The fewest nodes that a write since the cursor is on. A bucket whose N has risen meanwhile had fewer.</summary>
+    private int LeastCopies(HistoryCursor cursor, bool isRepository) => peers.Catalog.State.Buckets.Values
         .Where(static entry => entry.Properties is not null)
-        .Select(entry => entry.Properties! with { N = peers.Catalog.FirstNOf(entry.Name, entry.Properties.N) })
+        .Select(entry => entry.Raise is not null || entry.Raised?.RingVersion > cursor.CoveredAt
+            ? entry.Properties! with { N = peers.Catalog.FirstNOf(entry.Name, entry.Properties.N) }
+            : entry.Properties!)
         .Append(buckets.Defaults)
         .Where(bucket => isRepository || bucket.Consistency == Consistency.Linearizable)
-        .Select(Redundancy.Of).Select(static each => each.IsLocal ? 1 : Math.Min(each.W, each.N)).DefaultIfEmpty(int.MaxValue).Min();
+        .Select(Redundancy.Of).Select(static each => each.IsLocal ? 1 : Math.Min(each.W, each.N))
+        .Append(Math.Max(1, cursor.Nodes.Length)).Min();
 
     /// <summary>The histories that answer.</summary>
     private async Task<SortedDictionary<string, JournalReply>> AskAsync(Dictionary<string, JournalPosition?> positions)

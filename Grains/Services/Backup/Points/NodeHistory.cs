@@ -2,6 +2,7 @@ using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
 using OrleansKv.Changes;
 using OrleansKv.Consensus;
+using OrleansKv.Deletions;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Versioning;
@@ -14,7 +15,7 @@ namespace OrleansKv.Backup;
 /// </summary>
 internal sealed class NodeHistory(
     NodeJournals journals, JournalStore store, NodeCatalog catalog, CurrentRing ring, RangeCompleteness completeness,
-    ILocalSiloDetails silo, TimeProvider time) : ICommitHistory, ILifecycleParticipant<ISiloLifecycle>
+    DeletionTable deletions, ILocalSiloDetails silo, TimeProvider time) : ICommitHistory, ILifecycleParticipant<ISiloLifecycle>
 {
     /// <summary>One for each backup that reads a cut right now.</summary>
     private const int MostCuts = 4;
@@ -49,9 +50,9 @@ internal sealed class NodeHistory(
         {
             if ((set.IsRegister() || set.IsNothing) && !RegisterRecords.IsSide(key.Bucket))
                 foreach (var cut in _cuts) cut.Keep(key, held);
-            // A removal leaves the key's state in the cluster as it is. So does the first copy of a range.
-            if (cause == CommitCause.Removal || (cause == CommitCause.Exchange && held is { IsNothing: true } && IsBeingFilled(range)))
-                return null;
+            // A removal leaves the key's state in the cluster as it is, unless it takes a deleted key before the sweep does.
+            if (cause == CommitCause.Removal && deletions.FindUnfinished(key) is null) return null;
+            if (cause == CommitCause.Exchange && held is { IsNothing: true } && IsBeingFilled(range)) return null;
             return JournalEntry.OfHistory(key) is { } entry ? journal.Append(entry, JournalEntry.NumberAt(time.GetUtcNow())) : null;
         }
     }

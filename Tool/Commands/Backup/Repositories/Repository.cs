@@ -25,8 +25,8 @@ internal sealed partial class Repository(string path)
     /// <summary>Oldest first. After an interrupted pruning, a full backup follows the increment that it replaces.</summary>
     public List<StoredPoint> Points { get; private set; } = [];
 
-    /// <summary>Sentences on the files of which not even the stream can be read.</summary>
-    public List<string> Unreadable { get; } = [];
+    /// <summary>By the number of a point that has no readable file, a sentence on that. One may stand for several in a row.</summary>
+    public SortedDictionary<long, string> Unreadable { get; } = [];
 
     /// <summary>The number after all that files have.</summary>
     public long NextNumber { get; private set; } = 1;
@@ -51,11 +51,17 @@ internal sealed partial class Repository(string path)
             }
             catch (CommandException exception)
             {
-                Unreadable.Add(exception.Message);
+                Unreadable[NumberOf(name)] = exception.Message;
             }
         }
 
         Points = [.. points.OrderBy(static point => point.Number).ThenBy(static point => point.Parent is null)];
+        foreach (var (point, next) in Points.Zip(Points.Skip(1)).Where(static pair => pair.Second.Number > pair.First.Number + 1))
+        {
+            var reason = $"The points between {point.Number} and {next.Number} are missing.";
+            Unreadable.TryAdd(point.Number + 1, $"{reason} If pruning was interrupted, prune again.");
+        }
+
         NextNumber = names.Select(NumberOf).DefaultIfEmpty().Max() + 1;
     }
 
@@ -94,7 +100,7 @@ internal sealed partial class Repository(string path)
     /// <summary>Reads every byte. Returns a sentence for each file that is missing or damaged.</summary>
     public async Task<List<string>> VerifyAsync(Action<StoredPoint> report, CancellationToken cancellationToken)
     {
-        var problems = Unreadable.Union(FindMissing().Values.OfType<string>()).ToList();
+        var problems = Unreadable.Values.Union(FindMissing().Values.OfType<string>()).ToList();
         foreach (var point in Points)
         {
             report(point);
@@ -149,7 +155,7 @@ internal sealed partial class Repository(string path)
     /// Removes the points that no time from <paramref name="since"/> on needs, and returns how many. The first one that stays becomes a
     /// full backup. For the holder of the lock.
     /// </summary>
-    /// <exception cref="CommandException">That point cannot be read. Nothing is removed then.</exception>
+    /// <exception cref="CommandException">That point cannot be read, or a restore reads the old ones. Nothing is removed then.</exception>
     public async Task<int> PruneAsync(DateTimeOffset since, CancellationToken cancellationToken)
     {
         // A point with gaps must not take the place of the last whole one.
@@ -158,7 +164,9 @@ internal sealed partial class Repository(string path)
         if (old is [_]) return 0;
         // This also verifies all that stays of the old points.
         var layers = await BackupLayers.OpenAsync(LayersOf(first), new(), cancellationToken);
-        if (first.Parent is not null) first = await AddAsync(first.Number, first.Id, isFull: true, writer => MergeAsync(layers, writer));
+        if (first.Parent is not null)
+            first = await AddAsync(first.Number, first.Id, isFull: true, writer => WriteMergedAsync(layers, writer, cancellationToken));
+        foreach (var name in old.Where(name => name != first.Name && name.EndsWith("-full", StringComparison.Ordinal))) CheckUnused(name);
         // Newest first, so that an interruption leaves no point without its parent.
         foreach (var name in old.Where(name => name != first.Name))
         {
@@ -167,8 +175,6 @@ internal sealed partial class Repository(string path)
         }
 
         return old.Count(name => NumberOf(name) < first.Number);
-
-        Task<(BackupHeader, BackupSummary)> MergeAsync(BackupLayers all, BackupWriter to) => WriteMergedAsync(all, to, cancellationToken);
     }
 
     private static async Task<(BackupHeader, BackupSummary)> WriteMergedAsync(
@@ -211,6 +217,20 @@ internal sealed partial class Repository(string path)
     private static partial Regex FileName();
 
     private string FileOf(string name, string extension) => System.IO.Path.Combine(Path, name + extension);
+
+    /// <summary>A restore keeps its full backup open, which locks it against this.</summary>
+    private void CheckUnused(string name)
+    {
+        var file = FileOf(name, StoredPoint.StreamExtension);
+        try
+        {
+            if (File.Exists(file)) File.OpenHandle(file, share: FileShare.None).Dispose();
+        }
+        catch (IOException exception)
+        {
+            throw new CommandException($"A restore may be reading the old points. Prune again when it has ended. {exception.Message}");
+        }
+    }
 
     private StoredPoint Store(StoredPoint point)
     {

@@ -30,7 +30,7 @@ internal sealed class RepositoryCommand(Repository repository, TextWriter output
                 CultureInfo.InvariantCulture, $"{point.Number,8}  {Show(point)}  {kind,-7}  {point.Records,13:N0}  {size,10}{trouble}"));
         }
 
-        foreach (var problem in repository.Unreadable) progress.Say(TerminalText.Lines($"kv: {problem}"));
+        foreach (var problem in repository.Unreadable.Values) progress.Say(TerminalText.Lines($"kv: {problem}"));
         return repository.Unreadable.Count == 0 && missing.Values.All(static reason => reason is null) ? ExitCode.Done : ExitCode.Failed;
     }
 
