@@ -43,8 +43,16 @@ public sealed class UpgradeTests
             (_, refusal) = await new Api(cluster.UrlOf(cluster.Size))
                 .SendAsync(HttpMethod.Put, "buckets/two", new { n = 3, consistency = "linearizable" });
             Assert.Contains("once all nodes are upgraded", refusal);
+            foreach (var door in (Uri[])[cluster.UrlOf(cluster.Size), cluster.UrlOf(1)])
+            {
+                Assert.Contains("not of one moment until all nodes are upgraded", await BackUpAsync(door, 0, "mixed.kvb"));
+                Assert.Contains("needs all nodes upgraded", await BackUpAsync(door, 1, "points", "--repository"));
+            }
+
             written.AddRange(await ReplaceAsync(cluster, metadata, all.Reverse().Except([cluster.Size])));
             await metadata.CheckAsync(all.Select(process => new Api(cluster.UrlOf(process))));
+            // The earlier release must start beside the history that this leaves.
+            await BackUpAsync(cluster.FrontDoor, 0, "points", "--repository");
 
             cluster.Released = released;
             await ReplaceAsync(cluster, metadata, rolledBack);
@@ -54,6 +62,14 @@ public sealed class UpgradeTests
         finally
         {
             await cluster.DisposeAsync();
+        }
+
+        async Task<string> BackUpAsync(Uri door, int expected, string name, params string[] options)
+        {
+            string[] command = ["dotnet", ProcessCluster.Program("Tool", "kv"), "backup", Path.Combine(cluster.Data, name), .. options];
+            var (code, output, error) = await new ChildProgram([.. command, "--url", $"{door}"]).RunAsync();
+            Assert.True(code == expected, output + error);
+            return error;
         }
     }
 

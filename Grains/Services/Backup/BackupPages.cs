@@ -171,7 +171,9 @@ internal sealed class BackupPages(
         var lost = damage.Where(nodes => coverage.HasGap(Redundancy.Of(buckets.PropertiesOf(nodes.Key.Bucket)), nodes)).ToList();
         var all = cursor.Keys is { } keys ? groups.Of(keys.Select(static key => CellNames.OwnerOf(key.Bucket)).Distinct()) : groups.All();
         var gaps = lost.Select(DescribeDamage).Union(all.Select(each => coverage.GapOf(each.Names, each.Redundancy)).OfType<string>());
-        var warnings = all.Select(each => coverage.WarningOf(each.Names, each.Redundancy)).Append(coverage.Absence).OfType<string>();
+        // No linearizable write is on one node only, and a busy node often misses a cut.
+        var absence = cursor.Cut is null ? coverage.Absence : null;
+        var warnings = all.Select(each => coverage.WarningOf(each.Names, each.Redundancy)).Append(absence).OfType<string>();
         var incomplete = all.Where(each => coverage.HasGap(each.Redundancy, [])).SelectMany(static each => each.Buckets)
             .Union(lost.Select(static each => CellNames.OwnerOf(each.Key.Bucket)));
         return new(MergeRecords(cursor, last, answers, coverage, damage, moves), last, [.. gaps], [.. warnings], [.. incomplete])

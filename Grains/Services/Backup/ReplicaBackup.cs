@@ -57,18 +57,22 @@ internal sealed class ReplicaBackup(
             (cut?.State.Ranges[replica.Id.Range] ?? Now(), new List<KeyVersions>(), new List<ObjectKey>(), 0L);
         try
         {
-            for (var i = 0; i < keys.Length && KeyHash.Of(keys[i]) is var hash && hash <= last; i++)
+            var places = await (await indexes.GetKeysAsync()).ScanAsync(scan => Find(scan, keys, last));
+            var listed = new Queue<VersionSet?>(await ReadListedAsync([.. places.OfType<PlacedKey>()]));
+            if (places.Count < keys.Length) last = Math.Min(last, KeyHash.Of(keys[places.Count]) - 1);
+            foreach (var (key, place) in keys.Zip(places).TakeWhile(each => KeyHash.Of(each.First) <= last))
             {
-                var set = await ReadSoundAsync(keys[i], listed: null);
+                var set = await ReadSoundAsync(key, place is null ? null : listed.Dequeue());
                 if (cut is not null && set is { } now)
                 {
-                    set = history!.StateAt(cut, keys[i], now);
+                    set = history!.StateAt(cut, key, now);
                     if (set is null) return Stale;
                 }
 
-                if (set is null) damaged.Add(keys[i]);
-                else if (!set.IsNothing) records.Add(new KeyVersions(keys[i], set));
-                if ((bytes += ExchangeSize.Of(keys[i], set ?? VersionSet.Empty)) > PageBytes) last = hash;
+                if (set is null) damaged.Add(key);
+                else if (!set.IsNothing) records.Add(new KeyVersions(key, set));
+                // A state at a cut may be larger than the present one.
+                if ((bytes += ExchangeSize.Of(key, set ?? VersionSet.Empty)) > 2 * PageBytes) last = KeyHash.Of(key);
             }
         }
         catch (IOException exception)
@@ -86,6 +90,19 @@ internal sealed class ReplicaBackup(
         bool IsStale() => cutId is null ? replica.Reads.IsStale(ringVersion) : cut?.Ring.VersionOf(replica.Id.Range) != ringVersion;
 
         CutRange Now() => NodeHistory.RangeOf(completeness, replica.Id.Range, ringVersion);
+    }
+
+    /// <summary>The places of the first keys, up to a page. Null for a key that is missing or damaged.</summary>
+    private static List<PlacedKey?> Find(RangeScan scan, ImmutableArray<ObjectKey> keys, ulong last)
+    {
+        var (places, bytes) = (new List<PlacedKey?>(keys.Length), 0L);
+        foreach (var key in keys.TakeWhile(key => KeyHash.Of(key) <= last))
+        {
+            places.Add(scan.FindPlaced(key));
+            if ((bytes += places[^1]?.Place.Length ?? 0) > PageBytes) last = KeyHash.Of(key);
+        }
+
+        return places;
     }
 
     /// <summary>Keys with the same hash are never split between pages.</summary>
@@ -122,7 +139,7 @@ internal sealed class ReplicaBackup(
 
     private async Task<(List<KeyVersions> Records, List<ObjectKey> Damaged)> ReadAsync(List<PlacedKey> page)
     {
-        var listed = page.Count > 0 && store is IReadsListed pages ? await pages.ReadListedAsync(page) : new VersionSet?[page.Count];
+        var listed = await ReadListedAsync(page);
         var (records, damaged) = (new List<KeyVersions>(page.Count), new List<ObjectKey>());
         for (var i = 0; i < page.Count; i++)
         {
@@ -133,6 +150,9 @@ internal sealed class ReplicaBackup(
 
         return (records, damaged);
     }
+
+    private ValueTask<VersionSet?[]> ReadListedAsync(List<PlacedKey> page) =>
+        page.Count > 0 && store is IReadsListed pages ? pages.ReadListedAsync(page) : new(new VersionSet?[page.Count]);
 
     /// <summary>Empty for a missing key, and null for a damaged one.</summary>
     private async ValueTask<VersionSet?> ReadSoundAsync(ObjectKey key, VersionSet? listed)

@@ -11,7 +11,9 @@ internal sealed class RangeScan(RangeKeys keys)
 {
     private const int KeysPerPage = 1_024;
 
-    public IndexedKey? Find(ObjectKey key) => keys.Find(key) is { Place.IsDamaged: false } found ? found.State : null;
+    public IndexedKey? Find(ObjectKey key) => FindPlaced(key)?.State;
+
+    public PlacedKey? FindPlaced(ObjectKey key) => keys.Find(key) is { Place.IsDamaged: false } found ? found : null;
 
     /// <summary>The key with a hash; of several, the one that was entered last.</summary>
     public IndexedKey? Find(ulong hash)

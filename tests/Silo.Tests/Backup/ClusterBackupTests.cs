@@ -172,14 +172,24 @@ public sealed partial class ClusterBackupTests : IDisposable
 
     [Fact]
     [Trait("Part", "slow")]
-    public async Task Set_aside_writes_and_values_larger_than_a_page_are_in_it_once_and_a_deletion_meanwhile_is_named()
+    public async Task A_deletion_during_a_backup_that_is_not_of_one_moment_is_named()
+    {
+        await using var up = await StartAsync(new UpSettings(1, 0, _data.Settings));
+        await PutAsync(up, "b/keys/k", "1");
+        await using var door = await StartFlakyDoorAsync(up, () => RunAsync(0, "empty", "b", "--yes", "--no-wait", "--url", up.Url));
+        Assert.Contains("Keys of 'b' were emptied", await RunAsync(0, "backup", Target, "--url", door.Urls.Single()));
+    }
+
+    [Fact]
+    [Trait("Part", "slow")]
+    public async Task Set_aside_writes_and_values_larger_than_a_page_are_in_it_once()
     {
         await using var up = await StartAsync(new UpSettings(1, 0, _data.Settings));
         await PutAsync(up, "b", """{"consistency":"linearizable"}""");
         await PutAsync(up, "b.set-aside", "{}");
         for (var i = 0; i < 3; i++) await PutAsync(up, "b.set-aside/keys/k", new string((char)('a' + i), 1_000_000));
-        await using var door = await StartFlakyDoorAsync(up, () => RunAsync(0, "empty", "b", "--yes", "--no-wait", "--url", up.Url));
-        Assert.Contains("Keys of 'b' were emptied", await RunAsync(0, "backup", Target, "--url", door.Urls.Single()));
+        await using var door = await StartFlakyDoorAsync(up);
+        await RunAsync(0, "backup", Target, "--url", door.Urls.Single());
         await using var file = File.OpenRead(Target);
         var pieces = await (await BackupReader.OpenAsync(file, Target, default)).ReadAsync(default).ToListAsync();
         Assert.Equal(3, Assert.Single(Assert.Single(pieces).Records()).Set.Siblings.Length);
@@ -286,6 +296,7 @@ public sealed partial class ClusterBackupTests : IDisposable
             if (number == 2 && meanwhile is not null) await meanwhile();
             if (asked.Query.ContainsKey("range")) _passes.Add(asked.Headers["X-Kv-Backup-Pass"]);
             using var request = new HttpRequestMessage(new HttpMethod(asked.Method), $"{up.Url}{asked.Path}{asked.QueryString}");
+            if (asked.ContentType is { } type) request.Content = new StreamContent(asked.Body) { Headers = { ContentType = new(type) } };
             using var answer = await _http.SendAsync(request);
             var body = await answer.Content.ReadAsByteArrayAsync();
             context.Response.StatusCode = number == 3 ? StatusCodes.Status502BadGateway : (int)answer.StatusCode;

@@ -217,6 +217,21 @@ public sealed partial class RepositoryTests(RestoreCluster cluster) : IClassFixt
         Assert.True(states.Count > Rounds, "The transfers stood still.");
     }
 
+    [Fact]
+    public async Task Changed_values_that_fill_several_pages_of_a_range_are_all_in_an_increment()
+    {
+        using var data = new DataDirectory();
+        await using var up = await UpApplication.StartAsync(new UpSettings(1, 0, data.Settings).WithKeyRanges(8), default);
+        await up.SucceedAsync("PUT large", HttpCalls.Linearizable);
+        await AddAsync("a full backup", up);
+        var keys = Enumerable.Range(0, 40).Select(static i => $"k{i}").ToList();
+        foreach (var key in keys) await up.SucceedAsync($"PUT large/keys/{key}", key.PadRight(900_000));
+
+        await AddAsync("an increment with 40 records", up);
+        await KvAsync(up, $"restore {_path} --bucket large --as copy");
+        Assert.Equal(keys, (await ReadAsync(up, "copy", keys)).Select(static value => value.TrimEnd()));
+    }
+
     [Theory]
     [InlineData("--every 10s", "--every needs --follow")]
     [InlineData("--follow --every 999ms", "must be 1s to 7d")]
