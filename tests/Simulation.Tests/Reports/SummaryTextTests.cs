@@ -25,6 +25,7 @@ public sealed class SummaryTextTests
             linearizable  80 answers checked in 2 runs
             transactions  0 commits across keys during the faults of 0 runs
             raises of n   0 ended during the faults
+            backups       0 points during the faults
             sick nodes    0 handovers and 0 returns during the faults
             messages      4,000
             checks made   30
