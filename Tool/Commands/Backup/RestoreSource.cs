@@ -103,7 +103,7 @@ internal sealed class StreamSource(Stream stream, string name, RestoreSelection 
         }
 
         // Its last frames replace earlier records, so none can be sent before the end.
-        progress.Begin(static () => "Reading the backup");
+        progress.Begin(static () => "Waiting for more of the backup");
         try
         {
             var writer = new BackupWriter(_copy = CreateTemporary());

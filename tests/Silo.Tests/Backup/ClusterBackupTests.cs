@@ -175,6 +175,7 @@ public sealed partial class ClusterBackupTests : IDisposable
     public async Task A_deletion_during_a_backup_that_is_not_of_one_moment_is_named()
     {
         await using var up = await StartAsync(new UpSettings(1, 0, _data.Settings));
+        await PutAsync(up, "b", """{"conflict":"lww"}""");
         await PutAsync(up, "b/keys/k", "1");
         await using var door = await StartFlakyDoorAsync(up, () => RunAsync(0, "empty", "b", "--yes", "--no-wait", "--url", up.Url));
         Assert.Contains("Keys of 'b' were emptied", await RunAsync(0, "backup", Target, "--url", door.Urls.Single()));
