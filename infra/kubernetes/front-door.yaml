@@ -1,9 +1,25 @@
-# The HTTP front doors. They keep nothing, so there may be any number of them.
+# Generated from infra/chart by render.sh. Change the chart, or patch this file in an overlay.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: front-door
+  namespace: "orleanskv"
+  labels:
+    app.kubernetes.io/part-of: orleanskv
+    app.kubernetes.io/name: front-door
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/part-of: orleanskv
+      app.kubernetes.io/name: front-door
+---
+# For HTTPS clients.
 apiVersion: v1
 kind: Service
 metadata:
   name: front-door
-  namespace: orleanskv
+  namespace: "orleanskv"
   labels:
     app.kubernetes.io/part-of: orleanskv
     app.kubernetes.io/name: front-door
@@ -13,17 +29,16 @@ spec:
     app.kubernetes.io/part-of: orleanskv
     app.kubernetes.io/name: front-door
   ports:
-    # There is no port for http. infra/README.md tells how a cluster without TLS changes to these manifests.
     - name: https
       port: 443
       targetPort: http
 ---
-# The same, by pod: for those who collect figures.
+# The same by pod, ready or not: for Prometheus, and for reads without a write quorum.
 apiVersion: v1
 kind: Service
 metadata:
   name: front-door-pods
-  namespace: orleanskv
+  namespace: "orleanskv"
   labels:
     app.kubernetes.io/part-of: orleanskv
     app.kubernetes.io/name: front-door
@@ -38,11 +53,12 @@ spec:
       port: 8080
       targetPort: http
 ---
+# Front doors keep nothing, so there may be any number of them.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: front-door
-  namespace: orleanskv
+  namespace: "orleanskv"
   labels:
     app.kubernetes.io/part-of: orleanskv
     app.kubernetes.io/name: front-door
@@ -64,10 +80,14 @@ spec:
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30
+      # The variables of a service named kv-redis would look like settings.
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 1654
         runAsGroup: 1654
+        fsGroup: 1654
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
       affinity:
@@ -90,8 +110,14 @@ spec:
               app.kubernetes.io/name: front-door
       containers:
         - name: front-door
-          image: orleanskv/client-api:latest
+          image: "orleanskv/client-api:latest"
           imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
           envFrom:
             - configMapRef:
                 name: clustering
@@ -101,7 +127,7 @@ spec:
           ports:
             - name: http
               containerPort: 8080
-          # Until the services have heard that the pod ends, requests still come. Needs Kubernetes 1.30.
+          # Until the services have heard that the pod ends, requests still come.
           lifecycle:
             preStop:
               sleep:
@@ -131,16 +157,11 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 3
           resources:
+            limits:
+              memory: 1Gi
             requests:
               cpu: 250m
               memory: 256Mi
-            limits:
-              memory: 1Gi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
           volumeMounts:
             - name: tls
               mountPath: /tls
@@ -149,18 +170,3 @@ spec:
         - name: tls
           secret:
             secretName: front-door-tls
----
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: front-door
-  namespace: orleanskv
-  labels:
-    app.kubernetes.io/part-of: orleanskv
-    app.kubernetes.io/name: front-door
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels:
-      app.kubernetes.io/part-of: orleanskv
-      app.kubernetes.io/name: front-door

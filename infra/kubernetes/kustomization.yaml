@@ -3,6 +3,7 @@ kind: Kustomization
 resources:
   - namespace.yaml
   - settings.yaml
+  - rbac.yaml
   - node.yaml
   - front-door.yaml
   - network-policy.yaml

@@ -1,11 +1,13 @@
-# Clients need an access key, and pods a certificate. Whoever has neither need not reach them: only the cluster's own pods reach the silo
-# and gateway ports, namespaces that are labelled `orleanskv.access/api: "true"` reach the API and the Redis port,
-# and the namespace `monitoring` collects figures.
+# Generated from infra/chart by render.sh. Change the chart, or patch this file in an overlay.
+# Clients need an access key, and pods a certificate. Whoever has neither need not reach them.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: node
-  namespace: orleanskv
+  namespace: "orleanskv"
+  labels:
+    app.kubernetes.io/part-of: orleanskv
+    app.kubernetes.io/name: node
 spec:
   podSelector:
     matchLabels:
@@ -35,7 +37,10 @@ spec:
     - from:
         - namespaceSelector:
             matchLabels:
-              kubernetes.io/metadata.name: monitoring
+              kubernetes.io/metadata.name: "monitoring"
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/part-of: orleanskv
       ports:
         - port: http
 ---
@@ -43,7 +48,10 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: front-door
-  namespace: orleanskv
+  namespace: "orleanskv"
+  labels:
+    app.kubernetes.io/part-of: orleanskv
+    app.kubernetes.io/name: front-door
 spec:
   podSelector:
     matchLabels:
@@ -57,6 +65,9 @@ spec:
               orleanskv.access/api: "true"
         - namespaceSelector:
             matchLabels:
-              kubernetes.io/metadata.name: monitoring
+              kubernetes.io/metadata.name: "monitoring"
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/part-of: orleanskv
       ports:
         - port: http

@@ -1,15 +1,32 @@
-# The nodes: stable names node-0, node-1, ..., each with a volume of its own.
+# Generated from infra/chart by render.sh. Change the chart, or patch this file in an overlay.
+# One node at a time: with n = 3, quorums hold while one home replica is away.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: node
+  namespace: "orleanskv"
+  labels:
+    app.kubernetes.io/part-of: orleanskv
+    app.kubernetes.io/name: node
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/part-of: orleanskv
+      app.kubernetes.io/name: node
+---
+# Gives each node a stable name.
 apiVersion: v1
 kind: Service
 metadata:
   name: node
-  namespace: orleanskv
+  namespace: "orleanskv"
   labels:
     app.kubernetes.io/part-of: orleanskv
     app.kubernetes.io/name: node
 spec:
   clusterIP: None
-  # This name is the seed, so nodes must find each other by it before they are ready. Figures are collected from such nodes too.
+  # This name is the seed, so nodes must find each other by it before they are ready. Metrics are scraped from such nodes too.
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/part-of: orleanskv
@@ -24,7 +41,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: redis
-  namespace: orleanskv
+  namespace: "orleanskv"
   labels:
     app.kubernetes.io/part-of: orleanskv
     app.kubernetes.io/name: node
@@ -42,15 +59,22 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: node
-  namespace: orleanskv
+  namespace: "orleanskv"
   labels:
     app.kubernetes.io/part-of: orleanskv
     app.kubernetes.io/name: node
+  annotations:
+    # Lets the chart refuse to start a stopped cluster with fewer nodes than it has members.
+    orleanskv/size: "5"
 spec:
   serviceName: node
   replicas: 5
-  # All nodes of a new cluster begin together. Updates still go one by one, and wait until the node is ready.
+  # A cold start needs several nodes at once. Updates still go one by one.
   podManagementPolicy: Parallel
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate:
+      partition: 0
   minReadySeconds: 10
   selector:
     matchLabels:
@@ -62,9 +86,12 @@ spec:
         app.kubernetes.io/part-of: orleanskv
         app.kubernetes.io/name: node
     spec:
-      automountServiceAccountToken: false
-      # Longer than Kv__Node__StopTimeout.
-      terminationGracePeriodSeconds: 30
+      serviceAccountName: node
+      automountServiceAccountToken: true
+      # The preStop hook may have to wait for a refill, or until this node's data has moved.
+      terminationGracePeriodSeconds: 86400
+      # The variables of a service named kv-redis would look like settings.
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 1654
@@ -81,7 +108,26 @@ spec:
                 matchLabels:
                   app.kubernetes.io/part-of: orleanskv
                   app.kubernetes.io/name: node
+          preferredDuringSchedulingIgnoredDuringExecution:
+            # Prefer the emptiest zone. Among equals, prefer one without the first three pods, which are all that a shrink may leave.
+            - weight: 50
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/part-of: orleanskv
+                    app.kubernetes.io/name: node
+            - weight: 50
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels:
+                    app.kubernetes.io/part-of: orleanskv
+                    app.kubernetes.io/name: node
+                  matchExpressions:
+                    - { key: apps.kubernetes.io/pod-index, operator: In, values: ["0", "1", "2"] }
       topologySpreadConstraints:
+        # Never hard: volumes pin pods to zones, so after a shrink a restarted pod could stay pending for good.
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
@@ -89,10 +135,41 @@ spec:
             matchLabels:
               app.kubernetes.io/part-of: orleanskv
               app.kubernetes.io/name: node
+      initContainers:
+        - name: zone
+          image: "orleanskv/silo:latest"
+          imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          args: [kubernetes, zone, /zone/zone, --worker, $(WORKER), --label, topology.kubernetes.io/zone]
+          env:
+            - name: WORKER
+              valueFrom:
+                fieldRef:
+                  fieldPath: spec.nodeName
+          resources:
+            requests:
+              cpu: 100m
+              memory: 128Mi
+            limits:
+              memory: 256Mi
+          volumeMounts:
+            - name: zone
+              mountPath: /zone
       containers:
         - name: node
-          image: orleanskv/silo:latest
+          image: "orleanskv/silo:latest"
           imagePullPolicy: IfNotPresent
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
           envFrom:
             - configMapRef:
                 name: clustering
@@ -109,7 +186,6 @@ spec:
                   fieldPath: status.podIP
             - name: ASPNETCORE_URLS
               value: https://0.0.0.0:8080
-            # Not in the config map: a pod of an earlier release that restarts during an update or a rollback would refuse them.
             # The pod's name, because the certificate does not have its address.
             - name: Kv__Node__AdvertisedUrl
               value: https://$(Kv__Node__Name).node.orleanskv.svc.cluster.local:8080
@@ -119,6 +195,20 @@ spec:
               value: 0.0.0.0
             - name: Kv__Redis__Tls
               value: "true"
+            - name: Kv__Node__AutoJoin
+              value: "true"
+            - name: Kv__Node__ZoneFile
+              value: /zone/zone
+            # For the preStop hook, and for commands run with kubectl exec.
+            - name: KV_URL
+              value: https://localhost:8080
+            - name: KV_CA
+              value: /tls/ca.crt
+            - name: KV_KEY
+              valueFrom:
+                secretKeyRef:
+                  name: access
+                  key: admin-key
           ports:
             - name: http
               containerPort: 8080
@@ -128,6 +218,10 @@ spec:
               containerPort: 30000
             - name: redis
               containerPort: 6379
+          lifecycle:
+            preStop:
+              exec:
+                command: [dotnet, OrleansKv.Silo.dll, kubernetes, before-stop, --key-file, /access/admin-key]
           startupProbe:
             httpGet:
               path: /health/startup
@@ -137,10 +231,12 @@ spec:
             timeoutSeconds: 3
             # Two hours: a large store may have to rebuild its index first.
             failureThreshold: 3600
-          # No quorum check: an update waits for this probe, and must be able to repair a cluster that has no quorum.
+            terminationGracePeriodSeconds: 30
+          # Fails while the node joins or is refilled, so the disruption budget holds the next one. It needs no quorum, so that a cold
+          # start works, and an update can repair a cluster that has none.
           readinessProbe:
             httpGet:
-              path: /health/ready
+              path: /health/complete
               port: http
               scheme: HTTPS
             periodSeconds: 2
@@ -154,18 +250,14 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 3
+            # A node that hangs must not get the pod's long grace period.
+            terminationGracePeriodSeconds: 30
           resources:
+            limits:
+              memory: 2Gi
             requests:
               cpu: 500m
               memory: 1Gi
-            limits:
-              # .NET caps its heap at 75 % of this. The index's native memory fits into the rest.
-              memory: 2Gi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
           volumeMounts:
             - name: data
               mountPath: /data
@@ -175,6 +267,9 @@ spec:
             - name: access
               mountPath: /access
               readOnly: true
+            - name: zone
+              mountPath: /zone
+              readOnly: true
       volumes:
         - name: tls
           secret:
@@ -182,6 +277,8 @@ spec:
         - name: access
           secret:
             secretName: access
+        - name: zone
+          emptyDir: {}
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -190,19 +287,3 @@ spec:
         resources:
           requests:
             storage: 20Gi
----
-# One node at a time: with n = 3, quorums hold while one home replica is away.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: node
-  namespace: orleanskv
-  labels:
-    app.kubernetes.io/part-of: orleanskv
-    app.kubernetes.io/name: node
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels:
-      app.kubernetes.io/part-of: orleanskv
-      app.kubernetes.io/name: node
