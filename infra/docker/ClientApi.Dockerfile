@@ -1,4 +1,4 @@
-# A front door. Built from the root of the repository: see infra/README.md.
+# A front door. `./kv pack --image` builds it: see docs/operate/containers.md.
 # REGISTRY is where the .NET images come from, with a slash at the end.
 ARG REGISTRY=
 FROM ${REGISTRY}dotnet/sdk:10.0 AS build
