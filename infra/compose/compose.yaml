@@ -1,5 +1,5 @@
 # A cluster of five nodes (or three), each a container, with two front doors and a load balancer.
-# infra/README.md tells how to start it; .env.example what to set.
+# docs/operate/containers.md tells how to start it; .env.example what to set.
 # A cluster that runs with PostgreSQL must be stopped as a whole first: see "From PostgreSQL to seeds" there.
 name: orleanskv
 

@@ -1,5 +1,5 @@
 # The shapes of the secrets that nodes and front doors need. They are not among the resources of kustomization.yaml: make them from where
-# secrets are kept. The two with certificates are as cert-manager makes them; infra/README.md has both ways.
+# secrets are kept. docs/operate/kubernetes.md shows how.
 apiVersion: v1
 kind: Secret
 metadata:

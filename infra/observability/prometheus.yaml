@@ -21,7 +21,7 @@ scrape_configs:
 
   # The containers of infra/compose, from a Prometheus in their network `cluster`.
   - job_name: orleanskv-compose
-    # Every certificate that `kv certs` makes has this name, and those of infra/README.md too.
+    # Every certificate that `kv certs` makes has this name, and those of the Helm chart too.
     scheme: https
     tls_config: { ca_file: ca.crt, server_name: localhost }
     authorization: { credentials_file: metrics.key }
