@@ -102,7 +102,7 @@ show_progress() {
 
 # Each node of these tests is a process in a session of its own. Their start would starve other clusters. And Linux shares the processors
 # between sessions first, so even a job with the lowest priority would slow them.
-alone=(Cluster)
+alone=(Cluster Kubernetes)
 # The two large projects are cut in parts, so that one part computes while another waits. Each process takes seconds to warm up,
 # so there are few. The longest jobs come first.
 repair=(.Handoff. .AntiEntropy. .Reaping. .Listing.) faults=(.Drill. .Up. .Page. Tour) storage=(.Storage.Log. .Versioning.)
@@ -115,7 +115,7 @@ clusters=(
 )
 for project in tests/*.Tests; do
   project=$(basename "$project" .Tests)
-  case "$project" in Cluster|Grains|Silo|Simulation|Grains.Interfaces) ;; *) clusters+=("$project") ;; esac
+  case "$project" in Cluster|Kubernetes|Grains|Silo|Simulation|Grains.Interfaces) ;; *) clusters+=("$project") ;; esac
 done
 # Tests of scale force full garbage collections, which are cheap only in a process of their own.
 computing=(

@@ -16,6 +16,8 @@ internal sealed class Router : IDisposable
         nft 'add table ip faults; add chain ip faults cuts { type filter hook forward priority 0; }'
         """);
 
+    public NetworkNamespace Namespace => _namespace;
+
     public Machine AddMachine()
     {
         var number = _machines.Count + 1;
