@@ -11,6 +11,8 @@ kind: Job
     helm.sh/hook-output-log-policy: hook-failed
 spec:
   backoffLimit: 0
+  # Helm leaves a failed hook behind, even at an uninstall.
+  ttlSecondsAfterFinished: 86400
   template:
     metadata:
       labels:

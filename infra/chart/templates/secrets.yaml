@@ -21,7 +21,7 @@ data:
 {{- if not $authority }}
 {{- $made := genCA (print $prefix "ca") $days }}
 {{- $authority = dict "tls.crt" (b64enc $made.Cert) "tls.key" (b64enc $made.Key) }}
-{{- if and $data (include "kv.running" .) }}
+{{- if and $data (int .Values.replicas) (include "kv.running" .) }}
 {{- fail "tls.source=chart would make a new authority, which the running nodes do not trust. Set replicas=0 first." }}
 {{- end }}
 {{- $data = dict }}
