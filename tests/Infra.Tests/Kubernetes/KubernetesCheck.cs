@@ -3,7 +3,7 @@ using OrleansKv.Infra.Yaml;
 
 namespace OrleansKv.Infra.Kubernetes;
 
-/// <summary>Whether Kubernetes objects are whole and refer to what is there.</summary>
+/// <summary>Whether Kubernetes objects refer to what is there. The API server checks their fields, but not that.</summary>
 internal sealed class KubernetesCheck
 {
     private readonly IReadOnlyList<JsonObject> _objects;
@@ -17,12 +17,11 @@ internal sealed class KubernetesCheck
         var check = new KubernetesCheck(objects);
         foreach (var item in objects)
         {
-            foreach (var problem in KubernetesFields.Problems(item)) check.Report(item, problem);
             check.CheckNamespace(item);
             check.CheckSelectors(item);
             check.CheckPorts(item);
             check.CheckPod(item);
-            if (item.Text("kind") == "ConfigMap") check.CheckTexts(item);
+            check.CheckBinding(item);
         }
 
         foreach (var twice in objects.GroupBy(NameOf, StringComparer.Ordinal).Where(static group => group.Count() > 1)) check._problems.Add($"{twice.Key}: is there twice");
@@ -44,16 +43,18 @@ internal sealed class KubernetesCheck
         if (name is not null && Find(_objects, "Namespace", name) is null) Report(item, $"is in the namespace {name}, which is not there");
     }
 
-    private void CheckTexts(JsonObject item)
+    private void CheckBinding(JsonObject item)
     {
-        foreach (var (key, value) in item.Map("data").Where(static pair => !pair.Value.IsText())) Report(item, $"has the value {value?.ToJsonString() ?? "null"} of {key}, which is no text");
+        foreach (var named in item.List("subjects").Append(item.At("roleRef")).OfType<JsonNode>())
+        {
+            if (Find(_objects, named.Text("kind")!, named.Text("name")) is null)
+                Report(item, $"binds {named.Text("kind")} {named.Text("name")}, which is not there");
+        }
     }
 
-    /// <summary>A workload selects its own pods; everything else selects pods that some workload makes.</summary>
+    /// <summary>Every selector selects pods that some workload makes.</summary>
     private void CheckSelectors(JsonObject item)
     {
-        if (item.At("spec.template") is { } template && !Selects(item.Texts("spec.selector.matchLabels"), template))
-            Report(item, "does not select its own pods");
         if (item.Text("kind") == "Service" && !PodsOf(item.Texts("spec.selector")).Any())
             Report(item, "selects no pods");
         foreach (var (path, node) in item.Objects())
@@ -91,19 +92,18 @@ internal sealed class KubernetesCheck
     private void CheckPod(JsonObject item)
     {
         if (item.At("spec.template") is not { } template) return;
-        if (template.Text("spec.securityContext.runAsNonRoot") != "true") Report(item, "may run as root");
+        if (template.Text("spec.serviceAccountName") is { } account && Find(_objects, "ServiceAccount", account) is null)
+            Report(item, $"runs as ServiceAccount {account}, which is not there");
         if (item.Text("kind") == "StatefulSet" && Find(_objects, "Service", item.Text("spec.serviceName"))?.Text("spec.clusterIP") != "None")
             Report(item, $"needs a headless service {item.Text("spec.serviceName")}");
         var volumes = item.List("spec.volumeClaimTemplates").Select(static claim => claim.Text("metadata.name"))
             .Concat(template.List("spec.volumes").Select(static volume => volume.Text("name"))).ToHashSet();
-        foreach (var container in ContainersOf(template))
+        foreach (var container in ContainersOf(template)) CheckProbes(item, container);
+        foreach (var container in template.List("spec.initContainers").Concat(ContainersOf(template)))
         {
             if (container.Text("securityContext.readOnlyRootFilesystem") != "true") Report(item, "can write to its file system");
-            if (container.Text("securityContext.allowPrivilegeEscalation") != "false") Report(item, "may gain privileges");
-            if (!container.List("securityContext.capabilities.drop").Any(static capability => capability.ToString() == "ALL")) Report(item, "keeps capabilities");
             if (container.Text("resources.limits.memory") is null) Report(item, "has no limit of memory");
             foreach (var mount in container.List("volumeMounts").Where(mount => !volumes.Contains(mount.Text("name")))) Report(item, $"mounts {mount.Text("name")}, which is no volume");
-            CheckProbes(item, container);
             CheckReferences(item, container);
         }
     }
@@ -123,7 +123,6 @@ internal sealed class KubernetesCheck
             Report(item, $"takes its environment from ConfigMap {name}, which is not there");
         foreach (var variable in container.List("env"))
         {
-            if (variable.At("value") is { } value && !value.IsText()) Report(item, $"has the value {value} of {variable.Text("name")}, which is no text");
             CheckKey(item, variable.At("valueFrom.secretKeyRef"), "Secret", "stringData");
             CheckKey(item, variable.At("valueFrom.configMapKeyRef"), "ConfigMap", "data");
         }

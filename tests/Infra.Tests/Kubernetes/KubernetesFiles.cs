@@ -15,7 +15,9 @@ internal static class KubernetesFiles
     /// <summary>All objects, the example of the secret too.</summary>
     public static IReadOnlyList<JsonObject> Load() => YamlDocuments.Parse(Text);
 
-    private static IEnumerable<string> Files => RepositoryFiles.Find(Folder, "*.yaml").Where(static file => Path.GetFileName(file) != "kustomization.yaml");
+    /// <summary>The files that have objects.</summary>
+    public static IEnumerable<string> Files =>
+        RepositoryFiles.Find(Folder, "*.yaml").Where(static file => Path.GetFileName(file) is not ("kustomization.yaml" or "values.yaml"));
 
     /// <summary>The environment that the containers of a workload's pod have.</summary>
     /// <param name="objects">All objects.</param>
@@ -40,7 +42,7 @@ internal static class KubernetesFiles
     {
         "metadata.name" => pod,
         "status.podIP" => "10.0.0.1",
-        null => variable.Text("value")!,
+        null => variable.Text("value") ?? $"the secret {variable.Text("valueFrom.secretKeyRef.name")}",
         var field => throw new ArgumentException($"The field {field} is not known."),
     };
 }

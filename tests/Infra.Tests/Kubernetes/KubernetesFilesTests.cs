@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using OrleansKv.Infra.Settings;
 using OrleansKv.Infra.Yaml;
+using OrleansKv.Silo;
 using OrleansKv.Silo.Serve;
 
 namespace OrleansKv.Infra.Kubernetes;
@@ -16,7 +17,7 @@ public sealed class KubernetesFilesTests
     private static IReadOnlyList<string> Pods => [.. Enumerable.Range(0, int.Parse(Node.Text("spec.replicas")!)).Select(static ordinal => $"node-{ordinal}")];
 
     [Fact]
-    public void The_objects_are_whole_and_refer_to_what_is_there() => Assert.Empty(KubernetesCheck.Problems(Objects));
+    public void The_objects_refer_to_what_is_there() => Assert.Empty(KubernetesCheck.Problems(Objects));
 
     [Fact]
     public void Every_pod_has_an_environment_that_its_program_takes()
@@ -62,7 +63,8 @@ public sealed class KubernetesFilesTests
 
         var rule = Assert.Single(
             KubernetesCheck.Find(Objects, "NetworkPolicy", "node").List("spec.ingress"),
-            static each => each.List("from").Single().Texts("namespaceSelector.matchLabels").ContainsKey("orleanskv.access/api"));
+            static each => each.List("from").Any(
+                static peer => peer.Texts("namespaceSelector.matchLabels").ContainsKey("orleanskv.access/api")));
         Assert.Equal("redis", Assert.Single(rule.List("ports")).Text("port"));
     }
 
@@ -71,7 +73,7 @@ public sealed class KubernetesFilesTests
     {
         var domain = $"{Node.Text("spec.serviceName")}.{Node.Text("metadata.namespace")}.svc.cluster.local";
         Assert.Equal($"https://node-3.{domain}:8080", KubernetesFiles.EnvironmentOf(Objects, Node, "node-3")["Kv__Node__AdvertisedUrl"]);
-        Assert.Contains($"\"*.{domain}\"", RepositoryFiles.Read("infra/README.md"), StringComparison.Ordinal);
+        Assert.Contains($"/*.{domain}/", RepositoryFiles.Read("docs/operate/kubernetes.md"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -86,11 +88,44 @@ public sealed class KubernetesFilesTests
         Assert.EndsWith($":{ports["http"]}", environment["ASPNETCORE_URLS"], StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("startupProbe")]
+    [InlineData("livenessProbe")]
+    public void A_node_that_fails_a_probe_has_time_to_stop_but_not_the_long_grace_period_of_its_pod(string probe) =>
+        Assert.InRange(
+            int.Parse(Node.List("spec.template.spec.containers").Single().Text($"{probe}.terminationGracePeriodSeconds")!),
+            TimeSpan.Parse(KubernetesFiles.EnvironmentOf(Objects, Node, "node-0")["Kv__Node__StopTimeout"]).TotalSeconds + 1,
+            60);
+
     [Fact]
-    public void Pods_are_given_longer_to_stop_than_nodes_take() =>
-        Assert.True(
-            TimeSpan.FromSeconds(int.Parse(Node.Text("spec.template.spec.terminationGracePeriodSeconds")!))
-            > TimeSpan.Parse(KubernetesFiles.EnvironmentOf(Objects, Node, "node-0")["Kv__Node__StopTimeout"]));
+    public void The_program_has_the_commands_of_the_init_container_and_the_hook()
+    {
+        var init = Node.List("spec.template.spec.initContainers").Single().List("args");
+        var hook = Node.List("spec.template.spec.containers").Single().List("lifecycle.preStop.exec.command").Skip(2);
+
+        Assert.All([init, hook], static words => Assert.Empty(
+            KvCommandLine.Create(TextWriter.Null, TextWriter.Null).Parse([.. words.Select(static word => word.ToString())]).Errors));
+    }
+
+    /// <summary>Kubernetes refuses a change of most of these, and pods of an earlier release refuse new settings in the maps.</summary>
+    [Fact]
+    public void What_running_clusters_depend_on_stays_as_it_is()
+    {
+        Assert.All([Node, FrontDoor], static workload => Assert.Equal(
+            new() { ["app.kubernetes.io/part-of"] = "orleanskv", ["app.kubernetes.io/name"] = workload.Text("metadata.name")! },
+            workload.Texts("spec.selector.matchLabels")));
+        Assert.Equal(("node", "Parallel"), (Node.Text("spec.serviceName"), Node.Text("spec.podManagementPolicy")));
+        Assert.Equal(
+            """[{"metadata":{"name":"data"},"spec":{"accessModes":["ReadWriteOnce"],"resources":{"requests":{"storage":"20Gi"}}}}]""",
+            Node.At("spec.volumeClaimTemplates")!.ToJsonString());
+
+        var (clustering, node) = (SettingsOf("clustering"), SettingsOf("node"));
+        Assert.Equal((8, 9), (clustering.Count, node.Count));
+        Assert.Equal(("orleanskv", "orleanskv"), (clustering["Kv__ClusterId"], clustering["Kv__ServiceId"]));
+        Assert.Equal("node-0/zone-0,node-1/zone-1,node-2/zone-2,node-3/zone-3,node-4/zone-4", node["Kv__Members"]);
+
+        static Dictionary<string, string> SettingsOf(string map) => KubernetesCheck.Find(Objects, "ConfigMap", map).Texts("data");
+    }
 
     [Fact]
     public void The_store_is_on_the_pods_own_volume() =>
@@ -102,7 +137,7 @@ public sealed class KubernetesFilesTests
     public void Kustomize_takes_every_manifest_but_the_example_of_the_secret_and_every_image()
     {
         var kustomization = Assert.Single(YamlDocuments.Load($"{KubernetesFiles.Folder}/kustomization.yaml"));
-        var files = RepositoryFiles.Find(KubernetesFiles.Folder, "*.yaml").Select(Path.GetFileName).Except(["kustomization.yaml", "secret.example.yaml"]);
+        var files = KubernetesFiles.Files.Select(Path.GetFileName).Except(["secret.example.yaml"]);
 
         Assert.Equal(files.Order(), kustomization.List("resources").Select(static resource => resource.ToString()).Order());
         Assert.Equal([ImageOf(FrontDoor), ImageOf(Node)], kustomization.List("images").Select(static image => image.Text("name")).Order());
@@ -126,7 +161,7 @@ public sealed class KubernetesFilesTests
             var files = workload.List("spec.template.spec.volumes").SelectMany(volume => KubernetesCheck.Find(Objects, "Secret", volume.Text("secret.secretName")).Texts("stringData").Keys
                 .Select(key => $"{mounts[volume.Text("name")!]}/{key}")).ToHashSet();
             var named = KubernetesFiles.EnvironmentOf(Objects, workload, "node-0").Values.Where(static value => value.StartsWith("/tls/", StringComparison.Ordinal)).ToList();
-            Assert.Equal(5, named.Count);
+            Assert.InRange(named.Count, 5, 6);
             Assert.All(named, path => Assert.Contains(path, files));
         }
     }

@@ -119,7 +119,8 @@ public sealed partial class ObservabilityTests(RunningCluster cluster)
             "/metrics",
         ];
 
-        Assert.Equal(["/health/live", "/health/ready", "/health/startup", "/health/writable", "/metrics"], paths.Distinct().Order());
+        Assert.Equal(
+            ["/health/complete", "/health/live", "/health/ready", "/health/startup", "/health/writable", "/metrics"], paths.Distinct().Order());
         foreach (var path in paths.Distinct()) Assert.Equal(HttpStatusCode.OK, (await cluster.Http.GetAsync(path)).StatusCode);
     }
 

@@ -10,11 +10,12 @@ internal static class ProgramSettings
     private const string Prefix = "Kv__";
     private const string Key = "Kv__Access__AdminKey";
     private const string KeyFile = "Kv__Access__AdminKeyFile";
+    private const string ZoneFile = "Kv__Node__ZoneFile";
 
     private static readonly string[] Others =
     [
         "ASPNETCORE_URLS", "ASPNETCORE_HTTP_PORTS", "DOTNET_EnableDiagnostics", "Kestrel__Certificates__Default__Path", "Kestrel__Certificates__Default__KeyPath",
-        "TMPDIR",
+        "TMPDIR", "KV_URL", "KV_CA", "KV_KEY",
     ];
 
     /// <summary>What is wrong with the environment of a node (<c>orleanskv/silo</c>) or a front door (<c>orleanskv/client-api</c>); none when the program would start with it.</summary>
@@ -24,8 +25,9 @@ internal static class ProgramSettings
     {
         var problems = variables.Keys.Where(static name => !name.StartsWith(Prefix, StringComparison.Ordinal) && !Others.Contains(name))
             .Select(static name => $"{name} is no variable of the program").ToList();
-        // The file is mounted in the container, and not here.
-        variables = variables.ToDictionary(static variable => variable.Key == KeyFile ? Key : variable.Key, static variable => variable.Key == KeyFile ? new string('k', 64) : variable.Value);
+        // These files are mounted in the container, and not here.
+        variables = variables.Select(static variable => variable.Key == ZoneFile ? new("Kv__Node__Zone", "zone-0") : variable)
+            .ToDictionary(static variable => variable.Key == KeyFile ? Key : variable.Key, static variable => variable.Key == KeyFile ? new string('k', 64) : variable.Value);
         var configuration = new ConfigurationBuilder().AddInMemoryCollection(variables
             .Where(static variable => variable.Key.StartsWith(Prefix, StringComparison.Ordinal))
             .Select(static variable => KeyValuePair.Create(variable.Key.Replace("__", ":", StringComparison.Ordinal), (string?)variable.Value))).Build();

@@ -24,6 +24,10 @@ public sealed partial class SecuredProcessesTests : IAsyncLifetime
     private const string Seeds = "Kv__Clustering__Seeds";
     private static readonly string[] Names = ["node-1", "node-2", "front-door-1"];
 
+    /// <summary>These need a pod, so the tests that have a control plane cover them.</summary>
+    private static readonly string[] PodVariables =
+        ["Kv__Node__AdvertisedUrl", "Kv__Node__AutoJoin", "Kv__Node__ZoneFile", "KV_URL", "KV_CA", "KV_KEY"];
+
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("kv-infra-");
     private readonly int[] _ports = [.. Enumerable.Range(TestPorts.Free(10), 10)];
     private readonly string _key = AccessKeyText.Create();
@@ -173,7 +177,7 @@ public sealed partial class SecuredProcessesTests : IAsyncLifetime
         Assert.Equal(Path.Combine(_directory.FullName, "admin-key"), variables["Kv__Access__AdminKeyFile"]);
         variables["Kv__Members"] = "node-1,node-2";
         variables["Kv__Node__AdvertisedAddress"] = variables["Kv__Node__BindAddress"] = "127.0.0.1";
-        variables.Remove("Kv__Node__AdvertisedUrl");
+        foreach (var variable in PodVariables) variables.Remove(variable);
         (variables["Kv__Node__SiloPort"], variables["Kv__Node__GatewayPort"]) = ($"{_ports[4 + index]}", $"{_ports[6 + index]}");
         Assert.Equal("0.0.0.0", variables["Kv__Redis__Address"]);
         (variables["Kv__Redis__Address"], variables["Kv__Redis__Port"]) = ("127.0.0.1", $"{_ports[8 + index]}");
