@@ -33,6 +33,10 @@ internal sealed class HealthEndpoints(
     public Task MajorityAsync(HttpContext context) => WhenReadyAsync(context, () => CheckAsync(
         context, static node => (node.HasMajority, node.MajorityTrouble), "No majority: too few nodes can be reached."));
 
+    /// <summary>Passes while it is ready, and holds its share of the data. A standalone front door has no share.</summary>
+    public Task CompleteAsync(HttpContext context) => silo is null ? ReadyAsync(context) : WhenReadyAsync(context, () => CheckAsync(
+        context, static node => (node.Lack is null, node.Lack), "The node did not answer.", mindsHandicap: false));
+
     /// <summary>Passes while the process answers at all.</summary>
     public Task LiveAsync(HttpContext context) => AnswerAsync(context, Ok);
 
@@ -53,7 +57,8 @@ internal sealed class HealthEndpoints(
     private Task PassAsync(HttpContext context, string? trouble) =>
         AnswerAsync(context, (trouble ?? clustering.Failure) is { } reason ? new HealthDocument("degraded", reason) : Ok);
 
-    private async Task CheckAsync(HttpContext context, Func<NodeHealth, (bool Passes, string? Trouble)> judge, string refusal)
+    private async Task CheckAsync(
+        HttpContext context, Func<NodeHealth, (bool Passes, string? Trouble)> judge, string refusal, bool mindsHandicap = true)
     {
         // One gateway that fails, or is cut off, does not make a front door fail.
         for (var left = Math.Min(2, lanes.Count); left > 0; left--)
@@ -68,7 +73,7 @@ internal sealed class HealthEndpoints(
                 var (passes, trouble) = judge(node);
                 // A front door outside a node serves through all nodes. That one of them is sick or drained says nothing of it.
                 var handicap = silo is null ? null : node.Handicap;
-                if (!passes || (handicap is not null && node.HasFitterPeer))
+                if (!passes || (mindsHandicap && handicap is not null && node.HasFitterPeer))
                 {
                     refusal = (passes ? handicap : trouble) ?? refusal;
                     continue;

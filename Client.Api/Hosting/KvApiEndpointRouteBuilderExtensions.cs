@@ -107,6 +107,7 @@ public static class KvApiEndpointRouteBuilderExtensions
         Map(AccessNeed.Nothing, "/health/ready", Get, health.ReadyAsync);
         Map(AccessNeed.Nothing, "/health/writable", Get, health.WritableAsync);
         Map(AccessNeed.Nothing, "/health/majority", Get, health.MajorityAsync);
+        Map(AccessNeed.Nothing, "/health/complete", Get, health.CompleteAsync);
         Map(AccessNeed.Nothing, "/health/live", Get, health.LiveAsync);
 
         Map(AccessNeed.AdministerCluster, "/metrics", Get, routes.ServiceProvider.GetRequiredService<MetricsCollector>().GetAsync);

@@ -33,6 +33,9 @@ internal static class ResourcePaths
         ("/health/majority", Health(
             operations, "getMajority", "Passes while ready and in reach of most votes, unless the node is sick or drained.",
             ProblemKind.Internal, ProblemKind.ClusterUnavailable)),
+        ("/health/complete", Health(
+            operations, "getComplete", "Passes while ready, unless the node is being refilled or has not finished joining.",
+            ProblemKind.Internal, ProblemKind.ClusterUnavailable)),
         ("/health/live", Health(operations, "getLiveness", "Passes while the process answers.")),
         ("/metrics", Plain(
             "getMetrics", "The process's metrics.", "Prometheus' text exposition format, version 0.0.4.", "text/plain",

@@ -1,4 +1,5 @@
 using Orleans.Concurrency;
+using OrleansKv.Ring;
 using OrleansKv.Time;
 
 namespace OrleansKv.Membership;
@@ -149,6 +150,10 @@ public sealed record MemberFacts(
     /// <summary>The base URL of its HTTP API; null if it advertises none, and from release d18e6e84.</summary>
     [Id(10)]
     internal string? Url { get; init; }
+
+    /// <summary>The change of the ring that it waits for; null if none, and from release d18e6e84.</summary>
+    [Id(11)]
+    internal RingChange? Wish { get; init; }
 }
 
 /// <summary>A node's opinion that another one may be down.</summary>

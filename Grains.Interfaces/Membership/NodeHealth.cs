@@ -37,4 +37,8 @@ internal sealed record NodeHealth([property: Id(0)] bool IsWritable, [property: 
     /// <summary>The node's id in the ring, which does not show its name. Null until it knows its cluster.</summary>
     [Id(7)]
     public string? NodeId { get; init; }
+
+    /// <summary>Why it does not hold its share of the data; null if it does.</summary>
+    [Id(8)]
+    public string? Lack { get; init; }
 }

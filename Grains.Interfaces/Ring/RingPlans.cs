@@ -190,7 +190,7 @@ public enum RingPlanStatus
 /// <param name="Kind">What kind of change.</param>
 /// <param name="Node">The node that it is about.</param>
 /// <param name="Weight">The new weight of a node that joins, replaces or is given another one; null: what the node's configuration says, or the replaced node's.</param>
-/// <param name="Zone">The zone of a node that joins; null: what its configuration says.</param>
+/// <param name="Zone">The zone of a node that joins, or a member's new one; null: what its configuration says, or no change.</param>
 /// <param name="By">Of a replacement: the node that comes.</param>
 /// <param name="GivesUp">True when the node counts as dead for good: nobody waits for it, and it may not come back. Of a replacement that is settled when the plan is made: it is so where the node was down then.</param>
 [GenerateSerializer, Immutable, Alias("kv.RingChange")]
@@ -220,7 +220,7 @@ public enum RingChangeKind
     /// <summary>A node takes the place of a member, dead or not.</summary>
     Replace = 3,
 
-    /// <summary>A member's share of the data changes.</summary>
+    /// <summary>A member's share of the data changes, or its zone.</summary>
     Weight = 4,
 }
 

@@ -2,14 +2,24 @@ using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
+using OrleansKv.Ring;
 
 namespace OrleansKv.Membership;
 
 /// <summary>Tells load balancers what this node can do for clients, without a call to another node.</summary>
 internal sealed class HealthChecks(
-    Peers peers, AccessLookup access, RequestRunner runner, RangeCompleteness completeness, CatalogDoubt doubt)
+    Peers peers, AccessLookup access, RequestRunner runner, RangeCompleteness completeness, CatalogDoubt doubt, AutoJoin autoJoin,
+    TransferProgress transfers)
 {
-    public NodeHealth Check()
+    public NodeHealth Check() => CheckQuorums() with { Lack = FindLack() };
+
+    /// <summary>Only a new or damaged store depends on other nodes here, so a cold start passes without a quorum.</summary>
+    private string? FindLack() => autoJoin.Lack
+        ?? (transfers.Status.Refilling || access.State == AccessState.Unknown
+            ? "This node is being refilled, or has not met enough other nodes to know."
+            : null);
+
+    private NodeHealth CheckQuorums()
     {
         // A new node refuses all requests until most others have told it whether access keys are in force.
         if (access.State == AccessState.Unknown) return new NodeHealth(IsWritable: false, HasMajority: false, IsFull: false);

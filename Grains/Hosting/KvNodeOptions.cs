@@ -1,6 +1,7 @@
 using OrleansKv.Access;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Changes;
+using OrleansKv.Configuration;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
@@ -26,6 +27,17 @@ public sealed record KvNodeOptions
     /// cref="Members"/>.
     /// </summary>
     public RingMember? Joining { get; init; }
+
+    /// <summary>Whether a node that is no member joins the ring by itself.</summary>
+    public bool AutoJoin { get; init; }
+
+    /// <summary>How long the first member waits for more nodes that join by themselves, to make one plan. 1 s to 1 hour.</summary>
+    public TimeSpan JoinDelay { get; init; } = DefaultJoinDelay;
+
+    /// <summary>This node's real zone. With <see cref="AutoJoin"/> the ring follows it, also for a founder. Null: not known.</summary>
+    public string? Zone { get; init; }
+
+    internal static TimeSpan DefaultJoinDelay => TimeSpan.FromSeconds(15);
 
     /// <summary>The base URL of this node's HTTP API, for clients that discover nodes. Null: it advertises none.</summary>
     public Uri? AdvertisedUrl { get; init; }
@@ -77,6 +89,8 @@ public sealed record KvNodeOptions
     public void Validate()
     {
         if (AdvertisedUrl is not null) Membership.AdvertisedUrl.Check(AdvertisedUrl, nameof(AdvertisedUrl));
+        OptionRange.Check(JoinDelay, TimeSpan.FromSeconds(1), TimeSpan.FromHours(1));
+        if (Zone is not null) RingMember.CheckName(Zone, nameof(Zone));
         Versioning.Validate();
         Coordination.Validate();
         AntiEntropy.Validate();

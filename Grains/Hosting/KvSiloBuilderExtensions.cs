@@ -151,6 +151,10 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<RingJournal>();
         services.AddSingleton(WithRingLog<RingAgreement>);
         services.AddSingleton(WithRingLog<RingChanges>).AddSingleton(WithRingLog<RingRecovery>);
+        services.AddSingleton(provider => new AutoJoin(
+            NodeOf(provider), options.AutoJoin, options.Zone, provider.GetRequiredService<CurrentRing>()));
+        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<AutomaticPlans>(
+            provider, options.JoinDelay, provider.GetRequiredService<ILogger<RingGrain>>()));
         services.AddSingleton<PlanViews>().AddSingleton<BucketRaises>();
         services.AddSingleton<ScrubProgress>().AddSingleton<DamageRepair>().LogSparingly<ScrubGrain>();
         services.AddSingleton(provider => ActivatorUtilities.CreateInstance<TransferPace>(

@@ -26,8 +26,8 @@ internal sealed partial class RingGrain(
     CurrentRing ring, RingAgreement agreement, RingChanges changes, PlanViews plans, Peers peers, ClusterCatalog catalog,
     AccessLookup access, HintTable hints, IMemberStates members, INodeStore store, NodeStates states, KvNodeOptions options,
     BucketChanges buckets, StrayWrites strays, ReadRepair readRepair, WorkUnderWay requests, NodeJournals journals,
-    FoundingSettings settings, Handshakes handshakes, CatalogImport import, Scrub.ScrubProgress scrub,
-    IOptions<ClusterOptions> cluster, ILogger<RingGrain> logger, IHostApplicationLifetime? lifetime = null,
+    FoundingSettings settings, Handshakes handshakes, CatalogImport import, Scrub.ScrubProgress scrub, AutoJoin autoJoin,
+    AutomaticPlans automaticPlans, IOptions<ClusterOptions> cluster, ILogger<RingGrain> logger, IHostApplicationLifetime? lifetime = null,
     Traffic.IRefusedCommands? redis = null)
     : PinnedGrain, IRingGrain, IRingAgreementGrain
 {
@@ -134,7 +134,7 @@ internal sealed partial class RingGrain(
         return new NodeIntroduction(
             cluster.Value.ClusterId, options.Ring.KeyRanges, options.Ring.TokensPerWeight, options.Ring.LoadBound,
             agreement.State.Catalog is null ? NodeFormat.Version : NodeIntroduction.CatalogFormat,
-            peers.Time.GetUtcNow(), identity, own.Weight, own.Zone, holdsKeys)
+            peers.Time.GetUtcNow(), identity, own.Weight, options.Zone ?? own.Zone, holdsKeys)
         {
             ReleaseLevel = FeatureLevel.Latest,
             AllowedLevel = peers.Options.AllowedLevel,
@@ -146,6 +146,7 @@ internal sealed partial class RingGrain(
     public async ValueTask<MoveReport> GetMovesAsync()
     {
         var moves = await GrainFactory.GetGrain<IAntiEntropyGrain>(Node).GetMovesAsync();
+        autoJoin.NoteMoves();
         return new MoveReport(Node, ring.DurableVersion, agreement.Identity, moves) { CatalogVersion = agreement.StoredCatalog };
     }
 
@@ -179,6 +180,7 @@ internal sealed partial class RingGrain(
         if (peers.Catalog.AwaitsImport) _ = _jobs.RunAsync("import", import.ContinueAsync, logger.CatalogWorkFailed, stopping);
         if (!peers.Catalog.Known.IsCompleted) return Task.CompletedTask;
         var deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
+        _ = _jobs.RunAsync("wishes", automaticPlans.ContinueAsync, logger.ProgressFailed, stopping);
         _ = _jobs.RunAsync("follow", catalog.FollowAsync, logger.CatalogWorkFailed, stopping);
         _ = _jobs.RunAsync("maintain", catalog.MaintainAsync, logger.CatalogWorkFailed, stopping);
         _ = _jobs.RunAsync("key", () => access.ShareConfiguredAsync(deadline), logger.CatalogWorkFailed, stopping);

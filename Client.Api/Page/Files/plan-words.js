@@ -18,7 +18,7 @@ export function changeText({ change, node, by, weight, zone }) {
     case 'replace':
       return `${by} takes the place of ${node}${as && ` with ${as}`}`;
     case 'weight':
-      return `${node} gets weight ${weight}`;
+      return `${node} gets ${as}`;
     default:
       return `${change} ${node}`;
   }

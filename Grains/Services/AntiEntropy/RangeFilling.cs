@@ -130,9 +130,11 @@ internal sealed class RangeFilling(
 
     /// <summary>
     /// True when nothing is lacking any more: by a ring as new as any that was heard of, and not by one of which the node is no part, which
-    /// may be older than the one that it has lost.
+    /// may be older than the one that it has lost. But a node that has left, as all members confirm, had nothing to lose. If it joined as
+    /// one that is being filled, it would lack its votes after each phase of a move.
     /// </summary>
-    private bool HasAll() => completeness.Lacking == 0 && _ring is { } ring && ring.Version >= Meetings.NewestRing && ring.Contains(node);
+    private bool HasAll() => completeness.Lacking == 0 && _ring is { } ring && ring.Version >= Meetings.NewestRing
+        && (ring.Contains(node) || (ring.State.FindFormer(node) is { WasRemoved: false } && Meetings.HaveAllAnswered));
 
     /// <summary>
     /// A bucket's home replicas are those that share a range by its N, or by less. An exchange counts by the version of the range at which it was: by another one fewer keys may have been its own.

@@ -36,7 +36,7 @@ internal sealed class RingChanges(
     /// <exception cref="RingChangeRefusedException">It cannot be made.</exception>
     public async Task<string> StageAsync(ImmutableArray<RingChange> changes)
     {
-        var id = $"plan-{_random.NextInt64(0, 1L << 40):x10}";
+        var id = NewId();
         CheckMajority();
         var candidates = await AskCandidatesAsync(changes);
         await agreement.ChangeAsync(present => RingPlanning.Stage(present.State, id, changes, candidates, Now), Deadline);
@@ -49,6 +49,35 @@ internal sealed class RingChanges(
     {
         var candidates = await AskCandidatesAsync(agreement.State.FindPlan(id)?.Changes ?? []);
         await agreement.ChangeAsync(present => RingPlanning.Commit(present, id, candidates, Now), Deadline);
+    }
+
+    /// <summary>Commits those changes that can be made, in one decision. Null if there are none, or the members have changed since.</summary>
+    /// <exception cref="RingChangeRefusedException">The members did not agree in time.</exception>
+    public async Task<RingPlan?> CommitPossibleAsync(RingState seen, ImmutableArray<RingChange> changes)
+    {
+        var (id, candidates) = (NewId(), await AskCandidatesAsync(changes));
+        var possible = changes.RemoveAll(IsRefused);
+        if (possible.IsEmpty) return null;
+        var decided = await agreement.ChangeAsync(
+            present => present.State.Target().Id == seen.Target().Id
+                ? RingPlanning.StageAndCommit(present, id, possible, candidates, Now)
+                : present.State,
+            Deadline);
+        return decided.FindPlan(id);
+
+        bool IsRefused(RingChange change)
+        {
+            try
+            {
+                RingPlanning.Stage(seen, id, [change], candidates, Now);
+                return false;
+            }
+            catch (RingChangeRefusedException refusal)
+            {
+                logger.WishRefused(change.Node, refusal.Message);
+                return true;
+            }
+        }
     }
 
     /// <summary>Throws a plan away, or undoes it.</summary>
@@ -70,6 +99,8 @@ internal sealed class RingChanges(
         await agreement.ChangeAsync(
             present => ReferenceEquals(present, snapshot) ? RingProgress.Advance(present, reports, Now) : present.State, Deadline);
     }
+
+    private string NewId() => $"plan-{_random.NextInt64(0, 1L << 40):x10}";
 
     /// <summary>Without a majority no node counts as down, so a plan would be refused for the wrong reason.</summary>
     private void CheckMajority()

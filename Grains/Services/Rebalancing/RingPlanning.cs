@@ -47,6 +47,15 @@ internal static class RingPlanning
         return RingProgress.Begin(next, snapshot);
     }
 
+    /// <summary>Both steps as one version, so that no crash leaves a staged plan behind.</summary>
+    /// <exception cref="RingChangeRefusedException">A change cannot be made.</exception>
+    public static RingState StageAndCommit(
+        RingSnapshot snapshot, string id, ImmutableArray<RingChange> changes, RingCandidates candidates, DateTimeOffset now)
+    {
+        var staged = Stage(snapshot.State, id, changes, candidates, now) with { Version = snapshot.Version };
+        return Commit(new RingSnapshot(staged, snapshot.Ring.Parameters, snapshot), id, candidates, now);
+    }
+
     /// <summary>Throws a plan away, or undoes what has been done of it. One that is cancelled already changes nothing.</summary>
     /// <exception cref="RingChangeRefusedException">There is no such plan, it is done, or another one was built on it.</exception>
     public static RingState Cancel(RingSnapshot snapshot, string id, DateTimeOffset now)
@@ -115,7 +124,14 @@ internal static class RingPlanning
                     break;
                 case RingChangeKind.Weight:
                     var weighed = members.GetValueOrDefault(change.Node) ?? throw NoMember(change.Node);
-                    members[change.Node] = weighed with { Weight = CheckWeight(change.Weight ?? throw new RingChangeRefusedException("A change of weight names the weight.")) };
+                    // A new zone is no kind of its own, because release d18e6e84 must read the plan after a rollback.
+                    if (change is { Weight: null, Zone: null })
+                        throw new RingChangeRefusedException("A change of weight names the weight.");
+                    members[change.Node] = weighed with
+                    {
+                        Weight = CheckWeight(change.Weight ?? weighed.Weight),
+                        Zone = change.Zone is null ? weighed.Zone : CheckZone(change.Zone),
+                    };
                     break;
                 default:
                     throw new RingChangeRefusedException($"There is no such kind of change: {change.Kind}.");
@@ -133,8 +149,13 @@ internal static class RingPlanning
         if (candidates.IntroductionOf(node) is not { } candidate) throw new RingChangeRefusedException($"Node '{node}' cannot be reached: start it first.");
         if (candidate.Refusal is { } refusal) throw new RingChangeRefusedException(refusal);
         var introduction = candidate.Introduction;
-        if (state.FindFormer(node) is { Identity: { } known } && known != introduction.Identity)
-            throw new RingChangeRefusedException($"The name '{node}' was used by a node with another data directory. Start this one under another name, or with that directory.");
+        // Once a node has left, its directory holds nothing.
+        if (state.FindFormer(node) is { Identity: { } known } && known != introduction.Identity && IsInRing(state, node))
+        {
+            throw new RingChangeRefusedException(
+                $"A node '{node}' with another data directory is still leaving. Wait until it has left, or use another name.");
+        }
+
         members.Add(node, new RingVersionMember(node, CheckWeight(weight ?? introduction.Weight), CheckZone(zone ?? introduction.Zone), introduction.Identity));
     }
 
@@ -144,9 +165,12 @@ internal static class RingPlanning
 
     /// <summary>A node that died while it left.</summary>
     private static FormerMember Leaving(RingState state, string node) =>
-        state.FindFormer(node) is { WasRemoved: false } former && state.Memberships.Any(membership => membership.Members.Any(member => member.Node == node))
+        state.FindFormer(node) is { WasRemoved: false } former && IsInRing(state, node)
             ? former with { WasRemoved = true }
             : throw NoMember(node);
+
+    private static bool IsInRing(RingState state, string node) =>
+        state.Memberships.Any(membership => membership.Members.Any(member => member.Node == node));
 
     private static RingChangeRefusedException NotDead(string node, bool answers) => new(answers
         ? $"Node '{node}' is up: 'remove' is for nodes that are dead for good. Let it leave instead."

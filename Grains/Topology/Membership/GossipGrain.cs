@@ -14,7 +14,7 @@ namespace OrleansKv.Membership;
 /// moment. The state changes within one turn always.
 /// </summary>
 internal sealed class GossipGrain(
-    GossipOptions options, CoordinationOptions coordination, OwnZone own, AdvertisedUrl url,
+    GossipOptions options, CoordinationOptions coordination, OwnZone own, AdvertisedUrl url, AutoJoin autoJoin,
     CurrentRing ring, ActiveNodes nodes, RangeCompleteness completeness, MemberStates beliefs, NodeCatalog catalog,
     NodeStates states, ILocalSiloDetails silo, TimeProvider time, ClockSync clocks, NodeMarks marks, MarkExchange exchange,
     Random random, ILogger<GossipGrain> logger)
@@ -189,6 +189,7 @@ internal sealed class GossipGrain(
             _state.Forget(snapshot.State.Former.Where(static former => former.WasRemoved).Select(static former => former.Node));
         }
 
+        _state.TellWish(autoJoin.Wish);
         _state.TellGaps(RangeGaps.Of(Lacking(RecordKinds.Plain), Lacking(RecordKinds.Votes)));
         var complete = _homes.Count(
             range => !snapshot.LayoutOf(range).IsFilled(Node, _n) && completeness.CompleteUpTo(range, snapshot.VersionOf(range)) >= _n);

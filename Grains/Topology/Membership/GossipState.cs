@@ -90,6 +90,12 @@ public sealed partial class GossipState
         if (url != Own.Facts.Url) _self.Record = Own with { Facts = Own.Facts with { Url = url, Version = Own.Facts.Version + 1 } };
     }
 
+    /// <summary>States the change of the ring that the node waits for.</summary>
+    internal void TellWish(RingChange? wish)
+    {
+        if (wish != Own.Facts.Wish) _self.Record = Own with { Facts = Own.Facts with { Wish = wish, Version = Own.Facts.Version + 1 } };
+    }
+
     /// <summary>
     /// The peers of this round: one that is alive, now and then a seed, and now and then one that is suspected or is down. Without
     /// the latter, two groups that took each other for dead would never meet again.

@@ -25,4 +25,13 @@ internal static partial class RingLog
         1460, LogLevel.Warning,
         "An operator has recovered the cluster: {Dead} are given up, and {Survivors} go on. Acknowledged writes may be lost")]
     public static partial void Recovered(this ILogger logger, string dead, string survivors);
+
+    [LoggerMessage(1461, LogLevel.Information, "Plan {Plan} lets these nodes join, or gives them their real zones: {Nodes}")]
+    public static partial void WishesGranted(this ILogger logger, string plan, string nodes);
+
+    [LoggerMessage(1462, LogLevel.Information, "These nodes wait to join, or for their real zones: {Nodes}. {Reason}")]
+    public static partial void WishesWait(this ILogger logger, string nodes, string reason);
+
+    [LoggerMessage(1463, LogLevel.Warning, "Node {Node} cannot join by itself, or get its real zone. {Reason}")]
+    public static partial void WishRefused(this ILogger logger, string node, string reason);
 }

@@ -37,7 +37,7 @@ public sealed record RingMember
     /// <summary>What fails together with the node.</summary>
     public string Zone { get; }
 
-    private static void CheckName(string name, string parameter)
+    internal static void CheckName(string name, string parameter)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(name, parameter);
         if (name.Length > MaxNameLength)

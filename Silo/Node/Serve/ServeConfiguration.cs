@@ -61,7 +61,9 @@ internal static class ServeConfiguration
         var members = MembersText.Parse(settings.Members);
         var node = settings.Node;
         var founding = members.FirstOrDefault(member => member.Node == node.Name);
-        if (founding is not null && ((node.Zone ?? founding.Zone) != founding.Zone || (node.Weight ?? founding.Weight) != founding.Weight))
+        var zone = ZoneOf(node);
+        var hasOtherZone = !node.AutoJoin && zone is not null && zone != founding?.Zone;
+        if (founding is not null && (hasOtherZone || (node.Weight ?? founding.Weight) != founding.Weight))
         {
             throw new ArgumentException(
                 $"Kv:Node:Zone and Kv:Node:Weight are for nodes that come later; '{node.Name}' is one of Kv:Members, with zone '{founding.Zone}' and weight {founding.Weight}.");
@@ -70,7 +72,10 @@ internal static class ServeConfiguration
         return settings.ApplyTo(new KvNodeOptions
         {
             Members = members,
-            Joining = founding is null ? new RingMember(node.Name, node.Weight ?? 1, node.Zone ?? MembersText.ZoneOf(node.Name)) : null,
+            Joining = founding is null ? new RingMember(node.Name, node.Weight ?? 1, zone ?? MembersText.ZoneOf(node.Name)) : null,
+            AutoJoin = node.AutoJoin,
+            JoinDelay = node.JoinDelay,
+            Zone = zone,
             AdvertisedUrl = NodeUrl.Configured(node),
             Access = settings.Access.Read(),
         });
@@ -98,6 +103,20 @@ internal static class ServeConfiguration
         catch (SocketException exception)
         {
             throw new ArgumentException($"Kv:Node:AdvertisedAddress '{host}' cannot be resolved: {exception.Message}", exception);
+        }
+    }
+
+    private static string? ZoneOf(NodeSettings node)
+    {
+        if (string.IsNullOrEmpty(node.ZoneFile)) return node.Zone;
+        if (node.Zone is not null) throw new ArgumentException("Kv:Node:Zone and Kv:Node:ZoneFile exclude each other.");
+        try
+        {
+            return LimitedInput.ReadText(node.ZoneFile).Trim() is { Length: > 0 } zone ? zone : null;
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            throw new ArgumentException($"Kv:Node:ZoneFile cannot be read: {exception.Message}", exception);
         }
     }
 

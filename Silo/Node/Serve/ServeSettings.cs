@@ -108,8 +108,20 @@ internal sealed record NodeSettings
     /// <summary>The node's name, the same after every restart. 1 to 128 characters; required.</summary>
     public string Name { get; init; } = "";
 
-    /// <summary>The zone of a node that is not in <c>Kv:Members</c>. 1 to 128 characters; default from the number in its name.</summary>
+    /// <summary>
+    /// The zone of a node that is not in <c>Kv:Members</c>, or that has <see cref="AutoJoin"/>. 1 to 128 characters; default from the
+    /// number in its name.
+    /// </summary>
     public string? Zone { get; init; }
+
+    /// <summary>A file that holds the zone, and is empty if that is not known. Set only one of the two.</summary>
+    public string? ZoneFile { get; init; }
+
+    /// <summary>Makes a node that is no member join the ring by itself, and has the ring follow its zone. Default false.</summary>
+    public bool AutoJoin { get; init; }
+
+    /// <summary>How long the first member waits for more such nodes, to make one plan. 1 s to 1 hour; default 15 s.</summary>
+    public TimeSpan JoinDelay { get; init; } = KvNodeOptions.DefaultJoinDelay;
 
     /// <summary>The relative share of data for a node that is not in <c>Kv:Members</c>. 1 to 128; default 1.</summary>
     public int? Weight { get; init; }

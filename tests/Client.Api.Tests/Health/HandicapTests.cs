@@ -47,6 +47,27 @@ public sealed class HandicapTests
         Assert.Contains("No votes.", await refused.Content.ReadAsStringAsync());
     }
 
+    [Fact]
+    public async Task A_node_is_complete_unless_it_lacks_data_even_if_it_is_drained_and_has_no_quorum()
+    {
+        await using var host = await ApiHost.StartAsync(kestrel: false, silo: new OwnSilo());
+        host.Cluster.Health = static () => Drained with { IsWritable = false, HasMajority = false };
+        Assert.Equal(HttpStatusCode.OK, (await host.Client.GetAsync("/health/complete")).StatusCode);
+
+        host.Cluster.Health = static () => new(true, true, false) { Lack = "It is empty." };
+        var refused = await host.Client.GetAsync("/health/complete");
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, refused.StatusCode);
+        Assert.Contains("It is empty.", await refused.Content.ReadAsStringAsync());
+    }
+
+    [Fact]
+    public async Task A_standalone_front_door_is_complete_beside_an_empty_node()
+    {
+        var gateway = new FakeCluster { Health = static () => new(true, true, false) { Lack = "It is empty." } };
+        await using var host = await ApiHost.StartAsync(kestrel: false, getGrain: (_, _) => gateway, hasGateways: true);
+        Assert.Equal("""{"status":"ok"}""", await host.Client.GetStringAsync("/health/complete"));
+    }
+
     private sealed class OwnSilo : ILocalSiloDetails
     {
         public string Name => "n1";

@@ -208,7 +208,7 @@ public sealed partial class DocumentTests : ApiTest
             await Answers(400, method, path, path + "?x=1");
             await FaultsAsync(fault => Answers(fault, method, path, path));
         }
-        string[] checks = ["/health/startup", "/health/ready", "/health/writable", "/health/majority"];
+        string[] checks = ["/health/startup", "/health/ready", "/health/writable", "/health/majority", "/health/complete"];
         foreach (var path in checks) await FaultsAsync(status => Answers(status, "GET", path, path));
         foreach (var path in checks.Concat(["/health/live", "/metrics", "/openapi/v1.json"]))
             await Answers(200, "GET", path, path);

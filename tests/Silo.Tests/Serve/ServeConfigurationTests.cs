@@ -97,6 +97,30 @@ public sealed class ServeConfigurationTests
     }
 
     [Theory]
+    [InlineData("eu-1a\r\n", "eu-1a")]
+    [InlineData("", null)]
+    public void A_founder_that_joins_by_itself_reads_its_real_zone_from_a_file(string text, string? zone)
+    {
+        var file = Path.GetTempFileName();
+        File.WriteAllText(file, text);
+        var options = ServeConfiguration.NodeOptions(ReadWith(("Node:AutoJoin", "true"), ("Node:ZoneFile", file)));
+        Assert.Equal((true, zone, "zone-1"), (options.AutoJoin, options.Zone, options.Members[0].Zone));
+        Assert.Contains("exclude each other", Refusal(("Node:ZoneFile", file), ("Node:Zone", "zone-1")), StringComparison.Ordinal);
+
+        File.Delete(file);
+        Assert.Contains("Kv:Node:ZoneFile cannot be read", Refusal(("Node:ZoneFile", file)), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("00:00:01", "00:00:00.999")]
+    [InlineData("01:00:00", "01:00:01")]
+    public void The_delay_of_joins_has_limits(string within, string beyond)
+    {
+        Assert.Equal(within, $"{ServeConfiguration.NodeOptions(ReadWith(("Node:JoinDelay", within))).JoinDelay}");
+        Assert.Contains("JoinDelay", Refusal(("Node:JoinDelay", beyond)), StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("Node:Zone", "elsewhere")]
     [InlineData("Node:Weight", "2")]
     public void A_member_cannot_be_told_another_zone_or_weight_than_all_nodes_know(string setting, string value) =>

@@ -67,18 +67,24 @@ public sealed class RingPlanningTests
     }
 
     [Fact]
-    public void A_node_that_left_may_come_back_with_its_directory_and_with_no_other()
+    public void A_node_may_come_back_with_another_directory_only_when_it_has_left()
     {
+        var join = new RingChange(RingChangeKind.Join, "n4");
+        var other = _ring.Candidates with
+        {
+            IntroductionOf = node => (_ring.Candidates.IntroductionOf(node)!.Value.Introduction with { Identity = "other" }, null),
+        };
         _ring.Commit(new RingChange(RingChangeKind.Leave, "n4"));
+        Assert.Contains("another data directory", Assert.Throws<RingChangeRefusedException>(StageOther).Message);
         while (_ring.Advance())
         {
             // Until it is done.
         }
 
-        _ring.Stage(new RingChange(RingChangeKind.Join, "n4"));
-        var other = _ring.Candidates with { IntroductionOf = node => (_ring.Candidates.IntroductionOf(node)!.Value.Introduction with { Identity = "other" }, null) };
-        Assert.Contains("another data directory", Assert.Throws<RingChangeRefusedException>(() =>
-            RingPlanning.Stage(_ring.State, "p", [new RingChange(RingChangeKind.Join, "n4")], other, RingChangesSteps.Now)).Message);
+        _ring.Stage(join);
+        Assert.Equal("other", StageOther().FindPlan("p")!.Members.Single(static member => member.Node == "n4").Identity);
+
+        RingState StageOther() => RingPlanning.Stage(_ring.State, "p", [join], other, RingChangesSteps.Now);
     }
 
     [Fact]
