@@ -6,6 +6,7 @@ using OrleansKv.Silo.Backup;
 using OrleansKv.Silo.Certificates;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Silo.Kubernetes;
 using OrleansKv.Silo.Plans;
 using OrleansKv.Silo.Serve;
 using OrleansKv.Silo.Store;
@@ -32,6 +33,7 @@ internal static class KvCommandLine
         root.Subcommands.Add(RestoreCommand.Create(output, error, console));
         root.Subcommands.Add(PlanCommand.Create(output));
         root.Subcommands.Add(CertsCommand.Create(output));
+        root.Subcommands.Add(KubernetesCommand.Create(output, error));
         root.Subcommands.Add(HealthCommand.Create(error));
         foreach (var command in DataCommand.All(console ?? DataConsole.OfProcess())) root.Subcommands.Add(command);
         return root;

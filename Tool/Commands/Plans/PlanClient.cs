@@ -1,5 +1,6 @@
 using OrleansKv.Ring;
 using OrleansKv.Silo.Data;
+using OrleansKv.Silo.Data.Status;
 
 namespace OrleansKv.Silo.Plans;
 
@@ -12,6 +13,24 @@ internal sealed class PlanClient(HttpClient http)
     /// <summary>All plans, the oldest first; without bytes.</summary>
     public Task<PlanList> ListAsync(CancellationToken token) =>
         http.CallAsync(new(HttpMethod.Get, Path), token).ReadAsync(PlanJson.Default.PlanList);
+
+    public async Task<ImmutableArray<NodeState>> ListNodesAsync(CancellationToken token) =>
+        (await http.CallAsync(new(HttpMethod.Get, "v1/cluster/nodes"), token).ReadAsync(StatusJson.Default.NodeStates)).Nodes;
+
+    /// <summary>Stages a plan and commits it. One that cannot be committed does not stay staged.</summary>
+    public async Task<Plan> BeginAsync(NewPlan plan, CancellationToken token)
+    {
+        var id = (await StageAsync(plan, token)).Id;
+        try
+        {
+            return await CommitAsync(id, token);
+        }
+        catch (CommandException)
+        {
+            if ((await GetAsync(id, token)).Status == "staged") await CancelAsync(id, token);
+            throw;
+        }
+    }
 
     public Task<Plan> StageAsync(NewPlan plan, CancellationToken token) =>
         SendAsync(new(HttpMethod.Post, Path) { Content = JsonContent.Create(plan, PlanJson.Default.NewPlan) }, token);
@@ -72,7 +91,8 @@ internal sealed record NodeChange(string Change, string Node)
     public override string ToString() => Change switch
     {
         "replace" => $"replace {Node} by {By}{WeightText}{ZoneText}",
-        "weight" => $"weight of {Node}: {Weight}",
+        "weight" when Weight is null => $"zone of {Node}: {Zone}",
+        "weight" => $"weight of {Node}: {Weight}{ZoneText}",
         _ => $"{Change} {Node}{WeightText}{ZoneText}",
     };
 

@@ -22,6 +22,7 @@ internal static class PlanCommand
         var zone = new Option<string?>("--zone") { Description = "Its zone; the one that it was started with when left out." };
         var by = new Option<string>("--by") { Description = "The new node.", Required = true };
         var newWeight = new Argument<int>("W") { Description = "Its new weight." };
+        var size = new Argument<int>("SIZE") { Description = "The number of members." };
         var now = new Option<bool>("--now") { Description = "Carries the change out at once, and returns when that is done." };
         var id = Symbols.Optional("ID", "The plan; the newest that fits when left out.");
 
@@ -30,6 +31,8 @@ internal static class PlanCommand
         AddChange("remove", "Plans to remove a dead node for good.", [node], parsed => new NodeChange("remove", parsed.GetValue(node)!));
         AddChange("replace", "Plans to replace a node.", [node, by], parsed => new NodeChange("replace", parsed.GetValue(node)!) { By = parsed.GetValue(by) });
         AddChange("weight", "Plans to change a node's share of the data.", [node, newWeight], parsed => new NodeChange("weight", parsed.GetValue(node)!) { Weight = parsed.GetValue(newWeight) });
+        Add("resize", "Lets the nodes with the highest numbers leave, or running ones join, until there are SIZE members. Waits for that.",
+            [size], (parsed, session, cancellation) => session.ResizeAsync(parsed.GetValue(size), cancellation));
         Add(show, "Shows a plan.", [id], (parsed, session, cancellation) => session.ShowAsync(parsed.GetValue(id), cancellation));
         Add("commit", "Begins to carry a plan out.", [id], (parsed, session, cancellation) => session.CommitAsync(parsed.GetValue(id), cancellation));
         Add("cancel", "Discards a plan, or undoes an unfinished one.", [id], (parsed, session, cancellation) => session.CancelAsync(parsed.GetValue(id), cancellation));
@@ -81,9 +84,25 @@ internal sealed class PlanSession(PlanClient client, Door door, TextWriter outpu
     {
         var plan = (await client.ListAsync(cancellationToken)).Plans
             .LastOrDefault(plan => plan.Status == Committed && plan.Changes.Any(known => known.Node == change.Node));
-        if (plan?.Changes.Contains(change) != true)
-            plan = await client.CommitAsync((await client.StageAsync(new NewPlan([change]), cancellationToken)).Id, cancellationToken);
+        if (plan?.Changes.Contains(change) != true) plan = await client.BeginAsync(new NewPlan([change]), cancellationToken);
         await FollowAsync(plan, $"{change}", cancellationToken);
+    }
+
+    /// <summary>Gives the cluster so many members by one plan, and waits until no plan is under way. Safe to repeat.</summary>
+    /// <exception cref="CommandException">It was refused, or somebody cancelled it.</exception>
+    public async Task ResizeAsync(int size, CancellationToken cancellationToken)
+    {
+        var changes = Resizing.To(size, await client.ListNodesAsync(cancellationToken));
+        if (!changes.IsEmpty) await client.BeginAsync(new NewPlan(changes), cancellationToken);
+        while ((await client.ListAsync(cancellationToken)).Plans.LastOrDefault(static plan => plan.Status == Committed) is { } plan)
+            await FollowAsync(plan, string.Join("; ", plan.Changes), cancellationToken);
+
+        var nodes = await client.ListNodesAsync(cancellationToken);
+        var members = nodes.Where(static node => node.Role != "spare").ToList();
+        if (members.Count != size) throw new CommandException($"Another plan has changed the ring: it has {members.Count} nodes now.");
+        await output.WriteLineAsync($"members: {size}, zones: {members.DistinctBy(static node => node.Zone).Count()}");
+        if (nodes.Except(members).Where(static node => node.Status == "up").Select(static node => node.Node).ToList() is [_, ..] spares)
+            await output.WriteLineAsync($"These hold no data, and may stop: {string.Join(", ", spares)}");
     }
 
     /// <summary>Says how far a committed plan is until it is done.</summary>

@@ -17,7 +17,7 @@ internal static class CommandsPage
 
     private static readonly (string Title, string[] Commands)[] Sections =
     [
-        ("Run a cluster", ["up", "serve", "cluster", "node"]),
+        ("Run a cluster", ["up", "serve", "cluster", "node", "kubernetes"]),
         ("Read and write", ["get", "put", "delete", "touch", "increment", "add", "remove", "update", "txn", "lock", "ls", "watch"]),
         ("Manage buckets", ["bucket", "empty", "drop", "delete-prefix", "deletions"]),
         ("Copy data", ["export", "import", "backup", "restore", "replicate", "migrate-grain-state"]),

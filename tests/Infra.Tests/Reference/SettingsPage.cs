@@ -106,6 +106,7 @@ internal static class SettingsPage
             Set these options in C#, or [bind them to configuration](../develop/configuration.md).
             The store options are for a node that you host yourself. Its `KvNodeOptions` has the tuning sections
             above as properties, and also `Members`, `Joining` for a node that joins later, and `Merges` for your own merge functions.
+            `AutoJoin`, `JoinDelay` and `Zone` are those of `Kv:Node`.
             """);
         AddSections(page, InCode);
         return page;

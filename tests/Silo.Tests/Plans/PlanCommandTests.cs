@@ -56,6 +56,17 @@ public sealed class PlanCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_resize_takes_running_nodes_in_and_lets_the_last_ones_leave()
+    {
+        Assert.Contains("3 members and 2 other running nodes", await FailsAsync("resize", "6"));
+        Assert.Contains("join node-4; join node-5: done", await SaysAsync("resize", "5"));
+        var said = await SaysAsync("resize", "3");
+        Assert.Contains("leave node-4; leave node-5: done", said);
+        Assert.Contains("These hold no data, and may stop: node-4, node-5", said);
+        Assert.StartsWith("members: 3, zones: 3", await SaysAsync("resize", "3"));
+    }
+
+    [Fact]
     public async Task What_is_refused_is_said_and_ends_with_1()
     {
         Assert.Contains("'node-9' cannot be reached", await FailsAsync("join", "node-9"));

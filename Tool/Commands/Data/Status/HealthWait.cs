@@ -7,7 +7,8 @@ namespace OrleansKv.Silo.Data.Status;
 /// <c>kv status --wait-healthy</c>. A replica can miss a write without anybody knowing. So it is not enough that nodes report no trouble:
 /// all replicas must also have been compared since the trouble ended. Nodes of earlier releases can show that too.
 /// </summary>
-internal sealed class HealthWait
+/// <remarks><paramref name="stopping"/>: the node that is to stop; null for any.</remarks>
+internal sealed class HealthWait(string? stopping = null)
 {
     /// <summary>Nodes tell when an exchange ended. Only the second that ends after a moment is sure to have begun after it.</summary>
     private const int Passes = 2;
@@ -56,7 +57,14 @@ internal sealed class HealthWait
     public string? Judge(ImmutableArray<NodeState> all, bool isRingChanging, TimeSpan asked, TimeSpan answered)
     {
         var nodes = all.RemoveAll(static node => node.Role == "spare");
-        var trouble = nodes.Select(TroubleOf).FirstOrDefault(static trouble => trouble is not null);
+        // A node that is sick or is being refilled must be able to stop, and comparisons with it may never end.
+        if (nodes.FirstOrDefault(node => node.Node == stopping) is { } own && IsUnfit(own))
+        {
+            (_membership, NeedsRound) = (null, false);
+            return FirstTroubleOf(nodes.Remove(own));
+        }
+
+        var trouble = FirstTroubleOf(nodes);
         if (isRingChanging || nodes.DistinctBy(static node => node.Belief?.RingVersion).Count() != 1) trouble ??= "the ring is changing";
         if (trouble is not null)
         {
@@ -85,23 +93,9 @@ internal sealed class HealthWait
         bool IsInPass(NodeRepair repair) => repair.OldestExchangeSeconds < (asked - _passBegun).TotalSeconds;
     }
 
-    private static TimeSpan Now => TimeProvider.System.GetElapsedTime(0);
-
-    private static string? TroubleOf(NodeState node) => node switch
-    {
-        { Status: not "up" } => $"{node.Node} is down",
-        // A drained or far node is a sound replica, and may stay so for good. A sick one cannot stand in for a node that stops.
-        { Condition: { Cause: not (null or "far") } sickness } => $"{node.Node} is sick: {sickness.Detail}",
-        { AntiEntropy: null } => $"{node.Node} does not answer",
-        _ when node.Belief?.Status != "alive" || node.SeenBy?.Values.Any(static seen => seen != "alive") == true =>
-            $"not all nodes see {node.Node} alive",
-        { AntiEntropy.Paused: true } => $"anti-entropy is paused on {node.Node}",
-        { Role: not "member" } => $"{node.Node} is leaving",
-        { Transfer.Refilling: true } => $"{node.Node} is being refilled",
-        _ => null,
-    };
-
-    private async Task<string?> LookAsync(HttpClient http, CancellationToken cancellationToken)
+    /// <summary>Asks the cluster once. Returns why no node may be stopped yet, or null.</summary>
+    /// <exception cref="CommandException">The cluster refuses the caller.</exception>
+    public async Task<string?> LookAsync(HttpClient http, CancellationToken cancellationToken)
     {
         try
         {
@@ -125,4 +119,25 @@ internal sealed class HealthWait
             status => ($"{http.BaseAddress}v1/cluster/{path} answers {status}.",
                 status < 500 ? Failures.ExitCodeOf(status) : ExitCode.Unavailable));
     }
+
+    private static TimeSpan Now => TimeProvider.System.GetElapsedTime(0);
+
+    private static bool IsUnfit(NodeState node) => node is { Condition.Cause: not (null or "far") } or { Transfer.Refilling: true };
+
+    private static string? FirstTroubleOf(ImmutableArray<NodeState> nodes) =>
+        nodes.Select(TroubleOf).FirstOrDefault(static trouble => trouble is not null);
+
+    private static string? TroubleOf(NodeState node) => node switch
+    {
+        { Status: not "up" } => $"{node.Node} is down",
+        // A drained or far node is a sound replica, and may stay so for good. A sick one cannot stand in for a node that stops.
+        { Condition: { Cause: not (null or "far") } sickness } => $"{node.Node} is sick: {sickness.Detail}",
+        { AntiEntropy: null } => $"{node.Node} does not answer",
+        _ when node.Belief?.Status != "alive" || node.SeenBy?.Values.Any(static seen => seen != "alive") == true =>
+            $"not all nodes see {node.Node} alive",
+        { AntiEntropy.Paused: true } => $"anti-entropy is paused on {node.Node}",
+        { Role: not "member" } => $"{node.Node} is leaving",
+        { Transfer.Refilling: true } => $"{node.Node} is being refilled",
+        _ => null,
+    };
 }
