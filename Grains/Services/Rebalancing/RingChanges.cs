@@ -92,7 +92,9 @@ internal sealed class RingChanges(
         await RemoveTheDeadAsync();
         // All look, so that each can say what ranges wait for; one decides.
         var snapshot = ring.Snapshot;
-        var asks = snapshot.State.IsChanging() || (raises.IsWanted && peers.IsFirstMember);
+        // A plan that moves no range must end too.
+        var isPlanOpen = snapshot.State.Plans.Any(static plan => plan.Status == RingPlanStatus.Committed);
+        var asks = snapshot.State.IsChanging() || ((isPlanOpen || raises.IsWanted) && peers.IsFirstMember);
         var reports = Reports = asks ? await AskAsync(snapshot.Nodes, static node => node.GetMovesAsync()) : [];
         if (reports.Count == 0 || !peers.IsFirstMember) return;
         await raises.ContinueAsync(snapshot, reports);

@@ -58,6 +58,20 @@ public sealed class AutoJoinTests
     });
 
     [Fact]
+    public Task A_plan_of_real_zones_ends_even_if_it_moves_no_range() => RunAsync(kv =>
+    {
+        foreach (var node in Enumerable.Range(0, 3))
+        {
+            Start(kv, node, zone: "real");
+            kv.Pass(8);
+        }
+
+        kv.Pass(60);
+
+        Assert.Equal(RingPlanStatus.Done, Assert.Single(RingOf(kv).Plans).Status);
+    });
+
+    [Fact]
     public Task No_plan_begins_while_a_member_is_down() => RunAsync(kv =>
     {
         kv.Nodes[2].Kill();
