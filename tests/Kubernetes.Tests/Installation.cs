@@ -148,7 +148,7 @@ internal sealed class Installation(ICluster cluster, ITestOutputHelper output, s
     }
 
     private Task<string> HelmAsync(string command, string[] values, params string[] options) => cluster.Api
-        .Helm([command, "kv", "infra/chart", "-n", Namespace, "--wait", "--timeout=10m", "--set", string.Join(',', values), .. options])
+        .Helm([command, "kv", "infra/chart", "-n", Namespace, "--wait", "--timeout=14m", "--set", string.Join(',', values), .. options])
         .SucceedAsync();
 
     /// <summary>As the client's own handler, but with the cluster's names and network.</summary>

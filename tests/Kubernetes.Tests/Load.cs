@@ -19,7 +19,10 @@ internal sealed class Load(KvHttpClient client) : IAsyncDisposable
     private readonly ConcurrentQueue<TimeSpan> _times = [];
     private Task _callers = Task.CompletedTask;
     private volatile bool _isRunning;
-    private int _keys;
+    private int _keys, _doubts;
+
+    /// <summary>Odd while nodes are being killed.</summary>
+    private volatile int _kills;
 
     /// <summary>Gives joins and refills something to move.</summary>
     public async Task FillAsync(Installation kv)
@@ -45,6 +48,17 @@ internal sealed class Load(KvHttpClient client) : IAsyncDisposable
         return _callers;
     }
 
+    /// <summary>
+    /// A node may die between a plain put and its answer. The client then cannot know who wrote the value that its retry meets, and says
+    /// so: see docs/develop/retries.md. Only such a put may end in doubt, and its value must be there.
+    /// </summary>
+    public async Task KillAsync(Func<Task> kill)
+    {
+        _kills++;
+        await kill();
+        _kills++;
+    }
+
     /// <summary>Waits for 200 more writes. Fails if any call has failed so far.</summary>
     public async Task AwaitMoreAsync()
     {
@@ -68,7 +82,7 @@ internal sealed class Load(KvHttpClient client) : IAsyncDisposable
     {
         var slowest = _times.DefaultIfEmpty().Max();
         _times.Clear();
-        return $"{_acknowledged.Count} writes so far; the slowest write and read took {slowest.TotalSeconds:0.0} s";
+        return $"{_acknowledged.Count} writes so far, {_doubts} in doubt; the slowest write and read took {slowest.TotalSeconds:0.0} s";
     }
 
     public async ValueTask DisposeAsync()
@@ -103,8 +117,16 @@ internal sealed class Load(KvHttpClient client) : IAsyncDisposable
 
     private async Task<string> WriteAsync(string bucket)
     {
-        var key = $"key-{Interlocked.Increment(ref _keys)}";
-        await client.PutAsync(bucket, key, ValueOf(key), IfAbsent);
+        var (key, kills) = ($"key-{Interlocked.Increment(ref _keys)}", _kills);
+        try
+        {
+            await client.PutAsync(bucket, key, ValueOf(key), IfAbsent);
+        }
+        catch (KvException exception) when (bucket == Plain && !exception.IsCertainlyUndone && (kills % 2 == 1 || kills != _kills))
+        {
+            Interlocked.Increment(ref _doubts);
+        }
+
         _acknowledged.Enqueue((bucket, key));
         return key;
     }

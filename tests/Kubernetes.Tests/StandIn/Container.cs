@@ -95,11 +95,11 @@ internal sealed class Container(Pod pod, JsonNode spec, bool isInit, int restart
     /// <summary>True for each success, and false for each failure from the threshold on.</summary>
     private async IAsyncEnumerable<bool> ProbeAsync(JsonNode probe, Task exit)
     {
-        var (failures, before) = (0, "");
+        var (failures, before) = (0, (string?)"");
         for (var pause = probe.Number("initialDelaySeconds") ?? 0; await PauseAsync(pause, exit); pause = probe.Number("periodSeconds")!.Value)
         {
             var failure = await GetAsync(probe);
-            if (failure != before) Note($"{probe.Text("httpGet.path")}: {failure ?? "passes"}");
+            if (failure?.Split(' ')[0] != before?.Split(' ')[0]) Note($"{probe.Text("httpGet.path")}: {failure ?? "passes"}");
             (failures, before) = (failure is null ? 0 : failures + 1, failure);
             if (failures == 0 || failures >= probe.Number("failureThreshold")) yield return failures == 0;
         }

@@ -53,7 +53,6 @@ internal static class Volumes
         }
 
         Directory.CreateDirectory(path);
-        var group = pod.Spec.Text("securityContext.fsGroup");
         if (volume["emptyDir"] is not null) Shell.Run("""chmod 777 "$1" """, path);
         foreach (var source in volume["projected"] is { } projected ? projected.List("sources") : [volume])
         {
@@ -66,7 +65,11 @@ internal static class Volumes
             }
         }
 
-        if (group is not null) Shell.Run("""chgrp -R "$1" "$2"; chmod -R g+rwX "$2"; chmod g+s "$2" """, group, path);
+        if (pod.Spec.Text("securityContext.fsGroup") is not { } group) return path;
+        // A program can tell whether its files were touched.
+        var maySkip = volume["persistentVolumeClaim"] is not null && pod.Spec.Text("securityContext.fsGroupChangePolicy") == "OnRootMismatch";
+        Shell.Run(
+            """[ "$3 $(stat -c %g "$2")" = "True $1" ] || { chgrp -R "$1" "$2"; chmod -R g+rwX "$2"; chmod g+s "$2"; }""", group, path, $"{maySkip}");
         return path;
     }
 
