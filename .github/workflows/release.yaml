@@ -32,6 +32,10 @@ jobs:
       - uses: actions/setup-dotnet@v5
         with:
           dotnet-version: 10.0.x
+      # ./kv installs Kubernetes and Helm with it.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - name: Take the version from the tag
         run: echo "KV_VERSION=${GITHUB_REF_NAME#v}" >>"$GITHUB_ENV"
       - name: Let the container's user read the history
@@ -56,9 +60,57 @@ jobs:
           compression-level: 0
           retention-days: 7
 
+  # The story that otherwise runs with a stand-in for the kubelet. The runner has Docker, kind and kubectl.
+  kind:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    permissions:
+      contents: read
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-dotnet@v5
+        with:
+          dotnet-version: 10.0.x
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: ./kv pack --image orleanskv/silo:test
+      - run: .github/kind.sh "$RUNNER_TEMP/kubeconfig"
+      - run: KV_TEST_KIND="$RUNNER_TEMP/kubeconfig" ./kv test FullyQualifiedName~Kubernetes.StoryTests
+
+  archives:
+    needs: build
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { runner: windows-2025, platform: win-x64 }
+          - { runner: macos-15, platform: osx-arm64 }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 15
+    steps:
+      - uses: actions/download-artifact@v7
+        with:
+          name: release
+      - name: Unpack, start, put, get and stop
+        env:
+          PLATFORM: ${{ matrix.platform }}
+        run: |
+          if [ "$RUNNER_OS" = Windows ]; then unzip -q ./*-"$PLATFORM".zip; else tar -xzf ./*-"$PLATFORM".tar.gz; fi
+          cd orleanskv-*-"$PLATFORM"
+          ./kv up --nodes 3 &
+          ./kv status --wait-healthy --timeout 2m
+          ./kv put smoke key value
+          [ "$(./kv get smoke key --raw)" = value ]
+          kill $!
+          # On Windows, bash can only kill a program, so its exit code says nothing.
+          [ "$RUNNER_OS" = Windows ] || wait $!
+
   # Only this job may write, and it runs no code of the repository or its dependencies.
   publish:
-    needs: build
+    needs: [build, kind, archives]
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     permissions:
