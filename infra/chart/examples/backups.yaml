@@ -6,7 +6,7 @@ backup:
   sidecars:
     - name: copy
       image: rclone/rclone
-      # Not `sync`: after the loss of the volume, that would empty the copy too.
+      # Not `sync`: after the loss of the volume, that would empty the copy too. So nothing prunes the copy.
       command: [sh, -c, "while true; do rclone copy /backup/points remote:points --exclude '.*'; sleep 300; done"]
       envFrom:
         # Defines the remote: RCLONE_CONFIG_REMOTE_TYPE and so on.

@@ -6,13 +6,14 @@ namespace OrleansKv.Infra.Kubernetes;
 public sealed class KubernetesCheckTests
 {
     [Theory]
-    [InlineData("namespace: \"orleanskv\"", "namespace: kv", "Service/front-door: is in the namespace kv, which is not there")]
+    [InlineData(
+        "pods\n  namespace: \"orleanskv\"", "pods\n  namespace: kv", "Service/front-door-pods: is in the namespace kv, which is not there")]
     [InlineData("name: front-door-pods", "name: front-door", "Service/front-door: is there twice")]
     [InlineData("serviceName: node", "serviceName: front-door", "StatefulSet/node: needs a headless service front-door")]
     [InlineData("   port: http", "   port: web", "Deployment/front-door: has a startupProbe at the port web, which it does not have")]
     [InlineData("targetPort: http", "targetPort: web", "Service/front-door: leads to the port web, which its pods do not have")]
     [InlineData("- port: gateway", "- port: gate", "NetworkPolicy/node: leads to the port gate, which its pods do not have")]
-    [InlineData("selector:\n    app.kubernetes.io/part-of: orleanskv", "selector:\n    other: other", "Service/front-door: selects no pods")]
+    [InlineData("selector:\n    app.kubernetes.io/part-of: orleanskv", "selector:\n    a: b", "Service/front-door: selects no pods")]
     [InlineData(
         "maxUnavailable: 1\n  selector:\n    matchLabels:\n",
         "maxUnavailable: 1\n  selector:\n    matchLabels:\n      other: other\n",

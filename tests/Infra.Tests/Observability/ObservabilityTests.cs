@@ -120,7 +120,8 @@ public sealed partial class ObservabilityTests(RunningCluster cluster)
         ];
 
         Assert.Equal(
-            ["/health/complete", "/health/live", "/health/ready", "/health/startup", "/health/writable", "/metrics"], paths.Distinct().Order());
+            ["/health/complete", "/health/live", "/health/ready", "/health/startup", "/health/writable", "/metrics"],
+            paths.Distinct().Order());
         foreach (var path in paths.Distinct()) Assert.Equal(HttpStatusCode.OK, (await cluster.Http.GetAsync(path)).StatusCode);
     }
 

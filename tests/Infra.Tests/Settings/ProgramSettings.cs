@@ -27,7 +27,7 @@ internal static class ProgramSettings
             .Select(static name => $"{name} is no variable of the program").ToList();
         // These files are mounted in the container, and not here.
         variables = variables.Select(static variable => variable.Key == ZoneFile ? new("Kv__Node__Zone", "zone-0") : variable)
-            .ToDictionary(static variable => variable.Key == KeyFile ? Key : variable.Key, static variable => variable.Key == KeyFile ? new string('k', 64) : variable.Value);
+            .Select(static variable => variable.Key == KeyFile ? new(Key, new string('k', 64)) : variable).ToDictionary();
         var configuration = new ConfigurationBuilder().AddInMemoryCollection(variables
             .Where(static variable => variable.Key.StartsWith(Prefix, StringComparison.Ordinal))
             .Select(static variable => KeyValuePair.Create(variable.Key.Replace("__", ":", StringComparison.Ordinal), (string?)variable.Value))).Build();

@@ -4,7 +4,9 @@ namespace OrleansKv.Infra.Yaml;
 
 public sealed class YamlDocumentsTests
 {
-    public static TheoryData<string> Files => [.. RepositoryFiles.Find("infra", "*.yaml")];
+    /// <summary>The chart's templates are YAML only after Helm has rendered them.</summary>
+    public static TheoryData<string> Files =>
+        [.. RepositoryFiles.Find("infra", "*.yaml").Except(RepositoryFiles.Find("infra/chart/templates", "*.yaml"))];
 
     [Theory]
     [MemberData(nameof(Files))]
