@@ -73,8 +73,8 @@ internal sealed class ClusterHistory(
 
         // A node that has left is read for as long as it runs.
         if (ends is null) lost += nodes.Keys.Except(ring.Nodes).Except(replies.Keys).ToList().Count(nodes.Remove);
-        // The keys may be of a bucket that is new to this node.
-        if (keys.Count > 0) await catalog.SyncAsync(Deadline);
+        // A bucket may be new to this node. Its keys would be left out, and its copies not counted, yet the cursor would pass them.
+        if ((await catalog.SyncAsync(Deadline)).Error is { } error) return new(HistoryStatus.Void, error.Detail);
         var next = new HistoryCursor(ring.Version, [.. nodes.Values], cursor.CoveredAt, lost);
         return Judge(next, ring, absent: [.. nodes.Keys.Except(replies.Keys)], hasMore, LeastCopies(cursor, isRepository)) with
         {

@@ -114,6 +114,39 @@ public sealed class RestorePointTests
     });
 
     [Fact]
+    public Task A_bucket_made_during_a_backup_keeps_its_keys_if_the_node_reads_their_names_but_no_catalog() => Scenario.RunAsync(3, kv =>
+    {
+        var (backup, taking) = (kv.NewBackup(isRepository: false, door: kv.Nodes[2]), default(Task<RestoredState?>));
+        var (copied, goesOn) = (new TaskCompletionSource(), new TaskCompletionSource());
+        backup.AfterCopy = () =>
+        {
+            copied.SetResult();
+            return goesOn.Task;
+        };
+        kv.Run(() => Task.WhenAny(taking = backup.TakeAsync(), copied.Task));
+        var links = kv.LinksAround(static node => node == 2);
+        links.ForEach(static link => link.Cut());
+        kv.MakeBucket("b", Registers);
+        Assert.Null(kv.Write(0, Scenario.Put("b", 0)).Error);
+
+        // The node is cut off again while the names are on their way to it.
+        links.ForEach(static link => link.Mend());
+        kv.Link(0, 2).ExtraDelay = kv.Link(1, 2).ExtraDelay = TimeSpan.FromMilliseconds(100);
+        kv.Run(() =>
+        {
+            goesOn.SetResult();
+            return kv.DelayAsync(TimeSpan.FromMilliseconds(50));
+        });
+        links.ForEach(static link => link.Cut());
+        kv.Pass(6);
+        links.ForEach(static link => link.Mend());
+        kv.Link(0, 2).ExtraDelay = kv.Link(1, 2).ExtraDelay = TimeSpan.Zero;
+
+        kv.Run(() => taking!);
+        Assert.Equal(["k0"], KeysOf(taking!.Result ?? throw backup.Failure!));
+    });
+
+    [Fact]
     public Task A_backup_waits_at_its_start_for_the_only_replica_of_a_key() => Scenario.RunAsync(3, kv =>
     {
         var feed = new FeedSteps(kv, Registers with { N = 1 });

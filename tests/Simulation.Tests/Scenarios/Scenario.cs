@@ -61,7 +61,8 @@ internal sealed class Scenario(SimulatedWorld world)
 
     public static PutRequest Put(string bucket, int key) => new(new ObjectKey(bucket, $"k{key}"), [1], null, null, null, null, null);
 
-    public Backups.SimulatedBackup NewBackup(bool isRepository) => new(world, new Random(1), isRepository, TimeSpan.FromSeconds(20));
+    public Backups.SimulatedBackup NewBackup(bool isRepository, SimulatedNode? door = null) =>
+        new(world, new Random(1), isRepository, TimeSpan.FromSeconds(20)) { Door = door };
 
     public NetworkLink Link(int from, int to) => world.Network.Link(Nodes[from].Name, Nodes[to].Name);
 
