@@ -1,10 +1,7 @@
-using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
 using OrleansKv.DataTypes;
 using OrleansKv.Handoff;
 using OrleansKv.Hosting;
-using OrleansKv.Membership;
-using OrleansKv.Reaping;
 using OrleansKv.Replicas;
 using OrleansKv.Ring;
 using OrleansKv.Simulation.Faults;
@@ -124,18 +121,18 @@ internal sealed record SimulationPlan
         var random = Randomness.Stream(options.Seed, "plan");
         var nodes = Chosen(options.Nodes, random.Next(3, 8));
         var zones = random.Pick([1, 3, nodes]);
-        var reaping = CreateReaping(Randomness.Stream(options.Seed, "reaping"));
+        var reaping = DrawnSettings.Reaping(Randomness.Stream(options.Seed, "reaping"));
         var nodeOptions = new KvNodeOptions
         {
             Members = [.. Enumerable.Range(1, nodes).Select(i => new RingMember($"n{i}", 1, $"zone-{i % zones}"))],
-            AntiEntropy = CreateAntiEntropy(Randomness.Stream(options.Seed, "anti-entropy")),
-            Gossip = CreateGossip(Randomness.Stream(options.Seed, "gossip")),
-            Health = CreateHealth(Randomness.Stream(options.Seed, "health")),
+            AntiEntropy = DrawnSettings.AntiEntropy(Randomness.Stream(options.Seed, "anti-entropy")),
+            Gossip = DrawnSettings.Gossip(Randomness.Stream(options.Seed, "gossip")),
+            Health = DrawnSettings.Health(Randomness.Stream(options.Seed, "health")),
             Handoff = new HandoffOptions { BytesPerSecond = 8 << 20, DropDelay = TimeSpan.FromSeconds(reaping.MaxKeysPerRange == 1 ? 0 : 2), MaxAge = reaping.Grace < TimeSpan.FromHours(1) ? TimeSpan.FromSeconds(4) : TimeSpan.FromHours(3) },
             Reaping = reaping,
             Merges = [new TokenMerge()],
             Ring = new RingParameters { KeyRanges = random.Pick([8, 16, 32]), TokensPerWeight = 16 },
-            Coordination = CreateReads(Randomness.Stream(options.Seed, "reads")) with
+            Coordination = DrawnSettings.Reads(Randomness.Stream(options.Seed, "reads")) with
             {
                 ReplicaTimeout = random.Pick([TimeSpan.FromMilliseconds(200), TimeSpan.FromSeconds(1)]),
                 RequestTimeout = random.Pick([TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(5)]),
@@ -152,7 +149,7 @@ internal sealed record SimulationPlan
             NodeOptions = nodeOptions,
             Ring = new HashRing(nodeOptions.Members, nodeOptions.Ring),
             Buckets = CreateBuckets(random, nodes, CreateTtl(Randomness.Stream(options.Seed, "ttl"))),
-            Store = CreateStore(Randomness.Stream(options.Seed, "store")),
+            Store = DrawnSettings.Store(Randomness.Stream(options.Seed, "store")),
             IndexTime = TimeSpan.FromMilliseconds(Randomness.Stream(options.Seed, "index").Pick([0, 0.1, 2])),
             Clients = Chosen(options.Clients, random.Next(3, 16)),
             DataClients = Randomness.Stream(options.Seed, "data clients").Pick([0, 0, 2, 4]),
@@ -321,74 +318,6 @@ internal sealed record SimulationPlan
         if (options.WrongClock || Randomness.Stream(options.Seed, "wrong clock").Chance(0.5)) chosen = chosen.Add(WrongClock.FaultName);
         return (options.WrongClock ? options.Faults?.Add(WrongClock.FaultName) : options.Faults) ?? chosen;
     }
-
-    /// <summary>Digests for all keys, large ones or none, and hedges after as few answers as a run has.</summary>
-    private static CoordinationOptions CreateReads(Random random) => new()
-    {
-        LatencyWindow = random.Pick([8, 64]),
-        HedgeAfterAtLeast = random.Pick([TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(10)]),
-        MaxHedgedShare = random.Pick([0, 0.05, 1]),
-        DigestReadFromBytes = random.Pick([0, 100, int.MaxValue]),
-    };
-
-    /// <summary>Small segments, caches and batches, so that there are many segments, reads from the disk, and batches; and compaction that is at work often.</summary>
-    private static LogStoreOptions CreateStore(Random random) => new()
-    {
-        SegmentBytes = random.Pick([16, 256, 4_096]) * 1_024,
-        CacheBytes = random.Pick([0, 64, 4_096]) * 1_024,
-        MaxBatchBytes = random.Pick([4, 64, 4_096]) * 1_024,
-        MaxQueuedBytes = random.Pick([4, 64]) * 1_024 * 1_024,
-        CompactionLiveShare = random.Pick([0.5, 0.9]),
-        CompactionBytesPerSecond = random.Pick([1, 1_024]) * 1_024L * 1_024,
-        SnapshotAfterBytes = random.Pick([4, 64 * 1_024]) * 1_024L,
-        MaintenanceInterval = random.Pick([TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(1)]),
-        IndexBufferBytes = random.Pick([1, 16, 1_024]) * 1_024,
-    };
-
-    /// <summary>Often enough to repair a range several times before anybody reads it, in messages large and small.</summary>
-    private static AntiEntropyOptions CreateAntiEntropy(Random random) => new()
-    {
-        Interval = random.Pick([TimeSpan.FromSeconds(4), TimeSpan.FromSeconds(8)]),
-        MaxConcurrent = random.Pick([1, 2, 8]),
-        BytesPerSecond = random.Pick([1, 16]) * 1_024L * 1_024,
-        MaxBatchBytes = random.Pick([1, 1_024]) * 1_024,
-        MaxBatchKeys = random.Pick([1, 16, 256]),
-        MaxListedKeys = random.Pick([1, 64, 8_192]),
-        CallTimeout = random.Pick([TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(5)]),
-        VerifyInterval = random.Pick([TimeSpan.FromSeconds(10), TimeSpan.FromHours(1)]),
-    };
-
-    /// <summary>As usual, or so impatient that nodes are taken for down that only stood still, or were cut off, for a moment.</summary>
-    private static GossipOptions CreateGossip(Random random) => random.Chance(0.3)
-        ? new GossipOptions()
-        : new GossipOptions
-        {
-            Interval = TimeSpan.FromMilliseconds(250),
-            MinStandardDeviation = TimeSpan.FromMilliseconds(random.Pick([50, 100])),
-            FirstInterval = TimeSpan.FromSeconds(1),
-            PhiThreshold = random.Pick([3, 5]),
-            SuspicionTime = TimeSpan.FromMilliseconds(random.Next(0, 300)),
-        };
-
-    /// <summary>Roles go and come back within seconds. With narrow margins, the other faults make nodes hand over too.</summary>
-    private static HealthOptions CreateHealth(Random random) => new()
-    {
-        Period = TimeSpan.FromMilliseconds(random.Pick([400, 800])),
-        NetworkMargin = TimeSpan.FromMilliseconds(random.Pick([4, 12])),
-        DiskMargin = TimeSpan.FromMilliseconds(random.Pick([10, 20])),
-        WarmUp = TimeSpan.FromSeconds(random.Pick([0, 2])),
-        ReturnAfter = TimeSpan.FromSeconds(random.Pick([0.5, 2])),
-    };
-
-    /// <summary>Some runs forget nothing; in others, keys are forgotten soon after they were deleted, and hints grow old sooner. No message is on its way for longer than a clog and a delay take.</summary>
-    private static ReapingOptions CreateReaping(Random random) => new()
-    {
-        Grace = random.Pick([TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(10), TimeSpan.FromDays(1)]),
-        ConfirmedFor = TimeSpan.FromSeconds(12),
-        Interval = random.Pick([TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3)]),
-        MaxKeysPerRange = random.Pick([1, 100]),
-        CallTimeout = TimeSpan.FromSeconds(1),
-    };
 
     /// <summary>Mostly none, else one that ends within the run.</summary>
     private static TimeSpan? CreateTtl(Random random) => random.Pick([null, null, TimeSpan.FromSeconds(2), (TimeSpan?)TimeSpan.FromSeconds(20)]);
