@@ -8,10 +8,19 @@ internal static class OwnFile
 {
     /// <summary>Opens one, by default for this process alone.</summary>
     /// <exception cref="IOException">Somebody else has it open.</exception>
-    public static FileStream Open(string path, FileMode mode, FileShare share = FileShare.None)
+    public static FileStream Open(string path, FileMode mode, FileShare share = FileShare.None, int bufferSize = 4_096)
     {
-        var options = new FileStreamOptions { Mode = mode, Access = FileAccess.ReadWrite, Share = share };
+        var options = new FileStreamOptions { Mode = mode, Access = FileAccess.ReadWrite, Share = share, BufferSize = bufferSize };
         return new FileStream(path, options.ForOwnerOnly());
+    }
+
+    /// <summary>Makes a temporary one without a name. So no other process can open it, and a kill leaves nothing.</summary>
+    public static FileStream CreateTemporary(int bufferSize)
+    {
+        var path = Path.Combine(Path.GetTempPath(), $".kv-{Guid.NewGuid():N}.part");
+        var file = Open(path, FileMode.CreateNew, FileShare.Delete, bufferSize);
+        File.Delete(path);
+        return file;
     }
 
     /// <summary>

@@ -1,4 +1,5 @@
 using OrleansKv.Client.Api.Hosting;
+using OrleansKv.Coordination;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Serve;
 
@@ -29,6 +30,20 @@ internal static class Symbols
         new Option<int>(name) { Description = description, DefaultValueFactory = _ => value }
             // The parser itself refuses what is not a number.
             .Refusing(text => int.TryParse(text, out var number) && (number < least || number > most), $"{least} to {most}");
+
+    /// <summary>An option for a time such as 90s. <paramref name="zero"/> is a word that may stand for zero.</summary>
+    public static Option<TimeSpan?> Duration(string name, string description, string? zero = null) => new(name)
+    {
+        Description = description,
+        HelpName = "TIME",
+        CustomParser = result =>
+        {
+            if (result.Tokens[0].Value == zero) return TimeSpan.Zero;
+            if (TtlText.TryParse(result.Tokens[0].Value, out var time)) return time;
+            result.AddError($"{name} must be {(zero is null ? "" : $"{zero}, or ")}{TtlText.Rule}; it is '{result.Tokens[0].Value}'.");
+            return null;
+        },
+    };
 
     /// <summary>Makes an option refuse some values, and say what it must be.</summary>
     public static Option<T> Refusing<T>(this Option<T> option, Func<string, bool> isWrong, string rule)

@@ -24,7 +24,7 @@ internal sealed class ReplicaBackup(
         try
         {
             // As of before and after the read: a refill may end meanwhile, and the read may find damage.
-            var (begun, plain, votes) = (pace.Now, UpTo(RecordKinds.Plain), UpTo(RecordKinds.Votes));
+            var (begun, before) = (pace.Now, RangeOf(ringVersion));
             var keys = await indexes.GetKeysAsync();
             var (page, end) = (new List<PlacedKey>(), last);
             if (bucket is null ? keys.Count > 0 : keys.Holds(bucket))
@@ -32,10 +32,11 @@ internal sealed class ReplicaBackup(
             var (records, damaged) = await ReadAsync(WithUnlisted(page, first, end, bucket));
             var packed =
                 PackedRecords.Pack(records.Select(static each => each.Set.HasIntent() ? new(each.Key, each.Set.WithoutIntent()) : each));
+            var after = RangeOf(ringVersion);
             // By a newer ring, a hand-over may have dropped keys before the scan came to them.
             return replica.Reads.IsStale(ringVersion) ? Stale : new HeldRecords(
-                ExchangeStatus.Ok, packed, [.. damaged], end, Math.Min(plain, UpTo(RecordKinds.Plain)),
-                Math.Min(votes, UpTo(RecordKinds.Votes)), pace.Spend(begun).Rest)
+                ExchangeStatus.Ok, packed, [.. damaged], end, Math.Min(before.PlainUpTo, after.PlainUpTo),
+                Math.Min(before.VotesUpTo, after.VotesUpTo), pace.Spend(begun).Rest)
             {
                 Locked = [.. records.Where(static each => each.Set.HasIntent()).Select(static each => each.Key)],
             };
@@ -44,8 +45,6 @@ internal sealed class ReplicaBackup(
         {
             return new HeldRecords(replica.Reads.NotRead(exception).Status, [], []);
         }
-
-        int UpTo(RecordKinds kinds) => completeness.CompleteUpTo(replica.Id.Range, ringVersion, kinds);
     }
 
     /// <summary>Changed keys are not paced: their copy must be faster than their writers.</summary>
@@ -54,7 +53,7 @@ internal sealed class ReplicaBackup(
         var cut = cutId is { } id ? history?.Find(id) : null;
         if (IsStale()) return Stale;
         var (before, records, damaged, bytes) =
-            (cut?.State.Ranges[replica.Id.Range] ?? Now(), new List<KeyVersions>(), new List<ObjectKey>(), 0L);
+            (cut?.State.Ranges[replica.Id.Range] ?? RangeOf(ringVersion), new List<KeyVersions>(), new List<ObjectKey>(), 0L);
         try
         {
             var places = await (await indexes.GetKeysAsync()).ScanAsync(scan => Find(scan, keys, last));
@@ -81,16 +80,16 @@ internal sealed class ReplicaBackup(
         }
 
         // Damage that is found after a cut may have been there before.
-        var after = Now();
+        var after = RangeOf(ringVersion);
         return IsStale() ? Stale : new HeldRecords(
             ExchangeStatus.Ok, PackedRecords.Pack(records), [.. damaged], last, Math.Min(before.PlainUpTo, after.PlainUpTo),
             Math.Min(before.VotesUpTo, after.VotesUpTo));
 
         // The states of a cut stay as they were, whatever the ring does afterwards.
         bool IsStale() => cutId is null ? replica.Reads.IsStale(ringVersion) : cut?.Ring.VersionOf(replica.Id.Range) != ringVersion;
-
-        CutRange Now() => NodeHistory.RangeOf(completeness, replica.Id.Range, ringVersion);
     }
+
+    private CutRange RangeOf(long ringVersion) => NodeHistory.RangeOf(completeness, replica.Id.Range, ringVersion);
 
     /// <summary>The places of the first keys, up to a page. Null for a key that is missing or damaged.</summary>
     private static List<PlacedKey?> Find(RangeScan scan, ImmutableArray<ObjectKey> keys, ulong last)

@@ -18,6 +18,7 @@ namespace OrleansKv.Silo.Backup;
 internal sealed class BackupClient(IReadOnlyList<Door> doors, TimeSpan patience, Action<string> say) : IBackupCalls, IDisposable
 {
     private const string Route = "v1/cluster/backup";
+    private const int RangesAtOnce = 4;
 
     private static readonly Backoff Retry = Backoff.FromMilliseconds(20, 1_000);
     private static readonly TimeSpan QuietFor = TimeSpan.FromSeconds(2);
@@ -26,6 +27,19 @@ internal sealed class BackupClient(IReadOnlyList<Door> doors, TimeSpan patience,
     private readonly ConcurrentDictionary<string, bool> _said = [];
     private int _current;
     private volatile bool _hasAnswered;
+
+    /// <summary>Walks all key ranges, several at once. <paramref name="readPage"/> returns where the range goes on, or null.</summary>
+    public static Task WalkAsync(
+        BackupSource source, string? bucket, Func<BackupCursor, CancellationToken, Task<ulong?>> readPage,
+        CancellationToken cancellationToken)
+    {
+        var first = new BackupCursor(source.Catalog.Cluster, source.Catalog.Version, 0, 0, bucket) { Pass = Guid.NewGuid() };
+        var options = new ParallelOptions { MaxDegreeOfParallelism = RangesAtOnce, CancellationToken = cancellationToken };
+        return Parallel.ForAsync(0, source.KeyRanges, options, async (range, cancellation) =>
+        {
+            for (ulong? next = 0; next is { } from;) next = await readPage(first with { Range = range, From = from }, cancellation);
+        });
+    }
 
     public Task<BackupSource> DescribeAsync(CancellationToken cancellationToken) => CallAsync(
         HttpMethod.Get, Route,

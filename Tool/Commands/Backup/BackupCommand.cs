@@ -1,7 +1,6 @@
 using System.Reflection;
 using OrleansKv.Catalog;
 using OrleansKv.Client.Api.Backup;
-using OrleansKv.Coordination;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Plans;
@@ -40,11 +39,12 @@ internal sealed class BackupCommand
 
     private readonly Option<bool> _follow = new("--follow") { Description = "Adds a restore point every minute, until Ctrl-C." };
 
-    private readonly Option<TimeSpan?> _every = Duration("--every", "With --follow: another interval than a minute, such as 10s or 1h.");
+    private readonly Option<TimeSpan?> _every =
+        Symbols.Duration("--every", "With --follow: another interval than a minute, such as 10s or 1h.");
 
     private readonly Option<bool> _list = new("--list") { Description = "Makes no backup, but lists the repository's restore points." };
 
-    private readonly Option<TimeSpan?> _prune = Duration(
+    private readonly Option<TimeSpan?> _prune = Symbols.Duration(
         "--prune", "Removes the points that no time within this age needs, such as 14d. Alone, it makes no backup.");
 
     private readonly Option<bool> _allowIncomplete = new("--allow-incomplete")
@@ -111,18 +111,6 @@ internal sealed class BackupCommand
         foreach (var gap in summary.Gaps) progress.Say(TerminalText.Lines($"kv: The backup is incomplete. {gap}"));
         return summary.Gaps.IsEmpty ? ExitCode.Done : ExitCode.Failed;
     }
-
-    private static Option<TimeSpan?> Duration(string name, string description) => new(name)
-    {
-        Description = description,
-        HelpName = "TIME",
-        CustomParser = result =>
-        {
-            if (TtlText.TryParse(result.Tokens[0].Value, out var time)) return time;
-            result.AddError($"{name} must be {TtlText.Rule}; it is '{result.Tokens[0].Value}'.");
-            return null;
-        },
-    };
 
     /// <summary>
     /// The first use of these types costs a tenth of an increment's time, so another core makes it. The backup itself meets any failure.

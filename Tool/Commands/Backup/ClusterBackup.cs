@@ -17,8 +17,6 @@ namespace OrleansKv.Silo.Backup;
 /// <param name="progress">Shows how far it is.</param>
 internal sealed class ClusterBackup(BackupClient client, BackupWriter writer, TimeSpan patience, bool allowsGaps, ProgressLine progress)
 {
-    private const int RangesAtOnce = 4;
-
     /// <summary>Each damaged key is a gap, and a bad disk may have millions.</summary>
     private const int MostGaps = 100, GapsInRefusal = 10;
 
@@ -200,27 +198,20 @@ internal sealed class ClusterBackup(BackupClient client, BackupWriter writer, Ti
     {
         var point = new PointRecords(catalog, BucketDocument.Read(Encoding.UTF8.GetBytes(source.Defaults)));
         var later = bucket is null ? SetAsideIn(catalog) : [];
-        var pass = Guid.NewGuid();
-        var options = new ParallelOptions { MaxDegreeOfParallelism = RangesAtOnce, CancellationToken = cancellationToken };
-        return Parallel.ForAsync(0, source.KeyRanges, options, async (range, cancellation) =>
+        return BackupClient.WalkAsync(source, bucket, async (cursor, cancellation) =>
         {
-            for (ulong? next = 0; next is { } from;)
-            {
-                var cursor = new BackupCursor(catalog.Cluster, catalog.Version, range, from, bucket) { Pass = pass };
-                var (head, records) = await InsistAsync(
-                    () => client.ReadAsync(cursor, cancellation), static page => (page.Head.Gaps, page.Head.Warnings), cancellation);
-                foreach (var name in head.Incomplete) _incomplete[name] = true;
-                var kept = records.Where(each => !later.Contains(each.Key.Bucket)).Select(point.Fit);
-                changes?.Add(head.Unsure ?? []);
-                await writer.WriteAsync(FrameKind.Records, [.. kept.OfType<KeyVersions>()], cancellation);
-                next = head.Next;
-                progress.Show(() => string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"{_rangesDone} of {source.KeyRanges} key ranges, {writer.Records:N0} records, {PlanText.Bytes(writer.Length)}"));
-            }
-
-            if (bucket is null) Interlocked.Increment(ref _rangesDone);
-        });
+            var (head, records) = await InsistAsync(
+                () => client.ReadAsync(cursor, cancellation), static page => (page.Head.Gaps, page.Head.Warnings), cancellation);
+            foreach (var name in head.Incomplete) _incomplete[name] = true;
+            var kept = records.Where(each => !later.Contains(each.Key.Bucket)).Select(point.Fit);
+            changes?.Add(head.Unsure ?? []);
+            await writer.WriteAsync(FrameKind.Records, [.. kept.OfType<KeyVersions>()], cancellation);
+            progress.Show(() => string.Create(
+                CultureInfo.InvariantCulture,
+                $"{_rangesDone} of {source.KeyRanges} key ranges, {writer.Records:N0} records, {PlanText.Bytes(writer.Length)}"));
+            if (bucket is null && head.Next is null) Interlocked.Increment(ref _rangesDone);
+            return head.Next;
+        }, cancellationToken);
     }
 
     /// <summary>Repeats a read while its answer reports trouble that is new, and that may pass.</summary>

@@ -10,7 +10,7 @@ namespace OrleansKv.Silo.Backup;
 /// <summary>Reads one bucket of a running cluster as a backup would, and refuses a read that could lack acknowledged writes.</summary>
 internal sealed class LiveBucket
 {
-    private const int RangesAtOnce = 4, GapsShown = 3;
+    private const int GapsShown = 3;
 
     /// <summary>A node that is only busy or has just started gets this long to close a gap.</summary>
     private static readonly TimeSpan GapWait = TimeSpan.FromSeconds(3), Poll = TimeSpan.FromMilliseconds(250);
@@ -38,22 +38,14 @@ internal sealed class LiveBucket
 
     /// <summary>Hands over the records that are stored under a name, and the warnings, a page at a time and on several threads.</summary>
     public Task ReadAsync(
-        string storedAs, Action<ImmutableArray<KeyVersions>, ImmutableArray<string>> take, CancellationToken cancellationToken)
-    {
-        var pass = Guid.NewGuid();
-        var options = new ParallelOptions { MaxDegreeOfParallelism = RangesAtOnce, CancellationToken = cancellationToken };
-        return Parallel.ForAsync(0, _cluster.KeyRanges, options, async (range, cancellation) =>
+        string storedAs, Action<ImmutableArray<KeyVersions>, ImmutableArray<string>> take, CancellationToken cancellationToken) =>
+        BackupClient.WalkAsync(_cluster, storedAs, async (cursor, cancellation) =>
         {
-            for (ulong? next = 0; next is { } from;)
-            {
-                var cursor = new BackupCursor(_cluster.Catalog.Cluster, _cluster.Catalog.Version, range, from, storedAs) { Pass = pass };
-                var (head, records) = await InsistAsync(
-                    _name, () => _client.ReadAsync(cursor, cancellation), page => GapsOf(page.Head), cancellation);
-                take(records, head.Warnings);
-                next = head.Next;
-            }
-        });
-    }
+            var (head, records) = await InsistAsync(
+                _name, () => _client.ReadAsync(cursor, cancellation), page => GapsOf(page.Head), cancellation);
+            take(records, head.Warnings);
+            return head.Next;
+        }, cancellationToken);
 
     private static async Task<T> InsistAsync<T>(
         string name, Func<Task<T>> read, Func<T, ImmutableArray<string>> gapsOf, CancellationToken cancellationToken)

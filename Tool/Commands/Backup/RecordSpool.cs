@@ -9,14 +9,7 @@ internal readonly record struct SpoolPlace(long Offset, int Length);
 /// <summary>Keeps records in a temporary file. It has no name, so it goes with the process however that ends. For one thread.</summary>
 internal sealed class RecordSpool : IDisposable
 {
-    private readonly FileStream _file;
-
-    public RecordSpool()
-    {
-        var path = Path.Combine(Path.GetTempPath(), $"orleanskv-restore-{Path.GetRandomFileName()}");
-        _file = OwnFile.Open(path, FileMode.CreateNew, FileShare.Delete);
-        File.Delete(path);
-    }
+    private readonly FileStream _file = OwnFile.CreateTemporary(bufferSize: 4_096);
 
     /// <summary>All records are added before the first is read.</summary>
     public SpoolPlace Add(KeyVersions record)

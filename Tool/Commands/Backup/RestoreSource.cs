@@ -5,7 +5,6 @@ using OrleansKv.Backup;
 using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Silo.Data;
-using OrleansKv.Storage.Files;
 
 namespace OrleansKv.Silo.Backup;
 
@@ -106,7 +105,7 @@ internal sealed class StreamSource(Stream stream, string name, RestoreSelection 
         progress.Begin(static () => "Waiting for more of the backup");
         try
         {
-            var writer = new BackupWriter(_copy = CreateTemporary());
+            var writer = new BackupWriter(_copy = OwnFile.CreateTemporary(bufferSize: 0));
             await writer.BeginAsync(reader.Header, cancellationToken);
             await foreach (var piece in reader.ReadAsync(cancellationToken)) await writer.WriteAsync(piece, cancellationToken);
             await writer.EndAsync(reader.Summary, cancellationToken);
@@ -117,22 +116,6 @@ internal sealed class StreamSource(Stream stream, string name, RestoreSelection 
             throw new CommandException(
                 $"The backup could not be copied to {Path.GetTempPath()}: {exception.Message} Set TMPDIR to a directory with room for it.");
         }
-    }
-
-    /// <summary>Where the system allows it, the file has no name. So no other process can open it, and a kill leaves nothing.</summary>
-    private static FileStream CreateTemporary()
-    {
-        var (path, isWindows) = (Path.Combine(Path.GetTempPath(), $".kv-{Guid.NewGuid():N}.part"), OperatingSystem.IsWindows());
-        var options = new FileStreamOptions
-        {
-            Mode = FileMode.CreateNew,
-            Access = FileAccess.ReadWrite,
-            Options = isWindows ? FileOptions.DeleteOnClose : FileOptions.None,
-            BufferSize = 0,
-        };
-        var file = new FileStream(path, options.ForOwnerOnly());
-        if (!isWindows) File.Delete(path);
-        return file;
     }
 
     private BackupLayer LayerOf(Stream seekable, long start) => new(

@@ -1,5 +1,4 @@
 using OrleansKv.Client;
-using OrleansKv.Coordination;
 using OrleansKv.Silo.Data.Screen;
 
 namespace OrleansKv.Silo.Data.Objects;
@@ -84,18 +83,7 @@ internal static class PutCommand
         Symbols.Value<string?>("--context", "CONTEXT", $"What '{TypedCommand.Name} get' showed: its values are replaced, and no others.");
 
     /// <summary>The option for how long a value lives; none is zero.</summary>
-    public static Option<TimeSpan?> TtlOption(string description) => new("--ttl")
-    {
-        Description = description,
-        HelpName = "TIME",
-        CustomParser = static result =>
-        {
-            if (result.Tokens[0].Value == ForEver) return TimeSpan.Zero;
-            if (TtlText.TryParse(result.Tokens[0].Value, out var time)) return time;
-            result.AddError($"--ttl must be none, or {TtlText.Rule}; it is '{result.Tokens[0].Value}'.");
-            return null;
-        },
-    };
+    public static Option<TimeSpan?> TtlOption(string description) => Symbols.Duration("--ttl", description, zero: ForEver);
 
     /// <summary>The context of the one value that is there. To replace several, somebody must have seen them.</summary>
     private static async Task<string?> ReplacedAsync(
