@@ -157,6 +157,9 @@ internal sealed partial class BackupFileJson : JsonSerializerContext;
 /// <summary>Writes a backup stream. Several threads may write records at once.</summary>
 internal sealed class BackupWriter(Stream stream)
 {
+    /// <summary>SIGXFSZ and SIG_IGN.</summary>
+    private const int FileSizeSignal = 25, Ignore = 1;
+
     private readonly Lock _lock = new();
     private Task _writing = Task.CompletedTask;
 
@@ -172,6 +175,8 @@ internal sealed class BackupWriter(Stream stream)
 
     public async Task BeginAsync(BackupHeader header, CancellationToken cancellationToken)
     {
+        // Otherwise a limit on the size of files ends the process, and the partial file stays.
+        if (!OperatingSystem.IsWindows()) _ = SetSignal(FileSizeSignal, Ignore);
         Checksum = [.. BackupFile.Signature, header.Point is null ? BackupFile.PlainFormat : BackupFile.Format];
         await PutAsync(Checksum, cancellationToken);
         var json = JsonSerializer.SerializeToUtf8Bytes(header, BackupFileJson.Default.BackupHeader);
@@ -214,9 +219,20 @@ internal sealed class BackupWriter(Stream stream)
         await stream.FlushAsync(cancellationToken);
     }
 
-    private ValueTask PutAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
+    [DllImport("libc", EntryPoint = "signal")]
+    private static extern nint SetSignal(int signal, nint handler);
+
+    private async ValueTask PutAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken)
     {
         Length += bytes.Length;
-        return stream.WriteAsync(bytes, cancellationToken);
+        try
+        {
+            await stream.WriteAsync(bytes, cancellationToken);
+        }
+        catch (ArgumentOutOfRangeException exception)
+        {
+            // That is how .NET reports EFBIG.
+            throw new IOException("The backup is larger than the file system or 'ulimit -f' allows a file to be.", exception);
+        }
     }
 }

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Linearizable;
 using OrleansKv.Silo.Up;
+using OrleansKv.Storage.Postgres;
 using static OrleansKv.Silo.Backup.RestoreCluster;
 
 namespace OrleansKv.Silo.Backup;
@@ -230,6 +231,52 @@ public sealed partial class RepositoryTests(RestoreCluster cluster) : IClassFixt
         await AddAsync("an increment with 40 records", up);
         await KvAsync(up, $"restore {_path} --bucket large --as copy");
         Assert.Equal(keys, (await ReadAsync(up, "copy", keys)).Select(static value => value.TrimEnd()));
+    }
+
+    [Theory]
+    [InlineData("--stream")]
+    [InlineData("--repository")]
+    public async Task A_limit_on_the_size_of_files_is_an_error_and_leaves_no_file(string how)
+    {
+        Directory.CreateDirectory(_path);
+        string[] backup = ["dotnet", typeof(KvCommandLine).Assembly.Location, "backup", $"{_path}/target", how, "--url", Up.Url];
+        var limited = new ChildProgram(["sh", "-c", "ulimit -f 0 && exec \"$@\"", "sh", .. backup]);
+        // Otherwise .NET maps its code through a file, and cannot start under so low a limit.
+        limited.Environment["DOTNET_EnableWriteXorExecute"] = "0";
+
+        var (code, _, error) = await limited.RunAsync();
+        Assert.Equal(1, code);
+        Assert.Contains("larger than the file system or 'ulimit -f' allows", error);
+        Assert.Empty(Directory.GetFiles(_path, "*", SearchOption.AllDirectories));
+    }
+
+    [Fact]
+    [Trait("Part", "slow")]
+    public async Task Points_of_Postgres_stores_restore_by_their_time_also_with_a_node_down()
+    {
+        var server = new PostgresServer();
+        await server.InitializeAsync();
+        try
+        {
+            var store = new StoreSettings(StoreKind.Postgres) { ConnectionString = server.ConnectionString };
+            await using var up = await StartAsync(new UpSettings(3, 0, store));
+            await up.SucceedAsync("PUT rows", Kinds["linearizable"]);
+            foreach (var key in (string[])["changed", "deleted"]) await up.SucceedAsync($"PUT rows/keys/{key}", "1");
+            var first = await AddAsync("a full backup", up);
+            await up.SucceedAsync("PUT rows/keys/changed", "2");
+            await up.SucceedAsync("DELETE rows/keys/deleted");
+            await up.Cluster.KillAsync("node-2");
+            var second = await AddAsync("an increment with 2 records", up);
+
+            await KvAsync(up, $"restore {_path} --at {second} --bucket rows --as copy");
+            Assert.Equal(["2", "404"], await ReadAsync(up, "copy", "changed", "deleted"));
+            await KvAsync(up, $"restore {_path} --at {first} --bucket rows --replace --yes");
+            Assert.Equal(["1", "1"], await ReadAsync(up, "rows", "changed", "deleted"));
+        }
+        finally
+        {
+            await server.DisposeAsync();
+        }
     }
 
     [Theory]
