@@ -1,5 +1,6 @@
 using System.Reflection;
-using OrleansKv.Coordination;
+using OrleansKv.Catalog;
+using OrleansKv.Client.Api.Backup;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Plans;
@@ -38,11 +39,12 @@ internal sealed class BackupCommand
 
     private readonly Option<bool> _follow = new("--follow") { Description = "Adds a restore point every minute, until Ctrl-C." };
 
-    private readonly Option<TimeSpan?> _every = Duration("--every", "With --follow: another interval than a minute, such as 10s or 1h.");
+    private readonly Option<TimeSpan?> _every =
+        Symbols.Duration("--every", "With --follow: another interval than a minute, such as 10s or 1h.");
 
     private readonly Option<bool> _list = new("--list") { Description = "Makes no backup, but lists the repository's restore points." };
 
-    private readonly Option<TimeSpan?> _prune = Duration(
+    private readonly Option<TimeSpan?> _prune = Symbols.Duration(
         "--prune", "Removes the points that no time within this age needs, such as 14d. Alone, it makes no backup.");
 
     private readonly Option<bool> _allowIncomplete = new("--allow-incomplete")
@@ -110,17 +112,15 @@ internal sealed class BackupCommand
         return summary.Gaps.IsEmpty ? ExitCode.Done : ExitCode.Failed;
     }
 
-    private static Option<TimeSpan?> Duration(string name, string description) => new(name)
+    /// <summary>
+    /// The first use of these types costs a tenth of an increment's time, so another core makes it. The backup itself meets any failure.
+    /// </summary>
+    private static void PrepareJson()
     {
-        Description = description,
-        HelpName = "TIME",
-        CustomParser = result =>
-        {
-            if (TtlText.TryParse(result.Tokens[0].Value, out var time)) return time;
-            result.AddError($"{name} must be {TtlText.Rule}; it is '{result.Tokens[0].Value}'.");
-            return null;
-        },
-    };
+        _ = (BackupApiJson.Default.BackupSource, BackupApiJson.Default.HistoryRequest, BackupApiJson.Default.HistoryReply);
+        CatalogState.Empty.Apply(CatalogState.Empty.Snapshot() with { Version = 1 });
+        _ = (BackupApiJson.Default.BackupCursor, BackupApiJson.Default.BackupPageHead);
+    }
 
     private static bool IsGiven(ParseResult parsed, string option) => parsed.GetResult(option) is { Tokens.Count: > 0 };
 
@@ -163,6 +163,7 @@ internal sealed class BackupCommand
             throw Misuse("A repository is a directory, and is read from the cluster. It takes neither --data nor --stream.");
         if (age is not null && !addsPoint && !hasUrl && !hasPort)
             return await RepositoryAt(target, parsed).PruneAsync(age.Value, cancellationToken);
+        if (isRepository) _ = Task.Run(PrepareJson, cancellationToken);
         isStream |= isRepository;
         // Whoever names a .kvb file does not mean a copy of data that happens to lie here.
         isStream |= target == StandardStreams.Dash || (data is null && target.EndsWith(".kvb", StringComparison.Ordinal));
