@@ -1,6 +1,4 @@
 using System.Reflection;
-using OrleansKv.Catalog;
-using OrleansKv.Client.Api.Backup;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Data.Screen;
 using OrleansKv.Silo.Plans;
@@ -112,16 +110,6 @@ internal sealed class BackupCommand
         return summary.Gaps.IsEmpty ? ExitCode.Done : ExitCode.Failed;
     }
 
-    /// <summary>
-    /// The first use of these types costs a tenth of an increment's time, so another core makes it. The backup itself meets any failure.
-    /// </summary>
-    private static void PrepareJson()
-    {
-        _ = (BackupApiJson.Default.BackupSource, BackupApiJson.Default.HistoryRequest, BackupApiJson.Default.HistoryReply);
-        CatalogState.Empty.Apply(CatalogState.Empty.Snapshot() with { Version = 1 });
-        _ = (BackupApiJson.Default.BackupCursor, BackupApiJson.Default.BackupPageHead);
-    }
-
     private static bool IsGiven(ParseResult parsed, string option) => parsed.GetResult(option) is { Tokens.Count: > 0 };
 
     private static CommandException Misuse(string message) => new(message, ExitCode.WrongCommandLine);
@@ -163,7 +151,6 @@ internal sealed class BackupCommand
             throw Misuse("A repository is a directory, and is read from the cluster. It takes neither --data nor --stream.");
         if (age is not null && !addsPoint && !hasUrl && !hasPort)
             return await RepositoryAt(target, parsed).PruneAsync(age.Value, cancellationToken);
-        if (isRepository) _ = Task.Run(PrepareJson, cancellationToken);
         isStream |= isRepository;
         // Whoever names a .kvb file does not mean a copy of data that happens to lie here.
         isStream |= target == StandardStreams.Dash || (data is null && target.EndsWith(".kvb", StringComparison.Ordinal));
