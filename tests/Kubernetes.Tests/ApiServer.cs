@@ -1,9 +1,10 @@
+using System.Text.Json.Nodes;
 using OrleansKv.Cluster.Network;
 using OrleansKv.Kubernetes.StandIn;
 
 namespace OrleansKv.Kubernetes;
 
-/// <summary>An API server without controllers. It takes the custom resources that the chart makes, but does not know their fields.</summary>
+/// <summary>An API server without controllers. It takes the chart's custom resources, but does not know their fields.</summary>
 public sealed class ApiServer : IAsyncLifetime
 {
     private static readonly (string Group, string Kind)[] Custom =
@@ -24,13 +25,14 @@ public sealed class ApiServer : IAsyncLifetime
         await Api.CreateNamespaceAsync(Installation.Namespace);
         var anything = new JsonObject { ["type"] = "object", ["x-kubernetes-preserve-unknown-fields"] = true };
         var schema = new { openAPIV3Schema = new { type = "object", properties = new { spec = anything } } };
+        var versions = new[] { new { name = "v1", served = true, storage = true, schema } };
         foreach (var (group, kind) in Custom)
         {
             var names = new { kind, plural = $"{kind.ToLowerInvariant()}s" };
             await Api.CreateAsync("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", new
             {
                 metadata = new { name = $"{names.plural}.{group}" },
-                spec = new { group, names, scope = "Namespaced", versions = new[] { new { name = "v1", served = true, storage = true, schema } } },
+                spec = new { group, names, scope = "Namespaced", versions },
             });
         }
 

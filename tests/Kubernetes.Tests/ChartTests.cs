@@ -1,4 +1,5 @@
 using OrleansKv.Cluster.Network;
+using OrleansKv.Infra;
 
 namespace OrleansKv.Kubernetes;
 

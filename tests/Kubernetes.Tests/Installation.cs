@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Http.Json;
 using System.Net.Sockets;
+using System.Text.Json.Nodes;
 using OrleansKv.Client;
 using Xunit.Abstractions;
 
@@ -109,10 +110,10 @@ internal sealed class Installation(ICluster cluster, ITestOutputHelper output, s
 
     /// <summary>The nodes whose processes run and have started, also in pods that are being deleted.</summary>
     public async Task<string[]> RunningAsync() =>
-        [.. (await PodsAsync()).Where(static pod => pod.List("status.containerStatuses").Any(static its => its.Is("started"))).Select(Json.Name)];
+        [.. from pod in await PodsAsync() where pod.List("status.containerStatuses").FirstOrDefault().Is("started") select pod.Name()];
 
     public async Task<string[]> MembersAsync() =>
-        [.. (await AskAsync("nodes")).List("nodes").Where(static node => node.Text("role") != "spare").Select(static node => node.Text("node")!)];
+        [.. from node in (await AskAsync("nodes")).List("nodes") where node.Text("role") != "spare" select node.Text("node")];
 
     public async Task<string> ZoneOfAsync(JsonNode pod) =>
         (await cluster.Api.GetAsync($"/api/v1/nodes/{pod.Text("spec.nodeName")}")).Map("metadata.labels")[ICluster.ZoneLabel];
@@ -129,7 +130,7 @@ internal sealed class Installation(ICluster cluster, ITestOutputHelper output, s
                 state = $"{ready.Length} of {pods.Length} pods are ready";
                 if (pods.Length != size || ready.Length != size) return false;
                 foreach (var pod in pods) zones[pod.Name()] = await ZoneOfAsync(pod);
-                var ring = (await AskAsync("ring")).List("members").Select(static member => $"{member["node"]}/{member["zone"]}").ToHashSet();
+                var ring = (await AskAsync("ring")).List("members").Select(static node => $"{node["node"]}/{node["zone"]}").ToHashSet();
                 var moving = (await AskAsync("plans")).List("plans").Count(static plan => plan.Text("status") == "committed");
                 var up = (await AskAsync("nodes")).List("nodes").Count(static node => node.Text("status") == "up");
                 state = $"the pods are {string.Join(' ', zones)}, the ring has {string.Join(' ', ring)}, {up} are up, {moving} plans run";
@@ -162,8 +163,9 @@ internal sealed class Installation(ICluster cluster, ITestOutputHelper output, s
         ConnectCallback = async (context, token) =>
         {
             var (host, port) = (context.DnsEndPoint.Host, context.DnsEndPoint.Port);
-            var address = (await Names.ReadAsync(cluster.Api)).FirstOrDefault(one => one.Name == host || one.Name == $"{host}.svc.cluster.local")
-                .Address ?? throw new SocketException((int)SocketError.HostNotFound);
+            var names = await Names.ReadAsync(cluster.Api);
+            var address = names.FirstOrDefault(one => one.Name == host || one.Name == $"{host}.svc.cluster.local").Address
+                ?? throw new SocketException((int)SocketError.HostNotFound);
             return await cluster.ConnectAsync(new(IPAddress.Parse(address), port), token);
         },
     };

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text;
+using System.Text.Json.Nodes;
 using OrleansKv.Client;
 
 namespace OrleansKv.Kubernetes;
@@ -136,6 +137,6 @@ internal sealed class Load(KvHttpClient client) : IAsyncDisposable
     {
         var read = await client.GetAsync(bucket, key, options);
         if (!read.IsFound || read.Siblings.Any(sibling => !sibling.Bytes.Span.SequenceEqual(ValueOf(key))))
-            _errors.Enqueue($"{DateTime.UtcNow:HH:mm:ss.f} {bucket}/{key} was acknowledged, but is {(read.IsFound ? "wrong" : "missing")}.");
+            _errors.Enqueue($"{DateTime.UtcNow:HH:mm:ss.f} {bucket}/{key} was written, but is {(read.IsFound ? "wrong" : "missing")}.");
     }
 }

@@ -1,3 +1,4 @@
+using OrleansKv.Infra;
 using OrleansKv.Kubernetes.StandIn;
 using Xunit.Abstractions;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using OrleansKv.Kubernetes.StandIn;
 using Xunit.Abstractions;
@@ -97,7 +98,8 @@ public sealed partial class StoryTests(ITestOutputHelper output)
 
         async Task<bool> EvictAsync() => await kv.Cluster.Api.SendAsync(
             HttpMethod.Post, $"{Installation.Objects}/pods/{other}/eviction",
-            new { apiVersion = "policy/v1", kind = "Eviction", metadata = new { name = other } }, HttpStatusCode.TooManyRequests) is not null;
+            new { apiVersion = "policy/v1", kind = "Eviction", metadata = new { name = other } },
+            HttpStatusCode.TooManyRequests) is not null;
 
         async Task<string?> RefillingAsync()
         {
@@ -163,7 +165,7 @@ public sealed partial class StoryTests(ITestOutputHelper output)
         await kv.Cluster.Api.CreateAsync($"{Installation.Objects}/pods", new { metadata = new { name = "verify" }, spec });
         string? phase = null;
         await Eventually.TrueAsync(
-            async () => (phase = (await kv.GetAsync("pods/verify")).Text("status.phase")) is "Succeeded" or "Failed", "the check has ended");
+            async () => (phase = (await kv.GetAsync("pods/verify")).Text("status.phase")) is "Succeeded" or "Failed", "it has ended");
         Assert.Equal("Succeeded", phase);
     }
 

@@ -31,9 +31,9 @@ internal sealed class KindCluster(string kubeconfig) : ICluster
 
     public Task RestoreZoneAsync(string zone) => ForWorkersAsync(zone, """docker restart -t 0 "$0" """);
 
-    public async Task<string> LogsAsync() =>
-        (await Api.Kubectl("logs", "-n", Installation.Namespace, "-l", "app.kubernetes.io/name", "--all-containers", "--prefix", "--tail=100")
-            .RunAsync()).ToString();
+    public async Task<string> LogsAsync() => (await Api
+        .Kubectl("logs", "-n", Installation.Namespace, "-l", "app.kubernetes.io/name", "--all-containers", "--prefix", "--tail=100")
+        .RunAsync()).ToString();
 
     public ValueTask DisposeAsync()
     {

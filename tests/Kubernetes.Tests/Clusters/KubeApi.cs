@@ -3,6 +3,8 @@ using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
+using OrleansKv.Infra;
 
 namespace OrleansKv.Kubernetes;
 
@@ -24,9 +26,9 @@ internal sealed class KubeApi : IDisposable
         tls.ClientCertificates =
             [X509Certificate2.CreateFromPem(Decode(user.Text("client-certificate-data")!), Decode(user.Text("client-key-data")!))];
         var handler = new SocketsHttpHandler { SslOptions = tls, UseProxy = false };
-        if (from is not null)
-            handler.ConnectCallback = (to, token) => from.ConnectAsync(new(IPAddress.Parse(to.DnsEndPoint.Host), to.DnsEndPoint.Port), token);
-        _http = new HttpClient(handler) { BaseAddress = new Uri(cluster.Text("server")!) };
+        var server = new Uri(cluster.Text("server")!);
+        if (from is not null) handler.ConnectCallback = (_, token) => from.ConnectAsync(IPEndPoint.Parse(server.Authority), token);
+        _http = new HttpClient(handler) { BaseAddress = server };
     }
 
     /// <summary>Where <c>./kv test</c> installs the programs of Kubernetes.</summary>

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.Json.Nodes;
 
 namespace OrleansKv.Kubernetes.StandIn;
 
@@ -95,8 +96,8 @@ internal sealed class Container(Pod pod, JsonNode spec, bool isInit, int restart
     /// <summary>True for each success, and false for each failure from the threshold on.</summary>
     private async IAsyncEnumerable<bool> ProbeAsync(JsonNode probe, Task exit)
     {
-        var (failures, before) = (0, (string?)"");
-        for (var pause = probe.Number("initialDelaySeconds") ?? 0; await PauseAsync(pause, exit); pause = probe.Number("periodSeconds")!.Value)
+        var (period, failures, before) = (probe.Number("periodSeconds")!.Value, 0, (string?)"");
+        for (var pause = probe.Number("initialDelaySeconds") ?? 0; await PauseAsync(pause, exit); pause = period)
         {
             var failure = await GetAsync(probe);
             if (failure?.Split(' ')[0] != before?.Split(' ')[0]) Note($"{probe.Text("httpGet.path")}: {failure ?? "passes"}");

@@ -66,7 +66,7 @@ internal sealed class ControlPlane : IDisposable
     public void ThrowIfEnded()
     {
         foreach (var (name, _) in _programs.Where(static program => program.Value.Exit.IsCompleted))
-            throw new InvalidOperationException($"{name} has ended:\n{string.Join('\n', File.ReadLines(PathOf($"{name}.log")).TakeLast(20))}");
+            throw new IOException($"{name} has ended:\n{string.Join('\n', File.ReadLines(PathOf($"{name}.log")).TakeLast(20))}");
     }
 
     public void Dispose()

@@ -1,3 +1,5 @@
+using System.Text.Json.Nodes;
+
 namespace OrleansKv.Kubernetes.StandIn;
 
 /// <summary>The fields of a pod that the stand-in implements, or that are not a kubelet's business. It refuses all others.</summary>

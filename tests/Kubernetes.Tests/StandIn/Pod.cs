@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace OrleansKv.Kubernetes.StandIn;
 
@@ -33,8 +34,12 @@ internal sealed class Pod
         Running = Task.Run(RunAsync);
 
         // A pod that has a status has run before its worker lost power.
-        Container[] Make(string kind, string statuses) => [.. Spec.List(kind).Select((container, i) => new Container(
-            this, container, kind == "initContainers", pod.List($"status.{statuses}").ElementAtOrDefault(i).Number("restartCount") + 1 ?? 0))];
+        Container[] Make(string kind, string statuses) =>
+        [
+            .. from container in Spec.List(kind).Index()
+               let restarts = pod.List($"status.{statuses}").ElementAtOrDefault(container.Index).Number("restartCount") + 1
+               select new Container(this, container.Item, kind == "initContainers", restarts ?? 0),
+        ];
     }
 
     public KubeApi Api => _kubelet.Plane.Api;

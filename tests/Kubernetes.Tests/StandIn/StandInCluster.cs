@@ -1,9 +1,10 @@
 using System.Net;
+using OrleansKv.Infra;
 using OrleansKv.Infra.Docker;
 
 namespace OrleansKv.Kubernetes.StandIn;
 
-/// <summary>The real control plane, with stand-ins for the workers. It enforces no network policy, and no limit of processor time.</summary>
+/// <summary>The real control plane, with stand-ins for the workers. It enforces no network policy and no limits.</summary>
 internal sealed class StandInCluster : ICluster
 {
     private readonly ControlPlane _plane = new();
@@ -15,7 +16,7 @@ internal sealed class StandInCluster : ICluster
 
     private StandInCluster()
     {
-        _workers = [.. from zone in "abc" from number in "12" select new Kubelet(_plane, _images, $"worker-{zone}{number}", $"zone-{zone}")];
+        _workers = [.. from zone in "abc" from i in "12" select new Kubelet(_plane, _images, $"worker-{zone}{i}", $"zone-{zone}")];
         _client = _plane.AddMachine();
         AddImages("latest", RepositoryFiles.PathOf("artifacts/bin"));
     }
@@ -41,8 +42,8 @@ internal sealed class StandInCluster : ICluster
     /// <param name="programs">The folder with the outputs of the projects.</param>
     public void AddImages(string tag, string programs)
     {
-        _images[$"orleanskv/silo:{tag}"] = new($"{programs}/Silo/release", Dockerfile.Load("infra/docker/Silo.Dockerfile"));
-        _images[$"orleanskv/client-api:{tag}"] = new($"{programs}/Client.Api/release", Dockerfile.Load("infra/docker/ClientApi.Dockerfile"));
+        foreach (var (name, project, file) in new[] { ("silo", "Silo", "Silo"), ("client-api", "Client.Api", "ClientApi") })
+            _images[$"orleanskv/{name}:{tag}"] = new($"{programs}/{project}/release", Dockerfile.Load($"infra/docker/{file}.Dockerfile"));
     }
 
     public ValueTask<Stream> ConnectAsync(IPEndPoint to, CancellationToken cancellationToken) =>

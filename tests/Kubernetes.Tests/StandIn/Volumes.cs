@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json.Nodes;
 
 namespace OrleansKv.Kubernetes.StandIn;
 
@@ -21,8 +22,8 @@ internal static class Volumes
         {
             var uid = claim.Text("metadata.uid");
             var path = Path.Combine(folder, "volumes", uid!);
-            if (Directory.Exists(path) || !claim.Map("metadata.annotations").TryGetValue("volume.kubernetes.io/selected-node", out var worker))
-                continue;
+            var worker = claim.Map("metadata.annotations").GetValueOrDefault("volume.kubernetes.io/selected-node");
+            if (worker is null || Directory.Exists(path)) continue;
             Directory.CreateDirectory(path);
             var zone = (await api.GetAsync($"/api/v1/nodes/{worker}")).Map("metadata.labels")[ICluster.ZoneLabel];
             var inZone = new { key = ICluster.ZoneLabel, @operator = "In", values = new[] { zone } };
@@ -67,9 +68,10 @@ internal static class Volumes
 
         if (pod.Spec.Text("securityContext.fsGroup") is not { } group) return path;
         // A program can tell whether its files were touched.
-        var maySkip = volume["persistentVolumeClaim"] is not null && pod.Spec.Text("securityContext.fsGroupChangePolicy") == "OnRootMismatch";
+        var policy = volume["persistentVolumeClaim"] is null ? null : pod.Spec.Text("securityContext.fsGroupChangePolicy");
         Shell.Run(
-            """[ "$3 $(stat -c %g "$2")" = "True $1" ] || { chgrp -R "$1" "$2"; chmod -R g+rwX "$2"; chmod g+s "$2"; }""", group, path, $"{maySkip}");
+            """[ "$3 $(stat -c %g "$2")" = "OnRootMismatch $1" ] || { chgrp -R "$1" "$2"; chmod -R g+rwX "$2"; chmod g+s "$2"; }""",
+            group, path, policy ?? "Always");
         return path;
     }
 
