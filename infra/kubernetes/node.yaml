@@ -221,7 +221,8 @@ spec:
           lifecycle:
             preStop:
               exec:
-                command: [dotnet, OrleansKv.Silo.dll, kubernetes, before-stop, --key-file, /access/admin-key]
+                # It uses KV_KEY, which is the key that the node started with. The mounted file may already have the next one.
+                command: [dotnet, OrleansKv.Silo.dll, kubernetes, before-stop]
           startupProbe:
             httpGet:
               path: /health/startup
@@ -233,7 +234,7 @@ spec:
             failureThreshold: 3600
             terminationGracePeriodSeconds: 30
           # Fails while the node joins or is refilled, so the disruption budget holds the next one. It needs no quorum, so that a cold
-          # start works, and an update can repair a cluster that has none.
+          # start works.
           readinessProbe:
             httpGet:
               path: /health/complete

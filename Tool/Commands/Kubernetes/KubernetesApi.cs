@@ -31,6 +31,9 @@ internal sealed class KubernetesApi(HttpClient http, string space) : IDisposable
     public Task<Resource?> FindWorkerAsync(string name, CancellationToken token) =>
         FindAsync($"api/v1/nodes/{Uri.EscapeDataString(name)}", KubernetesJson.Default.Resource, token);
 
+    public Task<Resource?> FindNamespaceAsync(CancellationToken token) =>
+        FindAsync($"api/v1/namespaces/{space}", KubernetesJson.Default.Resource, token);
+
     public Task<StatefulSet?> FindStatefulSetAsync(string name, CancellationToken token) =>
         FindAsync($"apis/apps/v1/namespaces/{space}/statefulsets/{Uri.EscapeDataString(name)}", KubernetesJson.Default.StatefulSet, token);
 

@@ -1,15 +1,19 @@
+using OrleansKv.Ring;
 using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Plans;
 
 namespace OrleansKv.Silo.Kubernetes;
 
-/// <summary><c>kubernetes</c>: what the pods of the Helm chart run before a node starts, and before it stops.</summary>
+/// <summary><c>kubernetes</c>: what the pods of the Helm chart run before a node starts or stops, and before a shrink.</summary>
 internal static class KubernetesCommand
 {
     private const string NameVariable = "Kv__Node__Name";
 
     public static Command Create(TextWriter output, TextWriter error) =>
-        new("kubernetes", "Runs in the pods of the Helm chart; see docs/operate/kubernetes.md.") { Zone(output), BeforeStop(error) };
+        new("kubernetes", "Runs in the pods of the Helm chart; see docs/operate/kubernetes.md.")
+        {
+            Zone(output), Shrink(output), BeforeStop(error),
+        };
 
     /// <summary>The zone of a worker; empty if it has no such label.</summary>
     /// <exception cref="CommandException">Kubernetes does not tell.</exception>
@@ -42,6 +46,22 @@ internal static class KubernetesCommand
             var zone = await ReadZoneAsync(kubernetes, parsed.GetValue(worker)!, parsed.GetValue(label)!, token);
             await File.WriteAllTextAsync(parsed.GetValue(file)!.FullName, zone, token);
             await output.WriteLineAsync(zone.Length > 0 ? $"zone: {zone}" : $"The worker has no label {parsed.GetValue(label)}.");
+        });
+        return command;
+    }
+
+    private static Command Shrink(TextWriter output)
+    {
+        var size = Symbols.Number("--replicas", "The StatefulSet's new size.", 3, 1, HashRing.MaxMembers);
+        (size.DefaultValueFactory, size.Required) = (null, true);
+        var command = Symbols.Command("shrink", "Lets the nodes leave whose pods a smaller StatefulSet would not have, and waits.", [size]);
+        var door = DoorOptions.OfCluster(command);
+        command.SetAction((parsed, token) =>
+        {
+            var at = door.Read(parsed);
+            return at.UseAsync(
+                http => new PlanSession(new(http), at, output).ResizeAsync(nodes => Resizing.Below(parsed.GetValue(size), nodes), token),
+                token);
         });
         return command;
     }

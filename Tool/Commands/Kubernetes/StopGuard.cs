@@ -46,8 +46,10 @@ internal sealed class StopGuard(string name, KubernetesApi kubernetes, HttpClien
     {
         try
         {
-            if (await kubernetes.FindStatefulSetAsync(SetOf(name), token) is not { Metadata.DeletionTimestamp: null, Spec.Replicas: > 0 } set)
-                return null;
+            var set = await kubernetes.FindStatefulSetAsync(SetOf(name), token);
+            if (set is not { Metadata.DeletionTimestamp: null, Spec.Replicas: > 0 }) return null;
+            // A namespace that is deleted loses its pods first, and keeps the StatefulSet until they are gone.
+            if (await kubernetes.FindNamespaceAsync(token) is not { Metadata.DeletionTimestamp: null }) return null;
             var pods = await kubernetes.ListPodsAsync(set, token);
             // Without a deletion, the kubelet restarts the container or shuts the worker down, and allows only seconds.
             if (pods.FirstOrDefault(pod => pod.Metadata.Name == name) is not { Metadata.DeletionTimestamp: not null } own) return null;
@@ -79,28 +81,40 @@ internal sealed class StopGuard(string name, KubernetesApi kubernetes, HttpClien
         try
         {
             nodes = (await _plans.ListNodesAsync(token)).RemoveAll(static each => each.Role == "spare");
-            if (nodes.All(each => each.Node != name)) return null;
+            if (nodes.FirstOrDefault(each => each.Node == name) is not { } self) return null;
             if (IsBeyond(size, name)) return await LeaveAsync(size, nodes, token);
+            // It is in nobody's quorum, and the update that deletes it may be the repair.
+            if (nodes.Remove(self).All(static each => each.Status != "up")) return null;
+            // The pods before it in the queue wait until it is fit again.
+            if (HealthWait.IsUnfit(self)) return await _health.LookAsync(node, token);
             return await WaitInTurnAsync(pods.Where(pod => nodes.Any(each => each.Node == pod.Metadata.Name)), token);
         }
         catch (Exception exception) when (IsFailedCall(exception, token))
         {
             if (!nodes.IsDefault) return exception.Message;
-            // A node that is starting, frozen or broken serves nobody. If only this call fails, the node may be needed.
-            var isReady = own.Status?.Conditions?.Contains(new PodCondition("Ready", "True")) == true;
-            return isReady ? $"its node does not answer: {Failures.ReasonOf(exception)}" : null;
+            // A node that is starting, frozen or broken serves nobody. But one that has to leave gets no other pod to do it in.
+            var isNeeded = IsBeyond(size, name) || own.Status?.Conditions?.Contains(new PodCondition("Ready", "True")) == true;
+            return isNeeded ? $"its node does not answer: {Failures.ReasonOf(exception)}" : null;
         }
     }
 
-    private bool IsBeyond(int size, string pod) => SetOf(pod) == SetOf(name) && Resizing.NumberOf(pod) >= size;
+    private static bool IsBeyond(int size, string pod) => Resizing.NumberOf(pod) >= size;
 
     /// <summary>All pods beyond the size try the same plan. One succeeds, and the others find it at their next look.</summary>
     private async Task<string> LeaveAsync(int size, ImmutableArray<NodeState> nodes, CancellationToken token)
     {
-        var changes = Resizing.Changes("leave", nodes.Where(each => each.Role == "member" && IsBeyond(size, each.Node)), nodes);
-        if (!changes.IsEmpty) await _plans.BeginAsync(new NewPlan(changes), token);
+        if (nodes.FirstOrDefault(each => each.Status != "up" && IsBeyond(size, each.Node)) is { } gone)
+        {
+            var all = nodes.Max(static each => Resizing.NumberOf(each.Node)) + 1;
+            return $"{gone.Node} has stopped before it left the ring. Set replicas to {all} again, and lower it when that node is up";
+        }
+
+        if (Resizing.Below(size, nodes) is [_, ..] changes) await _plans.BeginAsync(new NewPlan(changes), token);
         var plan = (await _plans.ListAsync(token)).Plans.LastOrDefault(static plan => plan.Moving.Length > 0);
-        return plan is null ? "it leaves the ring" : $"it leaves the ring: {PlanText.Progress(plan).Trim()}{PlanText.Obstacle(plan)}";
+        if (plan is null) return "it leaves the ring";
+        // At first the nodes have not reported yet, and seem to be away.
+        var obstacle = plan.Moving.Any(static range => range.AgeSeconds > ReportInterval.TotalSeconds) ? PlanText.Obstacle(plan) : "";
+        return $"it leaves the ring: {PlanText.Progress(plan).Trim()}{obstacle}";
     }
 
     /// <summary>Deleted pods stop in the order of their deadlines. Each then waits for the one before it, which is down.</summary>

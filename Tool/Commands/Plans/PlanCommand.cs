@@ -1,4 +1,5 @@
 using OrleansKv.Silo.Data;
+using OrleansKv.Silo.Data.Status;
 
 namespace OrleansKv.Silo.Plans;
 
@@ -32,7 +33,7 @@ internal static class PlanCommand
         AddChange("replace", "Plans to replace a node.", [node, by], parsed => new NodeChange("replace", parsed.GetValue(node)!) { By = parsed.GetValue(by) });
         AddChange("weight", "Plans to change a node's share of the data.", [node, newWeight], parsed => new NodeChange("weight", parsed.GetValue(node)!) { Weight = parsed.GetValue(newWeight) });
         Add("resize", "Lets the nodes with the highest numbers leave, or running ones join, until there are SIZE members. Waits for that.",
-            [size], (parsed, session, cancellation) => session.ResizeAsync(parsed.GetValue(size), cancellation));
+            [size], (parsed, session, token) => session.ResizeAsync(nodes => Resizing.To(parsed.GetValue(size), nodes), token));
         Add(show, "Shows a plan.", [id], (parsed, session, cancellation) => session.ShowAsync(parsed.GetValue(id), cancellation));
         Add("commit", "Begins to carry a plan out.", [id], (parsed, session, cancellation) => session.CommitAsync(parsed.GetValue(id), cancellation));
         Add("cancel", "Discards a plan, or undoes an unfinished one.", [id], (parsed, session, cancellation) => session.CancelAsync(parsed.GetValue(id), cancellation));
@@ -88,19 +89,19 @@ internal sealed class PlanSession(PlanClient client, Door door, TextWriter outpu
         await FollowAsync(plan, $"{change}", cancellationToken);
     }
 
-    /// <summary>Gives the cluster so many members by one plan, and waits until no plan is under way. Safe to repeat.</summary>
+    /// <summary>Makes one plan of the changes that a rule chooses, and waits until no plan is under way. Safe to repeat.</summary>
     /// <exception cref="CommandException">It was refused, or somebody cancelled it.</exception>
-    public async Task ResizeAsync(int size, CancellationToken cancellationToken)
+    public async Task ResizeAsync(Func<ImmutableArray<NodeState>, ImmutableArray<NodeChange>> choose, CancellationToken cancellationToken)
     {
-        var changes = Resizing.To(size, await client.ListNodesAsync(cancellationToken));
+        var changes = choose(await client.ListNodesAsync(cancellationToken));
         if (!changes.IsEmpty) await client.BeginAsync(new NewPlan(changes), cancellationToken);
         while ((await client.ListAsync(cancellationToken)).Plans.LastOrDefault(static plan => plan.Status == Committed) is { } plan)
             await FollowAsync(plan, string.Join("; ", plan.Changes), cancellationToken);
 
         var nodes = await client.ListNodesAsync(cancellationToken);
         var members = nodes.Where(static node => node.Role != "spare").ToList();
-        if (members.Count != size) throw new CommandException($"Another plan has changed the ring: it has {members.Count} nodes now.");
-        await output.WriteLineAsync($"members: {size}, zones: {members.DistinctBy(static node => node.Zone).Count()}");
+        if (!choose(nodes).IsEmpty) throw new CommandException($"Another plan has changed the ring: it has {members.Count} nodes now.");
+        await output.WriteLineAsync($"members: {members.Count}, zones: {members.DistinctBy(static node => node.Zone).Count()}");
         if (nodes.Except(members).Where(static node => node.Status == "up").Select(static node => node.Node).ToList() is [_, ..] spares)
             await output.WriteLineAsync($"These hold no data, and may stop: {string.Join(", ", spares)}");
     }

@@ -23,19 +23,24 @@ internal static class Resizing
             : throw new CommandException($"The cluster has {members.Count} members and {spares.Count} other running nodes. Start more.");
     }
 
-    /// <summary>One change for each of some nodes.</summary>
-    /// <exception cref="CommandException">A member is down. The plan would wait for it, and writes would need two quorums.</exception>
-    public static ImmutableArray<NodeChange> Changes(string change, IEnumerable<NodeState> some, ImmutableArray<NodeState> all)
-    {
-        ImmutableArray<NodeChange> changes = [.. some.Select(node => new NodeChange(change, node.Node))];
-        return !changes.IsEmpty && all.FirstOrDefault(static node => node is { Role: not "spare", Status: not "up" }) is { } down
-            ? throw new CommandException($"{down.Node} is down. Start it, or remove it if it is dead for good.")
-            : changes;
-    }
+    /// <summary>The members whose numbers are not below a size leave, as the pods of a StatefulSet would. Nobody joins.</summary>
+    /// <exception cref="CommandException">A member is down.</exception>
+    public static ImmutableArray<NodeChange> Below(int size, ImmutableArray<NodeState> nodes) =>
+        Changes("leave", nodes.Where(node => node.Role == "member" && NumberOf(node.Node) >= size), nodes);
 
     /// <summary>The number at the end of a node's name; null if it has none.</summary>
     public static int? NumberOf(string node) =>
         int.TryParse(node.AsSpan(node.AsSpan().LastIndexOfAnyExceptInRange('0', '9') + 1), CultureInfo.InvariantCulture, out var number)
             ? number
             : null;
+
+    /// <summary>One change for each of some nodes.</summary>
+    /// <exception cref="CommandException">A member is down. The plan would wait for it, and writes would need two quorums.</exception>
+    private static ImmutableArray<NodeChange> Changes(string change, IEnumerable<NodeState> some, ImmutableArray<NodeState> all)
+    {
+        ImmutableArray<NodeChange> changes = [.. some.Select(node => new NodeChange(change, node.Node))];
+        return !changes.IsEmpty && all.FirstOrDefault(static node => node is { Role: not "spare", Status: not "up" }) is { } down
+            ? throw new CommandException($"{down.Node} is down. Start it, or remove it if it is dead for good.")
+            : changes;
+    }
 }

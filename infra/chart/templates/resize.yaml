@@ -24,7 +24,7 @@ spec:
       containers:
         - name: resize
           {{- include "kv.container" (list . .Values.image) | nindent 10 }}
-          args: [plan, resize, {{ int .Values.replicas | quote }}]
+          args: [kubernetes, shrink, --replicas, {{ int .Values.replicas | quote }}]
           env:
             {{- include "kv.commandEnv" (list . (include "kv.url" .)) | nindent 12 }}
           resources:

@@ -12,6 +12,8 @@ internal sealed class FakeKubernetes : HttpMessageHandler
     /// <summary>The pods, with the ends of their grace periods if they are being deleted.</summary>
     public Dictionary<string, DateTimeOffset?> Pods { get; } = [];
 
+    public DateTimeOffset? NamespaceDeletion { get; set; }
+
     public bool AreReady { get; set; } = true;
 
     public HttpStatusCode? Refusal { get; set; }
@@ -27,6 +29,7 @@ internal sealed class FakeKubernetes : HttpMessageHandler
         object? answer = request.RequestUri!.PathAndQuery switch
         {
             "/api/v1/nodes/w1" => new Resource(new("w1", Labels: new() { ["zone"] = "eu-1a" })),
+            "/api/v1/namespaces/kv" => new Resource(new("kv", DeletionTimestamp: NamespaceDeletion)),
             "/apis/apps/v1/namespaces/kv/statefulsets/node" when Replicas is { } size =>
                 new StatefulSet(new("node"), new(size, new(new() { ["app"] = "kv" }))),
             "/api/v1/namespaces/kv/pods?labelSelector=app%3Dkv" => new PodList([.. Pods.Select(pod => new Pod(

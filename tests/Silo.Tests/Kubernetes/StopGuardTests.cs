@@ -1,5 +1,7 @@
 using System.Net;
+using System.Net.Http.Json;
 using OrleansKv.Silo.Data;
+using OrleansKv.Silo.Data.Status;
 using OrleansKv.Silo.Plans;
 using OrleansKv.Silo.Up;
 
@@ -83,7 +85,10 @@ public sealed class StopGuardTests : IAsyncLifetime, IDisposable
             Assert.Null(await LookAsync("node-1"));
         }
 
-        _kubernetes.Replicas = 4;
+        (_kubernetes.Replicas, _kubernetes.NamespaceDeletion) = (4, DateTimeOffset.UtcNow);
+        Assert.Null(await LookAsync("node-1"));
+
+        _kubernetes.NamespaceDeletion = null;
         foreach (var end in new DateTimeOffset?[] { null, DateTimeOffset.UtcNow.AddSeconds(30) })
         {
             _kubernetes.Pods["node-1"] = end;
@@ -92,10 +97,32 @@ public sealed class StopGuardTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task A_pod_that_is_not_ready_and_does_not_answer_stops_at_once()
+    public async Task A_pod_that_is_not_ready_and_does_not_answer_stops_at_once_unless_it_has_to_leave()
     {
-        (_kubernetes.Pods["node-1"], _kubernetes.AreReady) = (Tomorrow, false);
+        (_kubernetes.Pods["node-1"], _kubernetes.Pods["node-4"], _kubernetes.AreReady) = (Tomorrow, Tomorrow, false);
         Assert.Null(await LookAsync("node-1"));
+        Assert.StartsWith("its node does not answer", await LookAsync("node-4"));
+    }
+
+    [Fact]
+    public async Task A_node_that_is_cut_off_or_is_being_refilled_does_not_queue_behind_a_pod_that_waits_for_it()
+    {
+        (_kubernetes.Pods["node-1"], _kubernetes.Pods["node-2"]) = (Tomorrow, Tomorrow.AddMinutes(1));
+        Assert.Equal("node-1 stops first", await LookAtAsync("node-2", Well("node-1"), Well("node-2"), Down("node-3")));
+        Assert.Null(await LookAtAsync("node-2", Down("node-1"), Well("node-2"), Down("node-3")));
+
+        var empty = Well("node-2") with { Transfer = new(0, 0, 0, 0, 100, false, Refilling: true, false) };
+        Assert.Null(await LookAtAsync("node-2", Well("node-1"), empty, Well("node-3")));
+        Assert.Equal("node-3 is down", await LookAtAsync("node-2", Well("node-1"), empty, Down("node-3")));
+    }
+
+    [Fact]
+    public async Task A_pod_says_how_to_go_on_when_another_has_gone_without_leaving()
+    {
+        _kubernetes.Pods["node-4"] = Tomorrow;
+        Assert.Equal(
+            "node-5 has stopped before it left the ring. Set replicas to 6 again, and lower it when that node is up",
+            await LookAtAsync("node-4", Well("node-3"), Well("node-4"), Down("node-5")));
     }
 
     [Fact]
@@ -119,7 +146,19 @@ public sealed class StopGuardTests : IAsyncLifetime, IDisposable
             KubernetesCommand.ReadZoneAsync(_kubernetes.Connect(), worker, label, CancellationToken.None);
     }
 
-    private StopGuard Guard(string pod) => new(pod, _kubernetes.Connect(), _cluster ?? _nobody, TextWriter.Null, TimeProvider.System);
+    private static NodeState Well(string node) => new(node, "z", "member", "up") { Belief = new("alive"), AntiEntropy = new(false, 0, 0) };
+
+    private static NodeState Down(string node) => new(node, "z", "member", "down");
+
+    /// <summary>Looks at a node that reports these states.</summary>
+    private async Task<string?> LookAtAsync(string pod, params NodeState[] nodes)
+    {
+        using var node = new HttpClient(new FixedCluster(nodes)) { BaseAddress = new("http://node") };
+        return await Guard(pod, node).LookAsync(CancellationToken.None);
+    }
+
+    private StopGuard Guard(string pod, HttpClient? node = null) =>
+        new(pod, _kubernetes.Connect(), node ?? _cluster ?? _nobody, TextWriter.Null, TimeProvider.System);
 
     private Task<string?> LookAsync(string pod) => Guard(pod).LookAsync(CancellationToken.None);
 
@@ -131,4 +170,10 @@ public sealed class StopGuardTests : IAsyncLifetime, IDisposable
 
     private Task<string> ControlAsync(string node, string action) =>
         _cluster!.CallAsync(NodeControl.Request(node, action), CancellationToken.None);
+
+    private sealed class FixedCluster(NodeState[] nodes) : HttpMessageHandler
+    {
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            Task.FromResult(new HttpResponseMessage { Content = JsonContent.Create(new { nodes, plans = Array.Empty<Plan>() }) });
+    }
 }

@@ -31,6 +31,13 @@ public sealed class ResizingTests
     public void A_size_out_of_reach_is_refused(int size, int code) =>
         Assert.Equal(code, Assert.Throws<CommandException>(() => Resizing.To(size, Nodes)).ExitCode);
 
+    [Theory]
+    [InlineData(2, "leave kv-10; leave kv-2")]
+    [InlineData(10, "leave kv-10")]
+    [InlineData(11, "")]
+    public void A_StatefulSet_keeps_the_numbers_below_its_size_however_many_are_members(int size, string changes) =>
+        Assert.Equal(changes, string.Join("; ", Resizing.Below(size, Nodes)));
+
     [Fact]
     public void Nothing_changes_while_a_member_is_down()
     {

@@ -93,6 +93,9 @@ internal sealed class HealthWait(string? stopping = null)
         bool IsInPass(NodeRepair repair) => repair.OldestExchangeSeconds < (asked - _passBegun).TotalSeconds;
     }
 
+    /// <summary>True for a node that is sick, or is being refilled.</summary>
+    public static bool IsUnfit(NodeState node) => node is { Condition.Cause: not (null or "far") } or { Transfer.Refilling: true };
+
     /// <summary>Asks the cluster once. Returns why no node may be stopped yet, or null.</summary>
     /// <exception cref="CommandException">The cluster refuses the caller.</exception>
     public async Task<string?> LookAsync(HttpClient http, CancellationToken cancellationToken)
@@ -121,8 +124,6 @@ internal sealed class HealthWait(string? stopping = null)
     }
 
     private static TimeSpan Now => TimeProvider.System.GetElapsedTime(0);
-
-    private static bool IsUnfit(NodeState node) => node is { Condition.Cause: not (null or "far") } or { Transfer.Refilling: true };
 
     private static string? FirstTroubleOf(ImmutableArray<NodeState> nodes) =>
         nodes.Select(TroubleOf).FirstOrDefault(static trouble => trouble is not null);
