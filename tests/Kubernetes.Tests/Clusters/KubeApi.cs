@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
@@ -14,6 +15,7 @@ internal sealed class KubeApi : IDisposable
     private readonly string _kubeconfig;
     private readonly NetworkNamespace? _from;
     private readonly HttpClient _http;
+    private readonly Process? _holder;
 
     /// <param name="kubeconfig">A file in JSON, with one cluster and one user, and with the certificates in it.</param>
     /// <param name="from">Where the administrator is, if not in this machine's own network.</param>
@@ -29,6 +31,10 @@ internal sealed class KubeApi : IDisposable
         var server = new Uri(cluster.Text("server")!);
         if (from is not null) handler.ConnectCallback = (_, token) => from.ConnectAsync(IPEndPoint.Parse(server.Authority), token);
         _http = new HttpClient(handler) { BaseAddress = server };
+        if (from is null) return;
+        // A helm that still waits after a failure would outlive the test. In this namespace of processes it ends with the holder.
+        _holder = Shell.Start("exec unshare --pid --fork sh -c 'echo made; read -r _'");
+        if (_holder.StandardOutput.ReadLine() is null) throw new IOException(_holder.StandardError.ReadToEnd());
     }
 
     /// <summary>Where <c>./kv test</c> installs the programs of Kubernetes.</summary>
@@ -81,11 +87,15 @@ internal sealed class KubeApi : IDisposable
         },
     });
 
-    public void Dispose() => _http.Dispose();
+    public void Dispose()
+    {
+        _http.Dispose();
+        if (_holder is not null) Shell.End(_holder);
+    }
 
     private ChildProgram Program(string name, string[] arguments)
     {
-        string[] enter = _from is null ? [] : ["nsenter", $"--net={_from.Path}"];
+        string[] enter = _from is null ? [] : ["nsenter", $"--net={_from.Path}", $"--pid=/proc/{_holder!.Id}/ns/pid_for_children"];
         return new ChildProgram([.. enter, Path.Combine(Programs, name), .. arguments])
         {
             Directory = RepositoryFiles.Root,
