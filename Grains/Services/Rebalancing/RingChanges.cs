@@ -51,7 +51,7 @@ internal sealed class RingChanges(
         await agreement.ChangeAsync(present => RingPlanning.Commit(present, id, candidates, Now), Deadline);
     }
 
-    /// <summary>Commits those changes that can be made, in one decision. Null if there are none, or the members have changed since.</summary>
+    /// <summary>Commits the changes that can be made, in one decision. Null if none can, or the members have changed since.</summary>
     /// <exception cref="RingChangeRefusedException">The members did not agree in time.</exception>
     public async Task<RingPlan?> CommitPossibleAsync(RingState seen, ImmutableArray<RingChange> changes)
     {

@@ -40,6 +40,21 @@ public sealed class RingChangeTests
     }
 
     [Fact]
+    public async Task A_node_joins_by_itself_and_has_its_keys_once_it_is_complete()
+    {
+        await using var kv = await StartAsync(3, joinsByItself: true);
+        await PutAllAsync(kv);
+
+        await kv.RestartAsync("Silo_3");
+        await Eventually.TrueAsync(() => Task.FromResult(kv.ServiceOf<HealthChecks>("Silo_3").Check().Lack is null), "Silo_3 is complete");
+
+        Assert.Equal(["Silo_0", "Silo_1", "Silo_2", "Silo_3"], await MembersAsync(kv));
+        var ring = kv.ServiceOf<CurrentRing>("Silo_3").Snapshot.Ring;
+        var share = Keys.Count(key => ring.HomeReplicas(KeySpace.RangeOf(key.Bucket, key.Key, ring.KeyRanges), 3).Contains("Silo_3"));
+        Assert.Equal(share, await KeysOnAsync("Silo_3"));
+    }
+
+    [Fact]
     [Trait("Part", "slow")]
     public async Task A_change_that_is_cancelled_in_mid_transfer_is_undone()
     {
@@ -132,13 +147,15 @@ public sealed class RingChangeTests
         return id;
     }
 
-    private async Task<KvTestCluster> StartAsync(int nodes)
+    private async Task<KvTestCluster> StartAsync(int nodes, bool joinsByItself = false)
     {
         var kv = await KvTestCluster.StartAsync(
             nodes,
             // Data would move the more slowly the faster this process had answered in the tests before.
-            static options => options with
+            options => options with
             {
+                AutoJoin = joinsByItself,
+                JoinDelay = TimeSpan.FromSeconds(1),
                 Handoff = options.Handoff with { DropDelay = TimeSpan.FromMilliseconds(500), MaxSlowdown = 1 },
                 AntiEntropy = options.AntiEntropy with { MaxSlowdown = 1 },
             },
