@@ -101,7 +101,7 @@ jobs:
           if [ "$RUNNER_OS" = Windows ]; then unzip -q ./*-"$PLATFORM".zip; else tar -xzf ./*-"$PLATFORM".tar.gz; fi
           cd orleanskv-*-"$PLATFORM"
           ./kv up --nodes 3 &
-          ./kv status --wait-healthy --timeout 2m
+          ./kv status --wait-healthy --timeout 120
           ./kv put smoke key value
           [ "$(./kv get smoke key --raw)" = value ]
           kill $!
