@@ -75,7 +75,20 @@ internal sealed class EvictingQuotas(Peers peers, ILogger<BucketCounter> logger)
         {
             var (began, range) = (Now, KeySpace.RangeOf(bucket, "", peers.Ring.Snapshot.KeyRanges));
             long reserved;
-            lock (_lock) reserved = account.Reserve(began, MostRoom * account.Quota / Nodes);
+            bool isEarly;
+            lock (_lock)
+            {
+                reserved = account.Reserve(began, MostRoom * account.Quota / Nodes);
+                isEarly = reserved > 0 && account.Waiting.Count == 0;
+            }
+
+            // A large write that runs has its room already. A round could count it twice, and evict the very value that it writes.
+            if (isEarly)
+            {
+                await Task.Delay(ShortestPause, peers.Time);
+                continue;
+            }
+
             var answers = await peers.AskAllAsync(
                 [Evictor.OwnerOf(peers, range, BucketRules.MaxN)],
                 (IEvictionGrain grain) => grain.MakeRoomAsync(bucket, peers.Node, reserved), peers.Options.RequestTimeout,

@@ -137,6 +137,22 @@ public sealed class EvictionTests
         Assert.Equal(2_000, Usage(kv, "other").Keys);
     });
 
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public Task A_slow_write_of_more_than_half_the_quota_does_not_evict_its_own_value(string kind) => Scenario.RunAsync(3, kv =>
+    {
+        kv.MakeBucket("b", Evicting(kind) with { QuotaBytes = 1_800 });
+        foreach (var node in Enumerable.Range(0, 3))
+            kv.LinksAround(other => other == node).ForEach(static link => link.ExtraDelay = TimeSpan.FromMilliseconds(20));
+
+        for (var i = 0; i < 6; i++)
+        {
+            kv.Write(i % 3, Put($"k{i}", Hour));
+            kv.Pass(3);
+            Assert.Equal([i], Found(kv, "k", 6));
+        }
+    });
+
     private static BucketProperties Evicting(string kind) => (kind == "linearizable" ? BucketLookup.Linearizable : Scenario.Plain) with
     {
         Conflict = kind == "siblings" ? ConflictPolicy.Siblings : ConflictPolicy.LastWriteWins,
