@@ -16,7 +16,7 @@ public sealed class CompletionTests
 
     [Theory]
     [InlineData("kv no", "node")]
-    [InlineData("kv node re", "remove replace restart resume")]
+    [InlineData("kv node re", "remove replace resize restart resume")]
     [InlineData("kv up --no", "--nodes")]
     [InlineData("kv up --store ", "log memory postgres")]
     [InlineData("kv cluster up --de", "--detach")]
