@@ -21,8 +21,23 @@ public sealed class DeletionTests(ITestOutputHelper output)
                 RestartAsync(kv), async () => Assert.InRange((await kv.RunningAsync()).Length, 2, 3)));
             await kv.Load.StopAndVerifyAsync();
 
+            await OverrideAsync(kv);
             await kv.KubectlAsync("delete", "namespace", Installation.Namespace, "--timeout=3m");
         });
+
+    /// <summary>A kubelet keeps the first grace period of a pod, so the hook itself must notice a shorter one.</summary>
+    private static async Task OverrideAsync(Installation kv)
+    {
+        await kv.KubectlAsync("cordon", "-l", ICluster.ZoneLabel);
+        await kv.KubectlAsync("delete", "pod", kv.Node(0));
+        await kv.KubectlAsync("delete", "pod", kv.Node(1), "--wait=false");
+        var pod = (await kv.GetAsync($"pods/{kv.Node(1)}")).Text("metadata.uid");
+        var events = $"{Installation.Objects}/events?fieldSelector=reason=WaitingToStop,involvedObject.uid={pod}";
+        await Eventually.TrueAsync(async () => (await kv.Cluster.Api.ListAsync(events)).Length > 0, $"{kv.Node(1)} waits");
+        await kv.KubectlAsync("delete", "pod", kv.Node(1), "--grace-period=30", "--timeout=3m");
+        await kv.KubectlAsync("uncordon", "-l", ICluster.ZoneLabel);
+        await kv.AwaitSettledAsync(3);
+    }
 
     private static async Task RestartAsync(Installation kv)
     {
