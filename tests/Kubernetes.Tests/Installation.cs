@@ -77,6 +77,11 @@ internal sealed class Installation(ICluster cluster, ITestOutputHelper output, s
         // No connection outlives a pod.
         _admin = new HttpClient(Handler(TimeSpan.Zero)) { BaseAddress = door };
         _admin.DefaultRequestHeaders.Authorization = new("Bearer", _secrets.Key);
+        // The proxy routes a service only a moment after its first pod is ready.
+        Exception? failure = null;
+        await Eventually.TrueAsync(
+            async () => (failure = await Record.ExceptionAsync(() => CallAsync(HttpMethod.Get, "/health/ready"))) is null,
+            () => $"the service answers: {failure!.Message}");
         await CallAsync(HttpMethod.Put, $"/v1/buckets/{Load.Linearizable}", new { consistency = "linearizable" });
         _load = new Load(new KvHttpClient(new KvClientOptions
         {
