@@ -26,7 +26,7 @@ internal sealed class StopGuard(string name, KubernetesApi kubernetes, HttpClien
     private static readonly TimeSpan RepeatInterval = TimeSpan.FromMinutes(30);
 
     private readonly PlanClient _plans = new(node);
-    private HealthWait _health = new(name);
+    private HealthWait _health = new();
     private Metadata _own = new(name);
     private (string? Text, DateTimeOffset At) _reported;
 
@@ -85,9 +85,11 @@ internal sealed class StopGuard(string name, KubernetesApi kubernetes, HttpClien
             if (IsBeyond(size, name)) return await LeaveAsync(size, nodes, token);
             // It is in nobody's quorum, and the update that deletes it may be the repair.
             if (nodes.Remove(self).All(static each => each.Status != "up")) return null;
-            // The pods before it in the queue wait until it is fit again.
-            if (HealthWait.IsUnfit(self)) return await _health.LookAsync(node, token);
-            return await WaitInTurnAsync(pods.Where(pod => nodes.Any(each => each.Node == pod.Metadata.Name)), token);
+            if (!HealthWait.IsUnfit(self))
+                return await WaitInTurnAsync(pods.Where(pod => nodes.Any(each => each.Node == pod.Metadata.Name)), token);
+            // The pods before it in the queue wait until it is fit again, and comparisons with it may never end.
+            _health = new();
+            return HealthWait.FirstTroubleOf(nodes.Remove(self));
         }
         catch (Exception exception) when (IsFailedCall(exception, token))
         {
@@ -123,7 +125,7 @@ internal sealed class StopGuard(string name, KubernetesApi kubernetes, HttpClien
         var first = members.Select(static pod => pod.Metadata).Where(static pod => pod.DeletionTimestamp is not null)
             .OrderBy(static pod => pod.DeletionTimestamp).ThenBy(static pod => pod.Name, StringComparer.Ordinal).First();
         if (first.Name == name) return await _health.LookAsync(node, token);
-        _health = new(name);
+        _health = new();
         return $"{first.Name} stops first";
     }
 

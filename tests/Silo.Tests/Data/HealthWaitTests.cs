@@ -56,19 +56,6 @@ public sealed class HealthWaitTests
         Assert.Null(Look(node));
     }
 
-    [Theory]
-    [InlineData("n1 is sick: its disk hangs")]
-    [InlineData("refilled; 900 keys lack a copy, 100 keys/s, 9 s left")]
-    public void A_node_that_is_unfit_may_itself_stop_while_all_others_are_well(string trouble)
-    {
-        var other = Well with { Node = "n0" };
-        Assert.Null(Judge("n1", other));
-        Assert.NotNull(Judge("n0", other));
-        Assert.Equal("n0 is down", Judge("n1", other with { Status = "down" }));
-
-        string? Judge(string stopping, NodeState peer) => new HealthWait(stopping).Judge([peer, Troubles[trouble]], false, _now, _now);
-    }
-
     [Fact]
     public void A_round_that_failed_is_repeated_only_after_a_pause() =>
         Assert.Equal(2, Enumerable.Range(0, 20).Count(_ => Look(Troubles["of n1 failed"]) is not null && _wait.NeedsRound));

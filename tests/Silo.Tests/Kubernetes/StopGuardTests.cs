@@ -116,6 +116,21 @@ public sealed class StopGuardTests : IAsyncLifetime, IDisposable
         Assert.Equal("node-3 is down", await LookAtAsync("node-2", Well("node-1"), empty, Down("node-3")));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_node_that_is_unfit_may_itself_stop_while_all_others_are_well(bool isSick)
+    {
+        var unfit = isSick
+            ? Well("node-1") with { Condition = new("disk-writes", false, true, default, Detail: "its disk hangs") }
+            : Well("node-1") with { Transfer = new(900, 0, 100, 9, 50, false, Refilling: true, false) };
+        (_kubernetes.Pods["node-0"], _kubernetes.Pods["node-1"]) = (Tomorrow, Tomorrow);
+
+        Assert.Null(await LookAtAsync("node-1", Well("node-0"), unfit, Well("node-2")));
+        Assert.StartsWith("node-1 is ", await LookAtAsync("node-0", Well("node-0"), unfit, Well("node-2")));
+        Assert.Equal("node-0 is down", await LookAtAsync("node-1", Down("node-0"), unfit, Well("node-2")));
+    }
+
     [Fact]
     public async Task A_pod_says_how_to_go_on_when_another_has_gone_without_leaving()
     {

@@ -7,8 +7,7 @@ namespace OrleansKv.Silo.Data.Status;
 /// <c>kv status --wait-healthy</c>. A replica can miss a write without anybody knowing. So it is not enough that nodes report no trouble:
 /// all replicas must also have been compared since the trouble ended. Nodes of earlier releases can show that too.
 /// </summary>
-/// <remarks><paramref name="stopping"/>: the node that is to stop; null for any.</remarks>
-internal sealed class HealthWait(string? stopping = null)
+internal sealed class HealthWait
 {
     /// <summary>Nodes tell when an exchange ended. Only the second that ends after a moment is sure to have begun after it.</summary>
     private const int Passes = 2;
@@ -57,13 +56,6 @@ internal sealed class HealthWait(string? stopping = null)
     public string? Judge(ImmutableArray<NodeState> all, bool isRingChanging, TimeSpan asked, TimeSpan answered)
     {
         var nodes = all.RemoveAll(static node => node.Role == "spare");
-        // A node that is sick or is being refilled must be able to stop, and comparisons with it may never end.
-        if (nodes.FirstOrDefault(node => node.Node == stopping) is { } own && IsUnfit(own))
-        {
-            (_membership, NeedsRound) = (null, false);
-            return FirstTroubleOf(nodes.Remove(own));
-        }
-
         var trouble = FirstTroubleOf(nodes);
         if (isRingChanging || nodes.DistinctBy(static node => node.Belief?.RingVersion).Count() != 1) trouble ??= "the ring is changing";
         if (trouble is not null)
@@ -96,6 +88,10 @@ internal sealed class HealthWait(string? stopping = null)
     /// <summary>True for a node that is sick, or is being refilled.</summary>
     public static bool IsUnfit(NodeState node) => node is { Condition.Cause: not (null or "far") } or { Transfer.Refilling: true };
 
+    /// <summary>Why one of these nodes cannot stand in for a node that stops; null if all can.</summary>
+    public static string? FirstTroubleOf(ImmutableArray<NodeState> nodes) =>
+        nodes.Select(TroubleOf).FirstOrDefault(static trouble => trouble is not null);
+
     /// <summary>Asks the cluster once. Returns why no node may be stopped yet, or null.</summary>
     /// <exception cref="CommandException">The cluster refuses the caller.</exception>
     public async Task<string?> LookAsync(HttpClient http, CancellationToken cancellationToken)
@@ -124,9 +120,6 @@ internal sealed class HealthWait(string? stopping = null)
     }
 
     private static TimeSpan Now => TimeProvider.System.GetElapsedTime(0);
-
-    private static string? FirstTroubleOf(ImmutableArray<NodeState> nodes) =>
-        nodes.Select(TroubleOf).FirstOrDefault(static trouble => trouble is not null);
 
     private static string? TroubleOf(NodeState node) => node switch
     {
