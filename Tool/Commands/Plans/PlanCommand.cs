@@ -33,7 +33,7 @@ internal static class PlanCommand
         AddChange("replace", "Plans to replace a node.", [node, by], parsed => new NodeChange("replace", parsed.GetValue(node)!) { By = parsed.GetValue(by) });
         AddChange("weight", "Plans to change a node's share of the data.", [node, newWeight], parsed => new NodeChange("weight", parsed.GetValue(node)!) { Weight = parsed.GetValue(newWeight) });
         Add("resize", "Lets the nodes with the highest numbers leave, or running ones join, until there are SIZE members. Waits for that.",
-            [size], (parsed, session, token) => session.ResizeAsync(nodes => Resizing.To(parsed.GetValue(size), nodes), token));
+            [size], (parsed, session, token) => session.ResizeAsync(parsed.GetValue(size), token));
         Add(show, "Shows a plan.", [id], (parsed, session, cancellation) => session.ShowAsync(parsed.GetValue(id), cancellation));
         Add("commit", "Begins to carry a plan out.", [id], (parsed, session, cancellation) => session.CommitAsync(parsed.GetValue(id), cancellation));
         Add("cancel", "Discards a plan, or undoes an unfinished one.", [id], (parsed, session, cancellation) => session.CancelAsync(parsed.GetValue(id), cancellation));
@@ -63,6 +63,7 @@ internal sealed class PlanSession(PlanClient client, Door door, TextWriter outpu
     private const string Committed = "committed";
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
     private const int LooksToSay = 5;
+    private const int LooksForNewNodes = 10;
 
     /// <summary>Makes a plan with a change and those of the newest staged plan, whose place it takes; one that was made for an earlier ring is left alone, it cannot be committed any more.</summary>
     /// <exception cref="CommandException">It was refused: what was staged before is still there.</exception>
@@ -87,6 +88,15 @@ internal sealed class PlanSession(PlanClient client, Door door, TextWriter outpu
             .LastOrDefault(plan => plan.Status == Committed && plan.Changes.Any(known => known.Node == change.Node));
         if (plan?.Changes.Contains(change) != true) plan = await client.BeginAsync(new NewPlan([change]), cancellationToken);
         await FollowAsync(plan, $"{change}", cancellationToken);
+    }
+
+    /// <summary>Lets nodes leave or join until there are so many members. First gives gossip time to tell of nodes that just started.</summary>
+    /// <exception cref="CommandException">It was refused, or somebody cancelled it.</exception>
+    public async Task ResizeAsync(int size, CancellationToken token)
+    {
+        for (var look = 0; look < LooksForNewNodes && Resizing.LacksNodes(size, await client.ListNodesAsync(token)); look++)
+            await Task.Delay(LookInterval, token);
+        await ResizeAsync(nodes => Resizing.To(size, nodes), token);
     }
 
     /// <summary>Makes one plan of the changes that a rule chooses, and waits until no plan is under way. Safe to repeat.</summary>

@@ -17,11 +17,15 @@ internal static class Resizing
         var members = ordered.FindAll(static node => node.Role == "member");
         if (size <= members.Count) return Changes("leave", members.Skip(size), nodes);
 
-        var spares = ordered.FindAll(static node => node is { Role: not "member", Status: "up" });
-        return members.Count + spares.Count >= size
-            ? Changes("join", spares.Take(size - members.Count), nodes)
-            : throw new CommandException($"The cluster has {members.Count} members and {spares.Count} other running nodes. Start more.");
+        var spares = ordered.FindAll(CanJoin);
+        return LacksNodes(size, nodes)
+            ? throw new CommandException($"The cluster has {members.Count} members and {spares.Count} other running nodes. Start more.")
+            : Changes("join", spares.Take(size - members.Count), nodes);
     }
+
+    /// <summary>Whether more nodes must run before the cluster can have a size.</summary>
+    public static bool LacksNodes(int size, ImmutableArray<NodeState> nodes) =>
+        size <= HashRing.MaxMembers && nodes.Count(static node => node.Role == "member" || CanJoin(node)) < size;
 
     /// <summary>The members whose numbers are not below a size leave, as the pods of a StatefulSet would. Nobody joins.</summary>
     /// <exception cref="CommandException">A member is down.</exception>
@@ -33,6 +37,8 @@ internal static class Resizing
         int.TryParse(node.AsSpan(node.AsSpan().LastIndexOfAnyExceptInRange('0', '9') + 1), CultureInfo.InvariantCulture, out var number)
             ? number
             : null;
+
+    private static bool CanJoin(NodeState node) => node is { Role: not "member", Status: "up" };
 
     /// <summary>One change for each of some nodes.</summary>
     /// <exception cref="CommandException">A member is down. The plan would wait for it, and writes would need two quorums.</exception>

@@ -58,6 +58,9 @@ public sealed class PlanCommandTests : IAsyncLifetime
     [Fact]
     public async Task A_resize_takes_running_nodes_in_and_lets_the_last_ones_leave()
     {
+        using var http = new HttpClient { BaseAddress = new Uri(_up.Url) };
+        await Eventually.TrueAsync(
+            async () => !Resizing.LacksNodes(5, await new PlanClient(http).ListNodesAsync(default)), "gossip tells of both new nodes");
         Assert.Contains("3 members and 2 other running nodes", await FailsAsync("resize", "6"));
         Assert.Contains("join node-4; join node-5: done", await SaysAsync("resize", "5"));
         var said = await SaysAsync("resize", "3");
