@@ -4,7 +4,7 @@ using OrleansKv.Telemetry;
 
 namespace OrleansKv.Client.Api;
 
-/// <summary>The front door's log messages; event ids 5000 to 5099. Keys and values are never logged.</summary>
+/// <summary>The front door's log messages; event ids 5000 to 5099, and 5130. Keys and values are never logged.</summary>
 internal static partial class ApiLog
 {
     [LoggerMessage(5000, LogLevel.Debug, "The client of request {TraceId} went away before it was answered.")]
@@ -51,6 +51,12 @@ internal static partial class ApiLog
 
     [LoggerMessage(5014, LogLevel.Warning, "Traces, metrics or logs could not be sent to the OpenTelemetry collector: {Reason}")]
     public static partial void NotExported(this ILogger logger, string reason);
+
+    [LoggerMessage(
+        5130, LogLevel.Warning,
+        "The process is near its limit of {Limit} open files, and keeps the rest for its own work. Connections closed for that so far: "
+        + "{Count}. Raise the limit (ulimit -n, LimitNOFILE), or find the client that holds too many")]
+    public static partial void FewFilesLeft(this ILogger logger, int limit, long count);
 }
 
 /// <summary>The front door's meter, and what it counts. The meter has the name of the nodes' own, so that one name shows the metrics of both.</summary>

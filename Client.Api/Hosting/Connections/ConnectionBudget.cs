@@ -11,7 +11,7 @@ namespace OrleansKv.Client.Api.Hosting;
 /// <param name="readLimit">Returns the limit of open files.</param>
 /// <param name="countOpen">Counts the open files, given the number of connections. It takes time in proportion to them.</param>
 /// <param name="time">The clock.</param>
-internal sealed partial class ConnectionBudget(Func<int> readLimit, Func<int, int> countOpen, TimeProvider time)
+internal sealed class ConnectionBudget(Func<int> readLimit, Func<int, int> countOpen, TimeProvider time)
 {
     /// <summary>Each port may have so many connections, so that a flood on one locks nobody out of another.</summary>
     internal const int LeastPerPort = 16;
@@ -147,14 +147,8 @@ internal sealed partial class ConnectionBudget(Func<int> readLimit, Func<int, in
     {
         if (_warnedAt is { } last && time.GetElapsedTime(last) < Minute) return;
         _warnedAt = time.GetTimestamp();
-        LogShort(logger, _limit, _turnedAway);
+        logger.FewFilesLeft(_limit, _turnedAway);
     }
-
-    [LoggerMessage(
-        5130, LogLevel.Warning,
-        "The process is near its limit of {Limit} open files, and keeps the rest for its own work. Connections closed for that so far: "
-        + "{Count}. Raise the limit (ulimit -n, LimitNOFILE), or find the client that holds too many")]
-    private static partial void LogShort(ILogger logger, int limit, long count);
 
     /// <summary>The connections of one listener, oldest first.</summary>
     internal sealed class Port(PortKind kind, ILogger logger)
