@@ -117,6 +117,11 @@ internal static class DrillCommand
             await error.WriteLineAsync("The drill was broken off.");
             return 1;
         }
+        catch (Exception exception) when (exception is HttpRequestException or OperationCanceledException)
+        {
+            await error.WriteLineAsync($"The drill could not go on, because its cluster did not answer: {Failures.ReasonOf(exception)}");
+            return 1;
+        }
         finally
         {
             if (isWell || !directory.EnumerateFileSystemInfos().Any()) directory.Delete(recursive: true);

@@ -136,6 +136,24 @@ public sealed class DrillCommandTests
         Directory.Delete(directory, recursive: true);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_request_of_the_drill_that_gets_no_answer_ends_it_with_a_sentence(bool timesOut)
+    {
+        var (view, error) = (new Throwing(timesOut ? new TaskCanceledException() : new HttpRequestException()), new StringWriter());
+        Assert.Equal(1, await DrillCommand.RunAsync(new DrillSettings(), view, error, CancellationToken.None));
+        Assert.StartsWith("The drill could not go on, because its cluster did not answer: ", error.ToString());
+    }
+
+    /// <summary>Brings a failure into the drill before its cluster starts.</summary>
+    private sealed class Throwing(Exception failure) : IDrillView
+    {
+        public void Show(DrillProgress progress) => throw failure;
+
+        public void Write(string line) => throw failure;
+    }
+
     private sealed class StopAfterFirstStep(CancellationTokenSource stop) : IDrillView
     {
         public void Show(DrillProgress progress)
