@@ -189,7 +189,9 @@ internal sealed record ClusterIdentity(string Id, string Founders = "", int Form
 /// <param name="Cluster">The sender's cluster.</param>
 /// <param name="Sender">The sender; null for a client, and in a refusal.</param>
 /// <param name="Digest">In a request: a hash of all addresses that the sender knows.</param>
-/// <param name="Known">In a reply: other nodes; null if the digest shows that the caller knows them.</param>
+/// <param name="Known">
+/// In a reply: other nodes; null if the digest shows that the caller knows them. In a request: a process that took the receiver's name.
+/// </param>
 /// <param name="IsAlone">In a reply to a client: the sender's gossip hears from no other member.</param>
 /// <param name="Refusal">In a reply: why the caller is refused, as a sentence.</param>
 /// <param name="Clock">In a reply to a node: the sender's clocks.</param>

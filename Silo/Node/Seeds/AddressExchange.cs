@@ -59,11 +59,12 @@ internal sealed class AddressExchange(
         return await ExchangeAsync(target, book.Own, cancellationToken);
     }
 
-    private async Task<AddressMessage?> ExchangeAsync(IPEndPoint target, NodeAddress own, CancellationToken cancellationToken)
+    private async Task<AddressMessage?> ExchangeAsync(
+        IPEndPoint target, NodeAddress own, CancellationToken cancellationToken, NodeAddress[]? known = null)
     {
         try
         {
-            var request = await MessageAsync(own) with { Digest = table.Book.Digest() };
+            var request = await MessageAsync(own) with { Digest = table.Book.Digest(), Known = known };
             var askedAt = time.GetTimestamp();
             var reply = await wire.AskAsync(target, request, cancellationToken);
             if (await RefuseIfBelowLevelAsync(reply, target.Address) is not null || MustWaitFor(reply)) return null;
@@ -101,7 +102,7 @@ internal sealed class AddressExchange(
         if (!HasAskedSeeds && (await identity.CardAsync()).Cluster is null) return await MessageAsync(table.Book.Own);
         if ((await RefuseIfBelowLevelAsync(request, caller) ?? await RefuseIfStrangerAsync(request)) is { } refused) return refused;
         if (MustWaitFor(request)) return await MessageAsync(Unusable(table.Book.Own));
-        await LearnAsync([sender]);
+        await LearnAsync(request.Addresses);
         var book = table.Book;
         Met(sender, book.Own);
         NodeAddress[]? known = request.Digest == book.Digest() ? null : [.. book.Others.Values];
@@ -111,11 +112,27 @@ internal sealed class AddressExchange(
     /// <summary>Takes in addresses, and drops obsolete ones. Returns when Orleans uses the result.</summary>
     public async Task LearnAsync(IEnumerable<NodeAddress> addresses)
     {
-        var (snapshot, now) = (ring.Snapshot, time.GetUtcNow());
+        var (snapshot, now, before) = (ring.Snapshot, time.GetUtcNow(), table.Book);
         table.Change(book => book.Merge(addresses, snapshot, now).Age(snapshot, now));
+        if (before.Own.State == ProcessState.Running) TellDisplaced(before, table.Book);
         if (_met.Count > table.Book.Others.Count)
             foreach (var forgotten in _met.Keys.Except(table.Book.Others.Keys)) _met.TryRemove(forgotten, out _);
         if (table.Book.Own.State == ProcessState.Running) await orleans.Refresh(table.Version);
+    }
+
+    /// <summary>
+    /// Tells each running process whose name has moved to another address. It is usually dead. If it lives, Orleans drops its messages
+    /// until it claims the name again, and it does that in its answer.
+    /// </summary>
+    private void TellDisplaced(AddressBook before, AddressBook after)
+    {
+        if (before.Others == after.Others) return;
+        foreach (var (node, old) in before.Others)
+        {
+            if (old.State != ProcessState.Running || old.Endpoint == after.Own.Endpoint) continue;
+            if (after.Others.GetValueOrDefault(node) is { } next && next.Endpoint != old.Endpoint)
+                _ = ExchangeAsync(old.Silo, Unusable(after.Own), CancellationToken.None, [next]);
+        }
     }
 
     /// <summary>Why a caller does not belong to the cluster; null if it does.</summary>

@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
@@ -6,6 +7,8 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Messaging;
+using OrleansKv.Catalog;
+using OrleansKv.Identity;
 using OrleansKv.Membership;
 using OrleansKv.Ring;
 using OrleansKv.Seeds;
@@ -61,6 +64,46 @@ public sealed class SeedClusteringTests : IAsyncLifetime
 
         async Task<string> RefusalAsync(string name, params string[] settings) => (await Assert.ThrowsAsync<OrleansConfigurationException>(
             () => _nodes.StartAsync(2, name, [_nodes.SeedAt(0), "--Kv:Store:Kind=Memory", .. settings]))).Message;
+    }
+
+    [Fact]
+    public async Task A_running_process_is_told_when_another_takes_its_name()
+    {
+        await _nodes.StartAsync(0, "a", _nodes.SeedAt(0));
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var first = AddressBookTests.At("b", ((IPEndPoint)listener.LocalEndpoint).Port, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        var twin = AddressBookTests.At("b", _nodes.Ports[3].Silo, first.Version + 1, generation: 2);
+        await _nodes.Service<AddressExchange>(0).LearnAsync([first]);
+        await _nodes.Service<AddressExchange>(0).LearnAsync([twin]);
+
+        using var overdue = new CancellationTokenSource(Eventually.Patience);
+        for (AddressMessage? told = null; told?.Known?.Contains(twin) != true;)
+        {
+            using var caller = await listener.AcceptTcpClientAsync(overdue.Token);
+            var input = PipeReader.Create(caller.GetStream());
+            // Orleans connects too.
+            var head = (await input.ReadAtLeastAsync(1, overdue.Token)).Buffer;
+            var isExchange = head.FirstSpan is [(byte)'O', ..];
+            input.AdvanceTo(head.Start);
+            if (isExchange) told = await AddressWire.ReadAsync(input, AddressWire.MaxRequestBytes, overdue.Token);
+        }
+    }
+
+    [Fact]
+    public async Task A_process_that_is_told_of_a_later_one_with_its_name_claims_the_name_in_its_answer()
+    {
+        await _nodes.StartAsync(0, "a", _nodes.SeedAt(0));
+        await _nodes.StartAsync(1, "b", _nodes.SeedAt(0));
+        await KnowsAsync(0, "a b");
+        var (teller, first) = (_nodes.Service<NodeMembershipTable>(0).Book.Own, _nodes.Service<NodeMembershipTable>(1).Book.Own);
+        var twin = AddressBookTests.At("b", _nodes.Ports[3].Silo, first.Version + 10, first.Generation + 1);
+        var card = await _nodes.Service<NodeIdentity>(0).CardAsync();
+        var told = new AddressMessage(_nodes.Service<ClusterIdentity>(0), teller, Known: [twin], Level: FeatureLevel.Latest, Card: card);
+
+        var reply = await AskPlainlyAsync(_nodes.Ports[1].Silo, told);
+
+        Assert.Equal(first with { Version = twin.Version + 1, Rival = twin.Process }, reply.Sender);
     }
 
     [Fact]
