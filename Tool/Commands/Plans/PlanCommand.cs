@@ -90,7 +90,7 @@ internal sealed class PlanSession(PlanClient client, Door door, TextWriter outpu
         await FollowAsync(plan, $"{change}", cancellationToken);
     }
 
-    /// <summary>Lets nodes leave or join until there are so many members. First gives gossip time to tell of nodes that just started.</summary>
+    /// <summary>Lets nodes leave or join until there are so many members. First waits for gossip about new nodes.</summary>
     /// <exception cref="CommandException">It was refused, or somebody cancelled it.</exception>
     public async Task ResizeAsync(int size, CancellationToken token)
     {
