@@ -39,27 +39,34 @@ public sealed partial class CoordinatorGrain : IBulkGrain
         // A put that began later could run into the deadline, and its outcome would be unknown.
         var lastStart = target.Deadline - ((target.Deadline - _peers.Time.GetUtcNow()) / 2);
         var (results, items) = (new PutResult[request.Puts.Length], new BulkWrite.Item?[request.Puts.Length]);
+        var write = new BulkWrite(_writer, target, _bulkLogger);
         if (BulkWrite.Suits(target))
         {
-            var write = new BulkWrite(_writer, target, _bulkLogger);
             for (var i = 0; i < items.Length; i++)
                 if (IntentOf(request.Single(i, target.Deadline), target) is { } intent)
                     items[i] = write.TryAdd(request.Puts[i].Key, intent);
-            await write.RunAsync(withSets: !request.IsMinimal);
         }
 
-        var next = 0;
-        await Task.WhenAll(Enumerable.Range(0, SinglePutsAtOnce).Select(async _ =>
-        {
-            while (next++ is var i && i < results.Length)
-            {
-                var result = await FinishAsync(i);
-                results[i] = request.IsMinimal && result.Error is null ? Minimal : result;
-            }
-        }));
+        // A put that goes alone waits for the rounds only if they write its key too.
+        var byRounds = Enumerable.Range(0, items.Length).ToLookup(i => items[i] is not null || write.Has(request.Puts[i].Key));
+        await Task.WhenAll(write.RunAsync(withSets: !request.IsMinimal), FinishAllAsync([.. byRounds[false]]));
+        await FinishAllAsync([.. byRounds[true]]);
         return new(null, [.. results]);
 
         static long SizeOf(BulkPut put) => Quotas.RecordBytes + (put.Key?.Length ?? 0) + put.Value.Length;
+
+        Task FinishAllAsync(int[] puts)
+        {
+            var next = 0;
+            return Task.WhenAll(puts.Take(SinglePutsAtOnce).Select(async _ =>
+            {
+                while (next++ is var taken && taken < puts.Length)
+                {
+                    var result = await FinishAsync(puts[taken]);
+                    results[puts[taken]] = request.IsMinimal && result.Error is null ? Minimal : result;
+                }
+            }));
+        }
 
         async ValueTask<PutResult> FinishAsync(int i)
         {

@@ -39,6 +39,9 @@ internal sealed class BulkWrite(QuorumWriter writer, DataTarget target, ILogger 
         return _items[^1];
     }
 
+    /// <summary>Whether a write of this key has been added.</summary>
+    public bool Has(string key) => _keys.Contains(key);
+
     /// <summary>Gives the items their outcomes. An item without one was not written, and must go alone.</summary>
     /// <param name="withSets">Whether the caller needs the version sets in the outcomes.</param>
     public Task RunAsync(bool withSets)

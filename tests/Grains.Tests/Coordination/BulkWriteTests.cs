@@ -56,6 +56,17 @@ public sealed class BulkWriteTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_second_put_of_a_key_follows_the_first()
+    {
+        await StartAsync();
+        var puts = Enumerable.Range(0, 40).Select(static i => new BulkPut($"k{i % 20}", [(byte)i], IfAbsent: true));
+        var result = await _kv.ServiceOf<IGrainFactory>(Entry).GetGrain<IBulkGrain>(0).PutManyAsync(
+            new BulkRequest("twice", [.. puts], Timeout: TimeSpan.FromSeconds(30)), CancellationToken.None);
+        Assert.All(result.Results[..20], static first => Assert.Null(first.Error));
+        Assert.All(result.Results[20..], static second => Assert.Equal(KvErrorCode.PreconditionFailed, second.Error?.Code));
+    }
+
+    [Fact]
     public async Task Each_round_is_refused_if_it_began_with_an_earlier_kind_of_the_bucket()
     {
         await StartAsync();

@@ -11,6 +11,9 @@ public sealed class SicknessTests
     public Task A_node_with_a_hung_disk_costs_no_more_than_a_dead_one() => AssertPassesAsync("hung-disk", seed: 1);
 
     [Fact]
+    public Task A_drained_node_costs_no_more_than_a_dead_one() => AssertPassesAsync("drained-node", seed: 1);
+
+    [Fact]
     public Task Nobody_is_called_sick_when_all_disks_are_slow() => AssertPassesAsync("all-disks-slow", seed: 1);
 
     [Theory]
