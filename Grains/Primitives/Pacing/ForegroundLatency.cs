@@ -32,6 +32,7 @@ public sealed class ForegroundLatency(TimeProvider time)
     private long _opened = time.GetTimestamp();
     private long _requests;
     private long _squares;
+    private long _stragglers;
     private long _last;
     private double _recent;
     private double _usual;
@@ -42,7 +43,8 @@ public sealed class ForegroundLatency(TimeProvider time)
         var now = time.GetTimestamp();
         CloseWindow(now);
         var micros = (long)Math.Min(duration.TotalMicroseconds, MaxMicroseconds);
-        Interlocked.Add(ref _squares, micros * micros);
+        if (micros < MaxMicroseconds) Interlocked.Add(ref _squares, micros * micros);
+        else Interlocked.Increment(ref _stragglers);
         Interlocked.Increment(ref _requests);
         Volatile.Write(ref _last, now);
     }
@@ -73,6 +75,10 @@ public sealed class ForegroundLatency(TimeProvider time)
         if (elapsed < Window || (elapsed < Idle && Volatile.Read(ref _requests) < LeastRequests)) return;
         if (Interlocked.CompareExchange(ref _opened, now, opened) != opened) return;
         var (requests, squares) = (Interlocked.Exchange(ref _requests, 0), Interlocked.Exchange(ref _squares, 0));
+        var stragglers = Interlocked.Exchange(ref _stragglers, 0);
+        // A few requests of a second or more have waited for a replica's time-out. Less background work would not have helped them.
+        if (stragglers < LeastRequests) requests -= stragglers;
+        else squares += stragglers * (long)(MaxMicroseconds * MaxMicroseconds);
         if (requests < LeastRequests) return;
         var (recent, usual) = (Math.Sqrt((double)squares / requests), Volatile.Read(ref _usual));
         var share = Math.Min(1, elapsed / (recent < usual ? FallTime : RiseTime));

@@ -39,6 +39,19 @@ public sealed class ForegroundLatencyTests
         Assert.True(_foreground.Slowdown > 2);
     }
 
+    [Theory]
+    [InlineData(7, 1000, false)]
+    [InlineData(7, 999, true)]
+    [InlineData(8, 1000, true)]
+    public void Requests_that_took_a_second_show_only_if_there_are_many(int count, int milliseconds, bool shows)
+    {
+        Run(TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(5));
+        for (var i = 0; i < 20; i++) _foreground.Record(TimeSpan.FromMilliseconds(1));
+        for (var i = 0; i < count; i++) _foreground.Record(TimeSpan.FromMilliseconds(milliseconds));
+        _time.Advance(ForegroundLatency.Window);
+        Assert.Equal(shows, _foreground.Slowdown > 1.001);
+    }
+
     [Fact]
     public void Single_requests_say_nothing_and_nobody_is_kept_waiting_while_there_are_none()
     {
