@@ -47,26 +47,24 @@ public sealed partial class CoordinatorGrain : IBulkGrain
                     items[i] = write.TryAdd(request.Puts[i].Key, intent);
         }
 
-        // A put that goes alone waits for the rounds only if they write its key too.
-        var byRounds = Enumerable.Range(0, items.Length).ToLookup(i => items[i] is not null || write.Has(request.Puts[i].Key));
-        await Task.WhenAll(write.RunAsync(withSets: !request.IsMinimal), FinishAllAsync([.. byRounds[false]]));
-        await FinishAllAsync([.. byRounds[true]]);
+        // Puts whose keys the rounds do not write come first, so that they begin while the rounds run.
+        var rounds = write.RunAsync(withSets: !request.IsMinimal);
+        var (order, next) = (Enumerable.Range(0, results.Length).OrderBy(FollowsRounds).ToArray(), 0);
+        await Task.WhenAll(Enumerable.Range(0, SinglePutsAtOnce).Select(async _ =>
+        {
+            while (next < order.Length)
+            {
+                var i = order[next++];
+                if (FollowsRounds(i)) await rounds;
+                var result = await FinishAsync(i);
+                results[i] = request.IsMinimal && result.Error is null ? Minimal : result;
+            }
+        }).Append(rounds));
         return new(null, [.. results]);
 
         static long SizeOf(BulkPut put) => Quotas.RecordBytes + (put.Key?.Length ?? 0) + put.Value.Length;
 
-        Task FinishAllAsync(int[] puts)
-        {
-            var next = 0;
-            return Task.WhenAll(puts.Take(SinglePutsAtOnce).Select(async _ =>
-            {
-                while (next++ is var taken && taken < puts.Length)
-                {
-                    var result = await FinishAsync(puts[taken]);
-                    results[puts[taken]] = request.IsMinimal && result.Error is null ? Minimal : result;
-                }
-            }));
-        }
+        bool FollowsRounds(int i) => items[i] is not null || write.Has(request.Puts[i].Key);
 
         async ValueTask<PutResult> FinishAsync(int i)
         {

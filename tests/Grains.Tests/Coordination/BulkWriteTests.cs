@@ -56,7 +56,7 @@ public sealed class BulkWriteTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_second_put_of_a_key_follows_the_first()
+    public async Task A_second_put_of_a_key_waits_for_the_rounds_that_write_the_first()
     {
         await StartAsync();
         var puts = Enumerable.Range(0, 40).Select(static i => new BulkPut($"k{i % 20}", [(byte)i], IfAbsent: true));
