@@ -76,10 +76,10 @@ public sealed class ForegroundLatency(TimeProvider time)
         if (Interlocked.CompareExchange(ref _opened, now, opened) != opened) return;
         var (requests, squares) = (Interlocked.Exchange(ref _requests, 0), Interlocked.Exchange(ref _squares, 0));
         var stragglers = Interlocked.Exchange(ref _stragglers, 0);
-        // A few requests of a second or more have waited for a replica's time-out. Less background work would not have helped them.
-        if (stragglers < LeastRequests) requests -= stragglers;
-        else squares += stragglers * (long)(MaxMicroseconds * MaxMicroseconds);
         if (requests < LeastRequests) return;
+        // A few requests of a second or more have usually waited for a replica's time-out, which less background work does not mend.
+        if (stragglers < Math.Min(LeastRequests, requests / 2)) requests -= stragglers;
+        else squares += stragglers * (long)(MaxMicroseconds * MaxMicroseconds);
         var (recent, usual) = (Math.Sqrt((double)squares / requests), Volatile.Read(ref _usual));
         var share = Math.Min(1, elapsed / (recent < usual ? FallTime : RiseTime));
         Volatile.Write(ref _usual, usual == 0 ? recent : usual + (share * (recent - usual)));

@@ -40,16 +40,28 @@ public sealed class ForegroundLatencyTests
     }
 
     [Theory]
-    [InlineData(7, 1000, false)]
-    [InlineData(7, 999, true)]
-    [InlineData(8, 1000, true)]
-    public void Requests_that_took_a_second_show_only_if_there_are_many(int count, int milliseconds, bool shows)
+    [InlineData(20, 7, 1000, false)]
+    [InlineData(20, 7, 999, true)]
+    [InlineData(20, 8, 1000, true)]
+    [InlineData(5, 3, 1000, false)]
+    [InlineData(4, 4, 1000, true)]
+    public void Requests_that_took_a_second_show_only_if_there_are_many(int fast, int count, int milliseconds, bool shows)
     {
         Run(TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(5));
-        for (var i = 0; i < 20; i++) _foreground.Record(TimeSpan.FromMilliseconds(1));
+        for (var i = 0; i < fast; i++) _foreground.Record(TimeSpan.FromMilliseconds(1));
         for (var i = 0; i < count; i++) _foreground.Record(TimeSpan.FromMilliseconds(milliseconds));
         _time.Advance(ForegroundLatency.Window);
         Assert.Equal(shows, _foreground.Slowdown > 1.001);
+    }
+
+    [Fact]
+    public void A_request_that_took_a_second_does_not_hide_the_others_of_a_quiet_node()
+    {
+        Run(TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(5));
+        for (var i = 0; i < 7; i++) _foreground.Record(TimeSpan.FromMilliseconds(500));
+        _foreground.Record(TimeSpan.FromSeconds(1));
+        _time.Advance(ForegroundLatency.Window);
+        Assert.True(_foreground.Slowdown > 100);
     }
 
     [Fact]
