@@ -47,8 +47,10 @@ public sealed partial class CoordinatorGrain : IBulkGrain
                     items[i] = write.TryAdd(request.Puts[i].Key, intent);
         }
 
-        // Puts whose keys the rounds do not write come first, so that they begin while the rounds run.
         var rounds = write.RunAsync(withSets: !request.IsMinimal);
+        // Usually the rounds write all puts. One wait here then saves each worker a turn.
+        if (items.All(static item => item is not null)) await rounds;
+        // Puts whose keys the rounds do not write come first, so that they begin while the rounds run.
         var (order, next) = (Enumerable.Range(0, results.Length).OrderBy(FollowsRounds).ToArray(), 0);
         await Task.WhenAll(Enumerable.Range(0, SinglePutsAtOnce).Select(async _ =>
         {
