@@ -77,8 +77,11 @@ internal sealed class BulkWrite(QuorumWriter writer, DataTarget target, ILogger 
         if (_table.Ring.Moves(range) || _peers.RoleOf(homes[0].Node) > RoleRank.Holds) return null;
         // As in a read: fallbacks may keep writes for home replicas that were away.
         var probed = target.IsSloppy && homes.Count(_peers.MayLag) > 0 ? homes.AddRange(FallbacksOf(range, homes).Keepers()) : homes;
-        return probed.All(each => _peers.StandingOf(each.Node) < Standing.Far) ? new Route(homes, probed) : null;
+        return probed.All(each => IsWaitedFor(each.Node)) ? new Route(homes, probed) : null;
     }
+
+    /// <summary>Each round waits for all of its nodes. A drain announces work that will slow a node down.</summary>
+    private bool IsWaitedFor(string node) => _peers.StandingOf(node) < Standing.Far && _peers.ConditionOf(node) is not { IsDrained: true };
 
     private FallbackList FallbacksOf(int range, ImmutableArray<ReplicaReference> homes) =>
         new(_peers, _table, range, homes, target.Deadline, isLocal: false);
