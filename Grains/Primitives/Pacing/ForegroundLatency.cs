@@ -23,6 +23,9 @@ public sealed class ForegroundLatency(TimeProvider time)
     private static readonly TimeSpan FallTime = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RiseTime = TimeSpan.FromMinutes(5);
 
+    /// <summary>By then coordinators avoid a dead or sick replica, and the requests that waited for it have ended.</summary>
+    private static readonly TimeSpan FailoverTime = TimeSpan.FromSeconds(10);
+
     /// <summary>So few say nothing.</summary>
     private const int LeastRequests = 8;
 
@@ -33,6 +36,7 @@ public sealed class ForegroundLatency(TimeProvider time)
     private long _requests;
     private long _squares;
     private long _stragglers;
+    private (long First, long Last)? _stragglersSeen;
     private long _last;
     private double _recent;
     private double _usual;
@@ -78,11 +82,21 @@ public sealed class ForegroundLatency(TimeProvider time)
         var stragglers = Interlocked.Exchange(ref _stragglers, 0);
         if (requests < LeastRequests) return;
         // A few requests of a second or more have usually waited for a replica's time-out, which less background work does not mend.
-        if (stragglers < Math.Min(LeastRequests, requests / 2)) requests -= stragglers;
+        // If they keep coming, the cause may be overload.
+        var keepComing = stragglers > 0 && NoteStragglers(now) > FailoverTime;
+        if (!keepComing && stragglers < Math.Min(LeastRequests, requests / 2)) requests -= stragglers;
         else squares += stragglers * (long)(MaxMicroseconds * MaxMicroseconds);
         var (recent, usual) = (Math.Sqrt((double)squares / requests), Volatile.Read(ref _usual));
         var share = Math.Min(1, elapsed / (recent < usual ? FallTime : RiseTime));
         Volatile.Write(ref _usual, usual == 0 ? recent : usual + (share * (recent - usual)));
         Volatile.Write(ref _recent, recent);
+    }
+
+    /// <summary>Returns how long stragglers have come without a pause longer than <see cref="FailoverTime"/>.</summary>
+    private TimeSpan NoteStragglers(long now)
+    {
+        var first = _stragglersSeen is { } seen && time.GetElapsedTime(seen.Last, now) <= FailoverTime ? seen.First : now;
+        _stragglersSeen = (first, now);
+        return time.GetElapsedTime(first, now);
     }
 }

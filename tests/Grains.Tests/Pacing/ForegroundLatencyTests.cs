@@ -54,6 +54,25 @@ public sealed class ForegroundLatencyTests
         Assert.Equal(shows, _foreground.Slowdown > 1.001);
     }
 
+    [Theory]
+    [InlineData(1, 11, false)]
+    [InlineData(1, 12, true)]
+    [InlineData(10, 3, true)]
+    [InlineData(11, 30, false)]
+    public void Requests_that_took_a_second_show_when_they_keep_coming(int secondsBetween, int count, bool shows)
+    {
+        for (var i = 0; i < count; i++)
+        {
+            for (var window = 0; window < 4 * secondsBetween; window++)
+            {
+                for (var fast = 0; fast < 50; fast++) _foreground.Record(TimeSpan.FromMilliseconds(1));
+                if (window == (4 * secondsBetween) - 1) _foreground.Record(TimeSpan.FromSeconds(1.2));
+                _time.Advance(ForegroundLatency.Window);
+            }
+        }
+        Assert.Equal(shows, _foreground.Slowdown > ForegroundLatency.Tolerated);
+    }
+
     [Fact]
     public void A_request_that_took_a_second_does_not_hide_the_others_of_a_quiet_node()
     {
