@@ -24,8 +24,10 @@ public sealed class BoundedMemoryTests
     public void Timers_that_are_left_behind_are_a_breach()
     {
         var builder = new HistoryBuilder();
-        builder.History.TimersAtRest = 1_000;
-        Assert.Contains("1000 timers", Assert.Single(builder.Judge<BoundedMemory>()).Detail, StringComparison.Ordinal);
+        builder.History.TimersAtRest = 14 * 3;
+        Assert.Empty(builder.Judge<BoundedMemory>());
+        builder.History.TimersAtRest++;
+        Assert.Contains("43 timers", Assert.Single(builder.Judge<BoundedMemory>()).Detail, StringComparison.Ordinal);
     }
 
     [Fact]

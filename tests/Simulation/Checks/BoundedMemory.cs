@@ -11,11 +11,8 @@ internal sealed class BoundedMemory : ICheck
     /// </summary>
     private const int ReadyPerClientAndNode = 40;
 
-    /// <summary>Timers that a node may keep at rest.</summary>
-    private const int TimersPerNode = 10;
-
-    /// <summary>Timers of an exchange that a node may have begun just then: those of the call and of what is looked up for it, on either side.</summary>
-    private const int TimersPerExchange = 4;
+    /// <summary>Timers that a node may keep at rest. Its periodic work needs 11 to 13.</summary>
+    private const int TimersPerNode = 14;
 
     public string Name => "bounded-memory";
 
@@ -28,7 +25,7 @@ internal sealed class BoundedMemory : ICheck
         var clients = history.Plan.Clients + history.Plan.DataClients + (history.Plan.FirstN is null ? 0 : Raises.RaiseWorkload.Clients);
         var ready = ReadyPerClientAndNode * (clients + 1) * nodes;
         if (history.PeakReady > ready) yield return (history.Healed, $"{history.PeakReady} pieces of work were ready at once; {ready} are the limit");
-        var timers = (TimersPerNode + (TimersPerExchange * history.Plan.NodeOptions.AntiEntropy.MaxConcurrent)) * nodes;
+        var timers = TimersPerNode * nodes;
         if (history.TimersAtRest > timers) yield return (history.Healed, $"{history.TimersAtRest} timers were set at rest; {timers} are the limit");
 
         // One at a time is refused at the limit; those that are on their way to different replicas are not.

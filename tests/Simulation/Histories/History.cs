@@ -157,7 +157,7 @@ internal sealed class History(SimulationPlan plan)
     /// <summary>The most pieces of work that were ready at once.</summary>
     public int PeakReady { get; set; }
 
-    /// <summary>Timers that were set when the world had come to rest.</summary>
+    /// <summary>The lowest of several counts of the timers, after the world had come to rest.</summary>
     public int TimersAtRest { get; set; }
 
     /// <summary>Exceptions that reached a client and are no answer that the product documents.</summary>

@@ -33,6 +33,9 @@ internal sealed class SimulationRun
     private const int BeliefLooks = 5;
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromSeconds(1);
 
+    private const int TimerCounts = 20;
+    private static readonly TimeSpan BetweenTimerCounts = TimeSpan.FromMilliseconds(70);
+
     private readonly SimulationOptions _options;
     private readonly SimulatedWorld _world;
     private readonly RegisterWorkload _registers;
@@ -123,7 +126,7 @@ internal sealed class SimulationRun
         RunSafetyPhase();
         RunLivenessPhase();
         RecordBeliefs();
-        if (!_world.Plan.Buckets.IsEmpty) _world.History.TimersAtRest = _world.Loop.LiveTimers;
+        if (!_world.Plan.Buckets.IsEmpty) _world.History.TimersAtRest = CountTimersAtRest();
         if (_raises is not null) Await(_raises.ReadAllAsync, LivenessLimit, "every key of a raised bucket can be read");
         if (_catalog is not null) Await(_catalog.FinishAsync, LivenessLimit, "changed buckets can be read, and the catalog can change");
         if (_world.Plan.DataClients > 0) Await(new ExpiryClients(_world).ReadAllAsync, LivenessLimit, "expired values are read");
@@ -209,6 +212,21 @@ internal sealed class SimulationRun
             _world.RecordBeliefs();
             if (_world.History.Beliefs.All(belief => belief.Status == MembershipAgrees.TruthOf(_world.History, belief.Node))) return;
         }
+    }
+
+    /// <summary>
+    /// Repair and reaping go on at rest, and set timers while their calls are under way. A timer that was left behind is in every
+    /// count, so the lowest count holds.
+    /// </summary>
+    private int CountTimersAtRest()
+    {
+        var lowest = _world.Loop.LiveTimers;
+        for (var count = 1; count < TimerCounts; count++)
+        {
+            Await(() => _world.DelayAsync(BetweenTimerCounts), LivenessLimit, "rest");
+            lowest = Math.Min(lowest, _world.Loop.LiveTimers);
+        }
+        return lowest;
     }
 
     private void Await(Func<Task> run, TimeSpan limit, string what)
