@@ -50,7 +50,7 @@ internal sealed class ClusterEndpoints(ICoordinators coordinators, ProblemWriter
 /// <summary>The grains that the front door talks to: stateless ones, of any key.</summary>
 internal sealed class ClusterGrains(IGrainFactory grains, Lanes lanes)
 {
-    private readonly ICoordinatorGrain?[] _coordinators = new ICoordinatorGrain?[lanes.Count];
+    private readonly ICoordinatorGrain?[] _coordinators = new ICoordinatorGrain?[lanes.KeyLimit];
 
     /// <summary>Runs client requests. A reference is made with the first call and kept.</summary>
     /// <exception cref="ClusterUnavailableException">No silo of the cluster hosts it yet.</exception>

@@ -17,6 +17,9 @@ internal sealed class GatewayCoordinators(ClusterGrains grains, Lanes lanes, Fai
     /// <summary>How many coordinators a request is sent to at most.</summary>
     private const int MaxAttempts = 4;
 
+    /// <summary>In attempts: more than one, and safely less than two, because timers may fire early.</summary>
+    private const double LongSilence = 1.5;
+
     /// <summary>The coordinator refuses a request that wants to take longer than its node lets it; until then no clock is to overflow.</summary>
     private static readonly TimeSpan MostTime = TimeSpan.FromDays(1);
 
@@ -120,7 +123,7 @@ internal sealed class GatewayCoordinators(ClusterGrains grains, Lanes lanes, Fai
         CancellationToken cancellationToken,
         TimeSpan idle = default)
     {
-        var started = time.GetTimestamp();
+        var (started, keys) = (time.GetTimestamp(), lanes.Start);
         var limit = timeout > MostTime ? MostTime : timeout ?? (options.CallTimeout + idle);
         using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var attempts = new Attempts<TResult>(lanes, isWrite, time, logger, errorOf);
@@ -137,6 +140,8 @@ internal sealed class GatewayCoordinators(ClusterGrains grains, Lanes lanes, Fai
                 var answer = await attempts.FirstAnswerAsync(wait, cancellationToken);
                 if (answer is not null && (!isWrite || attempts.Count == 1 || IsDone(answer, errorOf)))
                     return attempts.Count == 1 ? await answer : Repeats.AnswerOf(await answer);
+                // After so long a silence, all lanes may lead to one frozen gateway.
+                if (answer is null && time.GetElapsedTime(started) - idle > LongSilence * options.AttemptTimeout) lanes.Renew(keys);
                 if (isLast || answer is not null) throw Unanswered(attempts.Failure);
                 ApiMeter.Repeats.Add(1);
                 request = Repeats.Of(request);

@@ -4,67 +4,105 @@ using OrleansKv.Coordination;
 namespace OrleansKv.Client.Api.Coordinators;
 
 /// <summary>
-/// The keys that stateless grains are called by. An Orleans client sends all calls of one key through the same gateway, and takes the next one for the next key: calls that take the keys in turn
-/// are spread over the gateways, and a key whose call is not answered tells of a gateway to leave out for a while.
+/// The keys that stateless grains are called by. An Orleans client binds a key to the next gateway at its first call, and keeps it there
+/// as long as the connection lasts. So calls that take the lanes in turn are spread over the gateways of that moment, and a lane whose
+/// call is not answered tells of a gateway to leave out for a while. Only other keys reach gateways that came later.
 /// </summary>
 internal sealed class Lanes(int count, TimeSpan suspicionTime, TimeProvider time)
 {
     /// <summary>How many a front door of its own has: several for each gateway of a cluster of ordinary size.</summary>
     internal const int ForManyGateways = 32;
 
-    private readonly long[] _trustedFrom = new long[count];
-    private readonly long[] _lastAnswers = new long[count];
+    /// <summary>Each key keeps an activation alive on a node, so the first set of keys is used again after so many.</summary>
+    private const int KeySets = 16;
+
+    private KeySet _current = new(0, count);
     private uint _turn;
 
     public int Count => count;
+
+    /// <summary>All keys are below this.</summary>
+    public int KeyLimit => count * KeySets;
+
+    /// <summary>The lowest key in use. It changes with each <see cref="Renew"/>.</summary>
+    public int Start => Current.Start;
+
+    private KeySet Current => Volatile.Read(ref _current);
 
     /// <summary>The next one that is trusted; the next one where none is.</summary>
     public int Next()
     {
         if (count == 1) return 0;
+        var keys = Current;
         for (var tried = 0; tried < count; tried++)
         {
             var lane = Turn();
-            if (IsTrusted(lane)) return lane;
+            if (IsTrusted(keys, lane)) return keys.Start + lane;
         }
-        return Turn();
+        return keys.Start + Turn();
     }
 
-    /// <summary>The first that is trusted, the same one as long as it is: what one node was told, another one may not have heard of yet.</summary>
-    public int First() => Enumerable.Range(0, count).FirstOrDefault(IsTrusted);
+    /// <summary>
+    /// The first that is trusted, the same one as long as it is: what one node was told, another one may not have heard of yet.
+    /// So it always has a key of the first set.
+    /// </summary>
+    public int First() => Enumerable.Range(0, count).FirstOrDefault(lane => IsTrusted(Current, lane));
 
     /// <summary>The trusted one that was answered last: while one gateway is silent, what others send to the rest of them goes on being answered.</summary>
     public int LastAnswered()
     {
-        var (best, lastAnswer) = (-1, long.MinValue);
+        var (keys, best, lastAnswer) = (Current, -1, long.MinValue);
         for (var lane = 0; lane < count; lane++)
         {
-            var answer = Volatile.Read(ref _lastAnswers[lane]);
-            if (answer > lastAnswer && IsTrusted(lane)) (best, lastAnswer) = (lane, answer);
+            var answer = Volatile.Read(ref keys.LastAnswers[lane]);
+            if (answer > lastAnswer && IsTrusted(keys, lane)) (best, lastAnswer) = (lane, answer);
         }
-        return best < 0 ? Turn() : best;
+        return keys.Start + (best < 0 ? Turn() : best);
     }
 
-    public void Answered(int lane)
+    public void Answered(int key)
     {
-        if (count > 1) Volatile.Write(ref _lastAnswers[lane], time.GetTimestamp());
+        var keys = Current;
+        if (count > 1 && keys.Has(key)) Volatile.Write(ref keys.LastAnswers[key - keys.Start], time.GetTimestamp());
     }
 
-    /// <summary>Leaves one out for a while. False when it was left out already.</summary>
-    public bool Suspect(int lane)
+    /// <summary>Leaves one out for a while. False when it was left out already, or its key is no longer in use.</summary>
+    public bool Suspect(int key)
     {
-        var wasTrusted = IsTrusted(lane);
-        Volatile.Write(ref _trustedFrom[lane], time.GetTimestamp() + (long)(suspicionTime.TotalSeconds * time.TimestampFrequency));
+        var keys = Current;
+        if (!keys.Has(key)) return false;
+        var wasTrusted = IsTrusted(keys, key - keys.Start);
+        var trustedFrom = time.GetTimestamp() + (long)(suspicionTime.TotalSeconds * time.TimestampFrequency);
+        Volatile.Write(ref keys.TrustedFrom[key - keys.Start], trustedFrom);
         return wasTrusted;
     }
 
-    private bool IsTrusted(int lane)
+    /// <summary>Gives all lanes other keys, unless that was done since <paramref name="start"/> was the <see cref="Start"/>.</summary>
+    public void Renew(int start)
     {
-        var from = Volatile.Read(ref _trustedFrom[lane]);
+        var keys = Current;
+        if (keys.Start == start) Interlocked.CompareExchange(ref _current, new KeySet((start + count) % KeyLimit, count), keys);
+    }
+
+    private bool IsTrusted(KeySet keys, int lane)
+    {
+        var from = Volatile.Read(ref keys.TrustedFrom[lane]);
         return from == 0 || time.GetTimestamp() >= from;
     }
 
     private int Turn() => (int)(Interlocked.Increment(ref _turn) % (uint)count);
+
+    /// <summary>One key for each lane, and what is known of its gateway.</summary>
+    private sealed class KeySet(int start, int count)
+    {
+        public int Start => start;
+
+        public long[] TrustedFrom { get; } = new long[count];
+
+        public long[] LastAnswers { get; } = new long[count];
+
+        public bool Has(int key) => key >= start && key < start + LastAnswers.Length;
+    }
 }
 
 /// <summary>

@@ -2,6 +2,7 @@ using System.Net;
 using Npgsql;
 using Orleans.Configuration;
 using OrleansKv.Client.Api.Clustering;
+using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Client.Api.Export;
 using OrleansKv.Configuration;
 using OrleansKv.Logging;
@@ -141,6 +142,7 @@ internal static class OrleansClientComposition
             client.Services.AddSingleton<IClientConnectionRetryFilter>(services =>
                 new GatewayRetry(RetryDelay, services.GetRequiredService<ILogger<GatewayRetry>>()));
         });
+        builder.Services.AddHostedService<LaneRenewal>();
     }
 
     /// <summary>Waits for a cluster that is not there yet, until the process is told to stop.</summary>

@@ -26,7 +26,11 @@ internal sealed partial class OrleansTransport(
     /// <summary>An Orleans client sends all calls of one key through the same gateway: several, taken in turn, spread them, and have a repeated call go another way.</summary>
     private const uint Keys = 32;
 
+    /// <summary>Each key keeps an activation alive on a node, so the first set of keys is used again after so many.</summary>
+    private const uint KeySets = 16;
+
     private uint _turn;
+    private uint _keySet;
 
     public bool KnowsNodes => nodes is not null;
 
@@ -157,7 +161,8 @@ internal sealed partial class OrleansTransport(
         var node = address == AnyNode ? null : nodes!.Find(address);
         if (node is null && grains is null)
             node = await owned!.AnyAsync(cancellationToken) ?? throw KvErrors.NotSent("no gateway could be connected to.", null);
-        var grain = GrainAt<TGrain>(node);
+        var keySet = Volatile.Read(ref _keySet);
+        var grain = GrainAt<TGrain>(node, keySet);
         TraceParent.Send();
         if (accessKey is not null)
             RequestContext.Set(PresentedKey.ContextName, accessKey);
@@ -167,6 +172,7 @@ internal sealed partial class OrleansTransport(
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
+            if (node is null) RenewKeys(keySet);
             throw;
         }
         catch (AccessRefusedException exception)
@@ -175,6 +181,7 @@ internal sealed partial class OrleansTransport(
         }
         catch (Exception exception) when (exception is OrleansException or TimeoutException or OperationCanceledException)
         {
+            if (node is null && exception is TimeoutException) RenewKeys(keySet);
             throw KvErrors.Broken(exception.Message, exception);
         }
         catch (Exception exception)
@@ -183,11 +190,18 @@ internal sealed partial class OrleansTransport(
         }
     }
 
-    private TGrain GrainAt<TGrain>(IGrainFactory? node) where TGrain : IGrainWithIntegerKey
+    /// <summary>
+    /// Follows a call without an answer. A key stays with the gateway of its first call, so all keys may lead to one frozen node.
+    /// </summary>
+    private void RenewKeys(uint keySet) => Interlocked.CompareExchange(ref _keySet, (keySet + 1) % KeySets, keySet);
+
+    private TGrain GrainAt<TGrain>(IGrainFactory? node, uint keySet) where TGrain : IGrainWithIntegerKey
     {
         try
         {
-            return node is not null ? node.GetGrain<TGrain>(0) : grains!.GetGrain<TGrain>(Interlocked.Increment(ref _turn) % Keys);
+            return node is not null
+                ? node.GetGrain<TGrain>(0)
+                : grains!.GetGrain<TGrain>((keySet * Keys) + (Interlocked.Increment(ref _turn) % Keys));
         }
         catch (Exception exception) when (exception is ArgumentException or InvalidOperationException)
         {

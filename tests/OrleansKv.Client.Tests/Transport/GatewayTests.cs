@@ -23,4 +23,24 @@ public sealed class GatewayTests
         Assert.Equal(32, keys.Distinct().Count());
         Assert.All(keys.GroupBy(key => key), key => Assert.Equal(2, key.Count()));
     }
+
+    [Fact]
+    public async Task A_retry_takes_a_new_key_in_case_all_used_keys_lead_to_one_silent_gateway()
+    {
+        var (keys, frozenKeys) = (new ConcurrentQueue<long>(), new HashSet<long>());
+        var full = new ScriptedCoordinator { Script = static _ => Task.FromResult(new RequestError(KvErrorCode.StoreFull, "Full.")) };
+        var frozen = new ScriptedCoordinator { Script = static _ => new TaskCompletionSource<RequestError>().Task };
+        var factory = FakeGrainFactory.For((_, key) =>
+        {
+            keys.Enqueue(key);
+            return frozenKeys.Contains(key) ? frozen : full;
+        });
+        var options = new KvClientOptions { Orleans = new KvOrleansOptions(), MaxRetries = 1, AttemptTimeout = TimeSpan.FromSeconds(1) };
+        await using var client = new KvClient(options, factory);
+        while (keys.Count < 32) await Assert.ThrowsAsync<KvException>(() => client.PutAsync("b", "k", default));
+        frozenKeys.UnionWith(keys);
+
+        var refusal = await Assert.ThrowsAnyAsync<KvException>(() => client.GetAsync("b", "k"));
+        Assert.Contains("Full.", refusal.Message, StringComparison.Ordinal);
+    }
 }
