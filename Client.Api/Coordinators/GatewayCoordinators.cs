@@ -123,7 +123,9 @@ internal sealed class GatewayCoordinators(ClusterGrains grains, Lanes lanes, Fai
         CancellationToken cancellationToken,
         TimeSpan idle = default)
     {
-        var (started, keys) = (time.GetTimestamp(), lanes.Start);
+        var started = time.GetTimestamp();
+        // Questions go to grains whose keys have other gateways, and a read of changes is silent on purpose.
+        var showsSilence = request is not (Delegate or ChangesRequest);
         var limit = timeout > MostTime ? MostTime : timeout ?? (options.CallTimeout + idle);
         using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var attempts = new Attempts<TResult>(lanes, isWrite, time, logger, errorOf);
@@ -136,12 +138,13 @@ internal sealed class GatewayCoordinators(ClusterGrains grains, Lanes lanes, Fai
                 var isLast = !mayRepeat || attempts.Count + 1 == MaxAttempts || left < options.AttemptTimeout + LeastTime;
                 var wait = isLast ? left + Way : options.AttemptTimeout + (attempts.Count == 0 ? idle : default);
                 var bounds = new AttemptBounds(attempts.Count == 0 || timeout is null ? timeout : left, time.GetUtcNow() + wait);
+                if (showsSilence) lanes.BeginSilence();
                 attempts.Begin(async lane => await send(grains, lane, request, bounds, abandoned.Token), !isLast, idle > TimeSpan.Zero);
                 var answer = await attempts.FirstAnswerAsync(wait, cancellationToken);
+                if (answer is null) lanes.LeaveSilence(LongSilence * options.AttemptTimeout);
+                else if (showsSilence) lanes.EndSilence();
                 if (answer is not null && (!isWrite || attempts.Count == 1 || IsDone(answer, errorOf)))
                     return attempts.Count == 1 ? await answer : Repeats.AnswerOf(await answer);
-                // After so long a silence, all lanes may lead to one frozen gateway.
-                if (answer is null && time.GetElapsedTime(started) - idle > LongSilence * options.AttemptTimeout) lanes.Renew(keys);
                 if (isLast || answer is not null) throw Unanswered(attempts.Failure);
                 ApiMeter.Repeats.Add(1);
                 request = Repeats.Of(request);

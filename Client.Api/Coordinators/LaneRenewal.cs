@@ -1,6 +1,6 @@
 namespace OrleansKv.Client.Api.Coordinators;
 
-/// <summary>Renews the lanes after a node has started, so that it gets its share of the requests.</summary>
+/// <summary>Spreads the lanes anew after a node has started, so that it gets its share of the requests.</summary>
 internal sealed class LaneRenewal(Lanes lanes, IClusterManifestProvider manifests, TimeProvider time) : BackgroundService
 {
     /// <summary>Twice the time in which the client refreshes its list of gateways.</summary>
@@ -9,14 +9,16 @@ internal sealed class LaneRenewal(Lanes lanes, IClusterManifestProvider manifest
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         using var timer = new PeriodicTimer(Interval, time);
+        await using var stop = stoppingToken.Register(timer.Dispose);
+        // At the start all nodes count as new: the first list of gateways may lack some of them.
         HashSet<SiloAddress> known = [];
         while (true)
         {
             // The manifest names each process, also a restarted one behind a static list of gateways.
             var silos = manifests.Current.Silos.Keys.ToHashSet();
             // The list of gateways may lag behind the manifest.
-            await timer.WaitForNextTickAsync(stoppingToken);
-            if (!silos.IsSubsetOf(known)) lanes.Renew(lanes.Start);
+            if (!await timer.WaitForNextTickAsync(CancellationToken.None)) return;
+            if (!silos.IsSubsetOf(known)) lanes.Spread();
             known = silos;
         }
     }

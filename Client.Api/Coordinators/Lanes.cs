@@ -13,19 +13,18 @@ internal sealed class Lanes(int count, TimeSpan suspicionTime, TimeProvider time
     /// <summary>How many a front door of its own has: several for each gateway of a cluster of ordinary size.</summary>
     internal const int ForManyGateways = 32;
 
-    /// <summary>Each key keeps an activation alive on a node, so the first set of keys is used again after so many.</summary>
+    /// <summary>Each key keeps an activation alive on a node, so the sets repeat. A reused key may keep its gateway.</summary>
     private const int KeySets = 16;
 
-    private KeySet _current = new(0, count);
+    private const long NoSilence = long.MinValue;
+
+    private KeySet _current = new(0, 0, count);
     private uint _turn;
 
     public int Count => count;
 
     /// <summary>All keys are below this.</summary>
     public int KeyLimit => count * KeySets;
-
-    /// <summary>The lowest key in use. It changes with each <see cref="Renew"/>.</summary>
-    public int Start => Current.Start;
 
     private KeySet Current => Volatile.Read(ref _current);
 
@@ -42,11 +41,12 @@ internal sealed class Lanes(int count, TimeSpan suspicionTime, TimeProvider time
         return keys.Start + Turn();
     }
 
-    /// <summary>
-    /// The first that is trusted, the same one as long as it is: what one node was told, another one may not have heard of yet.
-    /// So it always has a key of the first set.
-    /// </summary>
-    public int First() => Enumerable.Range(0, count).FirstOrDefault(lane => IsTrusted(Current, lane));
+    /// <summary>The first that is trusted, the same one as long as it is: what one node was told, another one may not have heard of yet.</summary>
+    public int First()
+    {
+        var keys = Current;
+        return keys.StartOfFirst + Enumerable.Range(0, count).FirstOrDefault(lane => IsTrusted(keys, lane));
+    }
 
     /// <summary>The trusted one that was answered last: while one gateway is silent, what others send to the rest of them goes on being answered.</summary>
     public int LastAnswered()
@@ -77,12 +77,29 @@ internal sealed class Lanes(int count, TimeSpan suspicionTime, TimeProvider time
         return wasTrusted;
     }
 
-    /// <summary>Gives all lanes other keys, unless that was done since <paramref name="start"/> was the <see cref="Start"/>.</summary>
-    public void Renew(int start)
+    /// <summary>Gives all lanes other keys, so that they reach new gateways. <see cref="First"/> keeps its node.</summary>
+    public void Spread()
     {
         var keys = Current;
-        if (keys.Start == start) Interlocked.CompareExchange(ref _current, new KeySet((start + count) % KeyLimit, count), keys);
+        Interlocked.CompareExchange(ref _current, new KeySet(After(keys), keys.StartOfFirst, count), keys);
     }
+
+    /// <summary>A request is sent. A silence begins with it, unless one has begun already.</summary>
+    public void BeginSilence() => Interlocked.CompareExchange(ref Current.SilentSince, time.GetTimestamp(), NoSilence);
+
+    /// <summary>A request was answered.</summary>
+    public void EndSilence() => Volatile.Write(ref Current.SilentSince, NoSilence);
+
+    /// <summary>Takes other keys if no request was answered for so long: all lanes may lead to one frozen gateway.</summary>
+    public void LeaveSilence(TimeSpan longest)
+    {
+        var keys = Current;
+        var since = Volatile.Read(ref keys.SilentSince);
+        if (since != NoSilence && time.GetElapsedTime(since) > longest)
+            Interlocked.CompareExchange(ref _current, new KeySet(After(keys), After(keys), count), keys);
+    }
+
+    private int After(KeySet keys) => (keys.Start + count) % KeyLimit;
 
     private bool IsTrusted(KeySet keys, int lane)
     {
@@ -93,9 +110,13 @@ internal sealed class Lanes(int count, TimeSpan suspicionTime, TimeProvider time
     private int Turn() => (int)(Interlocked.Increment(ref _turn) % (uint)count);
 
     /// <summary>One key for each lane, and what is known of its gateway.</summary>
-    private sealed class KeySet(int start, int count)
+    private sealed class KeySet(int start, int startOfFirst, int count)
     {
+        public long SilentSince = NoSilence;
+
         public int Start => start;
+
+        public int StartOfFirst => startOfFirst;
 
         public long[] TrustedFrom { get; } = new long[count];
 

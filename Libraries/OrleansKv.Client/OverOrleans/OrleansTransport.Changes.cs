@@ -17,8 +17,9 @@ internal sealed partial class OrleansTransport
         {
             // The coordinator only shows that the client is connected.
             var page = await CallAsync<ICoordinatorGrain, ChangePage>(
-                address, (factory, _) => factory.GetGrain<IChangesGrain>(key % Keys).ReadAsync(bucket, request, cancellationToken),
-            cancellationToken);
+                address,
+                (factory, _) => factory.GetGrain<IChangesGrain>(key % GatewayKeys.Count).ReadAsync(bucket, request, cancellationToken),
+                cancellationToken);
             return page.Error is { } error
                 ? throw CoordinatorErrors.Of(error, 0)
                 : KvChangePage.Of([.. page.Changes.Select(ChangeOf)], options.Since, page.Next!, page.More);

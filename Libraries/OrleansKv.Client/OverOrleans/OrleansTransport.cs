@@ -23,14 +23,7 @@ internal sealed partial class OrleansTransport(
 {
     private const string AnyNode = "";
 
-    /// <summary>An Orleans client sends all calls of one key through the same gateway: several, taken in turn, spread them, and have a repeated call go another way.</summary>
-    private const uint Keys = 32;
-
-    /// <summary>Each key keeps an activation alive on a node, so the first set of keys is used again after so many.</summary>
-    private const uint KeySets = 16;
-
-    private uint _turn;
-    private uint _keySet;
+    private readonly GatewayKeys _keys = new();
 
     public bool KnowsNodes => nodes is not null;
 
@@ -149,9 +142,22 @@ internal sealed partial class OrleansTransport(
 
     public ValueTask DisposeAsync() => owned?.DisposeAsync() ?? default;
 
-    private Task<TResult> CallAsync<TGrain, TResult>(
-        string address, Func<TGrain, ValueTask<TResult>> call, CancellationToken cancellationToken) where TGrain : IGrainWithIntegerKey =>
-        CallAsync<TGrain, TResult>(address, (_, grain) => call(grain), cancellationToken);
+    private async Task<TResult> CallAsync<TGrain, TResult>(
+        string address, Func<TGrain, ValueTask<TResult>> call, CancellationToken cancellationToken) where TGrain : IGrainWithIntegerKey
+    {
+        _keys.BeginSilence();
+        try
+        {
+            var result = await CallAsync<TGrain, TResult>(address, (_, grain) => call(grain), cancellationToken);
+            _keys.EndSilence();
+            return result;
+        }
+        catch (Exception exception) when (exception is OperationCanceledException or { InnerException: TimeoutException })
+        {
+            _keys.LeaveLongSilence();
+            throw;
+        }
+    }
 
     private async Task<TResult> CallAsync<TGrain, TResult>(
         string address, Func<IGrainFactory, TGrain, ValueTask<TResult>> call, CancellationToken cancellationToken)
@@ -161,8 +167,7 @@ internal sealed partial class OrleansTransport(
         var node = address == AnyNode ? null : nodes!.Find(address);
         if (node is null && grains is null)
             node = await owned!.AnyAsync(cancellationToken) ?? throw KvErrors.NotSent("no gateway could be connected to.", null);
-        var keySet = Volatile.Read(ref _keySet);
-        var grain = GrainAt<TGrain>(node, keySet);
+        var grain = GrainAt<TGrain>(node);
         TraceParent.Send();
         if (accessKey is not null)
             RequestContext.Set(PresentedKey.ContextName, accessKey);
@@ -172,7 +177,6 @@ internal sealed partial class OrleansTransport(
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            if (node is null) RenewKeys(keySet);
             throw;
         }
         catch (AccessRefusedException exception)
@@ -181,7 +185,6 @@ internal sealed partial class OrleansTransport(
         }
         catch (Exception exception) when (exception is OrleansException or TimeoutException or OperationCanceledException)
         {
-            if (node is null && exception is TimeoutException) RenewKeys(keySet);
             throw KvErrors.Broken(exception.Message, exception);
         }
         catch (Exception exception)
@@ -190,18 +193,11 @@ internal sealed partial class OrleansTransport(
         }
     }
 
-    /// <summary>
-    /// Follows a call without an answer. A key stays with the gateway of its first call, so all keys may lead to one frozen node.
-    /// </summary>
-    private void RenewKeys(uint keySet) => Interlocked.CompareExchange(ref _keySet, (keySet + 1) % KeySets, keySet);
-
-    private TGrain GrainAt<TGrain>(IGrainFactory? node, uint keySet) where TGrain : IGrainWithIntegerKey
+    private TGrain GrainAt<TGrain>(IGrainFactory? node) where TGrain : IGrainWithIntegerKey
     {
         try
         {
-            return node is not null
-                ? node.GetGrain<TGrain>(0)
-                : grains!.GetGrain<TGrain>((keySet * Keys) + (Interlocked.Increment(ref _turn) % Keys));
+            return node is not null ? node.GetGrain<TGrain>(0) : grains!.GetGrain<TGrain>(_keys.Next());
         }
         catch (Exception exception) when (exception is ArgumentException or InvalidOperationException)
         {

@@ -319,6 +319,34 @@ public sealed class GatewayCoordinatorsTests
     }
 
     [Fact]
+    public async Task Requests_with_a_short_timeout_also_leave_a_silent_gateway()
+    {
+        await SilenceUsedKeysAsync();
+        for (var i = 0; i < 2; i++)
+        {
+            var call = SendAsync("get", TimeSpan.FromSeconds(1));
+            _time.Advance(TimeSpan.FromSeconds(2));
+            await Assert.ThrowsAsync<TimeoutException>(() => call).WaitAsync(Patience);
+        }
+        Assert.Null(await SendAsync("get").WaitAsync(Patience));
+    }
+
+    [Theory]
+    [InlineData("get", true)]
+    [InlineData("question", false)]
+    public async Task The_keys_stay_while_other_requests_are_answered(string other, bool stay)
+    {
+        _isSilent = _ => _asked.Count == 1;
+        var call = SendAsync("conditional-put");
+        _time.Advance(_options.CallTimeout);
+        await SendAsync(other);
+        _time.Advance(TimeSpan.FromSeconds(1));
+        await Assert.ThrowsAsync<TimeoutException>(() => call).WaitAsync(Patience);
+        await SendAsync("get");
+        Assert.Equal(stay, _asked.Last() < Lanes.ForManyGateways);
+    }
+
+    [Fact]
     public async Task Requests_are_spread_evenly()
     {
         for (var i = 0; i < 2 * Lanes.ForManyGateways; i++) await SendAsync("get");

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Net;
 using System.Text.RegularExpressions;
 
@@ -9,6 +10,9 @@ public sealed partial class ReturningNodesTests : IAsyncLifetime
 {
     private const int Keys = 64;
 
+    /// <summary>Longer than the front door takes to change its keys after its own start, so that those lead to node-1 too.</summary>
+    private static readonly TimeSpan AloneTime = TimeSpan.FromSeconds(15);
+
     private readonly ProcessCluster _cluster = new() { Size = 3, Clustering = ["--postgres-port", $"{TestPorts.Free()}"] };
     private readonly HttpClient _http = new();
 
@@ -18,7 +22,9 @@ public sealed partial class ReturningNodesTests : IAsyncLifetime
         await _cluster.AwaitWholeAsync();
         await _cluster.DoAsync("stop", "node-2");
         await _cluster.DoAsync("stop", "node-3");
-        await ProcessCluster.EventuallyAsync("node-1 takes all writes", async () => (await PutAllAsync()).All(IsWritten));
+        var alone = Stopwatch.StartNew();
+        await ProcessCluster.EventuallyAsync(
+            "node-1 takes all writes", async () => (await PutAllAsync()).All(IsWritten) && alone.Elapsed > AloneTime);
         await _cluster.DoAsync("restart", "node-2");
         await _cluster.DoAsync("restart", "node-3");
         await _cluster.AwaitWholeAsync();
