@@ -72,6 +72,9 @@ internal static class FeatureLevel
     /// <summary>The catalog, mint locks and packed transfers.</summary>
     public const int Catalog = 2;
 
+    /// <summary>Peer authentication, configured keys that follow the members' settings, and the right to monitor.</summary>
+    public const int PeerProof = 3;
+
     /// <summary>The highest level of this release.</summary>
     public const int Latest = Catalog;
 }
