@@ -7,18 +7,6 @@ public sealed class WireContractsTests
 {
     private const string Renew = "KV_WRITE_BASELINE";
 
-    /// <summary>The last release has these only for nodes at feature level 1.</summary>
-    private static readonly string[] Retired =
-    [
-        "class kv.FetchReply: '3 IsIdle: Boolean' is gone",
-        "class kv.MergeCall is gone",
-        "class kv.NodeIntroduction: '12 KnowsExpiry: Boolean' is gone",
-        "class kv.NodeIntroduction: '13 AllKnowExpiry: Boolean' is gone",
-        "class kv.NodeIntroduction: '14 KnowsChanges: Boolean' is gone",
-        "class kv.SweepReport: '2 OldNodes: ImmutableArray<String>' is gone",
-        "interface kv.IBulkReplicaGrain is gone",
-    ];
-
     /// <summary>The releases, each by its commit, whose nodes work together with those of this one.</summary>
     public static TheoryData<string> Releases =>
         [.. Directory.GetFiles(Here(), "WireContracts.*.txt").Select(static path => Path.GetFileName(path).Split('.')[1])];
@@ -28,7 +16,7 @@ public sealed class WireContractsTests
     public async Task Nodes_of_this_release_can_talk_to_those_of_an_earlier_one(string release)
     {
         var text = WireContracts.TextOf(typeof(ICoordinatorGrain).Assembly);
-        var broken = WireChanges.Broken(await ReadAsync($"WireContracts.{release}.txt"), text).Except(Retired).ToList();
+        var broken = WireChanges.Broken(await ReadAsync($"WireContracts.{release}.txt"), text);
 
         Assert.True(broken.Count == 0, $"""
             Nodes of release {release} cannot talk to those of this one:
