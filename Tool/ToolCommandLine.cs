@@ -31,7 +31,7 @@ internal static class ToolCommandLine
         root.Subcommands.Single(static command => command.Name == "plan").Hidden = true;
         // The node program's own check is a container's probe, which must ask the process beside it whatever the variables say.
         root.Subcommands.Remove(root.Subcommands.Single(static command => command.Name == HealthCommand.Name));
-        root.Subcommands.Add(HealthCommand.Create(error, ClusterUrl.OfVariable, AuthorityOption.OfVariable));
+        root.Subcommands.Add(HealthCommand.Create(error, ClusterUrl.OfVariable, AuthorityOption.OfVariable, ProxyOption.Create()));
         root.Subcommands.Add(NodeCommand.Create(output));
         root.Subcommands.Add(ClusterCommand.Create(output, error));
         root.Subcommands.Add(DrillCommand.Create(output, error));

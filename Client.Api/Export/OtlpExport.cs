@@ -1,5 +1,6 @@
 using System.Diagnostics.Tracing;
 using System.Globalization;
+using System.Net;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using OpenTelemetry;
@@ -76,6 +77,8 @@ internal static class OtlpExport
         [MethodImpl(MethodImplOptions.NoInlining)]
         public Running(Signals signals, IReadOnlyList<string> meters, string? instance)
         {
+            // The exporter's headers may hold a secret, and its client cannot be replaced. Without an address, this proxy is none.
+            HttpClient.DefaultProxy = new WebProxy();
             _sdk = OpenTelemetrySdk.Create(builder =>
             {
                 // What the variables say counts more than these names.

@@ -18,7 +18,9 @@ internal static class HealthCommand
     /// <param name="error">Takes the reason of a failure.</param>
     /// <param name="usualCluster">Names the cluster if <c>--url</c> is left out.</param>
     /// <param name="usualAuthority">Names the authority's file for https if <c>--ca</c> is left out.</param>
-    public static Command Create(TextWriter error, Func<Uri?>? usualCluster = null, Func<string?>? usualAuthority = null)
+    /// <param name="proxy">The option that names a proxy; null where the check is always asked directly.</param>
+    public static Command Create(
+        TextWriter error, Func<Uri?>? usualCluster = null, Func<string?>? usualAuthority = null, Option<HttpRoute?>? proxy = null)
     {
         var url = new Option<Uri>("--url")
         {
@@ -42,13 +44,14 @@ internal static class HealthCommand
         };
         var command =
             new Command(Name, "Asks a health check of a running process. Ends with 0 when it passes, with 1 when not.") { url, authority };
+        if (proxy is not null) command.Options.Add(proxy);
         command.SetAction((parsed, cancellationToken) =>
         {
             var check = parsed.GetResult(url) is not { Implicit: false } && usualCluster?.Invoke() is { } cluster
                 ? new Uri($"{cluster.AbsoluteUri.TrimEnd('/')}/health/live")
                 : parsed.GetValue(url)!;
             var trusted = parsed.GetValue(authority) ?? (check.Scheme == Uri.UriSchemeHttps ? usualAuthority?.Invoke() : null);
-            return HealthProbe.RunAsync(check, Timeout, error, cancellationToken, trusted);
+            return HealthProbe.RunAsync(check, Timeout, error, cancellationToken, trusted, proxy is null ? null : parsed.GetValue(proxy));
         });
         return command;
     }
@@ -78,19 +81,19 @@ internal static class HealthProbe
     /// <param name="error">Takes the reason of a failure, in one line.</param>
     /// <param name="cancellationToken">Ends the wait with an <see cref="OperationCanceledException"/>.</param>
     /// <param name="authority">The file with the authority of the process's certificate; null: one that this machine trusts.</param>
+    /// <param name="route">The way to the process; null: direct.</param>
     public static async Task<int> RunAsync(
-        Uri url, TimeSpan timeout, TextWriter error, CancellationToken cancellationToken, string? authority = null)
+        Uri url, TimeSpan timeout, TextWriter error, CancellationToken cancellationToken, string? authority = null, HttpRoute? route = null)
     {
-        // A proxy of the environment is not meant for the process next door.
-        var handler = new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false };
-        handler.SslOptions = AuthorityFile.ForHttps(authority, "--ca");
-        using var client = new HttpClient(handler) { Timeout = timeout };
+        route ??= HttpRoute.Direct;
+        var handler = new SocketsHttpHandler { AllowAutoRedirect = false, SslOptions = AuthorityFile.ForHttps(authority, "--ca") };
+        using var client = new HttpClient(route.Apply(handler)) { Timeout = timeout };
         try
         {
             using var response = await client.GetAsync(url, cancellationToken);
             if (response.StatusCode == System.Net.HttpStatusCode.OK)
                 return 0;
-            await error.WriteLineAsync($"{url} answered {(int)response.StatusCode}.");
+            await error.WriteLineAsync($"{url}{route.Through} answered {(int)response.StatusCode}.");
         }
         catch (HttpRequestException exception)
         {
@@ -99,7 +102,7 @@ internal static class HealthProbe
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            await error.WriteLineAsync($"{url} did not answer within {timeout.TotalSeconds} s.");
+            await error.WriteLineAsync($"{url} did not answer{route.Through} within {timeout.TotalSeconds} s.");
         }
         return 1;
     }

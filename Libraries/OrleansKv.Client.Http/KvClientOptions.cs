@@ -96,8 +96,14 @@ public sealed record KvClientOptions : KvClientOptionsBase
     public new string? AuthorityFile { get; set; }
 
     /// <summary>
-    /// Makes the HTTP handler, for a proxy, certificates or credentials. It must not follow redirects: 300 is an answer. The client
-    /// disposes of it. Default a plain handler.
+    /// The URL of a proxy for all HTTP requests, such as <c>http://USER:PASSWORD@proxy:3128</c>. The proxy of the environment or the system
+    /// is never used. Default none.
+    /// </summary>
+    public string? Proxy { get; set; }
+
+    /// <summary>
+    /// Makes a new HTTP handler, for certificates or credentials. It must not follow redirects: 300 is an answer. The client disposes of
+    /// it. Default a plain handler.
     /// </summary>
     public new Func<HttpMessageHandler>? CreateHttpHandler { get; set; }
 
@@ -128,6 +134,9 @@ public sealed record KvClientOptions : KvClientOptionsBase
 
     /// <summary>The warning for durations in the connection string that are probably not what was meant.</summary>
     internal string? Doubts { get; set; }
+
+    /// <exception cref="ArgumentException"><see cref="Proxy"/> is malformed.</exception>
+    internal HttpRoute ReadRoute() => HttpRoute.Of(Proxy, "KvClientOptions.Proxy");
 
     internal bool HasAddress => Endpoints.Count + NodeUrls.Count > 0 || Orleans is not null;
 

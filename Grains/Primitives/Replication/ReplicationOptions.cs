@@ -1,4 +1,5 @@
 using OrleansKv.Configuration;
+using OrleansKv.Security;
 
 namespace OrleansKv.Replication;
 
@@ -20,8 +21,14 @@ public sealed record ReplicationOptions
     /// <summary>How often an idle link checks that its target is up, and has lost nothing. 1 s to 1 day; default 30 s.</summary>
     public TimeSpan IdleCheck { get; init; } = TimeSpan.FromSeconds(30);
 
+    /// <summary>
+    /// The URL of a proxy for all links, such as <c>http://USER:PASSWORD@proxy:3128</c>. The proxy of the environment is never used. Default
+    /// none.
+    /// </summary>
+    public string? Proxy { get; init; }
+
     /// <summary>Checks every value.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">A value is out of bounds; the message names it.</exception>
+    /// <exception cref="ArgumentException">A value cannot be used; the message names it.</exception>
     public void Validate()
     {
         OptionRange.Check(MaxLag, TimeSpan.FromSeconds(1), TimeSpan.FromDays(365));
@@ -29,5 +36,11 @@ public sealed record ReplicationOptions
         OptionRange.Check(MaxBatchRecords, 1, 10_000);
         OptionRange.Check(MaxBatchBytes, 1 << 10, 16 << 20);
         OptionRange.Check(SendTimeout, TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(5));
+        ReadRoute();
     }
+
+    /// <summary>The name alone, because the proxy's URL may hold a password.</summary>
+    public override string ToString() => nameof(ReplicationOptions);
+
+    internal HttpRoute ReadRoute() => HttpRoute.Of(Proxy, "Replication.Proxy");
 }

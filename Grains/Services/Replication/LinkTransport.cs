@@ -23,6 +23,8 @@ internal sealed class HttpLinkTransport(ReplicationOptions options) : ILinkTrans
     private const int MaxAnswerBytes = 4 << 20;
     private const int MaxDetailLength = 400;
 
+    private readonly HttpRoute _route = options.ReadRoute();
+
     /// <summary>By the authority that they trust.</summary>
     private readonly Dictionary<string, HttpClient> _clients = [];
 
@@ -32,12 +34,13 @@ internal sealed class HttpLinkTransport(ReplicationOptions options) : ILinkTrans
         using var request = new HttpRequestMessage(HttpMethod.Post, $"{url.TrimEnd('/')}/v1/replication/batches?bucket={bucket}");
         request.Content = new ByteArrayContent(batch) { Headers = { ContentType = new("application/octet-stream") } };
         if (target.Key is { } key) request.Headers.Authorization = new("Bearer", key.Text);
+        var place = url + _route.Through;
         try
         {
             using var response = await ClientFor(target.Authority).SendAsync(request, cancellationToken);
             var body = await response.Content.ReadAsByteArrayAsync(cancellationToken);
             if (!response.IsSuccessStatusCode)
-                throw new LinkFailedException($"{url} answers {(int)response.StatusCode}. {Explain(response, body)}".TrimEnd());
+                throw new LinkFailedException($"{place} answers {(int)response.StatusCode}. {Explain(response, body)}".TrimEnd());
             var receipt = JsonSerializer.Deserialize(body, LinkJson.Default.BatchReceipt);
             return LinkRules.IsName(receipt?.Instance) && LinkRules.IsName(receipt!.Generation ?? "0") && receipt.Rejected >= 0
                 && (receipt.Report is not { } report
@@ -47,15 +50,15 @@ internal sealed class HttpLinkTransport(ReplicationOptions options) : ILinkTrans
         }
         catch (JsonException)
         {
-            throw new LinkFailedException($"{url} does not answer like an OrleansKv cluster.");
+            throw new LinkFailedException($"{place} does not answer like an OrleansKv cluster.");
         }
         catch (HttpRequestException exception)
         {
-            throw new LinkFailedException($"{url} cannot be reached: {Plain(exception.GetBaseException().Reason())}");
+            throw new LinkFailedException($"{place} cannot be reached: {Plain(exception.GetBaseException().Reason())}");
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw new LinkFailedException($"{url} did not answer in time.");
+            throw new LinkFailedException($"{place} did not answer in time.");
         }
     }
 
@@ -93,7 +96,6 @@ internal sealed class HttpLinkTransport(ReplicationOptions options) : ILinkTrans
             {
                 AllowAutoRedirect = false,
                 UseCookies = false,
-                UseProxy = false,
                 ConnectTimeout = options.SendTimeout / 3,
                 // So that a change in DNS is noticed.
                 PooledConnectionLifetime = TimeSpan.FromMinutes(5),
@@ -102,7 +104,7 @@ internal sealed class HttpLinkTransport(ReplicationOptions options) : ILinkTrans
                     : AuthorityFile.ForHttps(PemCertificates.Read(authority)),
             };
             return _clients[authority ?? ""] =
-                new(handler) { Timeout = options.SendTimeout, MaxResponseContentBufferSize = MaxAnswerBytes };
+                new(_route.Apply(handler)) { Timeout = options.SendTimeout, MaxResponseContentBufferSize = MaxAnswerBytes };
         }
     }
 }

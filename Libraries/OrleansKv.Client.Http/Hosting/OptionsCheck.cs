@@ -48,6 +48,7 @@ internal static class OptionsCheck
         Check(options.AuthorityFile is null || options.CreateHttpHandler is null,
             nameof(options.AuthorityFile), $"'{options.AuthorityFile}' beside CreateHttpHandler",
             "left out there: that handler decides whom it trusts");
+        options.ReadRoute();
         if (options.Orleans is { } orleans) Check(orleans);
         if (options.AccessKey is { } key)
             Check(key.Length is >= 32 and <= 256 && !key.AsSpan().ContainsAnyExceptInRange('!', '~'), nameof(options.AccessKey), "not a key", "32 to 256 printable ASCII characters without spaces");

@@ -16,6 +16,7 @@ internal static class OptionsText
         ["NodeUrlTemplate"] = static (options, text) => options.NodeUrlTemplate = text,
         ["AccessKey"] = static (options, text) => options.AccessKey = text,
         ["AuthorityFile"] = static (options, text) => options.AuthorityFile = text,
+        ["Proxy"] = static (options, text) => options.Proxy = text,
         ["Timeout"] = static (options, text) => options.Timeout = TimeSpan.Parse(text, Invariant),
         ["AttemptTimeout"] = static (options, text) => options.AttemptTimeout = TimeSpan.Parse(text, Invariant),
         ["ConnectTimeout"] = static (options, text) => options.ConnectTimeout = TimeSpan.Parse(text, Invariant),

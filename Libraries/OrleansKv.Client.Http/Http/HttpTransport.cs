@@ -32,7 +32,7 @@ internal sealed partial class HttpTransport : IKvTransport
     {
         ServiceNames.Check(options);
         if (options.Resolver is { } resolver) _services = new ServiceNames([.. options.Endpoints], resolver);
-        var handler = options.CreateHttpHandler?.Invoke() ?? DefaultHandler(options);
+        var handler = HandlerOf(options);
         _http = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
         _keyless = new HttpClient(handler, disposeHandler: false) { Timeout = Timeout.InfiniteTimeSpan };
         if (options.AccessKey is { } key)
@@ -338,6 +338,20 @@ internal sealed partial class HttpTransport : IKvTransport
     }
 
     private static string AddressOf(Uri url) => url.GetLeftPart(UriPartial.Path).TrimEnd('/');
+
+    private static HttpMessageHandler HandlerOf(KvClientOptions options)
+    {
+        var handler = options.CreateHttpHandler?.Invoke() ?? DefaultHandler(options);
+        try
+        {
+            return options.ReadRoute().Apply(handler);
+        }
+        catch (InvalidOperationException exception)
+        {
+            throw new ArgumentException(
+                "KvClientOptions.CreateHttpHandler must return a new handler, or one that sets Proxy or has UseProxy off.", exception);
+        }
+    }
 
     private static SocketsHttpHandler DefaultHandler(KvClientOptions options) => new()
     {

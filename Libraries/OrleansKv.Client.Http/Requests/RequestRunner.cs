@@ -23,6 +23,7 @@ internal sealed partial class RequestRunner(
     private static readonly TimeSpan LookUpTime = TimeSpan.FromSeconds(2);
 
     private readonly RetryBudget _budget = new(time);
+    private readonly string _through = options.Orleans is null ? options.ReadRoute().Through : "";
     private uint _turn;
 
     public BucketKinds Buckets { get; } = new();
@@ -207,7 +208,7 @@ internal sealed partial class RequestRunner(
         string address, Func<string, CancellationToken, Task<TResult>> attempt, TimeSpan patience, TimeSpan left, CancellationToken cancellationToken)
     {
         if (left <= TimeSpan.Zero)
-            throw KvErrors.Unanswered(TimeSpan.Zero, isWholeCall: true, isUnreachable: false, null);
+            throw KvErrors.Unanswered(TimeSpan.Zero, isWholeCall: true, isUnreachable: false, null, _through);
         var wait = patience < left ? patience : left;
         using var timer = new CancellationTokenSource(wait, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, cancellationToken);
@@ -218,7 +219,7 @@ internal sealed partial class RequestRunner(
         catch (OperationCanceledException exception) when (!cancellationToken.IsCancellationRequested)
         {
             // What little was left of a call's time is no measure of a node.
-            throw KvErrors.Unanswered(wait, isWholeCall: wait == left, isUnreachable: wait * 2 >= patience, exception);
+            throw KvErrors.Unanswered(wait, isWholeCall: wait == left, isUnreachable: wait * 2 >= patience, exception, _through);
         }
         catch (OperationCanceledException exception)
         {

@@ -85,8 +85,10 @@ internal static class KvErrors
     /// <param name="isWholeCall">True when there is no time left for another try.</param>
     /// <param name="isUnreachable">True when it had time enough, so that it is not worth asking.</param>
     /// <param name="inner">What ended the wait, or null.</param>
-    public static KvException Unanswered(TimeSpan waited, bool isWholeCall, bool isUnreachable, Exception? inner) =>
-        new(504, KvCodes.DeadlineExceeded, $"There was no answer within {waited.TotalMilliseconds:0} ms; a write may have been made nevertheless.", inner)
+    /// <param name="through">Names the proxy, if there is one.</param>
+    public static KvException Unanswered(TimeSpan waited, bool isWholeCall, bool isUnreachable, Exception? inner, string through) =>
+        new(504, KvCodes.DeadlineExceeded,
+            $"There was no answer{through} within {waited.TotalMilliseconds:0} ms; a write may have been made nevertheless.", inner)
         {
             MayPass = !isWholeCall,
             IsUnreachable = isUnreachable,

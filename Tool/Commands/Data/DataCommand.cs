@@ -45,7 +45,7 @@ internal static class DataCommand
         command.SetAction(async (parsed, cancellationToken) =>
         {
             await using var cluster = new Cluster(door.Read(parsed));
-            return await RunAsync(() => run(parsed, cluster, cancellationToken), cluster.Url, console, cancellationToken);
+            return await RunAsync(() => run(parsed, cluster, cancellationToken), cluster.Door, console, cancellationToken);
         });
         return command;
     }
@@ -58,7 +58,7 @@ internal static class DataCommand
     /// <summary>The option for programs that read the answer.</summary>
     public static Option<bool> Json() => new("--json") { Description = "Answers in JSON." };
 
-    private static async Task<int> RunAsync(Func<Task<int>> run, Uri url, DataConsole console, CancellationToken cancellationToken)
+    private static async Task<int> RunAsync(Func<Task<int>> run, Door door, DataConsole console, CancellationToken cancellationToken)
     {
         try
         {
@@ -78,10 +78,10 @@ internal static class DataCommand
         (string, int)? FailureOf(Exception exception) => exception switch
         {
             CommandException failed => (failed.Message, failed.ExitCode),
-            KvException refused => (Failures.TextOf(refused, url), Failures.ExitCodeOf(refused.Status)),
-            HttpRequestException => (Failures.Unreachable(url, Failures.ReasonOf(exception)), ExitCode.Unavailable),
+            KvException refused => (Failures.TextOf(refused, door), Failures.ExitCodeOf(refused.Status)),
+            HttpRequestException => (Failures.Unreachable(door, Failures.ReasonOf(exception)), ExitCode.Unavailable),
             OperationCanceledException when !cancellationToken.IsCancellationRequested =>
-                (Failures.Unreachable(url, "the request was accepted, but not answered in time."), ExitCode.Unavailable),
+                (Failures.Unreachable(door, "the request was accepted, but not answered in time."), ExitCode.Unavailable),
             IOException or UnauthorizedAccessException or JsonException => (exception.Message, ExitCode.Failed),
             _ => null,
         };
@@ -99,10 +99,10 @@ internal static class Failures
         _ => ExitCode.Failed,
     };
 
-    public static string TextOf(KvException exception, Uri url) => exception.Code switch
+    public static string TextOf(KvException exception, Door door) => exception.Code switch
     {
         KvCodes.ClusterUnavailable when exception.IsCertainlyUndone =>
-            Unreachable(url, ReasonOf(exception.InnerException ?? exception)),
+            Unreachable(door, ReasonOf(exception.InnerException ?? exception)),
         KvCodes.Unauthorized => $"{exception.Message} Commands take it from the variable {ToolKey.Variable}, or from --key-file.",
         KvCodes.QuorumNotMet => $"{exception.Message} '{TypedCommand.Name} status' shows which nodes are down.",
         KvCodes.ValueTooLarge => $"{exception.Message} See \"Larger values\" in docs/reference/errors.md.",
@@ -124,7 +124,7 @@ internal static class Failures
     }
 
     /// <summary>A message for a cluster that does not answer.</summary>
-    public static string Unreachable(Uri url, string reason) =>
-        $"No cluster answers at {url}: {reason}\n"
+    public static string Unreachable(Door door, string reason) =>
+        $"No cluster answers at {door.Url}{door.Route.Through}: {reason}\n"
         + $"Start one with '{TypedCommand.Name} up', or name another one with --url or the variable {ClusterUrl.Variable}.";
 }

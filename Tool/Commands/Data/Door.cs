@@ -16,8 +16,10 @@ internal sealed record Door(Uri Url, string? Authority = null, string? Key = nul
 
     private bool IsLocal => Url is { Scheme: "http", Host: "127.0.0.1", AbsolutePath: "/" };
 
+    public HttpRoute Route { get; init; } = HttpRoute.Direct;
+
     /// <summary>How people are told which it is.</summary>
-    public string Place => IsLocal ? $"port {Url.Port}" : Url.ToString();
+    public string Place => (IsLocal ? $"port {Url.Port}" : Url.ToString()) + Route.Through;
 
     /// <summary>What a command line says to name it, with a space in front; nothing where it need not.</summary>
     public string Arguments =>
@@ -60,7 +62,7 @@ internal sealed record Door(Uri Url, string? Authority = null, string? Key = nul
 
     /// <summary>Makes a handler that trusts the authority, and waits out a rate limit.</summary>
     public HttpMessageHandler CreateHandler() =>
-        new RateLimitHandler(new SocketsHttpHandler { SslOptions = AuthorityFile.ForHttps(Authority, "--ca") });
+        new RateLimitHandler(Route.Apply(new SocketsHttpHandler { SslOptions = AuthorityFile.ForHttps(Authority, "--ca") }));
 
     /// <summary>Without the key.</summary>
     public override string ToString() => Place;
@@ -81,6 +83,7 @@ internal sealed class Cluster(Door door) : IAsyncDisposable
     {
         Endpoints = [door.Url],
         AuthorityFile = door.Authority,
+        Proxy = door.Route.Setting,
         AccessKey = door.Key,
         MaxValueBytes = MostValueMiB << 20,
         MaxRetries = 3,

@@ -1,11 +1,12 @@
+using OrleansKv.Security;
 using OrleansKv.Silo.Data.Access;
 using static OrleansKv.Client.Api.Health.HealthCommand;
 
 namespace OrleansKv.Silo.Data;
 
 /// <summary>
-/// The options with which each command names a front door, the authority that it trusts, and the access key. Some look for it on this
-/// machine first.
+/// The options with which each command names a front door, the authority that it trusts, the access key and a proxy. Some look for it on
+/// this machine first.
 /// </summary>
 internal sealed class DoorOptions
 {
@@ -13,6 +14,7 @@ internal sealed class DoorOptions
     private readonly Option<Uri?> _url;
     private readonly Option<string?> _authority = AuthorityOption.Create();
     private readonly Option<FileInfo?> _keyFile = ToolKey.FileOption();
+    private readonly Option<HttpRoute?> _proxy = ProxyOption.Create();
 
     private DoorOptions(Command command, Option<Uri?> url, Option<int>? port)
     {
@@ -21,6 +23,7 @@ internal sealed class DoorOptions
         command.Options.Add(url);
         command.Options.Add(_authority);
         command.Options.Add(_keyFile);
+        command.Options.Add(_proxy);
     }
 
     /// <summary>For a command that talks to any cluster: the one that <c>KV_URL</c> names, if none is given.</summary>
@@ -55,7 +58,10 @@ internal sealed class DoorOptions
         (HasOnlyPort(parsed) ? null : parsed.GetValue(_url) ?? (readsVariable ? ClusterUrl.OfVariable() : null))
             ?? Door.OnPort(_port is null ? Door.UsualPort : parsed.GetValue(_port)).Url,
         parsed.GetValue(_authority),
-        ToolKey.Read(parsed.GetValue(_keyFile)));
+        ToolKey.Read(parsed.GetValue(_keyFile)))
+    {
+        Route = parsed.GetValue(_proxy) ?? HttpRoute.Direct,
+    };
 
     private bool HasOnlyPort(ParseResult parsed) =>
         _port is not null && parsed.GetResult(_port) is { Implicit: false } && parsed.GetResult(_url) is not { Implicit: false };
@@ -117,4 +123,34 @@ internal static class AuthorityOption
             Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } file ? CheckAuthority(file, Variable, result.AddError) : null,
         CustomParser = static result => CheckAuthority(result.Tokens[0].Value, "--ca", result.AddError),
     };
+}
+
+/// <summary>The option that names a proxy. Without it, commands connect directly.</summary>
+internal static class ProxyOption
+{
+    /// <summary>The variable that names it where the option is left out.</summary>
+    public const string Variable = "KV_PROXY";
+
+    public static Option<HttpRoute?> Create() => new("--proxy")
+    {
+        Description = $"The proxy to connect through; when left out that of the variable {Variable}, or none. http_proxy is ignored.",
+        HelpName = "URL",
+        Recursive = true,
+        DefaultValueFactory = static result =>
+            Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } text ? Read(text, Variable, result.AddError) : null,
+        CustomParser = static result => Read(result.Tokens[0].Value, "--proxy", result.AddError),
+    };
+
+    private static HttpRoute? Read(string text, string name, Action<string> fail)
+    {
+        try
+        {
+            return HttpRoute.Of(text, name);
+        }
+        catch (ArgumentException exception)
+        {
+            fail(exception.Message);
+            return null;
+        }
+    }
 }

@@ -134,6 +134,6 @@ internal static class StartMessage
 
           key      everybody needs an access key. This one may do everything, and makes others with 'keys add':
                    export KV_KEY={(up.KeyFile is { } file ? $"$(cat {ShellText.Of(file)})" : up.Key)}
-                   curl -H @<(printf 'Authorization: Bearer %s' "$KV_KEY") ...
+                   curl --noproxy '*' -H @<(printf 'Authorization: Bearer %s' "$KV_KEY") ...
         """;
 }

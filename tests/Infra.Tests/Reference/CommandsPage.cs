@@ -10,7 +10,7 @@ internal static class CommandsPage
     private static readonly string[] Header = ["argument or option", "default", "meaning"];
 
     /// <summary>Described once. Their defaults come from the environment, so they are not evaluated.</summary>
-    private static readonly string[] Connection = ["--url", "--ca", "--key-file"];
+    private static readonly string[] Connection = ["--url", "--ca", "--key-file", "--proxy"];
 
     /// <summary>Descriptions name the program as it was called, which depends on who runs the tests.</summary>
     private static readonly string TypedName = (string)Product.TypeNamed("TypedCommand").GetProperty("Name")!.GetValue(null)!;
@@ -122,7 +122,7 @@ internal static class CommandsPage
     private static IEnumerable<Option> OptionsOf(Command command) => Visible(command.Options).Except(ConnectionOf(command));
 
     private static List<Option> ConnectionOf(Command command) =>
-        command.Options.Where(static option => Connection.Contains(option.Name)).ToList() is { Count: 3 } all ? all : [];
+        command.Options.Where(static option => Connection.Contains(option.Name)).ToList() is { Count: 4 } all ? all : [];
 
     private static IEnumerable<T> Visible<T>(IEnumerable<T> symbols) where T : Symbol => symbols.Where(static symbol => !symbol.Hidden);
 

@@ -60,6 +60,7 @@ internal static class SettingsPage
         ("KV_KEY", "none", "The access key itself, for commands without `--key-file`."),
         ("KV_TO_KEY", "none", "The access key of the other cluster, for `kv replicate add`."),
         ("KV_CA", "the machine's trust store", "The certificate authority's file, for commands without `--ca`."),
+        ("KV_PROXY", "none", "The proxy for commands without `--proxy`. `http_proxy` and the like are ignored."),
         ("KV_FENCING_TOKEN", "none", "Set by `kv lock` for the command that it runs."),
         ("KV_POSTGRES", "none", "The connection string for `kv up --store postgres`."),
         ("KV_SILO", "the tool's own", "The node program that `kv cluster up` starts."),

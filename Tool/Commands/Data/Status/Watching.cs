@@ -23,7 +23,7 @@ internal static class Watching
             catch (HttpRequestException exception) when (looks > 0)
             {
                 // Who watches a cluster wants to see it come back.
-                await console.SayAsync($"kv: {Failures.Unreachable(cluster.Url, Failures.ReasonOf(exception))}");
+                await console.SayAsync($"kv: {Failures.Unreachable(cluster.Door, Failures.ReasonOf(exception))}");
             }
         }
     }
