@@ -40,8 +40,8 @@ public static class KvApiEndpointRouteBuilderExtensions
         MapRawRoutes(group, routes.ServiceProvider);
 
         var cluster = routes.ServiceProvider.GetRequiredService<ClusterEndpoints>();
-        MapAdmin("/v1/cluster", Get, cluster.GetClusterAsync);
-        MapAdmin("/v1/cluster/nodes", Get, cluster.GetNodesAsync);
+        MapStatus("/v1/cluster", cluster.GetClusterAsync);
+        MapStatus("/v1/cluster/nodes", cluster.GetNodesAsync);
         Map(AccessNeed.Key, "/v1/cluster/ring", Get, WithoutQuery(cluster.GetRingAsync));
 
         var drains = routes.ServiceProvider.GetRequiredService<DrainEndpoints>();
@@ -53,13 +53,13 @@ public static class KvApiEndpointRouteBuilderExtensions
         Map(AccessNeed.AdministerCluster, "/v1/cluster/audit", Get, traffic.GetAuditAsync);
 
         var repair = routes.ServiceProvider.GetRequiredService<RepairEndpoints>();
-        MapAdmin("/v1/cluster/repair", Get, repair.GetAsync);
+        MapStatus("/v1/cluster/repair", repair.GetAsync);
         Map(AccessNeed.AdministerCluster, "/v1/cluster/repair", Post, repair.StartAsync);
         MapAdmin("/v1/cluster/anti-entropy/pause", Post, repair.PauseAsync);
         MapAdmin("/v1/cluster/anti-entropy/resume", Post, repair.ResumeAsync);
         Map(AccessNeed.AdministerCluster, "/v1/cluster/pace", Post, repair.SetPaceAsync);
         var scrub = routes.ServiceProvider.GetRequiredService<ScrubEndpoints>();
-        MapAdmin("/v1/cluster/scrub", Get, scrub.GetAsync);
+        MapStatus("/v1/cluster/scrub", scrub.GetAsync);
         Map(AccessNeed.AdministerCluster, "/v1/cluster/scrub", Post, scrub.StartAsync);
 
         var backup = routes.ServiceProvider.GetRequiredService<BackupEndpoints>();
@@ -73,9 +73,9 @@ public static class KvApiEndpointRouteBuilderExtensions
         Map(AccessNeed.AdministerCluster, "/v1/cluster/restore", Post, restore.PostAsync);
 
         var plans = routes.ServiceProvider.GetRequiredService<PlanEndpoints>();
-        MapAdmin("/v1/cluster/plans", Get, plans.ListAsync);
+        MapStatus("/v1/cluster/plans", plans.ListAsync);
         MapAdmin("/v1/cluster/plans", Post, plans.StageAsync);
-        MapAdmin("/v1/cluster/plans/{id}", Get, plans.GetAsync);
+        MapStatus("/v1/cluster/plans/{id}", plans.GetAsync);
         MapAdmin("/v1/cluster/plans/{id}", Delete, plans.CancelAsync);
         MapAdmin("/v1/cluster/plans/{id}/commit", Post, plans.CommitAsync);
 
@@ -84,7 +84,7 @@ public static class KvApiEndpointRouteBuilderExtensions
         Map(AccessNeed.AdministerCluster, "/v1/cluster/recovery", Post, recovery.RecoverAsync);
 
         var links = routes.ServiceProvider.GetRequiredService<ReplicationEndpoints>();
-        MapAdmin("/v1/replication/links", Get, links.Manage(LinkAction.List));
+        MapStatus("/v1/replication/links", links.Manage(LinkAction.List));
         MapAdmin("/v1/replication/links", Post, links.Manage(LinkAction.Add));
         MapAdmin("/v1/replication/links/{name}", Put, links.Manage(LinkAction.Update));
         MapAdmin("/v1/replication/links/{name}", Delete, links.Manage(LinkAction.Remove));
@@ -110,7 +110,7 @@ public static class KvApiEndpointRouteBuilderExtensions
         Map(AccessNeed.Nothing, "/health/complete", Get, health.CompleteAsync);
         Map(AccessNeed.Nothing, "/health/live", Get, health.LiveAsync);
 
-        Map(AccessNeed.AdministerCluster, "/metrics", Get, routes.ServiceProvider.GetRequiredService<MetricsCollector>().GetAsync);
+        Map(AccessNeed.Monitor, "/metrics", Get, routes.ServiceProvider.GetRequiredService<MetricsCollector>().GetAsync);
 
         var keys = routes.ServiceProvider.GetRequiredService<KeyEndpoints>();
         MapAdmin("/v1/keys", Get, keys.ListAsync);
@@ -130,6 +130,8 @@ public static class KvApiEndpointRouteBuilderExtensions
                 group.MapOpen(pattern, context => problems.RefuseMethodAsync(context, string.Join(", ", methods)));
         }
         return group;
+
+        void MapStatus(string pattern, RequestDelegate handler) => Map(AccessNeed.Monitor, pattern, Get, WithoutQuery(handler));
 
         void MapAdmin(string pattern, string[] methods, RequestDelegate handler) =>
             Map(AccessNeed.AdministerCluster, pattern, methods, WithoutQuery(handler));

@@ -43,7 +43,7 @@ internal static class AccessPaths
     [
         ("AccessGrant", Object(
             ("buckets", Nullable(Text("A bucket's name, or what names begin with and a *; null: the cluster."))),
-            ("rights", Array(Choice("A right.", RightNames.Names))))),
+            ("rights", Array(Choice("A right. The cluster has only administer, which amounts to all, and monitor.", RightNames.Names))))),
         ("NewAccessKey", New(document)),
         ("AccessKey", Key(document)),
         ("AccessKeyLimits", Limits()),

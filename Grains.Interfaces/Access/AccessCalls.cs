@@ -124,8 +124,14 @@ public enum AccessRights
     /// <summary>List keys, and see the bucket in the list of buckets.</summary>
     List = 8,
 
-    /// <summary>Of buckets: change their properties. Of the cluster: all that is about no single bucket, access keys too.</summary>
+    /// <summary>
+    /// Of buckets: change their properties. Of the cluster: all that is about no single bucket. That amounts to all rights, because it
+    /// includes backups, restores and access keys.
+    /// </summary>
     Administer = 16,
+
+    /// <summary>Of the cluster alone: read metrics and status.</summary>
+    Monitor = 32,
 }
 
 /// <summary>
@@ -169,6 +175,9 @@ public enum AccessNeed
 
     /// <summary>The rights to administer the bucket and to delete its keys.</summary>
     AdministerAndDelete,
+
+    /// <summary>The right to monitor the cluster, or to administer it.</summary>
+    Monitor,
 }
 
 /// <summary>

@@ -49,7 +49,8 @@ internal sealed class AccessGate(IAccessAnswers answers, ClientLimits limits, Ad
     private Admission Limit(ClientRequest request, AccessKey? key, bool isCounted)
     {
         // An administrator must be able to raise a limit that its own key has used up.
-        if (key?.Limits is not null && request.Needed.Need == AccessNeed.AdministerCluster && key.Allows(request.Needed.Need, null))
+        if (key?.Limits is not null && request.Needed.Need is AccessNeed.AdministerCluster or AccessNeed.Monitor
+            && key.Allows(AccessNeed.AdministerCluster, null))
             key = null;
         var budget = limits.BudgetOf(key?.Id, request.Address, key?.Limits);
         if (!isCounted || limits.WaitOf(budget) is not { } wait) return new(null, key, budget);

@@ -46,8 +46,8 @@ public sealed record AccessKey(
     public bool Allows(AccessNeed need, string? bucket)
     {
         if (need is AccessNeed.Nothing or AccessNeed.Key) return true;
-        if (need == AccessNeed.AdministerCluster)
-            return Grants.Any(static grant => grant.Buckets is null && grant.Rights.HasFlag(AccessRights.Administer));
+        if (need == AccessNeed.AdministerCluster) return HasOnCluster(AccessRights.Administer);
+        if (need == AccessNeed.Monitor) return HasOnCluster(AccessRights.Monitor) || HasOnCluster(AccessRights.Administer);
         var rights = bucket is null ? AccessRights.None : RightsOn(bucket);
         var wanted = need switch
         {
@@ -64,12 +64,16 @@ public sealed record AccessKey(
         };
         return rights != AccessRights.None && rights.HasFlag(wanted);
     }
+
+    /// <summary>Whether a grant names this very right on the cluster.</summary>
+    internal bool HasOnCluster(AccessRights right) => Grants.Any(grant => grant.Buckets is null && grant.Rights.HasFlag(right));
 }
 
 /// <summary>Some rights of a key.</summary>
 /// <param name="Buckets">A bucket's name, or what the names of several begin with and a <c>*</c>; null: the rights are on the
 /// cluster.</param>
-/// <param name="Rights">The rights; on the cluster there is <see cref="AccessRights.Administer"/> alone.</param>
+/// <param name="Rights">The rights; the cluster has only <see cref="AccessRights.Administer"/> and
+/// <see cref="AccessRights.Monitor"/>.</param>
 [GenerateSerializer, Immutable, Alias("kv.AccessGrant")]
 [System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public sealed record AccessGrant([property: Id(0)] string? Buckets, [property: Id(1)] AccessRights Rights)
@@ -79,8 +83,8 @@ public sealed record AccessGrant([property: Id(0)] string? Buckets, [property: I
 
     private const int MaxGrants = 32;
     private const int MaxLength = 64;
-    private const AccessRights All =
-        AccessRights.Read | AccessRights.Write | AccessRights.Delete | AccessRights.List | AccessRights.Administer;
+    private const AccessRights OnCluster = AccessRights.Administer | AccessRights.Monitor;
+    private const AccessRights All = AccessRights.Read | AccessRights.Write | AccessRights.Delete | AccessRights.List | OnCluster;
 
     private static readonly SearchValues<char> Characters =
         SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-");
@@ -97,9 +101,11 @@ public sealed record AccessGrant([property: Id(0)] string? Buckets, [property: I
         foreach (var grant in grants)
         {
             if (grant.Rights == AccessRights.None || (grant.Rights & ~All) != 0)
-                return "A grant must have rights: read, write, delete, list or administer.";
-            if (grant.Buckets is null && grant.Rights != AccessRights.Administer)
-                return "Without buckets the only right is administer: name buckets, or * for all of them.";
+                return "A grant must have rights: read, write, delete, list, administer or monitor.";
+            if (grant.Buckets is null && (grant.Rights & ~OnCluster) != 0)
+                return "Without buckets the only rights are administer and monitor: name buckets, or * for all of them.";
+            if (grant.Buckets is not null && grant.Rights.HasFlag(AccessRights.Monitor))
+                return "The right to monitor is on the whole cluster: leave out buckets.";
             if (grant.Buckets is { } names && !IsName(names))
                 return "buckets must be a bucket's name, or what names begin with and a *, such as orders-*.";
         }

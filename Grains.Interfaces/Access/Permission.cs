@@ -17,8 +17,8 @@ internal readonly record struct Permission(AccessNeed Need, StringValues Buckets
         _ => IsGrantedTo(key) ? null : Denial.NoRight,
     };
 
-    /// <summary>The same. A key in doubt opens no bucket, but an administrator must still be able to recover the cluster.</summary>
-    public Denial? Check(AccessAnswer answer) => answer.Doubt is { } doubt && !IsAdministration(answer.Key)
+    /// <summary>The same. A key in doubt opens no bucket, but the cluster must still be monitored and recovered.</summary>
+    public Denial? Check(AccessAnswer answer) => answer.Doubt is { } doubt && !IsOperation(answer.Key)
         ? new(DenialKind.NotReady, doubt)
         : Check(answer.State, answer.Key);
 
@@ -30,7 +30,7 @@ internal readonly record struct Permission(AccessNeed Need, StringValues Buckets
         return true;
     }
 
-    private bool IsAdministration(AccessKey? key) =>
-        Need is AccessNeed.Key or AccessNeed.AdministerCluster && Rights == AccessRights.None
-        && key?.Allows(AccessNeed.AdministerCluster, null) == true;
+    private bool IsOperation(AccessKey? key) =>
+        Need is AccessNeed.Key or AccessNeed.Monitor or AccessNeed.AdministerCluster && Rights == AccessRights.None
+        && key?.Allows(Need == AccessNeed.Key ? AccessNeed.Monitor : Need, null) == true;
 }

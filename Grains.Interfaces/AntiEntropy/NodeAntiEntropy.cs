@@ -159,7 +159,7 @@ public interface IRepairGrain : IGrainWithIntegerKey
     ValueTask<RepairStarted> StartAsync(int? range, string? node);
 
     /// <summary>How each node stands.</summary>
-    [Alias("GetStatus"), AllowClients(AccessNeed.AdministerCluster)]
+    [Alias("GetStatus"), AllowClients(AccessNeed.Monitor)]
     ValueTask<ImmutableArray<NodeRepairStatus>> GetStatusAsync();
 
     /// <summary>Pauses the exchanges of all nodes, or resumes them.</summary>

@@ -13,12 +13,12 @@ namespace OrleansKv.Membership;
 [System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
 public interface IClusterGrain : IGrainWithIntegerKey
 {
-    /// <summary>The cluster as the answering node sees it. The nodes are shown only to who may administer the cluster.</summary>
+    /// <summary>The cluster as the answering node sees it. The nodes are shown only to who may monitor the cluster.</summary>
     [Alias("GetCluster"), AllowClients(AccessNeed.Key)]
     ValueTask<ClusterView> GetClusterAsync();
 
     /// <summary>The cluster as the answering node sees it, with what each active node says. It asks all of them at once, and waits for none longer than for a replica.</summary>
-    [Alias("GetNodes"), AllowClients(AccessNeed.AdministerCluster)]
+    [Alias("GetNodes"), AllowClients(AccessNeed.Monitor)]
     ValueTask<ClusterView> GetNodesAsync();
 
     /// <summary>The ring as the answering node computes it.</summary>

@@ -8,6 +8,7 @@ namespace OrleansKv.Replication;
 [Alias("kv.IReplicationGrain")]
 internal interface IReplicationGrain : IGrainWithIntegerKey
 {
+    /// <summary><see cref="LinkAction.List"/> needs only the right to monitor.</summary>
     [Alias("Manage"), ResponseTimeout("00:01:30"), AllowClients(AccessNeed.AdministerCluster)]
     ValueTask<LinkReply> ManageAsync(LinkRequest request);
 

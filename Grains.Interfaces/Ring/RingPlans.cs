@@ -13,11 +13,11 @@ public interface IPlanGrain : IGrainWithIntegerKey
     ValueTask<RingPlanReply> StageAsync(ImmutableArray<RingChange> changes);
 
     /// <summary>The plans that are not over, and the last ones that are.</summary>
-    [Alias("List"), ResponseTimeout("00:01:00"), AllowClients(AccessNeed.AdministerCluster)]
+    [Alias("List"), ResponseTimeout("00:01:00"), AllowClients(AccessNeed.Monitor)]
     ValueTask<RingPlanReply> ListAsync();
 
     /// <summary>A plan.</summary>
-    [Alias("Get"), ResponseTimeout("00:01:00"), AllowClients(AccessNeed.AdministerCluster)]
+    [Alias("Get"), ResponseTimeout("00:01:00"), AllowClients(AccessNeed.Monitor)]
     ValueTask<RingPlanReply> GetAsync(string id);
 
     /// <summary>Begins to carry a plan out.</summary>

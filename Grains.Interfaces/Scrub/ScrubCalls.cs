@@ -10,7 +10,7 @@ internal interface IClusterScrubGrain : IGrainWithIntegerKey
     [Alias("Request"), AllowClients(AccessNeed.AdministerCluster)]
     ValueTask<ImmutableArray<NodeScrubAnswer>> RequestScrubAsync(string? node);
 
-    [Alias("Get"), AllowClients(AccessNeed.AdministerCluster)]
+    [Alias("Get"), AllowClients(AccessNeed.Monitor)]
     ValueTask<ImmutableArray<NodeScrubAnswer>> GetScrubsAsync();
 }
 
@@ -48,7 +48,12 @@ internal sealed record ScrubStatus(
     [property: Id(3)] int? Percent = null,
     [property: Id(4)] bool Queued = false,
     [property: Id(5)] long DamagedKeys = 0,
-    [property: Id(6)] ScrubResult? Last = null);
+    [property: Id(6)] ScrubResult? Last = null)
+{
+    /// <summary>As the holder of an access key may see it: only an administrator learns the names of lost keys.</summary>
+    public ScrubStatus ShownTo(AccessKey? key) =>
+        Last is null || key?.Allows(AccessNeed.AdministerCluster, null) != false ? this : this with { Last = Last with { LostKeys = [] } };
+}
 
 /// <summary>What a pass found. Each damaged record is repaired, waiting or lost.</summary>
 /// <param name="Bytes">The bytes that it verified.</param>

@@ -72,7 +72,7 @@ internal sealed class ClusterGrain(
         var view = new ClusterView(
             cluster.Value.ClusterId, peers.Node, Release, ring.Ring.KeyRanges, ring.Version, buckets.Defaults, options.MaxValueBytes, []);
         // Whoever may administer a bucket needs its defaults.
-        return ValueTask.FromResult(Caller.MayAdminister ? view with { Nodes = [.. nodes] } : view with { AnsweredBy = "", Version = "" });
+        return ValueTask.FromResult(Caller.MayMonitor ? view with { Nodes = [.. nodes] } : view with { AnsweredBy = "", Version = "" });
     }
 
     public async ValueTask<ClusterView> GetNodesAsync()
@@ -84,7 +84,7 @@ internal sealed class ClusterGrain(
         var catalog = peers.Catalog.State;
         return view with
         {
-            Nodes = [.. view.Nodes.Select(node => node with { Report = reports.GetValueOrDefault(node.Node) })],
+            Nodes = [.. view.Nodes.Select(node => node with { Report = Shown(reports.GetValueOrDefault(node.Node)) })],
             Identity = catalog.Cluster,
             CatalogVersion = catalog.Version,
             ClusterLevel = catalog.Level,
@@ -93,6 +93,9 @@ internal sealed class ClusterGrain(
             Raising = buckets.FindRaising(),
             CatalogDoubt = doubt.Reason,
         };
+
+        static NodeReport? Shown(NodeReport? report) =>
+            report?.Scrub is { } scrub ? report with { Scrub = scrub.ShownTo(Caller.Key) } : report;
     }
 
     ValueTask<NodeHealth> IHealthGrain.GetHealthAsync() => new(health.Check() with { NodeId = IdOf(peers.Node) });

@@ -115,6 +115,12 @@ internal static class CatalogRules
                 + "and nobody else could make one.");
         }
 
+        if (state.Level < FeatureLevel.PeerProof && key.HasOnCluster(AccessRights.Monitor))
+        {
+            return Refused($"The key '{key.Name}' has the right to monitor, which needs feature level {FeatureLevel.PeerProof}; the "
+                + $"cluster is at {state.Level}. Upgrade all nodes and lift MaxFeatureLevel, or set Kv:Access:MonitorKey.");
+        }
+
         if (same is not null || others.Any(other => other.Name == key.Name && other.IsInForce(now)))
             return Refused($"There is a key '{key.Name}' already.");
         string[] old = [.. others.Where(other => other.ExpiresAt < now - KeyMemory).Select(static other => other.Id)];

@@ -51,6 +51,6 @@ internal static class Caller
 
     public static bool MayWrite(string bucket) => Present.Value?.Allows(AccessNeed.Write, bucket) ?? true;
 
-    /// <summary>Whether it may see what is for administrators of the cluster alone.</summary>
-    public static bool MayAdminister => Present.Value?.Allows(AccessNeed.AdministerCluster, null) ?? true;
+    /// <summary>Whether it may see the state of the nodes.</summary>
+    public static bool MayMonitor => Present.Value?.Allows(AccessNeed.Monitor, null) ?? true;
 }

@@ -10,6 +10,7 @@ internal sealed class AccessLookup(Peers peers, ClusterCatalog catalog, AccessOp
 
     /// <summary>It is in force on this node before the catalog has it.</summary>
     private readonly AccessKey? _configured = options.Key;
+    private readonly AccessKey? _monitor = options.Monitor;
     private readonly Lock _lock = new();
 
     /// <summary>The last time that an unknown key was a reason to ask the others.</summary>
@@ -48,14 +49,15 @@ internal sealed class AccessLookup(Peers peers, ClusterCatalog catalog, AccessOp
         var state = State;
         if (state == AccessState.Unknown) return null;
         if (state == AccessState.Off || text is null) return new AccessAnswer(state, null);
-        // The node's own settings vouch for the configured key.
+        // The node's own settings vouch for the configured keys.
+        if (MonitorKey(text) is { } monitor) return new AccessAnswer(state, monitor);
         return KnownKey(text) is { } key && (!catalog.Doubt.IsInDoubt || key.Id == _configured?.Id) ? new AccessAnswer(state, key) : null;
     }
 
     /// <summary>The key with a text, if it is in force; null for any other text.</summary>
     public AccessKey? KnownKey(string text) =>
         text.Length <= AccessKeyText.MaxLength && (Keys.GetValueOrDefault(AccessKeyText.IdOf(text)) ?? _configured) is { } key
-        && key.IsInForce(Now) && AccessKeyText.AreEqual(key.Hash, AccessKeyText.HashOf(text)) ? key : null;
+        && key.IsInForce(Now) && AccessKeyText.AreEqual(key.Hash, AccessKeyText.HashOf(text)) ? key : MonitorKey(text);
 
     public async Task<AccessReply> ListAsync() => ReplyOf(
         await ReadAsync(Deadline),
@@ -104,6 +106,11 @@ internal sealed class AccessLookup(Peers peers, ClusterCatalog catalog, AccessOp
         key.Name.Length is 0 or > MaxNameLength || string.IsNullOrWhiteSpace(key.Name) || key.Name.Any(char.IsControl)
             ? $"name must be a text of 1 to {MaxNameLength} characters, none of them a control character."
             : AccessGrant.Check(key.Grants) ?? key.Limits?.Check();
+
+    /// <summary>The configured key for monitoring, if it has this text. What the catalog says of the same text counts more.</summary>
+    private AccessKey? MonitorKey(string text) =>
+        _monitor is { } key && text.Length <= AccessKeyText.MaxLength && !Keys.ContainsKey(key.Id)
+        && AccessKeyText.AreEqual(key.Hash, AccessKeyText.HashOf(text)) ? key : null;
 
     private static AccessReply ReplyOf(RequestError? error, params ImmutableArray<AccessKey> keys) =>
         error is { Code: KvErrorCode.PreconditionFailed }

@@ -34,6 +34,11 @@ public sealed record AccessOptions
                 AccessRights.Read | AccessRights.Write | AccessRights.Delete | AccessRights.List | AccessRights.Administer),
         ]);
 
+    /// <summary>The key for monitoring; null for none. Only this node knows it: it is never in the catalog.</summary>
+    internal AccessKey? Monitor => MonitorKey is not { } text ? null : new AccessKey(
+        AccessKeyText.IdOf(text), "configured-monitor", AccessKeyText.HashOf(text), DateTimeOffset.UnixEpoch, null,
+        [new AccessGrant(null, AccessRights.Monitor)]);
+
     /// <summary>Checks the keys.</summary>
     /// <exception cref="ArgumentException">One cannot be used; the message does not have it.</exception>
     public void Validate()

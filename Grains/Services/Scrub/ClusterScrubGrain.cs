@@ -1,3 +1,4 @@
+using OrleansKv.Access;
 using OrleansKv.Access.Clients;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Coordination;
@@ -27,7 +28,7 @@ internal sealed class ClusterScrubGrain(Peers peers, AntiEntropyOptions options,
         try
         {
             var report = await WaitAsync(GrainFactory.GetGrain<IRingGrain>(node).GetReportAsync());
-            if (report.Scrub is not { } status) return new(node, "its release has no scrub", null);
+            if (report.Scrub?.ShownTo(Caller.Key) is not { } status) return new(node, "its release has no scrub", null);
             return new(node, null, requests ? await WaitAsync(GrainFactory.GetGrain<IScrubGrain>(node).RequestAsync()) : status);
         }
         catch (Exception exception)

@@ -20,6 +20,7 @@ internal static class NeedTable
         [AccessNeed.AdministerBucket] = "administer",
         [AccessNeed.AdministerAndDelete] = "administer and delete",
         [AccessNeed.AdministerCluster] = "administer the cluster",
+        [AccessNeed.Monitor] = "monitor",
     };
 
     /// <summary>Each single right, as the tables call it, on the bucket <c>b</c> or on the cluster.</summary>
@@ -31,11 +32,13 @@ internal static class NeedTable
         ["list"] = new("b", AccessRights.List),
         ["administer"] = new("b", AccessRights.Administer),
         ["administer the cluster"] = new(null, AccessRights.Administer),
+        ["monitor"] = new(null, AccessRights.Monitor),
     };
 
     /// <summary>Whether a table lets a caller with one right through.</summary>
     public static bool LetsIn(string need, string right) =>
-        need is "nothing" or "any key" || need == right || (need == "any right on the bucket" && right != "administer the cluster");
+        need is "nothing" or "any key" || need == right || (need, right) is ("monitor", "administer the cluster")
+        || (need == "any right on the bucket" && SingleRights[right].Buckets is not null);
 
     /// <summary>The table under a heading: what is needed, by what it is for. Details follow a semicolon, and are left out.</summary>
     public static SortedDictionary<string, string> Read(string heading)

@@ -8,6 +8,7 @@ using OrleansKv.DataTypes;
 using OrleansKv.Listing;
 using OrleansKv.Logging;
 using OrleansKv.Replicas;
+using OrleansKv.Replication;
 using OrleansKv.Transactions;
 
 namespace OrleansKv.Access.Clients;
@@ -49,7 +50,7 @@ internal sealed class ClientCallCheck(AccessLookup access, ClientAddresses addre
         var (source, forwarded) = (context.SourceId!.Value, ClientAddresses.TakeForwarded());
         var sender = addresses.Of(source.Key);
         if (_needs.GetOrAdd(context.InterfaceMethod, NeedOf)
-            is not (AccessNeed.AdministerBucket or AccessNeed.AdministerCluster or AccessNeed.AdministerAndDelete))
+            is not (AccessNeed.AdministerBucket or AccessNeed.AdministerCluster or AccessNeed.AdministerAndDelete or AccessNeed.Monitor))
             return IsOwn(source) ? context.Invoke() : admission.RunAsync(context, new(key?.Name, forwarded ?? sender), key);
         // A forwarded address is only the sender's word.
         var isRelayed = forwarded is not null && sender is not null && forwarded != sender;
@@ -118,7 +119,7 @@ internal sealed class ClientCallCheck(AccessLookup access, ClientAddresses addre
         // These name no bucket, and yet read or write values.
         if (answer.Doubt is { } doubt && request is TransactionRequest or BackupCursor or BackupRecords or RestoreStep)
             throw new SiloUnavailableException(doubt);
-        var denial = new Permission(need, bucket).Check(answer);
+        var denial = new Permission(request is LinkRequest { Action: LinkAction.List } ? AccessNeed.Monitor : need, bucket).Check(answer);
         if (denial?.Kind == DenialKind.NotReady) throw new SiloUnavailableException(denial.Detail);
         if (denial is not null) throw new AccessRefusedException(denial.Kind == DenialKind.NoRight, denial.Detail);
         if (state == AccessState.Off) return null;

@@ -33,7 +33,11 @@ internal static class KeysCommand
             Description = $"{right.Description} A name, 'prefix*' or '*'; repeatable.",
             HelpName = "BUCKETS",
         }).ToArray();
-        var admin = new Option<bool>("--admin") { Description = "Lets it administer the cluster: nodes, plans, metrics, and access keys." };
+        var monitor = new Option<bool>("--monitor") { Description = "Lets it read metrics and status." };
+        var admin = new Option<bool>("--admin")
+        {
+            Description = "Lets it administer the cluster. This amounts to all rights: it can back up and restore data, and make keys.",
+        };
         var expires = Symbols.Value<string?>("--expires", "TIME", "How long it is valid, such as 90d; for ever when left out.");
         expires.Validators.Add(static result =>
         {
@@ -41,13 +45,14 @@ internal static class KeysCommand
                 result.AddError($"--expires must be {TtlText.Rule}; it is '{token.Value}'.");
         });
         return DataCommand.Create(
-            "add", "Makes a key, and shows it once.", [name, .. grants, admin, expires], console,
+            "add", "Makes a key, and shows it once.", [name, .. grants, monitor, admin, expires], console,
             async (parsed, cluster, cancellationToken) =>
             {
                 var rights = Rights
                     .SelectMany((right, i) => (parsed.GetValue(grants[i]) ?? []).Select(buckets => (Buckets: buckets, right.Right)))
                     .GroupBy(static grant => grant.Buckets, static grant => grant.Right)
                     .Select(static same => new AccessGrantDocument(same.Key, [.. same.Distinct()]));
+                if (parsed.GetValue(monitor)) rights = rights.Append(new AccessGrantDocument(null, ["monitor"]));
                 if (parsed.GetValue(admin)) rights = rights.Append(new AccessGrantDocument(null, ["administer"]));
                 var wanted = new NewKey(parsed.GetValue(name)!, parsed.GetValue(expires), [.. rights]);
                 using var content = JsonContent.Create(wanted, KeysJson.Default.NewKey);

@@ -22,6 +22,7 @@ internal sealed class HealthWait
     private string? _membership;
     private TimeSpan _passBegun;
     private int _passes;
+    private bool _mayRepair = true;
 
     /// <summary>Whether a repair round would shorten the wait. A round under way, perhaps another caller's, is left to finish.</summary>
     public bool NeedsRound { get; private set; }
@@ -96,6 +97,7 @@ internal sealed class HealthWait
     /// <exception cref="CommandException">The cluster refuses the caller.</exception>
     public async Task<string?> LookAsync(HttpClient http, CancellationToken cancellationToken)
     {
+        var refusal = 0;
         try
         {
             var asked = Now;
@@ -103,7 +105,7 @@ internal sealed class HealthWait
             var plans = await CallAsync(HttpMethod.Get, "plans").ReadAsync(PlanJson.Default.PlanList);
             var isChanging = plans.Plans.Any(static plan => plan.Status == "committed" || plan.Moving.Length > 0);
             var obstacle = Judge(nodes.Nodes, isChanging, asked, Now);
-            if (NeedsRound) await CallAsync(HttpMethod.Post, "repair");
+            if (NeedsRound && _mayRepair) await RepairAsync();
             return obstacle;
         }
         catch (Exception exception) when (exception is HttpRequestException or CommandException { ExitCode: ExitCode.Unavailable }
@@ -113,10 +115,27 @@ internal sealed class HealthWait
             return $"the cluster does not answer: {Failures.ReasonOf(exception)}";
         }
 
+        async Task RepairAsync()
+        {
+            try
+            {
+                await CallAsync(HttpMethod.Post, "repair");
+            }
+            catch (CommandException) when (refusal == (int)HttpStatusCode.Forbidden)
+            {
+                // A key that may only monitor waits for anti-entropy's own comparisons.
+                _mayRepair = false;
+            }
+        }
+
         Task<string> CallAsync(HttpMethod method, string path) => http.CallAsync(
             new(method, $"v1/cluster/{path}"), cancellationToken,
-            status => ($"{http.BaseAddress}v1/cluster/{path} answers {status}.",
-                status < 500 ? Failures.ExitCodeOf(status) : ExitCode.Unavailable));
+            status =>
+            {
+                refusal = status;
+                var exitCode = status < 500 ? Failures.ExitCodeOf(status) : ExitCode.Unavailable;
+                return ($"{http.BaseAddress}v1/cluster/{path} answers {status}.", exitCode);
+            });
     }
 
     private static TimeSpan Now => TimeProvider.System.GetElapsedTime(0);
