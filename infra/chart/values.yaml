@@ -57,7 +57,7 @@ tls:
   # More host names for the certificate, such as that of a load balancer.
   extraNames: []
 adminKey:
-  # chart, or existing: you make the secret <prefix>access.
+  # chart, or existing: you make the secret <prefix>access. With GitOps, make <prefix>monitor too, for Prometheus.
   source: chart
 
 redis:

@@ -199,6 +199,13 @@ spec:
               value: "true"
             - name: Kv__Node__ZoneFile
               value: /zone/zone
+            # For Prometheus. A cluster without that secret has no such key.
+            - name: Kv__Access__MonitorKey
+              valueFrom:
+                secretKeyRef:
+                  name: monitor
+                  key: monitor-key
+                  optional: true
             # For the preStop hook, and for commands run with kubectl exec.
             - name: KV_URL
               value: https://localhost:8080

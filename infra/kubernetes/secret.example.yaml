@@ -31,3 +31,13 @@ metadata:
 type: Opaque
 stringData:
   admin-key: KEY
+---
+# Optional: another key, which may read only metrics and status.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: monitor
+  namespace: orleanskv
+type: Opaque
+stringData:
+  monitor-key: KEY

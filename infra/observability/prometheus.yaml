@@ -1,5 +1,5 @@
 # Prometheus: where the figures are, and the rules of alerts.yaml beside this file. Also beside it: ca.crt, the cluster's authority, and
-# metrics.key, an access key that may administer the cluster.
+# metrics.key, an access key that may only monitor: the nodes' Kv:Access:MonitorKey, or one from `kv keys add prometheus --monitor`.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
@@ -10,10 +10,10 @@ rule_files:
 scrape_configs:
   # Nodes on machines of their own, as docs/operate/deploy.md sets them up.
   - job_name: orleanskv-machines
-    # With HTTPS and access keys, as docs/operate/security.md sets them up:
+    authorization: { credentials_file: metrics.key }
+    # With HTTPS, as docs/operate/tls.md sets it up:
     # scheme: https
     # tls_config: { ca_file: ca.crt }
-    # authorization: { credentials_file: metrics.key }
     static_configs:
       - targets: ['10.0.0.1:8080', '10.0.0.2:8080', '10.0.0.3:8080']
         labels:

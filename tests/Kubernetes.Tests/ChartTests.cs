@@ -113,6 +113,39 @@ public sealed class ChartTests(ApiServer server) : IClassFixture<ApiServer>
         }
     }
 
+    [NetworkTheory]
+    [InlineData("chart")]
+    [InlineData("existing")]
+    public async Task Prometheus_gets_a_key_of_its_own_which_an_upgrade_adds_once_and_then_keeps(string source)
+    {
+        await server.Api.CreateNamespaceAsync(_ownNamespace);
+        if (source == "existing") await MakeSecretAsync("kv-access", "admin-key=mine");
+        await Upgrade($"adminKey.source={source},monitoring.podMonitor=true").SucceedAsync();
+        // Release 0.3.0 had none.
+        await server.Api.Kubectl("-n", _ownNamespace, "delete", "secret", "kv-monitor").SucceedAsync();
+
+        await Upgrade("replicas=4").SucceedAsync();
+        var first = await SecretAsync("kv-monitor", "monitor-key");
+        await Upgrade("replicas=5").SucceedAsync();
+
+        Assert.Equal(first, await SecretAsync("kv-monitor", "monitor-key"));
+        Assert.True(first.Length >= 32 && first != await SecretAsync("kv-access", "admin-key"));
+        var scrape = await server.Api.GetAsync($"/apis/monitoring.coreos.com/v1/namespaces/{_ownNamespace}/podmonitors/kv-metrics");
+        var credentials = scrape.List("spec.podMetricsEndpoints").Single().Map("authorization.credentials");
+        Assert.Equal(("kv-monitor", "monitor-key"), (credentials["name"], credentials["key"]));
+    }
+
+    [NetworkFact]
+    public async Task A_key_for_monitoring_is_not_made_where_it_exists_or_could_not_be_kept()
+    {
+        Assert.DoesNotContain("kind: Secret", await Template("--values", "infra/chart/examples/gitops.yaml").SucceedAsync());
+
+        await server.Api.CreateNamespaceAsync(_ownNamespace);
+        await MakeSecretAsync("kv-monitor", "monitor-key=mine");
+        await Upgrade("replicas=3").SucceedAsync();
+        Assert.Equal("mine", await SecretAsync("kv-monitor", "monitor-key"));
+    }
+
     [Fact]
     public async Task The_committed_manifests_are_what_the_chart_gives()
     {
@@ -138,6 +171,12 @@ public sealed class ChartTests(ApiServer server) : IClassFixture<ApiServer>
 
     private ChildProgram Upgrade(string value) =>
         server.Api.Helm(["upgrade", "kv", "-n", _ownNamespace, .. Chart, "--install", "--reuse-values", "--set", value]);
+
+    private Task<string> MakeSecretAsync(string name, string entry) =>
+        server.Api.Kubectl("-n", _ownNamespace, "create", "secret", "generic", name, $"--from-literal={entry}").SucceedAsync();
+
+    private async Task<string> SecretAsync(string name, string key) =>
+        KubeApi.Decode((await server.Api.GetAsync($"/api/v1/namespaces/{_ownNamespace}/secrets/{name}")).Map("data")[key]);
 
     private async Task InstallAsync(string value)
     {

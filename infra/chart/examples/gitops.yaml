@@ -1,4 +1,5 @@
-# For tools that render the chart without access to the cluster, such as Argo CD. Make the secret <prefix>access yourself.
+# For tools that render the chart without access to the cluster, such as Argo CD.
+# Make the secret <prefix>access yourself, and for Prometheus <prefix>monitor.
 adminKey:
   source: existing
 tls:

@@ -31,7 +31,7 @@
 {{- end }}
 
 {{- $owned := list
-  "Kv__(ClusterId|ServiceId|Members|Ring__KeyRanges|Clustering__.*|Access__AdminKey(File)?|Store__(Kind|Directory))"
+  "Kv__(ClusterId|ServiceId|Members|Ring__KeyRanges|Clustering__.*|Access__(Admin|Monitor)Key(File)?|Store__(Kind|Directory))"
   "Kv__Node__(Name|Zone|ZoneFile|AutoJoin|Advertised(Address|Url)|BindAddress|SiloPort|GatewayPort|StopTimeout)"
   "Kv__Tls__(Certificate|Key|Authority)|Kv__Redis__(Port|Address|Tls)"
   "Kestrel__Certificates__Default__.*|ASPNETCORE_URLS|KV_(URL|CA|KEY)" }}

@@ -25,8 +25,8 @@ spec:
             key: ca.crt
       authorization:
         credentials:
-          name: {{ $prefix }}access
-          key: admin-key
+          name: {{ $prefix }}monitor
+          key: monitor-key
       # The alerts and the dashboard select by job and cluster.
       relabelings:
         - targetLabel: job

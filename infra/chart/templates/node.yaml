@@ -177,6 +177,13 @@ spec:
             - name: Kv__Node__ZoneFile
               value: /zone/zone
             {{- end }}
+            # For Prometheus. A cluster without that secret has no such key.
+            - name: Kv__Access__MonitorKey
+              valueFrom:
+                secretKeyRef:
+                  name: {{ $prefix }}monitor
+                  key: monitor-key
+                  optional: true
             # For the preStop hook, and for commands run with kubectl exec.
             {{- include "kv.commandEnv" (list . "https://localhost:8080") | nindent 12 }}
             {{- with include "kv.settings" (list . .Values.settings) }}{{ trim . | nindent 12 }}{{ end }}

@@ -12,6 +12,21 @@ type: Opaque
 data:
   admin-key: {{ dig "data" "admin-key" (randAlphaNum 64 | b64enc) $live }}
 {{- end }}
+{{- /* Beside an existing key it is made only if the chart can read the cluster. Otherwise each rendering would make another. */}}
+{{- $monitor := lookup "v1" "Secret" .Release.Namespace (print $prefix "monitor") }}
+{{- $isOwn := or (not $monitor) (eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $monitor) .Release.Name) }}
+{{- if and $isOwn (or (eq .Values.adminKey.source "chart") (lookup "v1" "Secret" .Release.Namespace (print $prefix "access"))) }}
+---
+# A secret of its own, so that Prometheus can be given this one alone.
+apiVersion: v1
+kind: Secret
+{{ include "kv.metadata" (list . "monitor" "node") }}
+  annotations:
+    helm.sh/resource-policy: keep
+type: Opaque
+data:
+  monitor-key: {{ dig "data" "monitor-key" (randAlphaNum 64 | b64enc) $monitor }}
+{{- end }}
 {{- if eq .Values.tls.source "chart" }}
 {{- $days := 3650 }}
 {{- $names := include "kv.hostNames" . }}

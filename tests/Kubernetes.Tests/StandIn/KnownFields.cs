@@ -24,7 +24,7 @@ internal static class KnownFields
         ["capabilities"] = "drop",
         ["env"] = "name value valueFrom",
         ["valueFrom"] = "fieldRef secretKeyRef",
-        ["secretKeyRef"] = "name key",
+        ["secretKeyRef"] = "name key optional",
         ["envFrom"] = "configMapRef",
         ["configMapRef"] = "name",
         ["ports"] = "name containerPort protocol",

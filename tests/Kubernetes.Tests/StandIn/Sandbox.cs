@@ -56,6 +56,9 @@ internal sealed partial class Sandbox
 
         foreach (var variable in container.List("env"))
         {
+            var reference = variable["valueFrom"]?["secretKeyRef"];
+            if (reference?.Is("optional") == true
+                && await pod.Api.GetAsync($"/api/v1/namespaces/{pod.Namespace}/secrets/{reference.Text("name")}") is null) continue;
             sandbox._variables[variable.Text("name")!] = variable["valueFrom"] switch
             {
                 null => sandbox.Expand(variable.Text("value") ?? ""),
