@@ -54,7 +54,7 @@ internal sealed record CatalogNews(
     [Id(5)]
     public bool IsRefilling { get; init; }
 
-    /// <summary>Makes the message a handshake. Null from release d18e6e84.</summary>
+    /// <summary>Makes the message a handshake. An answer without it is from a release before 0.3.0.</summary>
     [Id(6)]
     public NodeCard? Card { get; init; }
 
@@ -77,4 +77,9 @@ internal static class FeatureLevel
 
     /// <summary>The highest level of this release.</summary>
     public const int Latest = Catalog;
+
+    /// <summary>Why a node whose release goes up to one level must stay out of a cluster that has another; null if it need not.</summary>
+    public static string? Refusal(string node, int releaseLevel, int clusterLevel) => releaseLevel < clusterLevel
+        ? $"Node '{node}' runs a release below the cluster's feature level {clusterLevel}. Upgrade it."
+        : null;
 }

@@ -117,6 +117,6 @@ internal enum DrainOutcome
     /// <summary>It is in force at the node, but another node has not confirmed it in time. Gossip tells that one.</summary>
     NotConfirmed,
 
-    /// <summary>Nothing was changed, because a node runs a release without this feature.</summary>
+    /// <summary>Nothing was changed. Only release 0.3.0 answers so, while it sees a node of an older one.</summary>
     Refused,
 }

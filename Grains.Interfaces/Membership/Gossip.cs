@@ -35,7 +35,7 @@ public sealed record GossipDigest(
     [property: Id(0)] ImmutableArray<MemberDigest> Members,
     [property: Id(1)] bool IsWhole)
 {
-    /// <summary>Null from release d18e6e84 and earlier.</summary>
+    /// <summary>How far the two nodes' stores have come.</summary>
     [Id(2)]
     internal MarkNote? Marks { get; init; }
 }
@@ -70,7 +70,7 @@ public sealed record GossipReply(
     [Id(3)]
     internal ClockReading? Clock { get; init; }
 
-    /// <summary>Null from release d18e6e84 and earlier.</summary>
+    /// <summary>How far the two nodes' stores have come.</summary>
     [Id(4)]
     internal MarkNote? Marks { get; init; }
 }
@@ -139,19 +139,19 @@ public sealed record MemberFacts(
     [Id(7)]
     internal NodeCondition? Condition { get; init; }
 
-    /// <summary>False from release d18e6e84, and in the facts that such a node has relayed.</summary>
+    /// <summary>Always set. Release 0.3.0 takes a node without it for an older one, and turns features off.</summary>
     [Id(8)]
     internal bool HasCheckups { get; init; }
 
-    /// <summary>Where it is being refilled; null if nowhere, and from release d18e6e84.</summary>
+    /// <summary>Where it is being refilled; null if nowhere.</summary>
     [Id(9)]
     internal RangeGaps? Gaps { get; init; }
 
-    /// <summary>The base URL of its HTTP API; null if it advertises none, and from release d18e6e84.</summary>
+    /// <summary>The base URL of its HTTP API; null if it advertises none.</summary>
     [Id(10)]
     internal string? Url { get; init; }
 
-    /// <summary>The change of the ring that it waits for; null if none, and from release d18e6e84.</summary>
+    /// <summary>The change of the ring that it waits for; null if none.</summary>
     [Id(11)]
     internal RingChange? Wish { get; init; }
 }

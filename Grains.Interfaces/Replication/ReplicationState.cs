@@ -172,7 +172,7 @@ internal sealed record Checkpoint(
     [Id(24)]
     public bool HasWithheld { get; init; }
 
-    /// <summary>The sender's setting, so that all nodes agree on when the link expires. Null from release d18e6e84 and earlier.</summary>
+    /// <summary>The sender's setting, so that all nodes agree on when the link expires. Null if stored by a release before 0.3.0.</summary>
     [Id(25)]
     public TimeSpan? MaxLag { get; init; }
 }

@@ -161,10 +161,6 @@ public sealed record NodeIntroduction(
     [property: Id(8)] string Zone,
     [property: Id(9)] bool HoldsKeys)
 {
-    /// <summary>Always true. Release d18e6e84 opens no link to a node without it.</summary>
-    [Id(10)]
-    internal bool KnowsConsensus { get; init; }
-
     /// <summary>The highest feature level of the node's release.</summary>
     [Id(17)]
     internal int ReleaseLevel { get; init; }
@@ -177,10 +173,8 @@ public sealed record NodeIntroduction(
     [Id(19)]
     internal int ClusterLevel { get; init; }
 
-    /// <summary>What a node with a catalog gives as its <see cref="StoreFormat"/>. An earlier release does not start beside it.</summary>
-    internal const int CatalogFormat = 2;
-
-    internal bool HasCatalog => StoreFormat == CatalogFormat;
+    /// <summary>A node with a catalog gives its feature level as the format. A release below that level does not start beside it.</summary>
+    internal bool HasCatalog => StoreFormat is >= FeatureLevel.Catalog and <= FeatureLevel.Latest;
 
     /// <summary>The format to compare. This release works with nodes that have a catalog, and with those that have none yet.</summary>
     internal int BaseFormat => HasCatalog ? 1 : StoreFormat;

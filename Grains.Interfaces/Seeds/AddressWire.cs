@@ -196,7 +196,7 @@ internal sealed record ClusterIdentity(string Id, string Founders = "", int Form
 /// <param name="Refusal">In a reply: why the caller is refused, as a sentence.</param>
 /// <param name="Clock">In a reply to a node: the sender's clocks.</param>
 /// <param name="Level">The highest feature level of a node's release; null from releases before the catalog.</param>
-/// <param name="Card">The card of a node; null from a client, and from release d18e6e84 and earlier ones.</param>
+/// <param name="Card">The card of a node; null from a client, and from releases before 0.3.0, which are refused.</param>
 internal sealed record AddressMessage(
     ClusterIdentity Cluster, NodeAddress? Sender = null, string? Digest = null, NodeAddress[]? Known = null, bool IsAlone = false,
     string? Refusal = null, ClockReading? Clock = null, int? Level = null, NodeCard? Card = null)

@@ -22,7 +22,7 @@ internal sealed record Verdict([property: Id(0)] TransactionId Id, [property: Id
 [GenerateSerializer, Immutable, Alias("kv.KeyPart")]
 internal sealed record KeyPart([property: Id(0)] ImmutableArray<RegisterOperation> Steps, [property: Id(1)] long MaxBytes)
 {
-    /// <summary>The number in the answer to steps that took effect at once.</summary>
+    /// <summary>The number in the answer to steps that took effect at once. Release 0.3.0 repeats them without it.</summary>
     public const long Applied = 1;
 
     /// <summary>In a prepare: who takes the key.</summary>

@@ -48,8 +48,7 @@ internal sealed class NodeDrains(Peers peers)
         if (record is null && !peers.Ring.Snapshot.Contains(node)) return new(DrainStatus.UnknownNode, $"There is no node '{node}'.");
         if (node != peers.Node && peers.StandingOf(node) >= Standing.Away)
             return new(DrainStatus.Unfinished, $"Nothing was changed: {node} is down. A node stores its drain itself, so start it first.");
-        if (record is not { Incarnation: > 0 }) return new(DrainStatus.Unfinished, $"Nothing was changed: {node} is starting. Try again.");
-        return record.Facts.HasCheckups ? null : FailureOf(DrainOutcome.Refused, node, isDrained: false);
+        return peers.HasGossiped(node) ? null : new(DrainStatus.Unfinished, $"Nothing was changed: {node} is starting. Try again.");
     }
 
     /// <summary>Waits until this node's status and health checks show the change, so that the operator's next look agrees.</summary>

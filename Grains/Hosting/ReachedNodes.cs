@@ -61,23 +61,18 @@ internal sealed class ReachedNodes(RingSnapshot ring, int n, IReadOnlyDictionary
         _ => Fitness.Well,
     };
 
-    /// <summary>Release d18e6e84 only counts its complete ranges. A node that has not stated its ring yet has not counted them.</summary>
-    private static bool LacksAll(MemberFacts? facts) => facts is { Gaps: null, CompleteRanges: 0, RingVersion: > 0 };
-
     private bool IsMajority(int nodes) => 2 * nodes > ring.Nodes.Count();
 
     private IEnumerable<string> HomesOf(int range) => ring.LayoutOf(range).ReadList.Take(n);
 
-    private bool CanVote(string node, int range) =>
-        reached.TryGetValue(node, out var facts) && !LacksAll(facts) && facts?.Gaps?.LacksVote(range) != true;
+    private bool CanVote(string node, int range) => reached.TryGetValue(node, out var facts) && facts?.Gaps?.LacksVote(range) != true;
 
     private bool CanVotePromptly(string node, int range) => CanVote(node, range) && FitnessOf(reached[node]?.Condition) != Fitness.Sick;
 
     private bool HasMajority(int range, Func<string, int, bool> counts) =>
         2 * HomesOf(range).Count(node => counts(node, range)) > HomesOf(range).Count();
 
-    private bool IsComplete(string node, int range) =>
-        reached.TryGetValue(node, out var facts) && !LacksAll(facts) && facts?.Gaps?.LacksPlain(range) != true;
+    private bool IsComplete(string node, int range) => reached.TryGetValue(node, out var facts) && facts?.Gaps?.LacksPlain(range) != true;
 
     /// <summary>A node that is a home replica of nothing, as while it joins, lacks no vote.</summary>
     private bool HasAnyVote(string node)

@@ -133,13 +133,12 @@ internal sealed partial class RingGrain(
         var holdsKeys = store.Index?.Damage is not null || (await store.ListRangesAsync()).Any(range => range < options.Ring.KeyRanges);
         return new NodeIntroduction(
             cluster.Value.ClusterId, options.Ring.KeyRanges, options.Ring.TokensPerWeight, options.Ring.LoadBound,
-            agreement.State.Catalog is null ? NodeFormat.Version : NodeIntroduction.CatalogFormat,
+            agreement.State.Catalog is null ? NodeFormat.Version : Math.Max(FeatureLevel.Catalog, peers.Catalog.State.Level),
             peers.Time.GetUtcNow(), identity, own.Weight, options.Zone ?? own.Zone, holdsKeys)
         {
             ReleaseLevel = FeatureLevel.Latest,
             AllowedLevel = peers.Options.AllowedLevel,
             ClusterLevel = peers.Catalog.State.Level,
-            KnowsConsensus = true,
         };
     }
 

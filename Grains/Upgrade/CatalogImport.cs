@@ -17,7 +17,6 @@ internal sealed class CatalogImport(
 {
     private static readonly TimeSpan WaitForLast = TimeSpan.FromSeconds(5), WarnAfter = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ExportTimeout = TimeSpan.FromMinutes(1), LongestStart = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(100);
 
     private long? _waitingSince;
     private long? _oneAbsentSince;
@@ -25,14 +24,10 @@ internal sealed class CatalogImport(
     private DateTimeOffset Deadline => peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
 
     /// <summary>The last node to start waits for the import, so that a cluster whose nodes are all ready serves.</summary>
-    /// <exception cref="OrleansConfigurationException">Other nodes still run at feature level 1.</exception>
+    /// <exception cref="OrleansConfigurationException">Other nodes still run a release before 0.3.0.</exception>
     public async Task StartAsync()
     {
         var areAllThere = peers.Catalog.AwaitsImport && await catalog.InTurnAsync(FindAbsentAsync) is [];
-        // A new store's first attempt to join may have timed out. The ring grain repeats it.
-        long? since = null;
-        while (oldPeers is { Unclear: not null, Refusal: null } && !peers.Catalog.Known.IsCompleted && !HasLasted(ref since, LongestStart))
-            await Task.Delay(Poll, peers.Time);
         oldPeers.ThrowIfMet();
         if (areAllThere) await Waits.EndsWithinAsync(peers.Catalog.Known, LongestStart, peers.Time);
     }

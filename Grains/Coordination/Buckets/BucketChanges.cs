@@ -96,12 +96,6 @@ internal sealed class BucketChanges(
     /// <summary>Asks for a higher N in a bucket that may have keys. Returns the properties in force, which have the old N yet.</summary>
     public async Task<BucketResult> RaiseAsync(string bucket, BucketProperties former, BucketProperties wanted, DateTimeOffset deadline)
     {
-        if (peers.MembersAndSpares.FirstOrDefault(peers.IsOfEarlierRelease) is { } old)
-        {
-            var detail = $"Node {old} runs an earlier release. The n of a bucket in use can rise once all nodes are upgraded.";
-            return new(new RequestError(KvErrorCode.BucketInUse, detail), null);
-        }
-
         var (stored, now) = (Stored(wanted) with { KeepsConflictUnderKeys = false, DeadNodes = null }, clock.Next().Value);
         var error = await catalog.ChangeAsync(state => state.BeginRaise(bucket, former, stored, lookup.Defaults, now), deadline);
         return new(error, error is null || error == CatalogRules.Raced ? lookup.PropertiesOf(bucket) : null);

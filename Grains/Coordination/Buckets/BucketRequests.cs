@@ -56,13 +56,6 @@ internal sealed class BucketRequests(Peers peers, ClusterCatalog catalog, Bucket
 
     private static ChangedBucket Failed(RequestError error) => new(new(error, null));
 
-    /// <summary>A node of an earlier release would drop the property from its copy of the catalog, and cannot evict.</summary>
-    private string? CheckEviction(string bucket) =>
-        KeptBuckets.UseOf(bucket) is { } use ? $"The bucket '{bucket}' is for {use}, so it cannot evict."
-        : peers.Replicas.Ring.Nodes.FirstOrDefault(peers.IsOfEarlierRelease) is { } old
-            ? $"Node {old} runs an earlier release. Buckets can evict once all nodes are upgraded."
-            : null;
-
     /// <summary>
     /// Earlier releases lowered the default n to the size of a small cluster. Programs that set their properties at each start must go on
     /// working. So a bucket that is in use keeps its n, if the request leaves n out or asks for that lowered default.
@@ -70,7 +63,8 @@ internal sealed class BucketRequests(Peers peers, ClusterCatalog catalog, Bucket
     private async Task<BucketResult> SetAsync(
         string bucket, BucketProperties former, BucketProperties wanted, bool omitsN, BucketProperties? expected, DateTimeOffset deadline)
     {
-        if (wanted.Evicts && !former.Evicts && CheckEviction(bucket) is { } unfit) return new(RequestRules.Invalid(unfit), null);
+        if (wanted.Evicts && !former.Evicts && KeptBuckets.UseOf(bucket) is { } use)
+            return new(RequestRules.Invalid($"The bucket '{bucket}' is for {use}, so it cannot evict."), null);
         var kept = wanted with { N = former.N };
         var mayKeep = (former.N < wanted.N ? omitsN : former.N > wanted.N && wanted.N == peers.Ring.Snapshot.MostMembers)
             && Check(kept) is null;

@@ -41,6 +41,8 @@ internal sealed class ClusterCatalog(
 
     private DateTimeOffset Now => peers.Time.GetUtcNow();
 
+    private bool IsNewCluster => agreement.State.Catalog is null && !peers.Catalog.AwaitsImport && oldPeers.Refusal is null;
+
     /// <summary>Called by the ring grain when it is activated.</summary>
     public void Attach()
     {
@@ -104,7 +106,7 @@ internal sealed class ClusterCatalog(
     {
         var reach = await sync.RunAsync(Now + peers.Options.ReplicaTimeout, waitsForAll: !journal.WasWhole);
         var isCurrent = journal.State.Version >= agreement.State.CatalogVersion;
-        if (peers.Catalog.State.Version > 0 ? journal.WasWhole || isCurrent : await IsNewClusterAsync() && reach.HasMajority)
+        if (peers.Catalog.State.Version > 0 ? journal.WasWhole || isCurrent : IsNewCluster && reach.HasMajority)
             peers.Catalog.SetKnown();
         BeginConfirming();
     }
@@ -133,19 +135,6 @@ internal sealed class ClusterCatalog(
 
     private ValueTask<bool> AwaitCopyAsync(DateTimeOffset deadline) =>
         peers.Catalog.State.Version > 0 ? new(true) : Waits.EndsWithinAsync(peers.Catalog.Known, deadline - Now, peers.Time);
-
-    /// <summary>Nodes of release d18e6e84 also lack a catalog if they are held at feature level 1.</summary>
-    private async Task<bool> IsNewClusterAsync()
-    {
-        if (agreement.State.Catalog is not null) return false;
-        var nodes = await peers.AskAllAsync(
-            peers.MembersAndSpares, static (IRingAgreementGrain node) => node.IntroduceAsync(), peers.Options.ReplicaTimeout,
-            (node, exception) => logger.CatalogNotSynced(node, exception.Reason()));
-        foreach (var (name, node) in nodes) oldPeers.Judge(name, node);
-        var ring = peers.Ring.Snapshot.Ring;
-        return 2 * nodes.Keys.Count(ring.Contains) > ring.Members.Length
-            && agreement.State.Catalog is null && !peers.Catalog.AwaitsImport && oldPeers.Refusal is null;
-    }
 
     private void BeginConfirming() => _ = ConfirmAsync(Now).AsTask();
 

@@ -72,7 +72,6 @@ internal sealed class CheckupGrain(
 
     public async ValueTask<DrainOutcome> SetDrainedAsync(bool isDrained)
     {
-        if (isDrained && !_roles.IsPossible) return DrainOutcome.Refused;
         _isDrained = isDrained;
         var (telling, saving) = (TellAsync(), _saving.IsCompleted ? _saving = SaveAsync(isProbe: false) : _saving);
         if (!await Waits.EndsWithinAsync(telling, LongestDrain, peers.Time) || !await telling) return DrainOutcome.NotConfirmed;
@@ -110,7 +109,7 @@ internal sealed class CheckupGrain(
     private TimeSpan HurryEnd() => Now + (options.Period * HurryPeriods);
 
     private bool IsProbed(string node) =>
-        peers.HasCheckups(node) && peers.StandingOf(node) < Standing.Silent && !peers.Nodes.Resigned.IsStopping(node);
+        peers.HasGossiped(node) && peers.StandingOf(node) < Standing.Silent && !peers.Nodes.Resigned.IsStopping(node);
 
     private void EndPeriod()
     {

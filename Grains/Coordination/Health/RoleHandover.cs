@@ -19,14 +19,9 @@ internal sealed class RoleHandover(Peers peers, ILogger logger)
     private bool _isUnconfirmed;
     private Task<bool> _telling = Task.FromResult(true);
 
-    /// <summary>False while a node of an earlier release runs. It would go on using this node, and two proposers would compete.</summary>
-    public bool IsPossible => peers.Members.Current.Members.All(member =>
-        member.Record is { Incarnation: 0 } or { Facts.HasCheckups: true } || peers.StandingOf(member.Record.Node) >= Standing.Away);
-
     /// <summary>Makes a state known. True once each node that answers goes by it. After false, the next call tries again.</summary>
     public Task<bool> SetAsync(Ailment cause, (TimeSpan Measured, TimeSpan Usual) figures, bool isDrained)
     {
-        if ((cause != Ailment.None || isDrained) && !IsPossible) (cause, isDrained) = (Ailment.None, false);
         var (causeBefore, wasDrained) = (_wanted?.Cause ?? Ailment.None, _wanted?.IsDrained == true);
         if (cause != causeBefore && cause == Ailment.None) logger.Well(peers.Node);
         else if (cause != causeBefore)
@@ -73,7 +68,7 @@ internal sealed class RoleHandover(Peers peers, ILogger logger)
     private async Task<bool> TellAllAsync(NodeCondition? condition)
     {
         var record = await peers.Grains.GetGrain<IGossipNewsGrain>(peers.Node).TellAsync(condition);
-        var nodes = peers.Nodes.Names.Where(node => peers.HasCheckups(node) && peers.StandingOf(node) < Standing.Silent).ToList();
+        var nodes = peers.Nodes.Names.Where(node => peers.HasGossiped(node) && peers.StandingOf(node) < Standing.Silent).ToList();
         var answers = await peers.AskAllAsync(
             nodes, (ICheckupGrain node) => node.HearAsync(record), LongestAnswer,
             (node, failure) => logger.CheckupFailed(node, failure.Reason()));

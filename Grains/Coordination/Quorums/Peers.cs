@@ -57,12 +57,8 @@ internal sealed record Peers(
 
     public NodeCondition? ConditionOf(string node) => Members.Current.Find(node)?.Record.Facts.Condition;
 
-    /// <summary>False for a node of an earlier release, and for one that gossip has not heard of yet.</summary>
-    public bool HasCheckups(string node) => Members.Current.Find(node)?.Record.Facts.HasCheckups == true;
-
-    /// <summary>True only if gossip has told so.</summary>
-    public bool IsOfEarlierRelease(string node) =>
-        node != Node && Members.Current.Find(node)?.Record is { Incarnation: > 0, Facts.HasCheckups: false };
+    /// <summary>False until gossip has brought the node's own record.</summary>
+    public bool HasGossiped(string node) => Members.Current.Find(node)?.Record.Incarnation > 0;
 
     /// <summary>Notes for the record of slow requests that one has waited for a node since a timestamp.</summary>
     public void NoteWait(ObjectKey key, long since, string? node)

@@ -86,12 +86,12 @@ internal sealed class TransactionRun(Peers peers, Registers registers, TableChoi
         return new(OutOfTime, []);
     }
 
-    /// <summary>One round of consensus is atomic by itself. Null if the proposer runs d18e6e84, and only tried the steps.</summary>
+    /// <summary>One round of consensus is atomic by itself.</summary>
     private async Task<PlanResult?> WriteOneKeyAsync()
     {
         var result = await registers.RunAsync(targets[0], new(RegisterAction.Commands) { Part = new(plan.Keys[0].Steps, plan.MaxBytes) });
         if (result.Error is { Outcome: FailureOutcome.Unknown }) return new(result.Error, []);
-        return result.Answer is { Kind: AnswerKind.Done, Number: not KeyPart.Applied } ? null : KeyRounds.ResultOf([result], plan.MaxBytes);
+        return KeyRounds.ResultOf([result], plan.MaxBytes);
     }
 
     /// <summary>

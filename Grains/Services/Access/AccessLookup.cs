@@ -82,9 +82,6 @@ internal sealed class AccessLookup(Peers peers, ClusterCatalog catalog, AccessOp
     public async Task<AccessReply> SetLimitsAsync(string id, KeyLimits limits)
     {
         if (limits.Check() is { } problem) return ReplyOf(RequestRules.Invalid(problem));
-        // It would drop the limits from its copy of the catalog.
-        if (peers.Replicas.Ring.Nodes.FirstOrDefault(peers.IsOfEarlierRelease) is { } old)
-            return new(null, $"Node {old} runs an earlier release. Access keys can have limits once all nodes are upgraded.", false, []);
         var (deadline, wanted) = (Deadline, limits == new KeyLimits() ? null : limits);
         if (await ReadAsync(deadline) is { } error) return ReplyOf(error);
         if (Keys.GetValueOrDefault(id) is not { WithdrawnAt: null } key) return new AccessReply(null, null, true, []);

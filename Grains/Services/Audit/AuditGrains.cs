@@ -23,8 +23,7 @@ internal sealed class NodeAuditGrain(Peers peers, NodeStates states, ILogger<Aud
 
     private ImmutableArray<AuditEntry> Entries => AuditState.Join(_keeper.Stored?.Entries ?? [], _unsaved);
 
-    private List<string> Nodes =>
-        [.. peers.MembersAndSpares.Where(node => !peers.IsOfEarlierRelease(node)).Order(StringComparer.Ordinal)];
+    private List<string> Nodes => [.. peers.MembersAndSpares.Order(StringComparer.Ordinal)];
 
     public override Task OnActivateAsync(CancellationToken cancellationToken)
     {
@@ -98,9 +97,7 @@ internal sealed class AuditGrain(Peers peers) : WorkerGrain, IAuditGrain, IOpenT
     public async ValueTask<AuditView> GetAuditAsync(int limit)
     {
         var nodes = peers.MembersAndSpares.Order(StringComparer.Ordinal).ToList();
-        var copies = await peers.AskAllAsync(
-            nodes.Where(node => !peers.IsOfEarlierRelease(node)), static (INodeAuditGrain node) => node.ReadAsync(null),
-            2 * peers.Options.ReplicaTimeout);
+        var copies = await peers.AskAllAsync(nodes, static (INodeAuditGrain node) => node.ReadAsync(null), 2 * peers.Options.ReplicaTimeout);
         var entries = AuditState.Join([], copies.Values.SelectMany(static copy => copy!.Value));
         return new([.. entries.TakeLast(limit)], [.. nodes.Except(copies.Keys)]);
     }

@@ -25,8 +25,6 @@ internal sealed class ClusterHistory(
 
     public async Task<HistoryReply> KeepAsync(bool isRepository)
     {
-        if (peers.MembersAndSpares.FirstOrDefault(peers.IsOfEarlierRelease) is { } old)
-            return new(HistoryStatus.Unsupported, $"Node {old} runs an earlier release.");
         var lease = isRepository && options.BackupRetention > ShortLease ? options.BackupRetention : ShortLease;
         var until = (peers.Time.GetUtcNow() + lease).ToUnixTimeMilliseconds();
         // Always a change: a node that has closed its history, as after a wrong clock or an earlier release, then opens it again.

@@ -13,9 +13,7 @@ internal sealed record RangeHolders(IReadOnlySet<string> Answered, ILookup<int, 
     public static async Task<RangeHolders> AskAsync(
         Peers peers, RingSnapshot ring, IEnumerable<string> nodes, string? bucket, TimeSpan within)
     {
-        var answers = await peers.AskAllAsync(
-            nodes.Where(node => !peers.IsOfEarlierRelease(node)), (INodeRangesGrain node) => node.FindRangesAsync(ring.Version, bucket),
-            within);
+        var answers = await peers.AskAllAsync(nodes, (INodeRangesGrain node) => node.FindRangesAsync(ring.Version, bucket), within);
         var told = answers.Where(static answer => answer.Value is not null).ToList();
         return new RangeHolders(
             told.Select(static answer => answer.Key).ToHashSet(StringComparer.Ordinal),

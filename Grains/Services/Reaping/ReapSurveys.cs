@@ -19,8 +19,7 @@ internal sealed class ReapSurveys(Peers peers, ReapingOptions options)
     public async Task<ReapSurvey> TakeAsync(RingSnapshot ring, ImmutableArray<int> ranges, TimeSpan wait)
     {
         List<string> nodes = [.. ring.Nodes];
-        var asker = nodes.Count <= FewNodes ? null
-            : nodes.Find(node => peers.StandingOf(node) < Standing.Sick && !peers.IsOfEarlierRelease(node));
+        var asker = nodes.Count <= FewNodes ? null : nodes.Find(node => peers.StandingOf(node) < Standing.Sick);
         var replies = await peers.AskAllAsync(
             asker is null ? [] : [asker], (IReapSurveyGrain node) => node.SurveyAsync(ring.Version, ranges, wait),
             wait + options.CallTimeout);

@@ -51,7 +51,7 @@ internal sealed class AutomaticPlans(TimeSpan delay, RingChanges changes, Peers 
     {
         var members = state.Target().Members.Select(static member => member.Node);
         if (state.IsChanging()) return "Another change of the ring is under way.";
-        if (members.FirstOrDefault(node => node != peers.Node && !peers.IsReachable(node)) is { } absent) return $"Node {absent} is down.";
-        return members.FirstOrDefault(peers.IsOfEarlierRelease) is { } old ? $"Node {old} runs an earlier release." : null;
+        var absent = members.FirstOrDefault(node => node != peers.Node && !peers.IsReachable(node));
+        return absent is null ? null : $"Node {absent} is down.";
     }
 }

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Handoff;
 using OrleansKv.Membership;
@@ -154,11 +155,14 @@ internal sealed class RingChanges(
         {
             var (name, asked) = (candidate.GetPrimaryKeyString(), Now);
             var introduction = await candidate.IntroduceAsync();
-            return (introduction, NodeAdmission.Refusal(
+            return (Introduction: introduction, Refusal: NodeAdmission.Refusal(
                 name, introduction, cluster.Value.ClusterId, ring.Snapshot.Ring.Parameters, (asked, Now), versioning.MaxClockDrift,
                 agreement.State.FindFormer(name)?.Identity));
         });
-        return new RingCandidates(IsUp, name => introductions.TryGetValue(name, out var found) ? found : null);
+        // The level is read with each attempt to decide, since it may rise meanwhile.
+        return new RingCandidates(IsUp, name => introductions.TryGetValue(name, out var found)
+            ? (found.Introduction, FeatureLevel.Refusal(name, found.Introduction.ReleaseLevel, peers.Catalog.State.Level) ?? found.Refusal)
+            : null);
     }
 
     private Task<Dictionary<string, T>> AskAsync<T>(IEnumerable<string> nodes, Func<IRingAgreementGrain, ValueTask<T>> ask) =>

@@ -124,7 +124,7 @@ internal static class RingPlanning
                     break;
                 case RingChangeKind.Weight:
                     var weighed = members.GetValueOrDefault(change.Node) ?? throw NoMember(change.Node);
-                    // A new zone is no kind of its own, because release d18e6e84 must read the plan after a rollback.
+                    // A change of zone has this kind too.
                     if (change is { Weight: null, Zone: null })
                         throw new RingChangeRefusedException("A change of weight names the weight.");
                     members[change.Node] = weighed with

@@ -14,8 +14,7 @@ internal sealed class TrafficGrain(Peers peers) : WorkerGrain, ITrafficGrain, IO
     {
         var nodes = peers.MembersAndSpares.Order(StringComparer.Ordinal).ToList();
         var answers = await peers.AskAllAsync(
-            nodes.Where(node => !peers.IsOfEarlierRelease(node)), static (INodeTrafficGrain node) => node.GetReportAsync(),
-            2 * peers.Options.ReplicaTimeout);
+            nodes, static (INodeTrafficGrain node) => node.GetReportAsync(), 2 * peers.Options.ReplicaTimeout);
         var view = TopViews.Of(
             [.. answers.Values.DistinctBy(static report => report.Node)], [.. nodes.Except(answers.Keys)],
             nodes.FindAll(node => answers.ContainsKey(node) && peers.ConditionOf(node) is { Cause: not Ailment.None }), rows);

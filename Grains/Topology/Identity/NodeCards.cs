@@ -27,10 +27,6 @@ internal static class NodeCards
     /// <summary>The only founder of a grown cluster begins a second one if it loses its disk and finds nobody. It may go back.</summary>
     public static bool GivesWay(NodeCard alone, NodeCard grown) => alone.IsUnused && alone.RingVersion < grown.RingVersion;
 
-    /// <summary>Release d18e6e84 sends no card. Its ring tells the most important part.</summary>
-    public static NodeCard Of(string node, RingState state) =>
-        new(node, state.Version, IsUnused: false, [], [.. FoundingSettings.Of(state).Select(Shorten)], state.Catalog?.Cluster);
-
     /// <summary>A card must fit into an address exchange, also with a thousand founders.</summary>
     public static NodeSetting Shorten(NodeSetting setting) => setting.Value.Length <= 120 ? setting : setting with
     {

@@ -60,8 +60,7 @@ internal sealed class NodeIdentity(
 
             if (own.Cluster is null ? !other.IsUnused : NodeCards.GivesWay(own, other)) Chosen = other.Cluster;
             if (other.AwaitsImport) catalog.AwaitsImport = true;
-            // The ring of release d18e6e84 tells only some settings.
-            settings.AreAgreed |= other.Node != own.Node && other.Settings.Any(static each => each.Name == FoundingSettings.LoadBound);
+            settings.AreAgreed |= other.Node != own.Node;
         }
 
         if (NodeCards.Differences(own, other, areFixed: false).FirstOrDefault() is { } difference) logger.SettingDiffers(difference);

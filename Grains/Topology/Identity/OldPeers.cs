@@ -4,8 +4,8 @@ using OrleansKv.Ring;
 namespace OrleansKv.Identity;
 
 /// <summary>
-/// Notes running nodes at feature level 1. A node without a catalog must not start beside them, nor import what they can still change.
-/// Safe on any thread.
+/// Keeps out running nodes whose release is too old. A node must not start beside those from before 0.3.0, nor import what they can still
+/// change. Safe on any thread.
 /// </summary>
 internal sealed class OldPeers(RingJournal journal, NodeCatalog catalog, TimeProvider time, ILogger<NodeIdentity> logger)
 {
@@ -14,36 +14,29 @@ internal sealed class OldPeers(RingJournal journal, NodeCatalog catalog, TimePro
 
     private volatile Meeting? _last;
 
-    /// <summary>With a catalog, it is the old peer that has to catch up or stay out.</summary>
-    public bool LacksCatalog => catalog.State.Version == 0 && !CatalogRules.IsInForce(journal.Record.Catalog);
+    /// <summary>Why this node must not go on with its start; null if it may.</summary>
+    public string? Refusal => _last is { } last && time.GetElapsedTime(last.At) < Memory ? last.Reason : null;
 
-    /// <summary>Why this node must not go on; null if it may.</summary>
-    public string? Refusal => _last is { } last && time.GetElapsedTime(last.At) < Memory && LacksCatalog ? last.Reason : null;
+    /// <summary>The ring's record may tell of a catalog that this node has yet to fetch.</summary>
+    private int ClusterLevel => catalog.State.Level > 0 ? catalog.State.Level
+        : CatalogRules.IsInForce(journal.Record.Catalog) ? FeatureLevel.Catalog : 0;
 
-    /// <summary>A peer without a catalog that may be new, or held at level 1. Only its introduction tells.</summary>
-    public string? Unclear { get; private set; }
+    /// <summary>Why a node whose release goes up to that level must stay out of the cluster; null if it has the cluster's level.</summary>
+    public string? RefusalByLevel(string node, int releaseLevel) => FeatureLevel.Refusal(node, releaseLevel, ClusterLevel);
 
-    /// <summary>Judges a node of release d18e6e84 by its ring. Returns the reason to refuse it, or null.</summary>
-    public string? Judge(string node, RingState ring)
+    /// <summary>
+    /// Returns the reason to refuse a peer that shows no card. If the cluster has risen above its level, the peer is only a stray one.
+    /// Otherwise the cluster is not ready for this release, and the meeting ends this node's start.
+    /// </summary>
+    public string RefuseWithoutCard(string node, int releaseLevel)
     {
-        if (!LacksCatalog || CatalogRules.IsInForce(ring.Catalog)) return null;
-        if (ring.Catalog is not null || catalog.AwaitsImport) return Refuse(node);
-        Unclear = node;
-        return null;
-    }
+        if (RefusalByLevel(node, releaseLevel) is not { } reason)
+        {
+            reason = $"Node '{node}' runs a release before 0.3.0, and a rolling upgrade starts from 0.3.0. Upgrade all nodes to 0.3.0 "
+                + "first. Or stop all nodes, and then start them with this release: see docs/operate/upgrade.md.";
+            _last = new(reason, time.GetTimestamp());
+        }
 
-    public void Judge(string node, NodeIntroduction said)
-    {
-        if (said is { ClusterLevel: FeatureLevel.BeforeCatalog } or { AllowedLevel: FeatureLevel.BeforeCatalog }) Refuse(node);
-        if (node == Unclear) Unclear = null;
-    }
-
-    /// <summary>Notes a peer at level 1, and returns the reason to refuse it.</summary>
-    public string Refuse(string node)
-    {
-        var reason = $"Node '{node}' runs at feature level 1, and this release needs level 2 for a rolling upgrade. Stop all nodes, and "
-            + "then start them with this release. Or first reach level 2 with an earlier release: see docs/operate/upgrade.md.";
-        _last = new(reason, time.GetTimestamp());
         logger.Stranger(node, reason);
         return reason;
     }

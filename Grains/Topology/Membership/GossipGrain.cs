@@ -111,7 +111,6 @@ internal sealed class GossipGrain(
         _timer!.Change(options.Round * (1 + jitter), options.Round);
         TellOfRing();
         _state.TellUrl(url.Text);
-        _state.Tell(_state.Own.Facts.Condition);
         _state.Tick(Now);
         clocks.Tick();
         foreach (var peer in _state.ChoosePeers(IsCallable)) _ = ExchangeAsync(peer);

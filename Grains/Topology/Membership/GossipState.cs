@@ -18,7 +18,6 @@ public sealed partial class GossipState
     private readonly HashSet<string> _forgotten = new(StringComparer.Ordinal);
     private readonly Member _self;
     private TimeSpan _lastTick;
-    private int _oldMembers;
 
     /// <summary>The state of a node that starts.</summary>
     /// <param name="node">The node's name, one of the members'.</param>
@@ -71,11 +70,8 @@ public sealed partial class GossipState
     /// <summary>States why the node leaves its roles to others; null if it does not.</summary>
     internal void Tell(NodeCondition? condition)
     {
-        // A node of release d18e6e84 drops the new fields of the facts that it relays. A new version has them sent again after its upgrade.
-        var old = _members.Count(member => member != _self && member.Record is { Incarnation: > 0, Facts.HasCheckups: false });
         var facts = Own.Facts with { Condition = condition, HasCheckups = true };
-        if (facts != Own.Facts || old < _oldMembers) _self.Record = Own with { Facts = facts with { Version = facts.Version + 1 } };
-        _oldMembers = old;
+        if (facts != Own.Facts) _self.Record = Own with { Facts = facts with { Version = facts.Version + 1 } };
     }
 
     /// <summary>States where the node is being refilled; gossiped from the next round on.</summary>

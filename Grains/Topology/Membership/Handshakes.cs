@@ -23,7 +23,7 @@ internal sealed class Handshakes(
     private static readonly TimeSpan RepeatInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan StrangerInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>The card rides on an exchange of catalogs that tells nothing, so that release d18e6e84 can answer.</summary>
+    /// <summary>The card rides on an exchange of catalogs that tells nothing.</summary>
     private static readonly CatalogNews NoNews = new(new RingState(0, [], [], [], []), long.MaxValue, 0, []);
 
     private readonly ConcurrentDictionary<string, Handshake> _latest = new(StringComparer.Ordinal);
@@ -102,15 +102,15 @@ internal sealed class Handshakes(
         try
         {
             var answer = await other.SyncAsync(await MessageAsync(node));
-            if (answer.Card is null && oldPeers.Judge(node, answer.Agreed) is { } tooOld) return tooOld;
-            var refusal = await HearAsync(answer.Card ?? NodeCards.Of(node, answer.Agreed), answer.Marks);
+            if (answer.Card is not { } card) return oldPeers.RefuseWithoutCard(node, FeatureLevel.Catalog);
+            var refusal = await HearAsync(card, answer.Marks);
             // A request under way here may have counted the node's own answer. It must not complete its quorum with this peer.
             return marks.WasFoundLate(within: options.RequestTimeout) ? throw new IOException("This node's store is old.") : refusal;
         }
         catch (TypeLoadException)
         {
             // A release before the catalog lacks the grain.
-            return oldPeers.Refuse(node);
+            return oldPeers.RefuseWithoutCard(node, FeatureLevel.BeforeCatalog);
         }
     }
 

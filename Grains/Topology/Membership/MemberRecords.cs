@@ -39,8 +39,8 @@ public static class MemberRecords
         var order = NumbersOf(left).CompareTo(NumbersOf(right));
         return order == 0 ? string.CompareOrdinal(TextOf(left), TextOf(right)) : order;
 
-        static (long, bool, long, int, int) NumbersOf(MemberFacts facts) =>
-            (facts.Version, facts.HasCheckups, facts.RingVersion, facts.CompleteRanges, facts.Weight);
+        static (long, long, int, int) NumbersOf(MemberFacts facts) =>
+            (facts.Version, facts.RingVersion, facts.CompleteRanges, facts.Weight);
 
         static string TextOf(MemberFacts facts) =>
             string.Join('\n', [facts.Zone, .. facts.Suspicions.Select(static suspicion => $"{suspicion.Node}\t{suspicion.Incarnation}")]);

@@ -15,8 +15,7 @@ namespace OrleansKv.Silo.Seeds;
 /// </summary>
 internal sealed class AddressExchange(
     ClusterIdentity cluster, NodeMembershipTable table, AddressWire wire, CurrentRing ring, IMemberStates members,
-    OldPeers oldPeers, NodeIdentity identity, Handshakes handshakes, IClusterMembershipService orleans, TimeProvider time,
-    ILogger<AddressExchange> logger)
+    OldPeers oldPeers, NodeIdentity identity, IClusterMembershipService orleans, TimeProvider time, ILogger<AddressExchange> logger)
 {
     /// <summary>For each node, the process that was last met, and the own version that it was told.</summary>
     private readonly ConcurrentDictionary<string, (string Process, long Version)> _met = new(StringComparer.Ordinal);
@@ -50,13 +49,8 @@ internal sealed class AddressExchange(
     /// <summary>Asks one node. Returns its reply; null if there is none, or if the target is this process.</summary>
     public async Task<AddressMessage?> AskAsync(IPEndPoint target, CancellationToken cancellationToken)
     {
-        var book = table.Book;
-        if (target.Equals(book.Own.Silo)) return null;
-        // Release d18e6e84 takes any running node's address. So an unknown target first gets one that no node takes.
-        var isUnknown = book.Own.State != ProcessState.Starting && book.Others.Values.All(other => !other.Silo.Equals(target));
-        if (isUnknown && await ExchangeAsync(target, Unusable(book.Own), cancellationToken) is var first and not { Refusal: null })
-            return first;
-        return await ExchangeAsync(target, book.Own, cancellationToken);
+        var own = table.Book.Own;
+        return target.Equals(own.Silo) ? null : await ExchangeAsync(target, own, cancellationToken);
     }
 
     private async Task<AddressMessage?> ExchangeAsync(
@@ -67,7 +61,7 @@ internal sealed class AddressExchange(
             var request = await MessageAsync(own) with { Digest = table.Book.Digest(), Known = known };
             var askedAt = time.GetTimestamp();
             var reply = await wire.AskAsync(target, request, cancellationToken);
-            if (await RefuseIfBelowLevelAsync(reply, target.Address) is not null || MustWaitFor(reply)) return null;
+            if (await RefuseIfTooOldAsync(reply, target.Address) is not null) return null;
             if (await RefuseIfStrangerAsync(reply) is { } refused) return refused;
             // So a node that starts has the cluster time before any call reaches it.
             if (time is ClusterClock clock && reply.Clock?.Trust > clock.Trust) clock.Follow(reply.Clock, askedAt);
@@ -100,8 +94,7 @@ internal sealed class AddressExchange(
         if (!isSiloPort || request.Sender is not { } sender) return await AnswerClientAsync();
         // An empty store belongs to the cluster of its own seeds, and not to a stranger that happens to call first.
         if (!HasAskedSeeds && (await identity.CardAsync()).Cluster is null) return await MessageAsync(table.Book.Own);
-        if ((await RefuseIfBelowLevelAsync(request, caller) ?? await RefuseIfStrangerAsync(request)) is { } refused) return refused;
-        if (MustWaitFor(request)) return await MessageAsync(Unusable(table.Book.Own));
+        if ((await RefuseIfTooOldAsync(request, caller) ?? await RefuseIfStrangerAsync(request)) is { } refused) return refused;
         await LearnAsync(request.Addresses);
         var book = table.Book;
         Met(sender, book.Own);
@@ -151,40 +144,28 @@ internal sealed class AddressExchange(
     }
 
     /// <summary>
-    /// A release without the catalog would ignore new access keys and bucket properties. A node that remembers addresses starts although
-    /// it is refused. So it is also noted as stopped, and Orleans sends it nothing.
+    /// A release below the cluster's level would ignore a part of the catalog. A node that remembers addresses starts although it is
+    /// refused. So a process that is in the book is also noted as stopped, and Orleans sends it nothing.
     /// </summary>
-    private async Task<AddressMessage?> RefuseIfBelowLevelAsync(AddressMessage message, IPAddress peer)
+    private async Task<AddressMessage?> RefuseIfTooOldAsync(AddressMessage message, IPAddress peer)
     {
-        if (message is not { Level: null, Sender: { } sender }) return null;
-        if (oldPeers.LacksCatalog) return new AddressMessage(cluster, Refusal: oldPeers.Refuse(sender.Node));
-        var reason = $"Node '{sender.Node}' runs a release below the cluster's feature level {FeatureLevel.Catalog}. Upgrade it.";
+        if (message.Sender is not { } sender) return null;
+        var level = message.Level ?? FeatureLevel.BeforeCatalog;
+        if (oldPeers.RefusalByLevel(sender.Node, level) is not { } reason)
+            return message.Card is null ? new AddressMessage(cluster, Refusal: oldPeers.RefuseWithoutCard(sender.Node, level)) : null;
         logger.Refused(peer.ToString(), reason);
-        if (sender.State == ProcessState.Running)
+        if (sender.State == ProcessState.Running && table.Book.Others.GetValueOrDefault(sender.Node)?.Process == sender.Process)
             await LearnAsync([sender with { State = ProcessState.Stopped, Version = sender.Version + 1 }]);
         return new AddressMessage(cluster, Refusal: reason);
     }
 
     /// <summary>The refusal has this node's card, so that the stranger can log both clusters too.</summary>
-    /// <exception cref="IOException">A node without a card does not answer the handshake.</exception>
     private async Task<AddressMessage?> RefuseIfStrangerAsync(AddressMessage message)
     {
-        var reason = message.Card is { } card ? await identity.MeetAsync(card)
-            : UnknownWithoutCard(message) is { State: ProcessState.Running } sender
-                ? await handshakes.WithAsync(sender.Node, SiloAddress.New(sender.Silo, sender.Generation))
-                : null;
-        if (reason is null) return null;
+        if (message.Card is not { } card || await identity.MeetAsync(card) is not { } reason) return null;
         MembershipMetrics.AddressExchanges.Add(1, "refused");
         return await MessageAsync(null) with { Refusal = reason[..Math.Min(reason.Length, AddressMessage.MaxTextLength)] };
     }
-
-    /// <summary>A process of release d18e6e84 tells its cluster only in a handshake, and only while it runs.</summary>
-    private bool MustWaitFor(AddressMessage message) => UnknownWithoutCard(message) is { State: not ProcessState.Running };
-
-    /// <summary>A remembered process may be at feature level 1, so a node without a catalog checks that too.</summary>
-    private NodeAddress? UnknownWithoutCard(AddressMessage message) => message is { Card: null, Level: not null, Sender: { } sender }
-        && (table.Book.Others.GetValueOrDefault(sender.Node)?.Process != sender.Process
-            || (sender.State == ProcessState.Running && oldPeers.LacksCatalog)) ? sender : null;
 
     private static NodeAddress Unusable(NodeAddress own) => own with { State = ProcessState.Starting };
 

@@ -7,6 +7,9 @@ public sealed class WireContractsTests
 {
     private const string Renew = "KV_WRITE_BASELINE";
 
+    /// <summary>The last release sends these only for earlier ones, and never reads them.</summary>
+    private static readonly string[] Retired = ["class kv.NodeIntroduction: '10 KnowsConsensus: Boolean' is gone"];
+
     /// <summary>The releases, each by its commit, whose nodes work together with those of this one.</summary>
     public static TheoryData<string> Releases =>
         [.. Directory.GetFiles(Here(), "WireContracts.*.txt").Select(static path => Path.GetFileName(path).Split('.')[1])];
@@ -16,7 +19,7 @@ public sealed class WireContractsTests
     public async Task Nodes_of_this_release_can_talk_to_those_of_an_earlier_one(string release)
     {
         var text = WireContracts.TextOf(typeof(ICoordinatorGrain).Assembly);
-        var broken = WireChanges.Broken(await ReadAsync($"WireContracts.{release}.txt"), text);
+        var broken = WireChanges.Broken(await ReadAsync($"WireContracts.{release}.txt"), text).Except(Retired).ToList();
 
         Assert.True(broken.Count == 0, $"""
             Nodes of release {release} cannot talk to those of this one:

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
@@ -52,6 +53,25 @@ public sealed class RingChangeTests
         var ring = kv.ServiceOf<CurrentRing>("Silo_3").Snapshot.Ring;
         var share = Keys.Count(key => ring.HomeReplicas(KeySpace.RangeOf(key.Bucket, key.Key, ring.KeyRanges), 3).Contains("Silo_3"));
         Assert.Equal(share, await KeysOnAsync("Silo_3"));
+    }
+
+    [Fact]
+    public async Task A_node_joins_only_if_its_release_has_the_level_of_the_cluster_whatever_its_settings_allow()
+    {
+        var release = FeatureLevel.Latest - 1;
+        await using var kv = await KvTestCluster.StartAsync(1, configureSilo: (_, silo) => silo.AddIncomingGrainCallFilter(async call =>
+        {
+            await call.Invoke();
+            if (call.Result is NodeIntroduction said && call.TargetId.Key.ToString() == "Silo_1")
+                call.Result = said with { ReleaseLevel = release, AllowedLevel = FeatureLevel.Latest - 1 };
+        }));
+        await kv.RestartAsync("Silo_1");
+        await Eventually.TrueAsync(() => Task.FromResult(kv.Service<NodeCatalog>().State.Level == FeatureLevel.Latest), "it has its level");
+        var (plans, join) = (kv.Grains.GetGrain<IPlanGrain>(0), new RingChange(RingChangeKind.Join, "Silo_1"));
+
+        Assert.Contains($"below the cluster's feature level {FeatureLevel.Latest}", (await plans.StageAsync([join])).Refusal);
+        release = FeatureLevel.Latest;
+        Assert.Null((await plans.StageAsync([join])).Refusal);
     }
 
     [Fact]

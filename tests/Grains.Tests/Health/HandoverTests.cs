@@ -29,7 +29,7 @@ public sealed class HandoverTests : IAsyncLifetime
             configureSilo: (node, silo) => silo.UseLogStore(_disks.GetOrAdd(node, static _ => new()), new()));
         _kv.EntersByFirstNode = true;
         await Eventually.TrueAsync(
-            () => Task.FromResult(Nodes.All(node => Nodes.All(PeersOf(node).HasCheckups))), "all nodes have heard of each other");
+            () => Task.FromResult(Nodes.All(node => Nodes.All(PeersOf(node).HasGossiped))), "all nodes have heard of each other");
     }
 
     public async Task DisposeAsync()

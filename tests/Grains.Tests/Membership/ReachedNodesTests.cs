@@ -11,15 +11,12 @@ public sealed class ReachedNodesTests
     private static readonly MemberFacts Sick = With(Ailment.DiskWrites);
 
     [Fact]
-    public void A_node_that_refills_has_no_vote_also_on_the_previous_release()
+    public void A_node_that_refills_has_no_vote()
     {
-        foreach (var refilling in new[] { Refilling, Well with { CompleteRanges = 0 } })
-        {
-            Assert.True(Of(3, Well, refilling).AreMost);
-            Assert.False(Of(3, Well, refilling).AreMostWithVotes);
-            Assert.False(Of(5, Well, Well, refilling).AreMostWithVotes);
-            Assert.Equal(0, Of(3, Well, Well, refilling).CountRangesWithoutMajority());
-        }
+        Assert.True(Of(3, Well, Refilling).AreMost);
+        Assert.False(Of(3, Well, Refilling).AreMostWithVotes);
+        Assert.False(Of(5, Well, Well, Refilling).AreMostWithVotes);
+        Assert.Equal(0, Of(3, Well, Well, Refilling).CountRangesWithoutMajority());
     }
 
     [Fact]

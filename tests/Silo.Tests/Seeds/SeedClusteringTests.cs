@@ -128,22 +128,6 @@ public sealed class SeedClusteringTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_running_node_of_a_release_without_the_catalog_is_refused_and_cut_off()
-    {
-        await _nodes.StartAsync(0, "a", _nodes.SeedAt(0), "--Kv:Members=a");
-        var node = _nodes.Service<IGrainFactory>(0).GetGrain<IRingAgreementGrain>("a");
-        await Eventually.TrueAsync(async () => (await node.IntroduceAsync()).HasCatalog, "it has a catalog");
-        var address = AddressBookTests.At("c", _nodes.Ports[3].Silo, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-        await _nodes.Service<AddressExchange>(0).LearnAsync([address]);
-        await KnowsAsync(0, "a c");
-
-        var reply = await AskPlainlyAsync(_nodes.Ports[0].Silo, new AddressMessage(_nodes.Service<ClusterIdentity>(0), address));
-
-        Assert.Contains("below the cluster's feature level 2", reply.Refusal);
-        await KnowsAsync(0, "a");
-    }
-
-    [Fact]
     public async Task With_TLS_only_holders_of_a_certificate_exchange_addresses()
     {
         using var certificates = new TestCertificates();

@@ -31,7 +31,7 @@ internal sealed class Drain : IFault
 
     private static async Task DrainAsync(FaultContext context, string node)
     {
-        if (await TryAsync(isDrained: true) is { } outcome and not DrainOutcome.Refused) context.Injected($"{node}: {outcome}", node);
+        if (await TryAsync(isDrained: true) is { } outcome) context.Injected($"{node}: {outcome}", node);
         await context.HoldAsync(context.Duration());
         while (await TryAsync(isDrained: false) is null && !context.IsOver) await context.HoldAsync(TimeSpan.FromSeconds(1));
 
