@@ -39,12 +39,27 @@ public sealed class ReleasedDataTests
 
     [Theory]
     [InlineData("d18e6e84")]
+    [InlineData("8847e8fb")]
     public async Task A_backup_file_of_an_earlier_release_restores_its_buckets_and_keys_and_Redis_values(string release)
+    {
+        await using var file = File.OpenRead(Path.Combine(Here(), $"{release}.kvb"));
+        await AssertRestoresAsync(release, "restore -", file);
+    }
+
+    [Theory]
+    [InlineData("8847e8fb")]
+    public async Task The_last_point_in_a_repository_of_an_earlier_release_restores_the_same(string release)
+    {
+        using var data = new DataDirectory();
+        await TarFile.ExtractToDirectoryAsync(Path.Combine(Here(), $"{release}.points.tar"), data.Info.FullName, overwriteFiles: false);
+        await AssertRestoresAsync(release, $"restore {Path.Combine(data.Info.FullName, "points")}");
+    }
+
+    private static async Task AssertRestoresAsync(string release, string command, Stream? input = null)
     {
         var settings = new UpSettings(5, 0, StoreSettings.Memory) { Redis = new() { Port = TestPorts.Free(5) } };
         await using var up = await RestoreCluster.StartAsync(settings);
-        await using var file = File.OpenRead(Path.Combine(Here(), $"{release}.kvb"));
-        await RestoreCluster.KvAsync(up, "restore -", input: file);
+        await RestoreCluster.KvAsync(up, command, input: input);
 
         using var http = new HttpClient { BaseAddress = new Uri(up.Url) };
         var expected = JsonElement.Parse(await File.ReadAllBytesAsync(Path.Combine(Here(), $"{release}.json")));
