@@ -66,8 +66,8 @@ public interface INodeStore
     {
     }
 
-    /// <summary>Durably marks the store as format 2, which releases without the catalog refuse to open.</summary>
-    internal ValueTask RaiseFormatAsync() => default;
+    /// <summary>Durably marks the store as of that format at least. Releases that know only lower formats refuse to open it.</summary>
+    internal ValueTask RaiseFormatAsync(int format) => default;
 
     /// <summary>Has every batch of writes begin with the prefix's records. False if the store makes no batches.</summary>
     internal bool TryAttach(IBatchPrefix prefix) => false;

@@ -40,7 +40,7 @@ internal sealed class OpenedNodeStore(Func<ValueTask<INodeStore>> open) : INodeS
 
     void INodeStore.Shrink() => Store.Shrink();
 
-    ValueTask INodeStore.RaiseFormatAsync() => Store.RaiseFormatAsync();
+    ValueTask INodeStore.RaiseFormatAsync(int format) => Store.RaiseFormatAsync(format);
 
     bool INodeStore.TryAttach(IBatchPrefix prefix) => Store.TryAttach(prefix);
 

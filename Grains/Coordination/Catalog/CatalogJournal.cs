@@ -122,8 +122,11 @@ internal sealed class CatalogJournal(NodeStates states, NodeCatalog catalog, Rin
 
     private StateKeeper<Kept> KeeperOf(int place, int copy) => states.KeeperOf<Kept>(Name, GrainId.Create("record", $"{place}.{copy}"));
 
-    internal sealed record Kept
+    internal sealed record Kept : INeedsFormat
     {
         public CatalogRecord? Record { get; init; }
+
+        /// <summary>A store's format is its catalog's feature level. Records are stored in order, and the format never falls.</summary>
+        int? INeedsFormat.Format => Math.Max(FeatureLevel.Catalog, CatalogChange.LevelSetBy(Record));
     }
 }

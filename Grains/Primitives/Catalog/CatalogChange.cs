@@ -43,6 +43,9 @@ internal sealed record CatalogChange
     public static string Write(params IEnumerable<CatalogChange> changes) => JsonSerializer.Serialize(changes.ToArray(), Json);
 
     public static CatalogChange[] Read(CatalogRecord record) => JsonSerializer.Deserialize<CatalogChange[]>(record.Changes, Json)!;
+
+    /// <summary>The feature level that a record sets; 0 if it sets none.</summary>
+    public static int LevelSetBy(CatalogRecord? record) => record is null ? 0 : Read(record).Max(static change => change.Level) ?? 0;
 }
 
 /// <summary>A bucket in the catalog. An entry without properties and reservation is removed.</summary>

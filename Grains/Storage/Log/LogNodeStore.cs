@@ -229,10 +229,10 @@ public sealed class LogNodeStore : INodeStore, IAsyncDisposable
 
     void INodeStore.Shrink() => Volatile.Write(ref _isShrinkDue, true);
 
-    async ValueTask INodeStore.RaiseFormatAsync()
+    async ValueTask INodeStore.RaiseFormatAsync(int format)
     {
-        _log.Version = SegmentHeader.CurrentVersion;
-        if (_log.Newest?.Header?.Version != _log.Version) await _commits.AppendAsync(new PendingRecord([]) { SealsSegment = true });
+        _log.Version = Math.Max(_log.Version, (uint)format);
+        if ((_log.Newest?.Header?.Version ?? 0) < format) await _commits.AppendAsync(new PendingRecord([]) { SealsSegment = true });
     }
 
     bool INodeStore.TryAttach(IBatchPrefix prefix) =>

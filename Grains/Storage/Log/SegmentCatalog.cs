@@ -22,7 +22,7 @@ internal sealed record SegmentHeader(
     uint Version = SegmentHeader.OldestVersion)
 {
     internal const int Bytes = 2 * BlockBytes;
-    internal const uint OldestVersion = 1, CurrentVersion = 2;
+    internal const uint OldestVersion = 1, CurrentVersion = 3;
     internal const int MaxNodeBytes = BlockBytes - NameOffset;
     private const int BlockBytes = 512;
     private const int NameOffset = 52;

@@ -35,7 +35,7 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
     private ServerState? _predecessor;
     private string _tables = "";
     private bool _hasVoted;
-    private int? _raisedTo;
+    private int _raisedTo;
     private bool _isDisposed;
 
     private PostgresNodeStore(string node, PostgresStoreOptions options, TimeProvider time, Random random, ILogger logger)
@@ -156,7 +156,10 @@ public sealed class PostgresNodeStore : INodeStore, IAsyncDisposable
 
     void INodeStore.OnFailure(Action<StoreFailedException> report) => Writes.OnFailure = report;
 
-    async ValueTask INodeStore.RaiseFormatAsync() => _raisedTo ??= await SchemaFormat.RaiseAsync(_readers, Schema);
+    async ValueTask INodeStore.RaiseFormatAsync(int format)
+    {
+        if (_raisedTo < format) _raisedTo = await SchemaFormat.RaiseAsync(_readers, Schema, format);
+    }
 
     bool INodeStore.TryAttach(IBatchPrefix prefix) =>
         Writes.TryAttach(prefix, static (range, key, set) => new PendingWrite(range, key, set, Array.MaxLength));

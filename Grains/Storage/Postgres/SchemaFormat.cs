@@ -1,3 +1,4 @@
+using System.Data;
 using System.Security.Cryptography;
 using System.Text;
 using Npgsql;
@@ -8,8 +9,8 @@ namespace OrleansKv.Storage.Postgres;
 /// <summary>Makes a store's schema, within the caller's transaction and under the store's lock.</summary>
 internal static class SchemaFormat
 {
-    /// <summary>A schema begins in the oldest format, and gets the current one with the catalog. The tables are the same.</summary>
-    internal const int Oldest = 1, Current = 2;
+    /// <summary>A schema begins in the oldest format, and follows its catalog's feature level. The tables are the same.</summary>
+    internal const int Oldest = 1, Current = 3;
 
     /// <summary>Makes the schema if it is not there. This is the place to bring earlier formats up to date, once there are any.</summary>
     /// <exception cref="StoreUnusableException">It is of a later format, or something else is in it.</exception>
@@ -27,12 +28,19 @@ internal static class SchemaFormat
     }
 
     /// <summary>An UPDATE would change the row's xmin, and the store would take itself for a copy. A new column does not.</summary>
-    internal static async ValueTask<int> RaiseAsync(NpgsqlDataSource source, string schema)
+    /// <returns>The format that the schema has now.</returns>
+    internal static async ValueTask<int> RaiseAsync(NpgsqlDataSource source, string schema, int format)
     {
+        var quoted = SchemaName.Quote(schema);
         await using var connection = await source.OpenConnectionAsync();
-        if (SchemaName.Quote(schema) is var quoted && await FormatOfAsync(connection, schema, quoted) < Current)
-            await connection.ExecuteAsync($"ALTER TABLE {quoted}.format DROP version, ADD version integer NOT NULL DEFAULT {Current}");
-        return Current;
+        await using var transaction = await connection.BeginTransactionAsync(IsolationLevel.ReadCommitted);
+        // Otherwise a concurrent raise to a lower format could come last.
+        await connection.ExecuteAsync($"LOCK TABLE {quoted}.format");
+        var present = await FormatOfAsync(connection, schema, quoted);
+        if (present >= format) return present;
+        await connection.ExecuteAsync($"ALTER TABLE {quoted}.format DROP version, ADD version integer NOT NULL DEFAULT {format}");
+        await transaction.CommitAsync();
+        return format;
     }
 
     private static async ValueTask<int> FormatOfAsync(NpgsqlConnection connection, string schema, string quoted)

@@ -19,7 +19,7 @@ internal sealed class NodeStates(INodeStore store, HybridLogicalClock clock, Tim
     /// <summary>The first of the store's ranges that hold states; no ring has so many.</summary>
     public const int FirstRange = int.MaxValue - Ranges + 1;
 
-    /// <summary>The name of the catalog's states. An earlier release would ignore them, so they raise the store's format.</summary>
+    /// <summary>The name of the catalog's states.</summary>
     public const string Catalog = "catalog";
 
     /// <summary>States of one range wait for each other, those of several are written together. Fixed: it says where a state is.</summary>
@@ -66,7 +66,7 @@ internal sealed class NodeStates(INodeStore store, HybridLogicalClock clock, Tim
     /// <exception cref="IOException">The store did not take it; whether it is durable is unknown.</exception>
     public async Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
     {
-        if (stateName == Catalog) await store.RaiseFormatAsync();
+        if (grainState.State is INeedsFormat { Format: { } format }) await store.RaiseFormatAsync(format);
         grainState.ETag = EtagOf(await ReplaceAsync(KeyOf(stateName, grainId), grainState.ETag, Serialize(grainState.State)));
         grainState.RecordExists = true;
         Written?.Invoke(stateName);
@@ -135,4 +135,11 @@ internal sealed class NodeStates(INodeStore store, HybridLogicalClock clock, Tim
 
     private static string? EtagOf(VersionedValue? version) =>
         version is null ? null : string.Create(CultureInfo.InvariantCulture, $"{version.Dot.Actor.Epoch:x}-{version.Dot.Counter}");
+}
+
+/// <summary>A state that an earlier release would ignore or misread. The store's format is raised before it is written.</summary>
+internal interface INeedsFormat
+{
+    /// <summary>The lowest format of a store that may hold it; null for any.</summary>
+    int? Format { get; }
 }

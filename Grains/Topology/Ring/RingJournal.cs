@@ -62,7 +62,7 @@ internal sealed class RingJournal(
 }
 
 /// <summary>What a node keeps of the agreement on the ring.</summary>
-internal sealed record RingRecord
+internal sealed record RingRecord : INeedsFormat
 {
     /// <summary>The newest state that it knows; null until it has heard of another than the one that it was configured with.</summary>
     public RingState? State { get; init; }
@@ -84,4 +84,10 @@ internal sealed record RingRecord
 
     /// <summary>What it has accepted for the next version; null for nothing.</summary>
     public RingState? Accepted { get; init; }
+
+    /// <summary>A rise of the level is here before it is in the catalog's own states. An earlier release would finish and apply it.</summary>
+    int? INeedsFormat.Format =>
+        Math.Max(CatalogChange.LevelSetBy(Catalog), CatalogChange.LevelSetBy(Accepted?.Catalog)) is > FeatureLevel.Catalog and var level
+            ? level
+            : null;
 }

@@ -62,7 +62,7 @@ internal sealed class ObservedNodeStore : INodeStore
 
     void INodeStore.Shrink() => _store.Shrink();
 
-    ValueTask INodeStore.RaiseFormatAsync() => _store.RaiseFormatAsync();
+    ValueTask INodeStore.RaiseFormatAsync(int format) => _store.RaiseFormatAsync(format);
 
     bool INodeStore.TryAttach(IBatchPrefix prefix) => _store.TryAttach(prefix);
 

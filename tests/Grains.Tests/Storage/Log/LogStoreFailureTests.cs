@@ -221,18 +221,17 @@ public sealed class LogStoreFailureTests
     }
 
     [Fact]
-    public async Task A_store_has_format_1_until_it_is_raised_and_format_2_from_then_on()
+    public async Task A_store_has_format_1_until_it_is_raised_and_its_format_never_falls()
     {
         var directory = new FakeDirectory();
         await using (var store = await LogStores.OpenAsync(directory))
         {
-            await ((INodeStore)store).RaiseFormatAsync();
-            await ((INodeStore)store).RaiseFormatAsync();
+            foreach (var format in (int[])[2, 2, 3, 2]) await ((INodeStore)store).RaiseFormatAsync(format);
         }
 
-        await (await LogStores.OpenAsync(directory)).DisposeAsync();
+        await using (var store = await LogStores.OpenAsync(directory)) await ((INodeStore)store).RaiseFormatAsync(2);
         var segments = directory.Names.Where(static name => Segment.NumberOf(name) is not null);
-        Assert.Equal([1u, 2u, 2u], segments.Select(name => SegmentHeader.Read(directory[name], out _)!.Version));
+        Assert.Equal([1u, 2u, 3u, 3u], segments.Select(name => SegmentHeader.Read(directory[name], out _)!.Version));
     }
 
     [Fact]
@@ -244,9 +243,9 @@ public sealed class LogStoreFailureTests
         Assert.Contains("store of the node 'n1', not of 'n2'", await RefusalAsync(directory, "n2"));
 
         var later = directory.Copy();
-        var header = SegmentHeader.Read(later[first], out _)! with { Version = 3 };
+        var header = SegmentHeader.Read(later[first], out _)! with { Version = 4 };
         later[first] = [.. header.Encode(), .. later[first][SegmentHeader.Bytes..]];
-        Assert.Contains("format version 3; this program reads versions up to 2", await RefusalAsync(later, "n1"));
+        Assert.Contains("format version 4; this program reads versions up to 3", await RefusalAsync(later, "n1"));
 
         var headless = directory.Copy();
         headless[first] = new byte[5000];
