@@ -22,6 +22,9 @@ public partial class ProcessCluster : IAsyncLifetime
     /// <summary>The outputs of an earlier release, while its programs are those that are started.</summary>
     public string? Released { get; set; }
 
+    /// <summary>The administrator's key in the settings of all nodes; null for an open cluster.</summary>
+    public string? Key { get; init; }
+
     /// <summary>The limit of each process' heap; null for none.</summary>
     public long? HeapBytes { get; init; }
 
@@ -79,6 +82,16 @@ public partial class ProcessCluster : IAsyncLifetime
     /// <summary>Does something to a process: add, remove, kill, restart, freeze, thaw or stop.</summary>
     public Task DoAsync(string action, string process) => RunAsync(action, process);
 
+    /// <summary>Gives all nodes a variable from their next restart on; null removes it.</summary>
+    public void Configure(string variable, string? value)
+    {
+        foreach (var file in Directory.GetFiles(Data, "node-*.env"))
+        {
+            var others = File.ReadAllLines(file).Where(line => !line.StartsWith($"{variable}=", StringComparison.Ordinal));
+            File.WriteAllLines(file, value is null ? others : others.Append($"{variable}={value}"));
+        }
+    }
+
     /// <summary>What a command that starts no process says; it may fail.</summary>
     public Task<(int Code, string Output, string Error)> AskAsync(params string[] arguments) => Command(arguments).RunAsync();
 
@@ -102,6 +115,7 @@ public partial class ProcessCluster : IAsyncLifetime
         {
             await AwaitReadyAsync(node);
             using var http = new HttpClient { BaseAddress = UrlOf(node) };
+            if (Key is not null) http.DefaultRequestHeaders.Authorization = new("Bearer", Key);
             await EventuallyAsync($"node-{node} sees all others alive",
                 async () => AliveMembers().Match(await http.GetStringAsync("/metrics")).Groups[1].Value == Text(Size));
         }
@@ -137,6 +151,7 @@ public partial class ProcessCluster : IAsyncLifetime
         Environment =
         {
             ["KV_COMMAND"] = "./kv",
+            ["Kv__Access__AdminKey"] = Key,
             ["KV_READY_SECONDS"] = Text((int)Patience.TotalSeconds),
             ["DOTNET_GCHeapHardLimit"] = HeapBytes?.ToString("x", CultureInfo.InvariantCulture),
             ["KV_SILO"] = Program("Silo", "OrleansKv.Silo", Released),

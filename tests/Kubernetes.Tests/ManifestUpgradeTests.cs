@@ -8,14 +8,14 @@ namespace OrleansKv.Kubernetes;
 [Trait("Part", "slow")]
 public sealed class ManifestUpgradeTests(ITestOutputHelper output) : IDisposable
 {
-    private const string Last = "d18e6e84";
+    private const string Last = "8847e8fb";
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("kv-manifests-");
 
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Cluster.Network.NetworkFact]
-    public async Task The_cluster_keeps_its_volumes_and_its_data_and_learns_its_real_zones()
+    public async Task The_cluster_keeps_its_volumes_and_its_data()
     {
         var build = new ChildProgram(RepositoryFiles.PathOf("infra/cluster/build-release.sh"), Last);
         build.Environment["RunAnalyzers"] = "false";
@@ -34,7 +34,7 @@ public sealed class ManifestUpgradeTests(ITestOutputHelper output) : IDisposable
             Assert.Equal(5, volumes.Length);
             await kv.StepAsync("apply today's manifests", () => Installation.ThroughoutAsync(
                 ApplyAsync(kv, "infra/kubernetes"), async () => Assert.InRange((await kv.RunningAsync()).Length, 4, 5)));
-            await kv.StepAsync("take the real zones", () => kv.AwaitSettledAsync(5));
+            await kv.StepAsync("settle", () => kv.AwaitSettledAsync(5));
             Assert.Equal(volumes, await VolumesAsync(kv));
             await kv.Load.StopAndVerifyAsync();
         });
@@ -49,7 +49,7 @@ public sealed class ManifestUpgradeTests(ITestOutputHelper output) : IDisposable
     private static async Task<string?[]> VolumesAsync(Installation kv) =>
         [.. (await kv.GetAsync("persistentvolumeclaims")).List("items").Select(static claim => claim.Text("spec.volumeName"))];
 
-    /// <summary>As that release's README has it.</summary>
+    /// <summary>As that release's manual has it.</summary>
     private async Task MakeSecretsAsync(Installation kv)
     {
         var program = RepositoryFiles.PathOf("artifacts/bin/Silo/release/OrleansKv.Silo.dll");
