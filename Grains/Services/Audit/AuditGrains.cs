@@ -97,7 +97,8 @@ internal sealed class AuditGrain(Peers peers) : WorkerGrain, IAuditGrain, IOpenT
     public async ValueTask<AuditView> GetAuditAsync(int limit)
     {
         var nodes = peers.MembersAndSpares.Order(StringComparer.Ordinal).ToList();
-        var copies = await peers.AskAllAsync(nodes, static (INodeAuditGrain node) => node.ReadAsync(null), 2 * peers.Options.ReplicaTimeout);
+        var copies = await peers.AskAllAsync(
+            nodes, static (INodeAuditGrain node) => node.ReadAsync(null), 2 * peers.Options.ReplicaTimeout);
         var entries = AuditState.Join([], copies.Values.SelectMany(static copy => copy!.Value));
         return new([.. entries.TakeLast(limit)], [.. nodes.Except(copies.Keys)]);
     }
