@@ -22,8 +22,8 @@ public sealed record ReplicationOptions
     public TimeSpan IdleCheck { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// The URL of a proxy for all links, such as <c>http://USER:PASSWORD@proxy:3128</c>. The proxy of the environment is never used. Default
-    /// none.
+    /// The URL of a proxy for all links, such as <c>http://USER:PASSWORD@proxy:3128</c>. The proxy of the environment is never used.
+    /// Default none.
     /// </summary>
     public string? Proxy { get; init; }
 

@@ -31,7 +31,10 @@ public sealed class ProxyTests : IAsyncLifetime
         ChildProgram Shell(string script) => new ChildProgram("bash", "-ec", $$"""kv() { dotnet "$KV" "$@"; }; {{script}}""")
         {
             Directory = folder.Info.FullName,
-            Environment = { ["KV"] = Path.Combine(AppContext.BaseDirectory, "kv.dll"), ["KV_URL"] = region.Url, ["KV_KEY"] = region.Up.Key },
+            Environment =
+            {
+                ["KV"] = Path.Combine(AppContext.BaseDirectory, "kv.dll"), ["KV_URL"] = region.Url, ["KV_KEY"] = region.Up.Key,
+            },
         }.With(_proxy.Variables);
     }
 

@@ -26,7 +26,8 @@ internal sealed class WriteOptions
         {
             var outcome = failure.IsCertainlyUndone ? "not-done."
                 : honorsId() ? $"unknown. To apply it only once, repeat it with --id {ShellText.Of(id)}" : "unknown.";
-            throw new CommandException($"{Failures.TextOf(failure, cluster.Door)}\nOutcome: {outcome}", Failures.ExitCodeOf(failure.Status));
+            throw new CommandException(
+                $"{Failures.TextOf(failure, cluster.Door)}\nOutcome: {outcome}", Failures.ExitCodeOf(failure.Status));
         }
     }
 
