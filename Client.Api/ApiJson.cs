@@ -3,6 +3,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Access.Hot;
 using OrleansKv.Client.Api.Access.Keys;
 using OrleansKv.Client.Api.Buckets;
@@ -103,6 +104,6 @@ internal static class JsonText
         context.Response.ContentLength = body.Length;
         context.Response.Headers.XContentTypeOptions = "nosniff";
         if (!HttpMethods.IsHead(context.Request.Method))
-            await context.Response.BodyWriter.WriteAsync(body, CancellationToken.None);
+            await ResponseBody.WriteAsync(context, body);
     }
 }

@@ -23,8 +23,8 @@ public sealed record ApiOptions
     public int MaxWatchers { get; init; } = 10_000;
 
     /// <summary>
-    /// Bytes of values held for running requests, in and out; a request that needs more gets 503. A body of unknown length counts as the
-    /// largest value. <see cref="MaxValueBytes"/> to 64 GiB; default 256 MiB, at most 1/64 of memory.
+    /// Bytes of the bodies of running requests; a request that needs more gets 503. Unfinished uploads may hold as much, and so may unread
+    /// answers. <see cref="MaxValueBytes"/> to 64 GiB; default 256 MiB, at most 1/64 of memory.
     /// </summary>
     public long MaxValueBytesInFlight
     {

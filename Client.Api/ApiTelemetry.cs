@@ -86,5 +86,9 @@ internal static class ApiMeter
     internal static void CountWatchers(int change) => Interlocked.Add(ref _watchers, change);
 
     /// <summary>Has the counters there before anything happens that they tell of.</summary>
-    internal static void Start() => RuntimeHelpers.RunClassConstructor(typeof(ApiMeter).TypeHandle);
+    internal static void Start()
+    {
+        RuntimeHelpers.RunClassConstructor(typeof(ApiMeter).TypeHandle);
+        RuntimeHelpers.RunClassConstructor(typeof(Traffic.OverloadMeter).TypeHandle);
+    }
 }

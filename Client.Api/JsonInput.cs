@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Microsoft.Net.Http.Headers;
+using OrleansKv.Access;
 using OrleansKv.Client.Api.Objects;
 using OrleansKv.Client.Api.Problems;
 
@@ -158,18 +159,16 @@ internal static class JsonInput
 }
 
 /// <summary>Takes the JSON documents that clients send.</summary>
-internal sealed class JsonBody(ApiOptions options)
+internal sealed class JsonBody(ApiOptions options, BodyReader bodies)
 {
     public const string MergePatch = "application/merge-patch+json";
 
     /// <summary>Reads a body, which must be JSON of at most <paramref name="maxBytes"/>: by default the limit for documents.</summary>
-    public async ValueTask<byte[]> ReadAsync(HttpContext context, int? maxBytes = null, Action<long>? grown = null)
+    public ValueTask<byte[]> ReadAsync(HttpContext context, int? maxBytes = null, ClientBudget? budget = null)
     {
-        var limit = maxBytes ?? options.MaxDocumentBytes;
         if (!IsJson(context.Request))
             throw new BadInputException("The body must be JSON, with Content-Type: application/json.", ProblemKind.UnsupportedMediaType);
-        return await BodyReader.ReadAsync(context.Request, limit, grown, context.RequestAborted)
-            ?? throw BodyReader.TooLarge("document", limit);
+        return bodies.ReadAsync(context, "document", maxBytes ?? options.MaxDocumentBytes, budget);
     }
 
     private static bool IsJson(HttpRequest request) =>

@@ -2,7 +2,6 @@ using OrleansKv.Access;
 using OrleansKv.Client.Api.Objects;
 using OrleansKv.Client.Api.Problems;
 using OrleansKv.Client.Api.Routing;
-using OrleansKv.Coordination;
 using OrleansKv.Replicas;
 using OrleansKv.Traffic;
 
@@ -12,42 +11,35 @@ namespace OrleansKv.Client.Api.Access;
 /// Takes requests for data through the node's <see cref="AdmissionControl"/>. A front door without a node has none: it tells the nodes who
 /// its clients are, and their requests wait there.
 /// </summary>
-internal sealed class DoorQueue(FrontDoorAdmission door, ProblemWriter problems, AdmissionControl? control = null)
+internal sealed class DoorQueue(FrontDoorAdmission door, ProblemWriter problems, RecentOverload overload, AdmissionControl? control = null)
 {
-    /// <summary>Runs a request that has passed the gate. Work on data waits for its turn before its body is read.</summary>
+    /// <summary>
+    /// Runs a request that has passed the gate. Work on data waits for its turn first. A request with a body does that in its handler,
+    /// once the body is here: a turn that waits for a client would be lost to all others.
+    /// </summary>
     public Task RunAsync(HttpContext context, Permission needed, AccessKey? key, RequestDelegate handler)
     {
-        var who = Requester.Of(key, context.Connection.RemoteIpAddress);
-        if (control is not null
-            && needed.Need is AccessNeed.Read or AccessNeed.Write or AccessNeed.Delete or AccessNeed.List or AccessNeed.ReadAndWrite)
-        {
-            // A longer body is refused unread.
-            var bytes = context.Request.ContentLength is <= BulkLimits.MaxBytes and { } length ? length : 0;
-            return RunAsync(context, control.Arrive(who, needed.Buckets[0]!, bytes), handler, null);
-        }
-
-        if (who.Address is { } address) RequestContext.Set(Requester.ContextName, address);
-        if (control is not null) context.Features.Set(new Sender(who, key));
-        return handler(context);
+        if (control is not null && needed.Need is AccessNeed.Read or AccessNeed.Delete or AccessNeed.List or AccessNeed.ReadAndWrite)
+            return RunAsync(context, control.Arrive(Requester.Of(key, context.Connection.RemoteIpAddress), needed.Buckets[0]!), handler);
+        if (control is not null && key is not null) context.Features.Set(key);
+        if ((control is null || needed.Need != AccessNeed.Write) && Requester.Of(key, context.Connection.RemoteIpAddress).Address is { } at)
+            RequestContext.Set(Requester.ContextName, at);
+        return control is null ? handler(context) : RunAsync(context, null, handler);
     }
 
-    /// <summary>For a request that names its bucket only in its body.</summary>
-    public Task RunAsync(HttpContext context, (string Operation, ObjectKey Key) about, GrowingRoom body, int keys, RequestDelegate handler)
-    {
-        if (context.Features.Get<Sender>() is not { } sender) return handler(context);
-        // The node refuses it later. Until then it must not seem to load another's bucket.
-        var bucket = sender.Key?.Allows(AccessNeed.Bucket, about.Key.Bucket) == false ? FlowTable.Others : about.Key.Bucket;
-        var (bytes, ticket) = (body.Bytes, control!.Arrive(sender.Who, bucket, body.Bytes, keys));
-        if (ticket.IsAdmitted) return RunAsync(context, ticket, handler, about);
-        // The queue has its own bound of bytes. Those that wait must leave the door's room to the others.
-        body.Force(0);
-        return RunAsync(context, ticket, Admitted, about);
+    /// <summary>
+    /// Waits for the turn of a request whose body has arrived, and takes room for the body. Null if the request was refused and answered.
+    /// </summary>
+    public ValueTask<FrontDoorAdmission.Room?> TakeTurnAsync(HttpContext context, string bucket, long bytes, int keys = 1) =>
+        TakeTurnAsync(context, control?.Arrive(WhoOf(context), bucket, bytes, keys), bytes);
 
-        Task Admitted(HttpContext admitted)
-        {
-            body.Force(bytes);
-            return handler(admitted);
-        }
+    /// <summary>The same for a request that names its bucket only in its body.</summary>
+    public ValueTask<FrontDoorAdmission.Room?> TakeTurnAsync(HttpContext context, string operation, ObjectKey key, long bytes, int keys)
+    {
+        context.Features.Set(new Subject(operation, key));
+        // The node refuses it later. Until then it must not seem to load another's bucket.
+        var isForbidden = context.Features.Get<AccessKey>()?.Allows(AccessNeed.Bucket, key.Bucket) == false;
+        return TakeTurnAsync(context, isForbidden ? FlowTable.Others : key.Bucket, bytes, keys);
     }
 
     /// <summary>Null where requests do not wait here.</summary>
@@ -57,37 +49,59 @@ internal sealed class DoorQueue(FrontDoorAdmission door, ProblemWriter problems,
     public static TimeSpan? LeftOf(HttpContext context, TimeSpan? timeout) =>
         timeout is not null && TicketOf(context) is { } ticket ? ticket.LeftOf(timeout) : timeout;
 
+    private static Requester WhoOf(HttpContext context) =>
+        Requester.Of(context.Features.Get<AccessKey>(), context.Connection.RemoteIpAddress);
+
     private static (string Operation, ObjectKey? Key) Describe(HttpContext context) => RawPath.Of(context) switch
     {
+        _ when context.Features.Get<Subject>() is { } subject => (subject.Operation, subject.Key),
         { Route: RawRoute.Keys } => (HttpMethods.IsPost(context.Request.Method) ? "bulk" : "list", null),
         { Route: RawRoute.Usage } => ("usage", null),
         var path => (context.Request.Method, path.TryGetKey(out var key, out _) ? key : (ObjectKey?)null),
     };
 
-    private async Task RunAsync(HttpContext context, Ticket ticket, RequestDelegate handler, (string, ObjectKey?)? about)
+    /// <summary>The queue has its own bound of bytes. Those that wait there leave the door's room to the others.</summary>
+    private async ValueTask<FrontDoorAdmission.Room?> TakeTurnAsync(HttpContext context, Ticket? ticket, long bytes)
+    {
+        if (ticket is not null && !await WaitAsync(context, ticket)) return null;
+        if (door.Reserve(bytes) is { } room) return room;
+        await problems.WriteAsync(context, ProblemKind.Overloaded, FrontDoorAdmission.NoRoomDetail);
+        return null;
+    }
+
+    private async Task RunAsync(HttpContext context, Ticket? ticket, RequestDelegate handler)
     {
         try
         {
-            if (!ticket.IsAdmitted)
-            {
-                var timeout = ObjectQuery.TimeoutOf(context.Request.QueryString.Value) ?? control!.Bounds.RequestTimeout;
-                if (!await control!.WaitAsync(ticket, timeout, door.IsCrowded, context.RequestAborted))
-                {
-                    context.RequestAborted.ThrowIfCancellationRequested();
-                    await problems.WriteAsync(context, AdmissionControl.Refusal);
-                    return;
-                }
-            }
-
-            context.Features.Set(ticket);
+            if (ticket is not null && !await WaitAsync(context, ticket)) return;
             await handler(context);
-            if (!HttpMethods.IsHead(context.Request.Method)) ticket.Charge(context.Response.ContentLength ?? 0);
+            if (!HttpMethods.IsHead(context.Request.Method)) TicketOf(context)?.Charge(context.Response.ContentLength ?? 0);
         }
         finally
         {
-            if (ticket.End() && (about ?? Describe(context)) is var (operation, key)) ticket.RecordSlow(operation, key);
+            if (TicketOf(context) is { } taken && taken.End() && Describe(context) is var (operation, key))
+                taken.RecordSlow(operation, key);
         }
     }
 
-    private sealed record Sender(Requester Who, AccessKey? Key);
+    /// <summary>False if the request was refused and answered.</summary>
+    private async ValueTask<bool> WaitAsync(HttpContext context, Ticket ticket)
+    {
+        if (!ticket.IsAdmitted)
+        {
+            var timeout = ObjectQuery.TimeoutOf(context.Request.QueryString.Value) ?? control!.Bounds.RequestTimeout;
+            if (!await control!.WaitAsync(ticket, timeout, door.IsCrowded, context.RequestAborted))
+            {
+                context.RequestAborted.ThrowIfCancellationRequested();
+                overload.NoteRefusal(AdmissionControl.LimitName);
+                await problems.WriteAsync(context, AdmissionControl.Refusal);
+                return false;
+            }
+        }
+
+        context.Features.Set(ticket);
+        return true;
+    }
+
+    private sealed record Subject(string Operation, ObjectKey Key);
 }

@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using OrleansKv.Backup;
+using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Cluster;
 using OrleansKv.Client.Api.Objects;
 using OrleansKv.Client.Api.Problems;
@@ -12,7 +13,7 @@ using OrleansKv.Client.Api.Routing;
 namespace OrleansKv.Client.Api.Backup;
 
 /// <summary>The routes that <c>kv backup</c> reads a cluster through.</summary>
-internal sealed class BackupEndpoints(ClusterGrains grains, ProblemWriter problems)
+internal sealed class BackupEndpoints(ClusterGrains grains, BodyReader bodies, ProblemWriter problems)
 {
     /// <summary>Enough for the most keys of a page, each of the greatest length and with every character escaped.</summary>
     internal const int MaxBodyBytes = 28 << 20;
@@ -66,8 +67,8 @@ internal sealed class BackupEndpoints(ClusterGrains grains, ProblemWriter proble
         response.Headers.CacheControl = "no-store";
         response.ContentType = RestoreEndpoint.MediaType;
         response.ContentLength = line.Length + records.Sum(static chunk => (long)chunk.Value.Length);
-        await response.Body.WriteAsync(line, context.RequestAborted);
-        foreach (var chunk in records) await response.Body.WriteAsync(chunk.Value.AsMemory(), context.RequestAborted);
+        await ResponseBody.WriteAsync(context, line);
+        foreach (var chunk in records) await ResponseBody.WriteAsync(context, chunk.Value.AsMemory());
     }
 
     public async Task CompleteAsync(HttpContext context)
@@ -80,14 +81,13 @@ internal sealed class BackupEndpoints(ClusterGrains grains, ProblemWriter proble
             context.Response.StatusCode = StatusCodes.Status204NoContent;
     }
 
-    private static async Task<T> ReadBodyAsync<T>(HttpContext context, JsonTypeInfo<T> type)
+    private async Task<T> ReadBodyAsync<T>(HttpContext context, JsonTypeInfo<T> type)
     {
         Parse(context);
         if (!context.Request.HasJsonContentType())
             throw new BadInputException("The body must have Content-Type: application/json.", ProblemKind.UnsupportedMediaType);
         BodyReader.SetServerLimit(context, 2L * MaxBodyBytes);
-        var body = await BodyReader.ReadAsync(context.Request, MaxBodyBytes, context.RequestAborted)
-            ?? throw BodyReader.TooLarge("body", MaxBodyBytes);
+        var body = await bodies.ReadAsync(context, "body", MaxBodyBytes);
         try
         {
             return JsonSerializer.Deserialize(body, type) ?? throw new JsonException();

@@ -10,7 +10,7 @@ using OrleansKv.Client.Api.Routing;
 namespace OrleansKv.Client.Api.Backup;
 
 /// <summary>Takes what a backup has, some at a time.</summary>
-internal sealed class RestoreEndpoint(ClusterGrains grains, FrontDoorAdmission admission, ProblemWriter problems)
+internal sealed class RestoreEndpoint(ClusterGrains grains, FrontDoorAdmission admission, BodyReader bodies, ProblemWriter problems)
 {
     /// <summary>No form of a web page can send it.</summary>
     internal const string MediaType = "application/octet-stream";
@@ -39,15 +39,8 @@ internal sealed class RestoreEndpoint(ClusterGrains grains, FrontDoorAdmission a
             throw new BadInputException(
                 $"The body must be {what}, with Content-Type: {MediaType}.", ProblemKind.UnsupportedMediaType);
         BodyReader.SetServerLimit(context, 2L * MaxBytes);
-        using var room = admission.Reserve(BodyReader.MostBytes(context.Request, MaxBytes));
-        if (room is null)
-        {
-            await problems.WriteAsync(
-                context, ProblemKind.Overloaded, "The front door holds as many bytes as it may. Nothing was stored: try again later.");
-            return;
-        }
-        var records = await BodyReader.ReadAsync(context.Request, MaxBytes, context.RequestAborted)
-            ?? throw BodyReader.TooLarge("body", MaxBytes);
+        var records = await bodies.ReadAsync(context, "body", MaxBytes);
+        using var room = admission.Reserve(records.Length) ?? throw FrontDoorAdmission.NoRoom();
         await use(new BackupRecords(ImmutableCollectionsMarshal.AsImmutableArray(records)));
     }
 

@@ -32,6 +32,10 @@ internal sealed record ClusterDocument(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableArray<BucketCopies>? Raising { get; init; }
 
+    /// <summary>That of the answering front door, if it is not a part of a node.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Traffic.OverloadReport? FrontDoorOverload { get; init; }
+
     public static ClusterDocument Of(ClusterView view) => new(
         view.Name, view.AnsweredBy, view.Version, view.KeyRanges, view.RingVersion, BucketDocument.Of(view.Defaults), view.MaxValueBytes,
         new NodeReports(view.Nodes).Summarize(), [.. view.Nodes.Select(NodeDocument.Of)])
@@ -87,6 +91,9 @@ internal sealed record NodeDocument(string Node, string Zone, int Weight, NodeRo
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ConditionDocument? Condition { get; init; }
 
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public Traffic.OverloadReport? Overload { get; init; }
+
     /// <summary>What other nodes and itself believe of it, by their names.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ImmutableSortedDictionary<string, MemberStatus>? SeenBy { get; init; }
@@ -121,11 +128,12 @@ internal sealed record NodeDocument(string Node, string Zone, int Weight, NodeRo
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public double? ClockOffsetSeconds { get; init; }
 
-    /// <summary>Makes the document of a view, without what nodes say.</summary>
+    /// <summary>Makes the document of a view, without the details of what nodes say.</summary>
     public static NodeDocument Of(NodeView node) => new(node.Node, node.Zone, node.Weight, node.Role, node.Status, node.Address)
     {
         Belief = node.Belief,
         Condition = node.Condition is { } condition ? ConditionDocument.Of(condition) : null,
+        Overload = node.Report?.Overload,
     };
 
     /// <summary>Makes the document of a view, with what nodes say.</summary>

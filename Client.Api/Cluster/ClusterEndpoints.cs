@@ -12,13 +12,15 @@ using OrleansKv.Ring;
 namespace OrleansKv.Client.Api.Cluster;
 
 /// <summary>Answers questions about the cluster.</summary>
-internal sealed class ClusterEndpoints(ICoordinators coordinators, ProblemWriter problems)
+internal sealed class ClusterEndpoints(
+    ICoordinators coordinators, ProblemWriter problems, Traffic.RecentOverload overload, ILocalSiloDetails? silo = null)
 {
     /// <summary>The cluster as the answering node sees it, and what all nodes say in a few numbers.</summary>
     public async Task GetClusterAsync(HttpContext context)
     {
         var view = await coordinators.AskAsync((IClusterGrain cluster, CancellationToken _) => cluster.GetNodesAsync(), context.RequestAborted);
-        await JsonText.WriteAsync(context, ClusterDocument.Of(view), ApiJson.Default.ClusterDocument);
+        var document = ClusterDocument.Of(view) with { FrontDoorOverload = silo is null ? overload.Report() : null };
+        await JsonText.WriteAsync(context, document, ApiJson.Default.ClusterDocument);
     }
 
     /// <summary>The nodes alone, with what each of them says.</summary>

@@ -76,7 +76,8 @@ public static class KvApiServiceCollectionExtensions
         services.AddLogging();
         services.AddSingleton(options);
         services.AddSingleton<ProblemWriter>();
-        services.AddSingleton<JsonBody>();
+        services.AddSingleton<BodyReader>().AddSingleton<JsonBody>();
+        Traffic.RecentOverload.AddTo(services);
         ApiMeter.Start();
         services.AddSingleton<FrontDoorAdmission>().AddSingleton<DoorQueue>();
         services.TryAddSingleton(provider => new Lanes(1, TimeSpan.Zero, provider.GetRequiredService<TimeProvider>()));

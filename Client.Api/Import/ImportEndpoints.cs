@@ -26,33 +26,27 @@ internal sealed class ImportEndpoints(
 
     public async Task StoreAsync(HttpContext context)
     {
-        BodyReader.SetServerLimit(context, 2L * MaxBytes);
-        using var room = new GrowingRoom(admission);
-        if (!room.TryResize(BodyReader.MostBytes(context.Request, MaxBytes)))
-        {
-            throw new BadInputException(
-                "The front door holds as many bytes as it may. Nothing was written: try again later.", ProblemKind.Overloaded);
-        }
-
-        var (bytes, budget) = (await body.ReadAsync(context, MaxBytes), context.Features.Get<ClientBudget>());
-        limits.Spend(budget, bytes.Length);
-        var document = Read(bytes);
+        var (document, bytes) = await ReadAsync(context);
+        var budget = context.Features.Get<ClientBudget>();
         // Each key counts as a request, and the gate has counted the first one. Those over the limit stay pending.
         var keys = document.Keys.TakeWhile((_, i) => i == 0 || budget is null || limits.WaitOf(budget) is null).Select(static key =>
             new ImportedKey(key.Key, ImmutableCollectionsMarshal.AsImmutableArray(key.Value), key.ContentType, key.ExpiresAt));
         var batch = new ImportBatch([.. keys], document.IfAbsent);
-        room.Force(bytes.Length);
-        await queue.RunAsync(
-            context, ("import", new(document.Bucket, "")), room, batch.Keys.Length, _ => StoreAsync(context, document, batch));
-    }
-
-    private async Task StoreAsync(HttpContext context, ImportDocument document, ImportBatch batch)
-    {
+        using var room = await queue.TakeTurnAsync(context, "import", new(document.Bucket, ""), bytes, batch.Keys.Length);
+        if (room is null) return;
         var (error, statuses) = await grains.Import.StoreAsync(document.Bucket, batch);
         var results = document.Keys.Select((_, i) => EnumText.Of(statuses.ElementAtOrDefault(i)));
         await (error is null
             ? JsonText.WriteAsync(context, new ImportAnswer([.. results]), ImportJson.Default.ImportAnswer)
             : problems.WriteAsync(context, error));
+    }
+
+    private async Task<(ImportDocument Document, int Bytes)> ReadAsync(HttpContext context)
+    {
+        BodyReader.SetServerLimit(context, 2L * MaxBytes);
+        var bytes = await body.ReadAsync(context, MaxBytes, context.Features.Get<ClientBudget>());
+        using var parsing = admission.Reserve(bytes.Length) ?? throw FrontDoorAdmission.NoRoom();
+        return (Read(bytes), bytes.Length);
     }
 
     private static ImportDocument Read(byte[] bytes)

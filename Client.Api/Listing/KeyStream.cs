@@ -86,7 +86,7 @@ internal sealed class KeyStream(ICoordinators coordinators, FrontDoorAdmission a
 
         DoorQueue.TicketOf(context)?.Charge(rows: page.Keys.Length);
         var bytes = page.Keys.Sum(static listed => listed.ValueBytes());
-        using var room = await WaitForRoomAsync(bytes, context.RequestAborted);
+        using var room = await WaitForRoomAsync(context, bytes);
         limits.Spend(context.Features.Get<ClientBudget>(), bytes);
         var body = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(body, JsonText.Options))
@@ -113,8 +113,10 @@ internal sealed class KeyStream(ICoordinators coordinators, FrontDoorAdmission a
     private async Task<StreamPage> GetInTurnAsync(HttpContext context, StreamPage before, KeyListRequest request, ListQuery query)
     {
         Charge(context, before);
-        if (DoorQueue.TicketOf(context) is { } ticket) await ticket.AgainAsync(context.RequestAborted);
-        return await GetInTimeAsync(request, query, context.RequestAborted);
+        // After a wait this runs beside the writer of the page before, which alone may use the context.
+        var aborted = context.RequestAborted;
+        if (DoorQueue.TicketOf(context) is { } ticket) await ticket.AgainAsync(aborted);
+        return await GetInTimeAsync(request, query, aborted);
     }
 
     /// <summary>Tries again until there is a page.</summary>
@@ -190,7 +192,7 @@ internal sealed class KeyStream(ICoordinators coordinators, FrontDoorAdmission a
     private async Task WriteAsync(HttpContext context, StreamPage page, bool withValues)
     {
         var bytes = page.Keys.Sum(static listed => listed.ValueBytes());
-        using var room = await WaitForRoomAsync(bytes, context.RequestAborted);
+        using var room = await WaitForRoomAsync(context, bytes);
         try
         {
             await WriteLinesAsync(context, page.Keys, (json, listed) => WriteKey(json, listed, withValues));
@@ -201,25 +203,25 @@ internal sealed class KeyStream(ICoordinators coordinators, FrontDoorAdmission a
         }
     }
 
-    private async ValueTask<FrontDoorAdmission.Room> WaitForRoomAsync(long bytes, CancellationToken cancellationToken)
+    private async ValueTask<IDisposable?> WaitForRoomAsync(HttpContext context, long bytes)
     {
         var started = time.GetTimestamp();
         while (true)
         {
-            if (admission.Reserve(bytes) is { } room) return room;
+            if (admission.TryReserveAnswer(context, bytes, out var download)) return download;
             if (time.GetElapsedTime(started) > Patience)
             {
                 throw new ClusterUnavailableException(
                     "A list of keys could not be completed: requests hold as many bytes as they may.", null);
             }
 
-            await Task.Delay(Look, time, cancellationToken);
+            await Task.Delay(Look, time, context.RequestAborted);
         }
     }
 
     private static async Task WriteLinesAsync<T>(HttpContext context, IEnumerable<T> lines, Action<Utf8JsonWriter, T> write)
     {
-        var writer = context.Response.BodyWriter;
+        var writer = new ArrayBufferWriter<byte>();
         using var json = new Utf8JsonWriter(writer, JsonText.Options);
         foreach (var line in lines)
         {
@@ -227,8 +229,12 @@ internal sealed class KeyStream(ICoordinators coordinators, FrontDoorAdmission a
             json.Flush();
             json.Reset();
             writer.Write("\n"u8);
+            if (writer.WrittenCount < ResponseBody.PieceBytes) continue;
+            await ResponseBody.WriteAsync(context, writer.WrittenMemory);
+            writer.ResetWrittenCount();
         }
-        await writer.FlushAsync(context.RequestAborted);
+        await ResponseBody.WriteAsync(context, writer.WrittenMemory);
+        context.RequestAborted.ThrowIfCancellationRequested();
     }
 
     private static void WriteUnread(Utf8JsonWriter json, UnreadKey unread)

@@ -14,12 +14,22 @@ namespace OrleansKv.Client.Api.Objects;
 
 /// <summary>Writes many keys of a bucket, and answers with a result for each.</summary>
 internal sealed class BulkEndpoint(
-    ICoordinators coordinators, ApiOptions options, FrontDoorAdmission admission, ClientLimits limits, HotKeys hot, JsonBody body,
+    ICoordinators coordinators, ApiOptions options, DoorQueue queue, ClientLimits limits, HotKeys hot, JsonBody body,
     ProblemWriter problems)
 {
     private static readonly string[] Parameters = ["w", "timeout", "sloppy"];
 
     public async Task PostAsync(HttpContext context)
+    {
+        var refusals = new List<Refusal?>();
+        if (await RunAsync(context, refusals) is not { } result) return;
+        await (result.Error is { } error
+            ? problems.WriteAsync(context, error)
+            : JsonText.SendAsync(context, Write(refusals, result.Results), "application/json"));
+    }
+
+    /// <summary>Null if it was refused and answered. The body and its room are let go before the client has to read.</summary>
+    private async Task<BulkResult?> RunAsync(HttpContext context, List<Refusal?> refusals)
     {
         var (request, budget) = (context.Request, context.Features.Get<ClientBudget>());
         var (bucket, query) = (RawPath.Of(context).GetBucket(), ObjectQuery.Of(context, Parameters));
@@ -27,43 +37,26 @@ internal sealed class BulkEndpoint(
         if (request.Headers.ContainsKey(HeaderNames.IdempotencyKey))
             throw new BadInputException("Idempotency-Key is not supported for a bulk write. Give each put an idempotencyKey.");
         BodyReader.SetServerLimit(context, 2L * BulkLimits.MaxBytes);
-        var bytes = BodyReader.MostBytes(request, BulkLimits.MaxBytes);
-        using var room = admission.Reserve(bytes);
-        if (room is null)
-        {
-            await problems.WriteAsync(
-                context, ProblemKind.Overloaded, "The front door holds as many bytes as it may. Nothing was written: try again later.");
-            return;
-        }
+        var document = await body.ReadAsync(context, BulkLimits.MaxBytes, budget);
+        using var room = await queue.TakeTurnAsync(context, bucket, document.Length);
+        if (room is null) return null;
 
-        var (admitted, refusals) = (ImmutableArray.CreateBuilder<BulkPut>(), new List<Refusal?>());
-        try
+        BodyDigests.Check(request.Headers, document);
+        var admitted = ImmutableArray.CreateBuilder<BulkPut>();
+        foreach (var put in BulkReader.Read(document))
         {
-            var document = await body.ReadAsync(context, BulkLimits.MaxBytes);
-            bytes = document.Length;
-            BodyDigests.Check(request.Headers, document);
-            foreach (var put in BulkReader.Read(document))
-            {
-                // Each put counts as a request. The gate has counted the first one.
-                refusals.Add((refusals.Count == 0 ? null : Limit(context, budget)) ?? Check(put));
-                if (refusals[^1] is not null) continue;
-                admitted.Add(put);
-                hot.Note(new ObjectKey(bucket, put.Key));
-            }
-        }
-        finally
-        {
-            limits.Spend(budget, bytes);
+            // Each put counts as a request. The gate has counted the first one.
+            refusals.Add((refusals.Count == 0 ? null : Limit(context, budget)) ?? Check(put));
+            if (refusals[^1] is not null) continue;
+            admitted.Add(put);
+            hot.Note(new ObjectKey(bucket, put.Key));
         }
 
         DoorQueue.TicketOf(context)?.Charge(keys: admitted.Count);
         var isMinimal = request.Headers.GetCommaSeparatedValues("Prefer").Contains("return=minimal", StringComparer.OrdinalIgnoreCase);
-        var result = await coordinators.PutManyAsync(
-            new BulkRequest(bucket, admitted.DrainToImmutable(), query.Quorum, query.Timeout, query.Sloppy, isMinimal),
-            context.RequestAborted);
-        await (result.Error is { } error
-            ? problems.WriteAsync(context, error)
-            : JsonText.SendAsync(context, Write(refusals, result.Results), "application/json"));
+        var timeout = DoorQueue.LeftOf(context, query.Timeout);
+        return await coordinators.PutManyAsync(
+            new BulkRequest(bucket, admitted.DrainToImmutable(), query.Quorum, timeout, query.Sloppy, isMinimal), context.RequestAborted);
     }
 
     private Refusal? Limit(HttpContext context, ClientBudget? budget)

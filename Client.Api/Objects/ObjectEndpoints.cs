@@ -16,8 +16,8 @@ namespace OrleansKv.Client.Api.Objects;
 
 /// <summary>Put, get, head, delete and touch of one object, and operations on it: the hot path.</summary>
 internal sealed class ObjectEndpoints(
-    ICoordinators coordinators, ApiOptions options, FrontDoorAdmission admission, ClientLimits limits, JsonBody json,
-    ProblemWriter problems)
+    ICoordinators coordinators, ApiOptions options, FrontDoorAdmission admission, ClientLimits limits, BodyReader bodies,
+    JsonBody json, DoorQueue queue, ProblemWriter problems)
 {
     /// <summary>What a value without a media type is answered with.</summary>
     internal const string DefaultContentType = "application/octet-stream";
@@ -47,8 +47,12 @@ internal sealed class ObjectEndpoints(
         long bytes = 0;
         foreach (var version in result.Siblings.IsDefault ? [] : result.Siblings)
             bytes += version.Content.Value.Length;
-        using var room = admission.Reserve(bytes);
-        await (room is null ? RefuseOverloadAsync(context) : AnswerAsync(context, result, sibling, bytes));
+        if (!admission.TryReserveAnswer(context, HttpMethods.IsHead(context.Request.Method) ? 0 : bytes, out var download))
+        {
+            await problems.WriteAsync(context, ProblemKind.Overloaded, FrontDoorAdmission.NoRoomDetail);
+            return;
+        }
+        using (download) await AnswerAsync(context, result, sibling, bytes);
     }
 
     /// <param name="context">The request.</param>
@@ -106,7 +110,7 @@ internal sealed class ObjectEndpoints(
         response.Headers.ContentType = content.ContentType ?? DefaultContentType;
         response.ContentLength = content.Value.Length;
         if (content.Value.Length > 0 && !HttpMethods.IsHead(context.Request.Method))
-            await response.BodyWriter.WriteAsync(content.Value.AsMemory(), CancellationToken.None);
+            await ResponseBody.WriteAsync(context, content.Value.AsMemory());
     }
 
     private static VersionedValue? Pick(GetResult result, string sibling)
@@ -151,27 +155,25 @@ internal sealed class ObjectEndpoints(
     public async Task PutAsync(HttpContext context)
     {
         var request = context.Request;
-        using var room = admission.Reserve(BodyReader.MostBytes(request, options.MaxValueBytes));
-        if (room is null)
-        {
-            await RefuseOverloadAsync(context);
-            return;
-        }
         var (key, query) = TargetOf(context, ObjectQuery.OfPut);
         var (causal, contentType) = (RequestHeaders.ContextOf(request.Headers), RequestHeaders.ContentTypeOf(request.Headers));
         RequestHeaders.CheckWrite(request.Headers);
         var condition = EntityTags.ReadCondition(request.Headers, isDelete: false);
 
-        var body = await BodyReader.ReadAsync(request, options.MaxValueBytes, context.RequestAborted);
-        Spend(context, body?.Length ?? BodyReader.MostBytes(request, options.MaxValueBytes));
-        BodyDigests.Check(request.Headers, body ?? throw BodyReader.TooLarge("value", options.MaxValueBytes));
-
-        var value = ImmutableCollectionsMarshal.AsImmutableArray(body);
-        var put = new PutRequest(key, value, contentType, causal, condition, query.Quorum, query.Timeout, query.Sloppy, query.Ttl)
+        PutResult result;
+        var body = await bodies.ReadAsync(context, "value", options.MaxValueBytes, context.Features.Get<ClientBudget>());
+        using (var room = await queue.TakeTurnAsync(context, key.Bucket, body.Length))
         {
-            IdempotencyKey = RequestHeaders.IdempotencyKeyOf(context.Request.Headers),
-        };
-        await AnswerAsync(context, await coordinators.PutAsync(put, context.RequestAborted));
+            if (room is null) return;
+            BodyDigests.Check(request.Headers, body);
+            var (value, timeout) = (ImmutableCollectionsMarshal.AsImmutableArray(body), DoorQueue.LeftOf(context, query.Timeout));
+            var put = new PutRequest(key, value, contentType, causal, condition, query.Quorum, timeout, query.Sloppy, query.Ttl)
+            {
+                IdempotencyKey = RequestHeaders.IdempotencyKeyOf(request.Headers),
+            };
+            result = await coordinators.PutAsync(put, context.RequestAborted);
+        }
+        await AnswerAsync(context, result);
     }
 
     /// <summary>DELETE.</summary>
@@ -212,34 +214,7 @@ internal sealed class ObjectEndpoints(
     /// <summary>POST of an operation on a CRDT.</summary>
     public async Task UpdateAsync(HttpContext context)
     {
-        var request = context.Request;
-        using var room = admission.Reserve(BodyReader.MostBytes(request, options.MaxValueBytes));
-        if (room is null)
-        {
-            await RefuseOverloadAsync(context);
-            return;
-        }
-        var (key, query) = TargetOf(context, ObjectQuery.OfUpdate);
-        RequestHeaders.CheckDocument(request.Headers, "an operation");
-        var id = RequestHeaders.OperationIdOf(request.Headers);
-
-        byte[] body;
-        try
-        {
-            body = await json.ReadAsync(context, options.MaxValueBytes);
-        }
-        catch (BadInputException)
-        {
-            Spend(context, BodyReader.MostBytes(request, options.MaxValueBytes));
-            throw;
-        }
-        Spend(context, body.Length);
-        BodyDigests.Check(request.Headers, body);
-
-        var update = new DataUpdate(key, OperationReader.Read(body), id, query.Quorum, query.Timeout, query.Sloppy, query.WithValue);
-        // It may be sent to several coordinators.
-        if (id is null) update = update with { Id = Guid.NewGuid().ToString("N"), IsIdGenerated = true };
-        var result = await coordinators.UpdateAsync(update with { Ttl = query.Ttl }, context.RequestAborted);
+        if (await RunUpdateAsync(context) is not { } result) return;
         if (result.Value?.ExpiresAt is { } expiry) context.Response.Headers[HeaderNames.Expires] = ExpiryText(expiry);
         NoteVersions(context, result.RingVersion, result.Revision);
         if (result.Error is not null)
@@ -248,6 +223,26 @@ internal sealed class ObjectEndpoints(
             context.Response.StatusCode = StatusCodes.Status204NoContent;
         else
             await AnswerAsync(context, DataText.ValueOf(result.Value));
+    }
+
+    /// <summary>Null if it was refused and answered. The body and its room are let go before the client has to read.</summary>
+    private async ValueTask<DataResult?> RunUpdateAsync(HttpContext context)
+    {
+        var headers = context.Request.Headers;
+        var (key, query) = TargetOf(context, ObjectQuery.OfUpdate);
+        RequestHeaders.CheckDocument(headers, "an operation");
+        var id = RequestHeaders.OperationIdOf(headers);
+
+        var body = await json.ReadAsync(context, options.MaxValueBytes, context.Features.Get<ClientBudget>());
+        using var room = await queue.TakeTurnAsync(context, key.Bucket, body.Length);
+        if (room is null) return null;
+        BodyDigests.Check(headers, body);
+
+        var timeout = DoorQueue.LeftOf(context, query.Timeout);
+        var update = new DataUpdate(key, OperationReader.Read(body), id, query.Quorum, timeout, query.Sloppy, query.WithValue);
+        // It may be sent to several coordinators.
+        if (id is null) update = update with { Id = Guid.NewGuid().ToString("N"), IsIdGenerated = true };
+        return await coordinators.UpdateAsync(update with { Ttl = query.Ttl }, context.RequestAborted);
     }
 
     private Task AnswerAsync(HttpContext context, byte[] value)
@@ -284,9 +279,6 @@ internal sealed class ObjectEndpoints(
         (RawPath.Of(context).GetKey(), ObjectQuery.Of(context, parameters));
 
     private void Spend(HttpContext context, long bytes) => limits.Spend(context.Features.Get<ClientBudget>(), bytes);
-
-    private Task RefuseOverloadAsync(HttpContext context) =>
-        problems.WriteAsync(context, ProblemKind.Overloaded, "The values of the requests under way have as many bytes as they may. Nothing was written: try again later.");
 
     private Task RefuseConditionAsync(HttpContext context, string reason) => problems.WriteAsync(context, ProblemKind.PreconditionFailed, reason);
 }

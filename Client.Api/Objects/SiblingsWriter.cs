@@ -1,9 +1,10 @@
+using System.Buffers;
 using System.Collections.Immutable;
 using System.Globalization;
-using System.IO.Pipelines;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using OrleansKv.Client.Api.Access;
 using OrleansKv.Versioning;
 
 namespace OrleansKv.Client.Api.Objects;
@@ -20,12 +21,13 @@ internal static class SiblingsWriter
         response.Headers.ContentType = multipart ? "multipart/mixed; boundary=" + boundary : "application/json";
         if (HttpMethods.IsHead(context.Request.Method))
             return Task.CompletedTask;
-        return multipart ? WriteMultipartAsync(response.BodyWriter, siblings, boundary) : WriteJsonAsync(response.BodyWriter, siblings);
+        return multipart ? WriteMultipartAsync(context, siblings, boundary) : WriteJsonAsync(context, siblings);
     }
 
-    private static async Task WriteJsonAsync(PipeWriter writer, ImmutableArray<VersionedValue> siblings)
+    private static async Task WriteJsonAsync(HttpContext context, ImmutableArray<VersionedValue> siblings)
     {
-        using var json = new Utf8JsonWriter(writer, JsonText.Options);
+        var buffer = new ArrayBufferWriter<byte>();
+        using var json = new Utf8JsonWriter(buffer, JsonText.Options);
         json.WriteStartObject();
         json.WriteStartArray("siblings");
         foreach (var sibling in siblings)
@@ -39,15 +41,16 @@ internal static class SiblingsWriter
             json.WriteBase64String("value", sibling.Content.Value.AsSpan());
             json.WriteEndObject();
             json.Flush();
-            await writer.FlushAsync(CancellationToken.None);
+            await ResponseBody.WriteAsync(context, buffer.WrittenMemory);
+            buffer.ResetWrittenCount();
         }
         json.WriteEndArray();
         json.WriteEndObject();
         json.Flush();
-        await writer.FlushAsync(CancellationToken.None);
+        await ResponseBody.WriteAsync(context, buffer.WrittenMemory);
     }
 
-    private static async Task WriteMultipartAsync(PipeWriter writer, ImmutableArray<VersionedValue> siblings, string boundary)
+    private static async Task WriteMultipartAsync(HttpContext context, ImmutableArray<VersionedValue> siblings, string boundary)
     {
         foreach (var sibling in siblings)
         {
@@ -58,11 +61,11 @@ internal static class SiblingsWriter
                 + (content.ExpiresAt is { } expiry ? $"{HeaderNames.Expires}: {ObjectEndpoints.ExpiryText(expiry)}\r\n" : "")
                 + string.Create(CultureInfo.InvariantCulture,
                 $"Last-Modified: {sibling.Written.Time:R}\r\nContent-Length: {content.Value.Length}\r\n\r\n");
-            await writer.WriteAsync(Encoding.ASCII.GetBytes(head), CancellationToken.None);
-            await writer.WriteAsync(content.Value.AsMemory(), CancellationToken.None);
-            await writer.WriteAsync("\r\n"u8.ToArray(), CancellationToken.None);
+            await ResponseBody.WriteAsync(context, Encoding.ASCII.GetBytes(head));
+            await ResponseBody.WriteAsync(context, content.Value.AsMemory());
+            await ResponseBody.WriteAsync(context, "\r\n"u8.ToArray());
         }
-        await writer.WriteAsync(Encoding.ASCII.GetBytes($"--{boundary}--\r\n"), CancellationToken.None);
+        await ResponseBody.WriteAsync(context, Encoding.ASCII.GetBytes($"--{boundary}--\r\n"));
     }
 
     /// <summary>Takes the first candidate that occurs in no sibling (RFC 2046, section 5.1).</summary>

@@ -134,6 +134,8 @@ internal static class DocumentSchemas
         // A node of an earlier release has none.
         schema.Required!.Remove("catalog");
         schema.Properties!["catalog"].Required!.Remove("doubt");
+        // Only from a front door outside a node, if it was overloaded lately.
+        schema.Properties["frontDoorOverload"] = Reference("Overload", document);
         schema.Properties["raising"] = Array(Object(("bucket", Text("A bucket whose n rises.")), ("n", Whole("Its new n."))));
         return schema;
     }

@@ -14,6 +14,11 @@ internal static class NodeSchemas
         ("Node", Node(document)),
         ("Belief", Belief()),
         ("NodeCondition", Condition()),
+        ("Overload", Object(
+            ("refusedRequests", Whole("Requests and connections that were refused at a limit in the last five minutes.")),
+            ("endedUploads", Whole("Unfinished uploads that were ended to make room in that time.")),
+            ("endedDownloads", Whole("Unread answers that were ended to make room in that time.")),
+            ("secondsAgo", Whole("The age of the last of these.")))),
         ("Drain", Object(
             ("node", Text("The node's name.")),
             ("drained", Truth("Whether it is drained now.")),
@@ -55,6 +60,8 @@ internal static class NodeSchemas
         schema.Properties!["belief"] = Reference("Belief", document);
         // Only of a node that is up, and sick or drained.
         schema.Properties["condition"] = Reference("NodeCondition", document);
+        // Only of a node that was overloaded lately.
+        schema.Properties["overload"] = Reference("Overload", document);
         // Only in the list of nodes.
         schema.Properties["seenBy"] = new OpenApiSchema
         {

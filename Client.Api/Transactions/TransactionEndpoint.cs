@@ -21,30 +21,11 @@ internal sealed class TransactionEndpoint(
     /// <summary>JSON may take six bytes for one byte of text. The rest is for keys and media types.</summary>
     public const int MaxBodyBytes = (6 * TransactionRequest.MaxBytes) + (2 << 20);
 
-    private const string NoRoom = "The front door holds as many bytes as it may. Nothing was written: try again later.";
-
     private static readonly string[] Parameters = ["timeout"];
 
     public async Task PostAsync(HttpContext context)
     {
-        var (headers, budget) = (context.Request.Headers, context.Features.Get<ClientBudget>());
-        var (query, id) = (ObjectQuery.Parse(context.Request.QueryString.Value, Parameters), RequestHeaders.OperationIdOf(headers));
-        RequestHeaders.CheckDocument(headers, "a transaction");
-        using var room = new GrowingRoom(admission);
-        var request = new TransactionRequest(await ReadAsync(context, room, budget)) { Timeout = query.Timeout, IdempotencyKey = id };
-        // Each operation counts as a request. The gate has counted the first one.
-        if (budget is not null) limits.SpendRequests(budget, request.Operations.Length - 1);
-        if (request.Operations.IsEmpty) await RunAsync(context, request, room);
-        else await queue.RunAsync(context, ("transaction", request.Operations[0].Key), room, request.Operations.Length, Admitted);
-
-        Task Admitted(HttpContext _) => RunAsync(context, request with { Timeout = DoorQueue.LeftOf(context, request.Timeout) }, room);
-    }
-
-    private async Task RunAsync(HttpContext context, TransactionRequest request, GrowingRoom room)
-    {
-        var result = CheckValues(request) ?? await coordinators.TransactAsync(request, context.RequestAborted);
-        if (result.Error is null or { Code: KvErrorCode.PreconditionFailed })
-            foreach (var operation in request.Operations) hot.Note(operation.Key);
+        if (await RunAsync(context) is not var (result, answer, writes)) return;
         if (result.Error is { } error)
         {
             await problems.WriteAsync(context, error, json =>
@@ -55,34 +36,42 @@ internal sealed class TransactionEndpoint(
             return;
         }
 
-        var answer = Write(request, result);
-        // A commit cannot be refused any more. Its answer keeps later requests out instead.
-        if (request.Writes()) room.Force(answer.Length);
-        else if (!room.TryResize(answer.Length)) throw new BadInputException(NoRoom, ProblemKind.Overloaded);
+        // A commit cannot be refused any more.
+        if (!admission.TryReserveAnswer(context, writes ? 0 : answer.Length, out var download)) throw FrontDoorAdmission.NoRoom();
         limits.Spend(context.Features.Get<ClientBudget>(), answer.Length);
-        await JsonText.SendAsync(context, answer, "application/json");
+        using (download) await JsonText.SendAsync(context, answer, "application/json");
     }
 
-    /// <summary>A body of unknown length takes room as it comes. If each took its limit, only a few could run at once.</summary>
-    private async Task<ImmutableArray<TransactionOperation>> ReadAsync(HttpContext context, GrowingRoom room, ClientBudget? budget)
+    /// <summary>Null if it was refused and answered. The body and its room are let go before the client has to read.</summary>
+    private async Task<(TransactionResult Result, ReadOnlyMemory<byte> Answer, bool Writes)?> RunAsync(HttpContext context)
+    {
+        var headers = context.Request.Headers;
+        var (query, id) = (ObjectQuery.Parse(context.Request.QueryString.Value, Parameters), RequestHeaders.OperationIdOf(headers));
+        RequestHeaders.CheckDocument(headers, "a transaction");
+        var (operations, bytes) = await ReadAsync(context);
+        using var room = operations is [var first, ..]
+            ? await queue.TakeTurnAsync(context, "transaction", first.Key, bytes, operations.Length)
+            : admission.Reserve(0);
+        if (room is null) return null;
+
+        var request = new TransactionRequest(operations) { Timeout = DoorQueue.LeftOf(context, query.Timeout), IdempotencyKey = id };
+        var result = CheckValues(request) ?? await coordinators.TransactAsync(request, context.RequestAborted);
+        if (result.Error is null or { Code: KvErrorCode.PreconditionFailed })
+            foreach (var operation in operations) hot.Note(operation.Key);
+        return (result, result.Error is null ? Write(request, result) : default, request.Writes());
+    }
+
+    private async Task<(ImmutableArray<TransactionOperation> Operations, int Bytes)> ReadAsync(HttpContext context)
     {
         BodyReader.SetServerLimit(context, 2L * MaxBodyBytes);
-        try
-        {
-            if (context.Request.ContentLength is not null) Hold(BodyReader.MostBytes(context.Request, MaxBodyBytes));
-            var document = await body.ReadAsync(context, MaxBodyBytes, Hold);
-            BodyDigests.Check(context.Request.Headers, document);
-            return TransactionReader.Read(document);
-        }
-        finally
-        {
-            limits.Spend(budget, room.Bytes);
-        }
-
-        void Hold(long bytes)
-        {
-            if (!room.TryResize(bytes)) throw new BadInputException(NoRoom, ProblemKind.Overloaded);
-        }
+        var budget = context.Features.Get<ClientBudget>();
+        var document = await body.ReadAsync(context, MaxBodyBytes, budget);
+        using var parsing = admission.Reserve(document.Length) ?? throw FrontDoorAdmission.NoRoom();
+        BodyDigests.Check(context.Request.Headers, document);
+        var operations = TransactionReader.Read(document);
+        // Each operation counts as a request. The gate has counted the first one.
+        if (budget is not null) limits.SpendRequests(budget, operations.Length - 1);
+        return (operations, document.Length);
     }
 
     /// <summary>The front door's limit for one value may be lower than the node's.</summary>

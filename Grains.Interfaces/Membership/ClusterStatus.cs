@@ -201,6 +201,10 @@ public sealed record NodeReport(
     /// <summary>The Redis commands that it has refused; null if there are none.</summary>
     [Id(13)]
     internal ImmutableArray<Traffic.RefusedCommand>? RefusedCommands { get; init; }
+
+    /// <summary>What it has lately refused or ended for lack of room; null if nothing.</summary>
+    [Id(14)]
+    internal Traffic.OverloadReport? Overload { get; init; }
 }
 
 /// <summary>What a node has to do, and what it holds.</summary>

@@ -12,6 +12,9 @@ namespace OrleansKv.Traffic;
 /// <param name="pool">Measures the delay of the thread pool.</param>
 internal sealed class AdmissionControl(AdmissionBounds bounds, TimeProvider time, PoolDelay pool)
 {
+    /// <summary>What the log calls the limit of its refusals.</summary>
+    public const string LimitName = "waiting time";
+
     public static readonly RequestError Refusal = new RequestError(
         KvErrorCode.Overloaded,
         "The node has more work than it can begin in time. Nothing was asked or written: try again later.").NotDone();

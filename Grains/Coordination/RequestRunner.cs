@@ -4,6 +4,7 @@ using OrleansKv.Pacing;
 using OrleansKv.Replicas;
 using OrleansKv.Telemetry;
 using OrleansKv.Time;
+using OrleansKv.Traffic;
 using OrleansKv.Usage;
 
 namespace OrleansKv.Coordination;
@@ -14,7 +15,7 @@ internal delegate string? KindCheck(string name, BucketProperties bucket);
 /// <summary>What all coordinators of client requests do alike: they let one in while the node has room, and note how it ends.</summary>
 internal sealed class RequestRunner(
     WorkUnderWay requests, CoordinationOptions options, TimeProvider time, BucketLookup buckets, ForegroundLatency latency,
-    ClockSync clocks, Peers peers, ClusterCatalog cluster, Quotas quotas)
+    ClockSync clocks, Peers peers, ClusterCatalog cluster, Quotas quotas, RecentOverload overload)
 {
     private static readonly RequestError TooLate =
         new(KvErrorCode.DeadlineExceeded, "The deadline passed before the request began; nothing was asked or written.");
@@ -58,11 +59,11 @@ internal sealed class RequestRunner(
         var started = time.GetTimestamp();
         using var span = KvTracing.Start(operation);
         var outcome = KvOutcome.Failed;
-        if (Enter(bytes) is { } overload)
+        if (Enter(bytes) is { } refusal)
         {
-            span.Note(overload);
-            CoordinationMetrics.RequestEnded(operation, KvOutcome.Of(overload), time.GetElapsedTime(started));
-            return refuse(grain, overload);
+            span.Note(refusal);
+            CoordinationMetrics.RequestEnded(operation, KvOutcome.Of(refusal), time.GetElapsedTime(started));
+            return refuse(grain, refusal);
         }
 
         Task<TResult>? work = null;
@@ -146,9 +147,10 @@ internal sealed class RequestRunner(
             : found;
     }
 
-    private static RequestError Overloaded(string limit, string reason)
+    private RequestError Overloaded(string limit, string reason)
     {
         CoordinationMetrics.Refusals.Add(1, limit);
+        overload.NoteRefusal(limit);
         return new RequestError(KvErrorCode.Overloaded, $"{reason}. Nothing was asked or written: try again later.").NotDone();
     }
 }

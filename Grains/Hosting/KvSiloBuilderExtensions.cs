@@ -62,7 +62,7 @@ public static class KvSiloBuilderExtensions
             typeof(AntiEntropyMetrics), typeof(ReapMetrics), typeof(ConsensusMetrics), typeof(DeletionMetrics), typeof(TransferMetrics),
             typeof(ChangeMetrics), typeof(ReplicationMetrics), typeof(CatalogMetrics), typeof(UsageMetrics), typeof(BackupMetrics),
             typeof(TransactionMetrics), typeof(SweepMetrics), typeof(HealthMetrics), typeof(DiskMeter), typeof(ScrubMetrics),
-            typeof(TrafficMetrics));
+            typeof(TrafficMetrics), typeof(OverloadMeter));
         silo.Services.AddNode(options);
         silo.Services.AddCoordination(options);
         silo.Services.AddChanges(options.Changes);
@@ -218,6 +218,7 @@ public static class KvSiloBuilderExtensions
         // Nodes in one process are given one for all.
         services.TryAddSingleton(
             provider => ProcessAdmission.Create(NodeOf(provider), options, provider.GetRequiredService<TimeProvider>()));
+        RecentOverload.AddTo(services);
         services.AddSingleton<IAuditTrail, AuditTrail>();
     }
 

@@ -27,8 +27,8 @@ internal sealed partial class RingGrain(
     AccessLookup access, HintTable hints, IMemberStates members, INodeStore store, NodeStates states, KvNodeOptions options,
     BucketChanges buckets, StrayWrites strays, ReadRepair readRepair, WorkUnderWay requests, NodeJournals journals,
     FoundingSettings settings, Handshakes handshakes, CatalogImport import, Scrub.ScrubProgress scrub, AutoJoin autoJoin,
-    AutomaticPlans automaticPlans, IOptions<ClusterOptions> cluster, ILogger<RingGrain> logger, IHostApplicationLifetime? lifetime = null,
-    Traffic.IRefusedCommands? redis = null)
+    AutomaticPlans automaticPlans, IOptions<ClusterOptions> cluster, Traffic.RecentOverload overload, ILogger<RingGrain> logger,
+    IHostApplicationLifetime? lifetime = null, Traffic.IRefusedCommands? redis = null)
     : PinnedGrain, IRingGrain, IRingAgreementGrain
 {
     private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(100);
@@ -162,6 +162,7 @@ internal sealed partial class RingGrain(
             AllowedLevel = peers.Options.AllowedLevel,
             Scrub = scrub.Status,
             RefusedCommands = redis?.Report() is { IsEmpty: false } refused ? refused : null,
+            Overload = overload.Report(),
         };
     }
 

@@ -43,7 +43,8 @@ internal sealed record RedisOptions
     public int MaxSubscriberBytes { get; init; } = 32 << 20;
 
     /// <summary>
-    /// Buffers of all connections together; above it the largest are disconnected. 64 KiB to 64 GiB; default 1 GiB, at most 1/8 of memory.
+    /// Buffers of all connections together; above it the largest are disconnected. Unfinished commands may hold half.
+    /// 64 KiB to 64 GiB; default 1 GiB, at most 1/8 of memory.
     /// </summary>
     public long MaxBufferedBytes { get; init; } = 8 * ProcessMemory.Limit(128 << 20);
 

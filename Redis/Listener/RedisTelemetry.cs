@@ -28,6 +28,7 @@ internal static class DropReason
 {
     public const string Connections = "too_many_connections", Protocol = "protocol_error", Http = "http_request";
     public const string Unauthenticated = "unauthenticated", Output = "unread_output", Memory = "buffer_memory", Barrier = "failed_barrier";
+    public const string Upload = "slow_upload";
 }
 
 internal static class RedisMeter
@@ -39,7 +40,7 @@ internal static class RedisMeter
     public static readonly KnownCounter Dropped = new(
         Meter, "kv.redis.disconnected", "{connection}", "Redis connections that the node closed, by the reason.", "kv.reason",
         DropReason.Connections, DropReason.Protocol, DropReason.Http, DropReason.Unauthenticated, DropReason.Output, DropReason.Memory,
-        DropReason.Barrier);
+        DropReason.Barrier, DropReason.Upload);
 
     public static readonly ObservableGauge<long> Connections = Meter.CreateObservableGauge(
         "kv.redis.connections", static () => Volatile.Read(ref _connections), "{connection}", "Open connections of Redis clients.");

@@ -11,6 +11,9 @@ internal sealed class RedisHandler(
 
     private static readonly byte[] TooMany = Reply.Error("ERR max number of clients reached").Encode(isResp3: false);
 
+    private static readonly Reply TooSlow = Reply.Error(
+        "TRYAGAIN Unfinished commands hold as much memory as they may, and this one was the slowest. It has not run.");
+
     public override Task OnConnectedAsync(ConnectionContext connection)
     {
         // Kestrel's logging scope would otherwise go along with every await of every command.
@@ -30,6 +33,7 @@ internal sealed class RedisHandler(
         try
         {
             await ReadAsync(session, connection);
+            if (session.Upload.IsEnded) EndUpload(session);
         }
         catch (ProtocolException malformed)
         {
@@ -43,12 +47,22 @@ internal sealed class RedisHandler(
         finally
         {
             session.Close();
+            session.Upload.Dispose();
             session.Subscriptions?.Dispose();
             await session.Keys.WhenIdle();
             await session.ScriptsStored;
             await session.Replies.CloseAsync();
             sessions.Remove(session);
         }
+    }
+
+    private void EndUpload(Session session)
+    {
+        sessions.Note(session.Remote, DropReason.Upload);
+        // Its command may have become whole at the last moment, and has its own reply then.
+        if (session.Parser.IsInCommand || session.Transaction.IsOpen) session.Reply(TooSlow);
+        session.Parser.Clear();
+        session.Transaction.Clear();
     }
 
     private async Task ReadAsync(Session session, ConnectionContext connection)
@@ -69,6 +83,8 @@ internal sealed class RedisHandler(
                 while (!session.IsClosing && session.Parser.Read(ref rest) is { } command)
                 {
                     await dispatcher.RunAsync(session, command);
+                    // The waits below are not the client's fault.
+                    if (session.Upload.IsOpen) session.Upload.HoldRest(session.UnfinishedBytes, RequestParser.SizeOf(command));
                     if (!session.Parser.IsTrusted && session.Replies.HeldBytes > MaxUntrustedOutput)
                         sessions.Drop(session, DropReason.Output);
                     await session.Keys.WhenRoom();
@@ -78,6 +94,7 @@ internal sealed class RedisHandler(
                 }
             }
 
+            session.Upload.HoldRest(session.UnfinishedBytes, read.Buffer.Length);
             session.Grew(session.HeldBytes - held);
             session.Keys.Start();
             input.AdvanceTo(read.Buffer.End);

@@ -16,7 +16,8 @@ internal sealed class Session
     private volatile bool _isClosing;
     private int _isAborted;
 
-    public Session(long id, ConnectionContext connection, IKeyStore store, ClientLimits limits, RedisOptions options, long now)
+    public Session(
+        long id, ConnectionContext connection, IKeyStore store, ClientLimits limits, RedisOptions options, BufferShare uploads, long now)
     {
         (Id, _connection, _limits) = (id, connection, limits);
         (Remote, Local) = (connection.RemoteEndPoint as IPEndPoint, connection.LocalEndPoint);
@@ -24,6 +25,7 @@ internal sealed class Session
         Handle = connection.Features.Get<IConnectionSocketFeature>()?.Socket.SafeHandle.DangerousGetHandle() ?? -1;
         OpenedAt = ActiveAt = TrustedAt = now;
         Parser = new(options.MaxRequestBytes);
+        Upload = new(uploads, Close);
         Replies = new(connection.Transport.Output, options);
         Transaction = new(this, options);
         Barrier = new(this, options);
@@ -37,6 +39,10 @@ internal sealed class Session
     public EndPoint? Local { get; }
     public nint Handle { get; }
     public RequestParser Parser { get; }
+
+    /// <summary>Holds the <see cref="UnfinishedBytes"/>.</summary>
+    public ClientBuffer Upload { get; }
+
     public ReplyQueue Replies { get; }
     public KeyQueues Keys { get; }
     public Transaction Transaction { get; }
@@ -89,7 +95,12 @@ internal sealed class Session
     public bool IsSubscriber => Subscriptions is { Count: > 0 };
     public bool IsClosing => _isClosing;
     public bool IsAborted => _aborted.IsCancellationRequested;
-    public long HeldBytes => Parser.HeldBytes + Transaction.HeldBytes + Keys.HeldBytes + Replies.HeldBytes;
+
+    /// <summary>What waits for more from the client: a part of a command, and a transaction before its EXEC.</summary>
+    public long UnfinishedBytes => Parser.HeldBytes + Transaction.HeldBytes;
+
+    /// <summary>An upload that was ended is about to be released, and nobody else is to pay for it.</summary>
+    public long HeldBytes => (Upload.IsEnded ? 0 : UnfinishedBytes) + Keys.HeldBytes + Replies.HeldBytes;
 
     public void Reply(Reply reply) => ReplyLater().Send(reply);
 

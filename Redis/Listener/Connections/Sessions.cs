@@ -1,19 +1,23 @@
 using System.Net;
 using Microsoft.AspNetCore.Connections;
 using OrleansKv.Access;
+using OrleansKv.Traffic;
 
 namespace OrleansKv.Redis;
 
 /// <summary>The node's open connections, and the limits that time or their sum decide.</summary>
 internal sealed class Sessions(
     IKeyStore store, Refusals refusals, ClientLimits limits, Permissions permissions, RedisOptions options, TimeProvider time,
-    ILogger<Sessions> logger)
+    RecentOverload overload, ILogger<Sessions> logger)
 {
     /// <summary>How long a client may read nothing while it has to.</summary>
     public static readonly TimeSpan Stall = TimeSpan.FromSeconds(10);
 
     private readonly Lock _lock = new(), _evicting = new();
     private readonly HashSet<Session> _open = [];
+
+    /// <summary>Half of all buffers, so that clients which stop sending do not get the others disconnected.</summary>
+    private readonly BufferShare _uploads = new(BufferKind.Upload, int.MaxValue, options.MaxBufferedBytes / 2, overload, time);
     private bool _isStopping;
     private long _growth;
 
@@ -37,7 +41,7 @@ internal sealed class Sessions(
                 return null;
             }
 
-            var session = new Session(++Accepted, connection, store, limits, options, time.GetTimestamp())
+            var session = new Session(++Accepted, connection, store, limits, options, _uploads, time.GetTimestamp())
             {
                 Grew = NoteGrowth,
                 Refusals = refusals,
@@ -98,6 +102,7 @@ internal sealed class Sessions(
     {
         RedisMeter.Dropped.Add(1, reason);
         logger.ClientDropped(client, reason);
+        if (reason is DropReason.Memory or DropReason.Connections) overload.NoteRefusal(reason);
     }
 
     /// <summary>Clients can fill the heap in less time than there is between two sweeps.</summary>
@@ -112,7 +117,8 @@ internal sealed class Sessions(
         lock (_evicting)
         {
             // Nobody else is to pay for buffers that are being released.
-            var held = All().Where(static each => !each.IsAborted).Select(static each => (Session: each, Bytes: each.HeldBytes)).ToList();
+            var held = All().Where(static each => !each.IsAborted)
+                .Select(static each => (Session: each, Bytes: each.HeldBytes)).ToList();
             var excess = held.Sum(static each => each.Bytes) - options.MaxBufferedBytes;
             if (excess <= 0) return;
             foreach (var (session, bytes) in held.OrderBy(static each => each.Session.IsSpared).ThenByDescending(static each => each.Bytes))

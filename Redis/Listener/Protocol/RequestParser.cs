@@ -28,7 +28,7 @@ internal sealed class RequestParser(int maxRequestBytes)
     public bool IsInCommand => _arguments is not null || _partialLine is not null;
 
     /// <summary>The memory that the unfinished command holds.</summary>
-    public long HeldBytes => _completeBytes + (_bulk?.Length ?? 0);
+    public long HeldBytes => _completeBytes + (_bulk?.Length ?? 0) + (_partialLine?.Capacity ?? 0);
 
     /// <summary>A command's size, as the limits count it.</summary>
     public static int SizeOf(byte[][] command)
@@ -58,6 +58,9 @@ internal sealed class RequestParser(int maxRequestBytes)
         return command;
     }
 
+    /// <summary>Lets go of the unfinished command, for a connection that reads no more.</summary>
+    public void Clear() => (_partialLine, _arguments, _bulk, _completeBytes) = (null, null, null, 0);
+
     private bool TryReadLine(scoped ref ReadOnlySpan<byte> rest, out ReadOnlySpan<byte> line)
     {
         var end = rest.IndexOf((byte)'\n');
@@ -83,7 +86,7 @@ internal sealed class RequestParser(int maxRequestBytes)
         if (LengthIn(line) is not { } count || count > maxRequestBytes / ArgumentOverhead)
             throw new ProtocolException("invalid multibulk length");
         if (!IsTrusted && count > MaxUntrustedArguments) throw new ProtocolException("unauthenticated multibulk length");
-        if (count > 0) (_arguments, _count, _index) = (new byte[Math.Min(count, 256)][], (int)count, 0);
+        if (count > 0) (_arguments, _count, _index) = (new byte[Math.Min(count, 16)][], (int)count, 0);
     }
 
     private void BeginBulk(ReadOnlySpan<byte> line)
@@ -92,14 +95,14 @@ internal sealed class RequestParser(int maxRequestBytes)
         if (LengthIn(line) is not (>= 0 and var length) || length > maxRequestBytes - _completeBytes - ArgumentOverhead)
             throw new ProtocolException("invalid bulk length");
         if (!IsTrusted && length > MaxUntrustedBytes) throw new ProtocolException("unauthenticated bulk length");
-        (_bulk, _length, _filled) = (new byte[Math.Min(length, MaxUntrustedBytes)], (int)length, 0);
+        (_bulk, _length, _filled) = ([], (int)length, 0);
     }
 
     private byte[][]? FillBulk(ref ReadOnlySpan<byte> rest)
     {
         if (Math.Min(rest.Length, _length - _filled) is > 0 and var taken)
         {
-            if (_filled + taken > _bulk!.Length) Array.Resize(ref _bulk, (int)Math.Min(_length, 4L * (_filled + taken)));
+            if (_filled + taken > _bulk!.Length) Array.Resize(ref _bulk, (int)Math.Min(_length, 2L * (_filled + taken)));
             rest[..taken].CopyTo(_bulk.AsSpan(_filled));
             _filled += taken;
             rest = rest[taken..];

@@ -118,7 +118,7 @@ public sealed class ChangesTests : ApiTest
         await Host.StopAsync().WaitAsync(Patience);
         await ProblemAsync(await poll, HttpStatusCode.ServiceUnavailable, "cluster-unavailable");
         Assert.Equal(": heartbeat\nid: c0\n\n", await first.Content.ReadAsStringAsync());
-        Assert.DoesNotContain(Host.Log.Entries, static entry => entry.Level >= LogLevel.Warning);
+        Assert.Contains("limit of watchers", Assert.Single(Host.Log.Entries, static entry => entry.Level >= LogLevel.Warning).Message);
     }
 
     [Fact]

@@ -1,17 +1,22 @@
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace OrleansKv.Client.Api.Objects;
 
 /// <summary>What a server other than Kestrel may let through: a body that is not as long as it was declared.</summary>
 public sealed class BodyReaderTests
 {
-    private static ValueTask<byte[]?> ReadAsync(byte[] body, long? declared, int max)
+    private readonly BodyReader _reader = new(
+        new(new(), new(TimeProvider.System, NullLogger<Traffic.RecentOverload>.Instance), TimeProvider.System),
+        new(0, 0, TimeProvider.System));
+
+    private ValueTask<byte[]> ReadAsync(byte[] body, long? declared, int max)
     {
         var context = new DefaultHttpContext();
         context.Request.Body = new MemoryStream(body);
         context.Request.ContentLength = declared;
-        return BodyReader.ReadAsync(context.Request, max, CancellationToken.None);
+        return _reader.ReadAsync(context, "body", max);
     }
 
     [Theory]
@@ -21,6 +26,7 @@ public sealed class BodyReaderTests
     [InlineData(0, 0L)]
     [InlineData(20_000, 20_000L)]
     [InlineData(20_000, null)]
+    [InlineData(300_001, null)]
     public async Task A_body_of_the_largest_size_is_read_whole(int size, long? declared)
     {
         var body = new byte[size];
@@ -31,7 +37,8 @@ public sealed class BodyReaderTests
     [Theory]
     [InlineData(6, 6L)]
     [InlineData(6, null)]
-    public async Task A_longer_body_is_null(int size, long? declared) => Assert.Null(await ReadAsync(new byte[size], declared, 5));
+    public async Task A_longer_body_is_too_large(int size, long? declared) =>
+        Assert.Equal(413, (await Assert.ThrowsAsync<BadInputException>(() => ReadAsync(new byte[size], declared, 5).AsTask())).Kind.Status);
 
     [Theory]
     [InlineData(4, 5L)]
@@ -41,14 +48,15 @@ public sealed class BodyReaderTests
         Assert.Equal(400, (await Assert.ThrowsAsync<BadHttpRequestException>(async () => await ReadAsync(new byte[size], declared, 10))).StatusCode);
 
     [Fact]
-    public async Task No_memory_is_taken_for_a_declared_length_before_the_first_byte_is_here()
+    public async Task No_memory_is_taken_for_bytes_that_are_only_declared()
     {
         var pipe = new Pipe();
         var context = new DefaultHttpContext();
         context.Request.Body = pipe.Reader.AsStream();
         context.Request.ContentLength = 50_000_000;
+        await pipe.Writer.WriteAsync(new byte[100]);
         var before = GC.GetAllocatedBytesForCurrentThread();
-        var read = BodyReader.ReadAsync(context.Request, 50_000_000, CancellationToken.None);
+        var read = _reader.ReadAsync(context, "body", 50_000_000);
         Assert.False(read.IsCompleted);
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 1_000_000);
         await pipe.Writer.CompleteAsync();

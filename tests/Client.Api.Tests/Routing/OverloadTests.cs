@@ -31,18 +31,15 @@ public sealed class OverloadTests : ApiTest
     }
 
     [Fact]
-    public async Task Values_over_the_limit_of_bytes_are_refused_before_they_are_read_and_smaller_ones_are_not()
+    public async Task Values_over_the_limit_of_bytes_are_refused_and_smaller_ones_are_not()
     {
         Hang();
         var large = PutAsync(Object("large"), new byte[100]);
         var small = PutAsync(Object("small"), new byte[60]);
         await ArrivedAsync(2);
 
-        // Its body never comes.
-        await using var connection = await RawConnection.OpenAsync(Host.Port);
-        await connection.WriteAsync($"PUT {Object("more")} HTTP/1.1\r\nHost: x\r\nContent-Length: 41\r\nExpect: 100-continue\r\n\r\n");
-        Problem(await connection.ReadAsync(), 503, "overloaded");
-        var chunked = new HttpRequestMessage(HttpMethod.Put, Object("chunked")) { Content = new StreamContent(new MemoryStream(new byte[1])) };
+        await ProblemAsync(await PutAsync(Object("more"), new byte[41]), HttpStatusCode.ServiceUnavailable, "overloaded");
+        var chunked = new HttpRequestMessage(HttpMethod.Put, Object("chunked")) { Content = new StreamContent(new MemoryStream(new byte[41])) };
         chunked.Headers.TransferEncodingChunked = true;
         await ProblemAsync(await SendAsync(chunked), HttpStatusCode.ServiceUnavailable, "overloaded");
         await ProblemAsync(await PutAsync(Object("over"), new byte[101]), HttpStatusCode.RequestEntityTooLarge, "value-too-large");
@@ -55,7 +52,7 @@ public sealed class OverloadTests : ApiTest
     }
 
     [Fact]
-    public async Task Values_that_are_read_count_until_they_are_sent_and_have_room_when_they_are_alone()
+    public async Task Answers_need_none_of_the_room_that_writes_hold()
     {
         foreach (var size in new[] { 100, 99, 98 })
             await PutAsync(Object("siblings"), new byte[size]);
@@ -71,10 +68,9 @@ public sealed class OverloadTests : ApiTest
         };
         var put = PutAsync(Object("k"), new byte[1]);
         await held.Task.WaitAsync(Eventually.Patience);
-        await ProblemAsync(await GetAsync(Object("siblings")), HttpStatusCode.ServiceUnavailable, "overloaded");
+        Assert.Equal(HttpStatusCode.MultipleChoices, (await GetAsync(Object("siblings"))).StatusCode);
         _released.SetResult();
         Assert.Equal(HttpStatusCode.NoContent, (await put).StatusCode);
-        Assert.Equal(HttpStatusCode.MultipleChoices, (await GetAsync(Object("siblings"))).StatusCode);
     }
 
     private void Hang() => Cluster.Fault = async cancellation =>

@@ -115,7 +115,7 @@ public sealed class TransactionTests : ApiTest
     }
 
     [Fact]
-    public async Task A_full_door_refuses_large_bodies_and_reads_but_not_the_answer_of_a_commit()
+    public async Task A_full_door_refuses_large_bodies_but_runs_one_that_could_never_fit()
     {
         var admission = Host.Services.GetRequiredService<Access.FrontDoorAdmission>();
         using (admission.Reserve(Mebibyte - 1000))
@@ -123,15 +123,26 @@ public sealed class TransactionTests : ApiTest
             (await SendAsync(Post(Document(Get)), Chunked)).EnsureSuccessStatusCode();
             await OverloadedAsync(Document(Get).PadRight(1001));
             await OverloadedAsync(Document(Get).PadRight(1001), Chunked);
-            Cluster.TransactionAnswer = new(null, [new(1, new(default, default, new([.. new byte[1000]], null, 0, false)))]);
-            await OverloadedAsync(Document(Get));
-            (await SendAsync(Post(Document(Get, "'op':'delete'")))).EnsureSuccessStatusCode();
+            (await SendAsync(Post(Document(Get).PadRight(2 * Mebibyte)))).EnsureSuccessStatusCode();
+            using (admission.Reserve(2 * Mebibyte)) await OverloadedAsync(Document(Get).PadRight(2 * Mebibyte));
         }
 
-        await Eventually.TrueAsync(() => Task.FromResult(admission.Reserve(2 * Mebibyte) is not null), "all room is given back");
+        Assert.NotNull(admission.Reserve(Mebibyte));
 
         async Task OverloadedAsync(string body, params (string, string)[] headers) =>
             await ProblemAsync(await SendAsync(Post(body), headers), HttpStatusCode.ServiceUnavailable, "overloaded");
+    }
+
+    [Fact]
+    public async Task While_others_read_their_answers_a_large_read_is_refused_but_not_the_answer_of_a_commit()
+    {
+        await using var host = await ApiHost.StartAsync(Options, time: new ManualTime());
+        var downloads = host.Services.GetRequiredService<Access.FrontDoorAdmission>().Downloads;
+        for (var i = 0; i < 2; i++) new Traffic.ClientBuffer(downloads, static () => { }).Hold(Mebibyte, 0);
+        host.Cluster.TransactionAnswer = new(null, [new(1, new(default, default, new([.. new byte[100_000]], null, 0, false)))]);
+
+        await ProblemAsync(await host.Client.SendAsync(Post(Document(Get))), HttpStatusCode.ServiceUnavailable, "overloaded");
+        (await host.Client.SendAsync(Post(Document(Get, "'op':'delete'")))).EnsureSuccessStatusCode();
     }
 
     [Fact]

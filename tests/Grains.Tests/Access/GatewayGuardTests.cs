@@ -2,7 +2,9 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
 using System.Text;
+using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Access.Clients;
+using OrleansKv.Traffic;
 
 namespace OrleansKv.Access;
 
@@ -33,10 +35,32 @@ public sealed class GatewayGuardTests
         }
     }
 
+    [Fact]
+    public async Task A_message_holds_the_bytes_that_have_arrived_until_it_is_whole()
+    {
+        var (pipe, share) = (new Pipe(), ShareOf(1 << 20));
+        var guard = new GatewayGuard(pipe.Reader, static _ => false, new(share, static () => { }));
+        var message = Message("sys.client", "a", "coordinator");
+        BinaryPrimitives.WriteInt32LittleEndian(message.AsSpan(4), 5 + 20_000);
+
+        await SendAsync(Greeting(), isWhole: true);
+        await SendAsync([.. message, .. new byte[5_000]], isWhole: false);
+        Assert.Equal(message.Length + 5_000, share.Bytes);
+        await SendAsync(new byte[15_000], isWhole: true);
+        Assert.Equal((0, 0), (share.Bytes, share.Count));
+
+        async Task SendAsync(byte[] bytes, bool isWhole)
+        {
+            await pipe.Writer.WriteAsync(bytes);
+            var read = await guard.ReadAsync();
+            guard.AdvanceTo(isWhole ? read.Buffer.End : read.Buffer.Start, read.Buffer.End);
+        }
+    }
+
     private static async Task<byte[]> ReadAsync(byte[] sent, int piece)
     {
         var pipe = new Pipe();
-        var guard = new GatewayGuard(pipe.Reader, static type => type.SequenceEqual("closed"u8));
+        var guard = new GatewayGuard(pipe.Reader, static type => type.SequenceEqual("closed"u8), new(ShareOf(1 << 20), static () => { }));
         var got = new List<byte>();
         for (var at = 0; at < sent.Length; at += piece)
         {
@@ -50,6 +74,9 @@ public sealed class GatewayGuardTests
 
         return [.. got];
     }
+
+    private static BufferShare ShareOf(long bytes) =>
+        new(BufferKind.Upload, int.MaxValue, bytes, new(TimeProvider.System, NullLogger<RecentOverload>.Instance), TimeProvider.System);
 
     private static byte[] Greeting() => [3, 0, 0, 0, 1, 2, 3];
 

@@ -87,8 +87,35 @@ public sealed class LimitTests
         using RespClient small = await cluster.ConnectAsync(), large = await cluster.ConnectAsync();
         await large.RunAsync($"MULTI; SET a {Value}{Value}");
         await small.RunAsync($"MULTI; SET a {Value}");
-        Assert.Equal("", await large.ReadToEndAsync());
+        Assert.Matches("^(-TRYAGAIN .*\r\n)?$", await large.ReadToEndAsync());
         Assert.Equal("*1 +OK", await small.RunAsync("EXEC"));
+    }
+
+    [Theory]
+    [InlineData("*3\r\n$3\r\nSET\r\n$1\r\na\r\n$60001\r\n", false)]
+    [InlineData("SET a ", true)]
+    public async Task Unfinished_commands_make_way_for_a_larger_one_and_show_as_overload(string start, bool hasKeys)
+    {
+        await using var cluster = await RedisCluster.StartAsync(
+            1, up => up with { HasKeys = hasKeys, Redis = new() { MaxBufferedBytes = 2 << 20 } });
+        var hanging = new List<RespClient>();
+        while (hanging.Count < 40)
+        {
+            hanging.Add(await cluster.ConnectAsync());
+            await hanging[^1].SendAsync(start + Value + Value);
+        }
+
+        var first = await Task.WhenAny(hanging.Select(static each => each.ReadToEndAsync()));
+        Assert.StartsWith("-TRYAGAIN Unfinished commands", await first);
+        using var honest = await cluster.ConnectAsync();
+        if (hasKeys) await honest.RunAsync($"AUTH {cluster.Up.Key}");
+        await Eventually.TrueAsync(async () => (await honest.RunAsync("CLIENT LIST")).Split("qbuf=").Length < 22, "half are gone");
+        Assert.Equal("+OK\r\n", await honest.CallAsync("SET", "b", new string('v', 500_000)));
+        Assert.Equal(":0", await honest.RunAsync("EXISTS a"));
+        using var http = new HttpClient { DefaultRequestHeaders = { Authorization = hasKeys ? new("Bearer", cluster.Up.Key) : null } };
+        var status = await http.GetStringAsync(new Uri(new(cluster.Url), "/v1/cluster"));
+        Assert.Contains("\"overload\":{\"refusedRequests\":0,\"endedUploads\":", status);
+        hanging.ForEach(static each => each.Dispose());
     }
 
     [Fact, Trait("Part", "slow")]

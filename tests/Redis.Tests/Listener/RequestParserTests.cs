@@ -56,6 +56,18 @@ public sealed class RequestParserTests
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 200_000, 1_000_000);
     }
 
+    [Theory]
+    [InlineData("*1\r\n$16000\r\n", 0)]
+    [InlineData("*1\r\n$16000\r\n", 3_000)]
+    [InlineData("SET a ", 3_000)]
+    public void An_unfinished_command_counts_with_the_bytes_that_have_arrived(string start, int arrived)
+    {
+        var parser = new RequestParser(Limit);
+        ReadOnlyMemory<byte> input = Encoding.ASCII.GetBytes(start + new string('v', arrived));
+        Assert.Null(parser.Read(ref input));
+        Assert.InRange(parser.HeldBytes, arrived, 2 * arrived);
+    }
+
     [Fact]
     public Task Damaged_input_is_read_or_refused_alike_however_it_is_split()
     {

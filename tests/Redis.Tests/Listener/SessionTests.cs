@@ -2,8 +2,10 @@ using System.IO.Pipelines;
 using System.Text;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Access;
 using OrleansKv.Coordination;
+using OrleansKv.Traffic;
 
 namespace OrleansKv.Redis;
 
@@ -22,7 +24,9 @@ public sealed class SessionTests : IKeyStore
     {
         var pipe = new Loop(new());
         var connection = new DefaultConnectionContext { Transport = pipe };
-        _session = new(1, connection, this, new(0, 0, TimeProvider.System), new() { MaxPipelineDepth = 4 }, 0);
+        var overload = new RecentOverload(TimeProvider.System, NullLogger<RecentOverload>.Instance);
+        var uploads = new BufferShare(BufferKind.Upload, 1, 1 << 20, overload, TimeProvider.System);
+        _session = new(1, connection, this, new(0, 0, TimeProvider.System), new() { MaxPipelineDepth = 4 }, uploads, 0);
         _replies = new(pipe.Input.AsStream());
     }
 

@@ -9,7 +9,7 @@ using OrleansKv.Transactions;
 namespace OrleansKv.Access.Clients;
 
 /// <summary>Takes the calls of Orleans clients and standalone front doors through the node's <see cref="AdmissionControl"/>.</summary>
-internal sealed class ClientAdmission(AdmissionControl admission, TimeProvider time)
+internal sealed class ClientAdmission(AdmissionControl admission, RecentOverload overload, TimeProvider time)
 {
     /// <summary>Deeper than any map may be.</summary>
     private const int MaxDepth = 64;
@@ -95,6 +95,7 @@ internal sealed class ClientAdmission(AdmissionControl admission, TimeProvider t
         if (work.NotAfter - time.GetUtcNow() is { } left && left < timeout) timeout = left;
         if (!ticket.IsAdmitted && !await admission.WaitAsync(ticket, timeout, isCrowded: false, context.Request.GetCancellationToken()))
         {
+            if (!context.Request.GetCancellationToken().IsCancellationRequested) overload.NoteRefusal(AdmissionControl.LimitName);
             context.Result = RefusalOf(context, AdmissionControl.Refusal);
             return;
         }

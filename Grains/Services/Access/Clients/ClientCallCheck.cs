@@ -160,7 +160,7 @@ internal static class ClientCalls
     public static void AddTo(ISiloBuilder silo)
     {
         silo.Services.AddSingleton<ClientCallCheck>().AddSingleton<ClientAddresses>();
-        silo.Services.AddSingleton<ClientAdmission>().AddSingleton<AuditedCalls>();
+        silo.Services.AddSingleton<ClientAdmission>().AddSingleton<AuditedCalls>().AddSingleton<GatewayUploads>();
         silo.AddStartupTask(static (services, _) => services.GetRequiredService<IGrainFactory>()
             .GetGrain<Audit.INodeAuditGrain>(services.GetRequiredService<Peers>().Node).StartAsync().AsTask());
         silo.Services.AddSingleton<ClientCallFilter>(static services => services.GetRequiredService<ClientCallCheck>().InvokeAsync);

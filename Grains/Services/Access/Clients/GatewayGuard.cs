@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
+using OrleansKv.Configuration;
 using OrleansKv.Traffic;
 
 namespace OrleansKv.Access.Clients;
@@ -10,8 +11,10 @@ namespace OrleansKv.Access.Clients;
 /// <summary>
 /// Sees that every message through a gateway names a client as its sender, and goes where clients may. Orleans takes the sender's word: who
 /// speaks its protocol by himself could pass for a grain, whose calls need no key. It looks at the messages where they lie, and copies none.
+/// Orleans keeps an unfinished message in the connection's buffer, so the guard also counts that as an upload.
 /// </summary>
-internal sealed class GatewayGuard(PipeReader messages, Func<ReadOnlySpan<byte>, bool> refuses, Action<IdSpan>? named = null)
+internal sealed class GatewayGuard(
+    PipeReader messages, Func<ReadOnlySpan<byte>, bool> refuses, ClientBuffer upload, Action<IdSpan>? named = null)
     : DelegatingPipeReader(messages)
 {
     /// <summary>The lengths of a message's head and body.</summary>
@@ -27,6 +30,9 @@ internal sealed class GatewayGuard(PipeReader messages, Func<ReadOnlySpan<byte>,
     /// <summary>Where the next message begins, from the beginning of the buffer on.</summary>
     private long _next;
 
+    /// <summary>The bytes that the last read has left in the buffer.</summary>
+    private long _unfinished;
+
     private bool _hasGreeted;
 
     /// <summary>The sender of the first message.</summary>
@@ -38,7 +44,11 @@ internal sealed class GatewayGuard(PipeReader messages, Func<ReadOnlySpan<byte>,
         var closed = builder.ApplicationServices.GetRequiredService<ClosedGrains>();
         var addresses = builder.ApplicationServices.GetRequiredService<ClientAddresses>();
         var address = Requester.Of(null, (connection.RemoteEndPoint as IPEndPoint)?.Address).Address;
-        var guard = new GatewayGuard(connection.Transport.Input, closed.Refuses, client => addresses.Add(client, connection, address));
+        using var upload = new ClientBuffer(
+            builder.ApplicationServices.GetRequiredService<GatewayUploads>().Share,
+            () => connection.Abort(new ConnectionAbortedException("Unfinished messages fill their share, and this one was the slowest.")));
+        var guard = new GatewayGuard(
+            connection.Transport.Input, closed.Refuses, upload, client => addresses.Add(client, connection, address));
         connection.Transport = new DuplexPipe(guard, connection.Transport.Output);
         try
         {
@@ -62,9 +72,11 @@ internal sealed class GatewayGuard(PipeReader messages, Func<ReadOnlySpan<byte>,
 
     public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
     {
-        _next -= _buffer.Slice(_buffer.Start, consumed).Length;
-        _buffer = default;
+        var (length, taken) = (_buffer.Length, _buffer.Slice(_buffer.Start, consumed).Length);
+        var arrived = length - _unfinished;
+        (_next, _unfinished, _buffer) = (_next - taken, length - taken, default);
         base.AdvanceTo(consumed, examined);
+        upload.HoldRest(_unfinished, arrived);
     }
 
     /// <exception cref="InvalidDataException">
@@ -128,4 +140,11 @@ internal sealed class GatewayGuard(PipeReader messages, Func<ReadOnlySpan<byte>,
     }
 
     private static ReadOnlySpan<byte> SpanOf(in ReadOnlySequence<byte> text) => text.IsSingleSegment ? text.FirstSpan : text.ToArray();
+}
+
+/// <summary>The unfinished messages of all connections to a gateway.</summary>
+internal sealed class GatewayUploads(RecentOverload overload, TimeProvider time)
+{
+    /// <summary>Larger than that of HTTP, since one connection carries all requests of a client or a front door.</summary>
+    public BufferShare Share { get; } = new(BufferKind.Upload, int.MaxValue, 4 * ProcessMemory.Limit(128 << 20), overload, time);
 }

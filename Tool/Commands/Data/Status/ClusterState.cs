@@ -15,6 +15,9 @@ internal sealed record ClusterState(string Name, string AnsweredBy, string Versi
 
     /// <summary>The buckets whose N rises, each with the new N; null if there are none.</summary>
     public ImmutableArray<Coordination.BucketCopies>? Raising { get; init; }
+
+    /// <summary>Null unless the answering front door runs outside a node, and was overloaded lately.</summary>
+    public Traffic.OverloadReport? FrontDoorOverload { get; init; }
 }
 
 /// <summary>Its nodes, with what they say of themselves.</summary>
@@ -43,6 +46,9 @@ internal sealed record NodeState(string Node, string Zone, string Role, string S
 
     /// <summary>The Redis commands that it has refused; null if there are none.</summary>
     public ImmutableArray<Traffic.RefusedCommand>? RefusedCommands { get; init; }
+
+    /// <summary>Null unless it was overloaded lately.</summary>
+    public Traffic.OverloadReport? Overload { get; init; }
 
     /// <summary>Its replicas that may lack something; null if that is not known.</summary>
     public int? ReplicasOutOfDate { get; init; }

@@ -121,6 +121,7 @@ internal static class StatusText
 
         foreach (var line in nodes.Where(static node => node.Condition is not null).Take(MostNodes).SelectMany(ConditionText.LinesOf))
             screen.WriteLine(TerminalText.OneLine(line));
+        foreach (var line in OverloadText.LinesOf(cluster, nodes).Take(MostNodes)) screen.WriteLine(TerminalText.OneLine(line));
         screen.WriteLine(
             summary.Hints == 0 ? "hints:   none"
             : Invariant($"hints:   {summary.Hints} writes, {PlanText.Bytes(summary.HintBytes)}, are kept for nodes that were away"));

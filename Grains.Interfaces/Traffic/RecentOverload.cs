@@ -1,0 +1,107 @@
+using System.Diagnostics.Metrics;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using OrleansKv.Logging;
+using OrleansKv.Telemetry;
+
+namespace OrleansKv.Traffic;
+
+/// <summary>
+/// What a node or a front door has lately refused or ended for lack of room, for <c>kv status</c>. No health check reads it: to take a busy
+/// node out of service would only move its load to the others. Safe on any thread.
+/// </summary>
+internal sealed class RecentOverload(TimeProvider time, ILogger<RecentOverload> logger)
+{
+    public static readonly TimeSpan Window = TimeSpan.FromMinutes(5);
+
+    private const int Periods = 30;
+
+    private readonly Lock _lock = new();
+    private readonly Counts[] _periods = new Counts[Periods];
+    private readonly long _started = time.GetTimestamp();
+    private TimeSpan _lastAt;
+
+    /// <summary>A node and the front door in its host share one.</summary>
+    public static void AddTo(IServiceCollection services) => services.LogSparingly<RecentOverload>().TryAddSingleton<RecentOverload>();
+
+    /// <summary>Counts a request or connection that was refused at a limit, which is named for the log.</summary>
+    public void NoteRefusal(string limit)
+    {
+        lock (_lock) Current().Refused++;
+        logger.Refused(limit);
+    }
+
+    public void NoteEnded(BufferKind kind)
+    {
+        var isUpload = kind == BufferKind.Upload;
+        lock (_lock)
+        {
+            if (isUpload) Current().Uploads++;
+            else Current().Downloads++;
+        }
+
+        OverloadMeter.Ended.Add(1, isUpload ? "upload" : "download");
+        if (isUpload) logger.UploadEnded();
+        else logger.DownloadEnded();
+    }
+
+    /// <summary>Null if nothing has happened within the <see cref="Window"/>.</summary>
+    public OverloadReport? Report()
+    {
+        lock (_lock)
+        {
+            var now = time.GetElapsedTime(_started);
+            var recent = Array.FindAll(_periods, each => each.Period > PeriodOf(now) - Periods);
+            var report = new OverloadReport(
+                recent.Sum(static each => each.Refused), recent.Sum(static each => each.Uploads), recent.Sum(static each => each.Downloads),
+                (long)(now - _lastAt).TotalSeconds);
+            return report is { RefusedRequests: 0, EndedUploads: 0, EndedDownloads: 0 } ? null : report;
+        }
+    }
+
+    private static long PeriodOf(TimeSpan time) => time.Ticks / (Window.Ticks / Periods);
+
+    private ref Counts Current()
+    {
+        _lastAt = time.GetElapsedTime(_started);
+        var period = PeriodOf(_lastAt);
+        ref var counts = ref _periods[period % Periods];
+        if (counts.Period != period) counts = new() { Period = period };
+        return ref counts;
+    }
+
+    private record struct Counts(long Period, long Refused, long Uploads, long Downloads);
+}
+
+/// <summary>The overload of a node or a front door in the last five minutes.</summary>
+/// <param name="RefusedRequests">Requests and connections that it refused at a limit of memory, requests or waiting time.</param>
+/// <param name="EndedUploads">Unfinished uploads that it ended to make room.</param>
+/// <param name="EndedDownloads">Unread answers that it ended to make room.</param>
+/// <param name="SecondsAgo">The age of the last of these.</param>
+[GenerateSerializer, Immutable, Alias("kv.OverloadReport")]
+internal sealed record OverloadReport(
+    [property: Id(0)] long RefusedRequests,
+    [property: Id(1)] long EndedUploads,
+    [property: Id(2)] long EndedDownloads,
+    [property: Id(3)] long SecondsAgo);
+
+internal static class OverloadMeter
+{
+    internal static readonly KnownCounter Ended = new(
+        new Meter("OrleansKv"), "kv.overload.ended", "{request}",
+        "Unfinished uploads and unread answers that were ended, because their share of memory was full.",
+        "kv.reason", "upload", "download");
+}
+
+/// <summary>Log messages on overload; event ids 5140 to 5149.</summary>
+internal static partial class OverloadLog
+{
+    [LoggerMessage(5140, LogLevel.Warning, "A request was refused as overloaded, at the limit of {Limit}. kv status counts further ones.")]
+    public static partial void Refused(this ILogger logger, string limit);
+
+    [LoggerMessage(5141, LogLevel.Warning, "Unfinished uploads fill their share of memory, so the slowest was ended.")]
+    public static partial void UploadEnded(this ILogger logger);
+
+    [LoggerMessage(5142, LogLevel.Warning, "Unread answers fill their share of memory, so the slowest was ended.")]
+    public static partial void DownloadEnded(this ILogger logger);
+}
