@@ -1,10 +1,7 @@
-using System.Buffers;
-using System.Buffers.Binary;
 using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
-using System.Text.Json;
 using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Connections;
 using OrleansKv.Identity;
@@ -15,19 +12,18 @@ namespace OrleansKv.Seeds;
 
 /// <summary>
 /// Carries address exchanges: one request and one reply on a connection to a silo port or a gateway port, inside TLS if the port has it.
-/// A message is four magic bytes, a little-endian length of four bytes, and JSON.
+/// Each is one of the <see cref="Frames"/>.
 /// </summary>
 internal sealed class AddressWire
 {
     public const int MaxRequestBytes = 8 * 1024;
     public const int MaxReplyBytes = 4 * 1024 * 1024;
-    private const int HeadBytes = 8;
 
     /// <summary>The longest time for an exchange, with connecting and the TLS handshake.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
     /// <summary>How long a caller may hold a connection without finishing its request.</summary>
-    private static readonly TimeSpan CallerTimeout = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan CallerTimeout = TimeSpan.FromSeconds(10);
 
     private readonly ConnectionDelegate _pipeline;
 
@@ -41,10 +37,17 @@ internal sealed class AddressWire
     }
 
     /// <summary>Orleans begins a connection with a length of at most 1,024. These bytes are no such length.</summary>
-    private static ReadOnlySpan<byte> Magic => "OKVA"u8;
+    private static readonly byte[] Magic = "OKVA"u8.ToArray();
 
     /// <summary>True for the caller's connection of an exchange, false for one of Orleans.</summary>
     public static bool IsExchange(ConnectionContext connection) => connection is Call;
+
+    /// <summary>True for the caller's connection of <see cref="ProbeAsync"/>.</summary>
+    public static bool IsProbe(ConnectionContext connection) => connection is Call { IsProbe: true };
+
+    /// <inheritdoc cref="Frames.BeginsWithAsync"/>
+    public static Task<bool> BeginsExchangeAsync(PipeReader input, CancellationToken cancellationToken) =>
+        Frames.BeginsWithAsync(input, Magic, cancellationToken);
 
     /// <summary>Whether an exception only says that the other side is away, too slow, or does not speak this protocol.</summary>
     public static bool IsFailure(Exception exception) =>
@@ -61,15 +64,11 @@ internal sealed class AddressWire
         var input = connection.Transport.Input;
         using (var overdue = new CancellationTokenSource(CallerTimeout))
         {
-            var first = (await input.ReadAtLeastAsync(Magic.Length, overdue.Token)).Buffer;
-            var isExchange = new SequenceReader<byte>(first).IsNext(Magic);
-            input.AdvanceTo(first.Start);
-            if (isExchange)
+            if (await BeginsExchangeAsync(input, overdue.Token))
             {
                 var reply = await answer(await ReadAsync(input, MaxRequestBytes, overdue.Token));
                 await WriteAsync(connection.Transport.Output, reply, overdue.Token);
-                // The caller closes first. A silo's socket drops what it has not sent when it is closed.
-                input.AdvanceTo((await input.ReadAsync(overdue.Token)).Buffer.End);
+                await Frames.AwaitCloseAsync(input, overdue.Token);
                 return;
             }
         }
@@ -78,68 +77,61 @@ internal sealed class AddressWire
     }
 
     /// <summary>Sends a request and returns the reply. See <see cref="IsFailure"/> for what it throws.</summary>
-    public async Task<AddressMessage> AskAsync(IPEndPoint target, AddressMessage request, CancellationToken cancellationToken)
+    public Task<AddressMessage> AskAsync(IPEndPoint target, AddressMessage request, CancellationToken cancellationToken)
+    {
+        return CallAsync(target, isProbe: false, ExchangeAsync, cancellationToken);
+
+        async Task<AddressMessage> ExchangeAsync(IDuplexPipe transport, CancellationToken overdue)
+        {
+            await WriteAsync(transport.Output, request, overdue);
+            return await ReadAsync(transport.Input, MaxReplyBytes, overdue);
+        }
+    }
+
+    /// <summary>Talks on a connection that skips the authentication of peers. See <see cref="IsFailure"/> for what it throws.</summary>
+    public Task<T> ProbeAsync<T>(
+        IPEndPoint target, Func<IDuplexPipe, CancellationToken, Task<T>> talk, CancellationToken cancellationToken) =>
+        CallAsync(target, isProbe: true, talk, cancellationToken);
+
+    internal static Task WriteAsync(PipeWriter output, AddressMessage message, CancellationToken cancellationToken) =>
+        Frames.WriteAsync(output, Magic, message, AddressJson.Default.AddressMessage, cancellationToken);
+
+    /// <exception cref="IOException">The bytes are no message, or it is too long.</exception>
+    internal static async Task<AddressMessage> ReadAsync(PipeReader input, int maxBytes, CancellationToken cancellationToken) =>
+        await Frames.ReadAsync(input, Magic, AddressJson.Default.AddressMessage, maxBytes, cancellationToken) is { IsValid: true } message
+            ? message
+            : throw Frames.NotValid();
+
+    private async Task<T> CallAsync<T>(
+        IPEndPoint target, bool isProbe, Func<IDuplexPipe, CancellationToken, Task<T>> talk, CancellationToken cancellationToken)
     {
         using var overdue = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         overdue.CancelAfter(Timeout);
         using var socket = new Socket(target.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         await socket.ConnectAsync(target, overdue.Token);
-        await using var call = new Call(socket, request, overdue.Token);
+        Task<T>? talking = null;
+        await using var call = new Call(socket, transport => talking = talk(transport, overdue.Token), overdue.Token) { IsProbe = isProbe };
         await using (overdue.Token.Register(call.Abort)) await _pipeline(call);
-        return call.Reply ?? throw new IOException("The TLS handshake failed.");
-    }
-
-    internal static async Task WriteAsync(PipeWriter output, AddressMessage message, CancellationToken cancellationToken)
-    {
-        byte[] bytes = [.. Magic, 0, 0, 0, 0, .. JsonSerializer.SerializeToUtf8Bytes(message, AddressJson.Default.AddressMessage)];
-        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(Magic.Length), bytes.Length - HeadBytes);
-        await output.WriteAsync(bytes, cancellationToken);
-    }
-
-    /// <exception cref="IOException">The bytes are no message, or it is too long.</exception>
-    internal static async Task<AddressMessage> ReadAsync(PipeReader input, int maxBytes, CancellationToken cancellationToken)
-    {
-        var (stream, head) = (input.AsStream(leaveOpen: true), new byte[HeadBytes]);
-        await stream.ReadExactlyAsync(head, cancellationToken);
-        if (!head.AsSpan().StartsWith(Magic)) throw new IOException("The other side is not a node that uses seeds.");
-        var length = BinaryPrimitives.ReadUInt32LittleEndian(head.AsSpan(Magic.Length));
-        if (length > maxBytes) throw new IOException($"The message has {length} bytes; the limit is {maxBytes}.");
-        var body = new byte[length];
-        await stream.ReadExactlyAsync(body, cancellationToken);
-        try
-        {
-            return JsonSerializer.Deserialize(body, AddressJson.Default.AddressMessage) is { IsValid: true } message
-                ? message
-                : throw new IOException("The message has a value that is not valid.");
-        }
-        catch (JsonException exception)
-        {
-            throw new IOException("The message is damaged.", exception);
-        }
+        return await (talking ?? throw new IOException("The TLS handshake failed."));
     }
 
     /// <summary>The caller's connection, with its one exchange.</summary>
     private sealed class Call : DefaultConnectionContext
     {
         private readonly NetworkStream _stream;
-        private readonly AddressMessage _request;
-        private readonly CancellationToken _overdue;
+        private readonly Func<IDuplexPipe, Task> _talk;
 
-        public Call(Socket socket, AddressMessage request, CancellationToken overdue)
+        public Call(Socket socket, Func<IDuplexPipe, Task> talk, CancellationToken overdue)
         {
-            (_stream, _request, _overdue) = (new NetworkStream(socket, ownsSocket: true), request, overdue);
+            (_stream, _talk) = (new NetworkStream(socket, ownsSocket: true), talk);
             (LocalEndPoint, RemoteEndPoint) = (socket.LocalEndPoint, socket.RemoteEndPoint);
             Items[ClusterTls.GivenUp] = overdue;
             Transport = new DuplexPipe(PipeReader.Create(_stream), PipeWriter.Create(_stream));
         }
 
-        public AddressMessage? Reply { get; private set; }
+        public bool IsProbe { get; init; }
 
-        public async Task RunAsync()
-        {
-            await WriteAsync(Transport.Output, _request, _overdue);
-            Reply = await ReadAsync(Transport.Input, MaxReplyBytes, _overdue);
-        }
+        public Task RunAsync() => _talk(Transport);
 
         public override void Abort(ConnectionAbortedException abortReason) => _stream.Dispose();
     }
