@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Serialization;
+using OrleansKv.Access;
 using OrleansKv.Membership;
 
 namespace OrleansKv.Client.Api.Cluster;
@@ -16,13 +17,25 @@ internal sealed record CatalogDocument(
     string? Identity, long Version, int FeatureLevel, int LatestFeatureLevel, ImmutableArray<string> HeldBackBy,
     ImmutableArray<string> NotUpgraded, [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Doubt = null)
 {
+    /// <summary>What the node asks of its peers: none, missing, secret or certificate. Null from a node of release 0.3.0.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? PeerProof { get; init; }
+
+    /// <summary>The members' configured keys; null unless they differ.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<ConfiguredKeyView>? ConfiguredKeys { get; init; }
+
     /// <summary>Null if the answering node runs a release without the catalog.</summary>
     public static CatalogDocument? Of(ClusterView view)
     {
         return view.ReleaseLevel == 0 ? null : new CatalogDocument(
             view.CatalogVersion == 0 ? null : view.Identity, view.CatalogVersion, view.ClusterLevel, view.ReleaseLevel,
             Nodes(report => view.ClusterLevel < report.ReleaseLevel && report.AllowedLevel <= view.ClusterLevel),
-            Nodes(report => report.ReleaseLevel < view.ReleaseLevel), view.CatalogDoubt);
+            Nodes(report => report.ReleaseLevel < view.ReleaseLevel), view.CatalogDoubt)
+        {
+            PeerProof = view.PeerProof is { } proof ? EnumText.Of(proof) : null,
+            ConfiguredKeys = view.ConfiguredKeys,
+        };
 
         ImmutableArray<string> Nodes(Func<NodeReport, bool> matches) =>
             [.. view.Nodes.Where(node => node.Report is { } own && matches(own)).Select(static node => node.Node)];

@@ -129,11 +129,15 @@ internal static class DocumentSchemas
                 ("featureLevel", Whole("The level in force; 0 while the node does not know it.")),
                 ("latestFeatureLevel", Whole("The highest level of the answering node's release.")),
                 ("doubt", Text("Why the node refuses requests that depend on its catalog; left out if it serves them.")),
+                ("peerProof", Text("What the node asks of peers: none (no keys), missing (below level 3), secret or certificate.")),
+                ("configuredKeys", Array(Object(
+                    ("id", Text("An administrator's key that is in force. The list is left out unless there are several.")),
+                    ("nodes", Array(Text("A member that has it in its settings.")))))),
                 ("heldBackBy", Array(Text("A node whose settings forbid a higher level."))),
                 ("notUpgraded", Array(Text("A node whose release lacks the latest level."))))));
         // A node of an earlier release has none.
         schema.Required!.Remove("catalog");
-        schema.Properties!["catalog"].Required!.Remove("doubt");
+        schema.Properties!["catalog"].Required!.ExceptWith(["doubt", "peerProof", "configuredKeys"]);
         // Only from a front door outside a node, if it was overloaded lately.
         schema.Properties["frontDoorOverload"] = Reference("Overload", document);
         schema.Properties["raising"] = Array(Object(("bucket", Text("A bucket whose n rises.")), ("n", Whole("Its new n."))));

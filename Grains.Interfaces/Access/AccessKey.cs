@@ -24,9 +24,27 @@ public sealed record AccessKey(
     [property: Id(5)] ImmutableArray<AccessGrant> Grants,
     [property: Id(6)] DateTimeOffset? WithdrawnAt = null)
 {
+    /// <summary>What the key from the nodes' settings is called.</summary>
+    internal const string ConfiguredName = "configured";
+
     /// <summary>Null if it has none of its own.</summary>
     [Id(7), JsonInclude, JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal KeyLimits? Limits { get; init; }
+
+    /// <summary>That of the <see cref="SigningKey"/> of its text; null if it was made below level 3, and where it is shown.</summary>
+    [Id(8), JsonInclude, JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    internal string? Fingerprint { get; init; }
+
+    /// <summary>True if it was withdrawn only because no member had it configured any more. It returns when one has.</summary>
+    [Id(9), JsonInclude, JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    internal bool IsRetired { get; init; }
+
+    /// <summary>True if it came from a node's settings.</summary>
+    internal bool IsConfigured => Name == ConfiguredName && MadeAt == DateTimeOffset.UnixEpoch;
+
+    internal bool IsLastingAdministrator() => WithdrawnAt is null && ExpiresAt is null && Allows(AccessNeed.AdministerCluster, null);
+
+    internal AccessKey Withdrawn(DateTimeOffset now) => this with { Hash = "", Grants = [], WithdrawnAt = now, Fingerprint = null };
 
     /// <summary>Whether it is taken at a time.</summary>
     public bool IsInForce(DateTimeOffset now) => WithdrawnAt is null && !(ExpiresAt <= now);

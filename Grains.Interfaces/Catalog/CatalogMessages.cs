@@ -76,7 +76,7 @@ internal static class FeatureLevel
     public const int PeerProof = 3;
 
     /// <summary>The highest level of this release.</summary>
-    public const int Latest = Catalog;
+    public const int Latest = PeerProof;
 
     /// <summary>Why a node whose release goes up to one level must stay out of a cluster that has another; null if it need not.</summary>
     public static string? Refusal(string node, int releaseLevel, int clusterLevel) => releaseLevel < clusterLevel

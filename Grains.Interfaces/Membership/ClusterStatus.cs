@@ -78,6 +78,14 @@ public sealed record ClusterView(
     /// <summary>The buckets whose N rises, each with the new N; null if there are none.</summary>
     [Id(14)]
     internal ImmutableArray<BucketCopies>? Raising { get; init; }
+
+    /// <summary>What the node asks of its peers; null from release 8847e8fb.</summary>
+    [Id(20)]
+    internal PeerProof? PeerProof { get; init; }
+
+    /// <summary>The members' configured keys; null unless they differ.</summary>
+    [Id(21)]
+    internal ImmutableArray<ConfiguredKeyView>? ConfiguredKeys { get; init; }
 }
 
 /// <summary>A configured node as the answering node sees it.</summary>

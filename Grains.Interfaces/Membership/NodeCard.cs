@@ -8,6 +8,7 @@ namespace OrleansKv.Identity;
 /// <param name="Settings">The settings that all nodes should share.</param>
 /// <param name="Cluster">The identity of its cluster; null for a new store, and before an import.</param>
 /// <param name="AwaitsImport">Its cluster has metadata from before the catalog, so nobody may begin an empty one.</param>
+/// <param name="HasKeys">Its catalog has access keys.</param>
 [GenerateSerializer, Immutable, Alias("kv.NodeCard")]
 internal sealed record NodeCard(
     [property: Id(0)] string Node,
@@ -16,7 +17,8 @@ internal sealed record NodeCard(
     [property: Id(3)] ImmutableArray<string> Directories,
     [property: Id(4)] ImmutableArray<NodeSetting> Settings,
     [property: Id(5)] string? Cluster = null,
-    [property: Id(6)] bool AwaitsImport = false);
+    [property: Id(6)] bool AwaitsImport = false,
+    [property: Id(7)] bool HasKeys = false);
 
 /// <summary>A setting that a node's store records.</summary>
 /// <param name="Name">Its name in the configuration.</param>

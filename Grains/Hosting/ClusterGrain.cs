@@ -22,7 +22,7 @@ namespace OrleansKv.Membership;
 internal sealed class ClusterGrain(
     CurrentRing currentRing, IOptions<ClusterOptions> cluster, IMemberStates states, Peers peers, BucketLookup buckets,
     DeletionRequests deletions, BucketCounter counter, FewerCopies fewerCopies, CatalogDoubt doubt, HealthChecks health,
-    NodeDrains drains)
+    NodeDrains drains, PeerTrust trust)
     : WorkerGrain, IClusterGrain, IDeletionGrain, IHealthGrain, IDrainGrain, IUsageGrain, IOpenToClients
 {
     private static readonly string Release =
@@ -92,6 +92,8 @@ internal sealed class ClusterGrain(
             FewerCopies = await fewer,
             Raising = buckets.FindRaising(),
             CatalogDoubt = doubt.Reason,
+            PeerProof = trust.Required,
+            ConfiguredKeys = catalog.ConfiguredKeys(currentRing.Snapshot.Nodes) is { Length: > 1 } keys ? keys : null,
         };
 
         static NodeReport? Shown(NodeReport? report) =>

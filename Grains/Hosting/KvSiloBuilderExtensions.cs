@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
@@ -5,6 +6,7 @@ using Orleans.Configuration;
 using Orleans.Runtime.Hosting;
 using OrleansKv.Access;
 using OrleansKv.Access.Clients;
+using OrleansKv.Access.Silos;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Audit;
 using OrleansKv.Backup;
@@ -72,6 +74,7 @@ public static class KvSiloBuilderExtensions
         silo.Services.AddSparingLogs();
         silo.Configure<SiloMessagingOptions>(static messaging => messaging.MaxMessageBodySize = MessageSize.Most);
         ClientCalls.AddTo(silo);
+        PeerGuard.AddTo(silo);
         StoreCheck.AddTo(silo, options);
         // For an application's grains; those of the store have their own keepers.
         silo.AddNodeGrainStorage("node");
@@ -84,6 +87,7 @@ public static class KvSiloBuilderExtensions
         silo.AddStartupTask((sp, _) => sp.GetRequiredService<RingJournal>().LoadAsync(), ServiceLifecycleStage.RuntimeServices);
         silo.AddStartupTask((sp, _) => sp.GetRequiredService<CatalogJournal>().LoadAsync(), ServiceLifecycleStage.RuntimeServices + 2);
         silo.AddStartupTask((sp, _) => sp.GetRequiredService<OldMetadata>().LoadAsync(), ServiceLifecycleStage.RuntimeServices + 3);
+        silo.AddStartupTask((sp, _) => sp.GetRequiredService<NodeKeys>().LoadAsync(), ServiceLifecycleStage.RuntimeServices + 4);
         silo.AddStartupTask(StartCatalogAsync, ServiceLifecycleStage.Active + 1);
         return silo.AddStartupTask(StartGrainsAsync);
     }
@@ -101,6 +105,7 @@ public static class KvSiloBuilderExtensions
     {
         await provider.GetRequiredService<IGrainFactory>().GetGrain<ICatalogGrain>(NodeOf(provider)).StartAsync();
         await provider.GetRequiredService<CatalogImport>().StartAsync().WaitAsync(cancellationToken);
+        await provider.GetRequiredService<MemberReview>().StartAsync().WaitAsync(cancellationToken);
     }
 
     /// <summary>Starts the grains that work by themselves as long as the silo lives.</summary>
@@ -209,7 +214,8 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<NodeScan>().LogSparingly<NodeScan>();
         services.AddSingleton<Broadcast>().AddSingleton<IBroadcast>(static provider => provider.GetRequiredService<Broadcast>());
         services.AddSingleton(options.Access);
-        services.AddSingleton<AccessLookup>();
+        services.AddSingleton<AccessLookup>().AddSingleton<NodeKeys>().AddSingleton<PeerTrust>().AddSingleton<MemberReview>();
+        services.TryAddSingleton(static _ => RandomNumberGenerator.Create());
         services.AddSingleton(provider => new ContextTokens(options.Versioning, provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId));
     }
 
@@ -219,7 +225,7 @@ public static class KvSiloBuilderExtensions
         services.TryAddSingleton(
             provider => ProcessAdmission.Create(NodeOf(provider), options, provider.GetRequiredService<TimeProvider>()));
         RecentOverload.AddTo(services);
-        services.AddSingleton<IAuditTrail, AuditTrail>();
+        services.AddSingleton<AuditTrail>().AddSingleton<IAuditTrail>(static provider => provider.GetRequiredService<AuditTrail>());
     }
 
     private static void AddCatalog(this IServiceCollection services)

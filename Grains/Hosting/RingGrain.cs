@@ -27,8 +27,8 @@ internal sealed partial class RingGrain(
     AccessLookup access, HintTable hints, IMemberStates members, INodeStore store, NodeStates states, KvNodeOptions options,
     BucketChanges buckets, StrayWrites strays, ReadRepair readRepair, WorkUnderWay requests, NodeJournals journals,
     FoundingSettings settings, Handshakes handshakes, CatalogImport import, Scrub.ScrubProgress scrub, AutoJoin autoJoin,
-    AutomaticPlans automaticPlans, IOptions<ClusterOptions> cluster, Traffic.RecentOverload overload, ILogger<RingGrain> logger,
-    IHostApplicationLifetime? lifetime = null, Traffic.IRefusedCommands? redis = null)
+    AutomaticPlans automaticPlans, MemberReview review, NodeKeys keys, IOptions<ClusterOptions> cluster, Traffic.RecentOverload overload,
+    ILogger<RingGrain> logger, IHostApplicationLifetime? lifetime = null, Traffic.IRefusedCommands? redis = null)
     : PinnedGrain, IRingGrain, IRingAgreementGrain
 {
     private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(100);
@@ -129,7 +129,7 @@ internal sealed partial class RingGrain(
     {
         await agreement.KeepAsync();
         var identity = agreement.Identity ?? throw new IOException("Its data directory cannot be written.");
-        var own = options.MemberOf(Node);
+        var (own, credentials) = (options.MemberOf(Node), await keys.CredentialsAsync());
         var holdsKeys = store.Index?.Damage is not null || (await store.ListRangesAsync()).Any(range => range < options.Ring.KeyRanges);
         return new NodeIntroduction(
             cluster.Value.ClusterId, options.Ring.KeyRanges, options.Ring.TokensPerWeight, options.Ring.LoadBound,
@@ -139,6 +139,7 @@ internal sealed partial class RingGrain(
             ReleaseLevel = FeatureLevel.Latest,
             AllowedLevel = peers.Options.AllowedLevel,
             ClusterLevel = peers.Catalog.State.Level,
+            Credentials = credentials,
         };
     }
 
@@ -179,11 +180,11 @@ internal sealed partial class RingGrain(
         _ = _jobs.RunAsync("strangers", handshakes.ReviewAsync, logger.ProgressFailed, stopping);
         if (peers.Catalog.AwaitsImport) _ = _jobs.RunAsync("import", import.ContinueAsync, logger.CatalogWorkFailed, stopping);
         if (!peers.Catalog.Known.IsCompleted) return Task.CompletedTask;
-        var deadline = peers.Time.GetUtcNow() + peers.Options.RequestTimeout;
+        access.CheckConfigured();
         _ = _jobs.RunAsync("wishes", automaticPlans.ContinueAsync, logger.ProgressFailed, stopping);
         _ = _jobs.RunAsync("follow", catalog.FollowAsync, logger.CatalogWorkFailed, stopping);
         _ = _jobs.RunAsync("maintain", catalog.MaintainAsync, logger.CatalogWorkFailed, stopping);
-        _ = _jobs.RunAsync("key", () => access.ShareConfiguredAsync(deadline), logger.CatalogWorkFailed, stopping);
+        _ = _jobs.RunAsync("members", review.ContinueAsync, logger.CatalogWorkFailed, stopping);
         _ = _jobs.RunAsync("reservations", buckets.EndOldReservationsAsync, logger.CatalogWorkFailed, stopping);
         _ = _jobs.RunAsync("strays", () => strays.SetAsideAsync(stopping), logger.CatalogWorkFailed, stopping);
         return Task.CompletedTask;

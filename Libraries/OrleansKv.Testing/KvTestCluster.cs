@@ -44,6 +44,7 @@ public sealed class KvTestCluster : IAsyncDisposable
         Nodes = [.. Enumerable.Range(1, options.Nodes).Select(static i => $"node-{i}")];
         _nodeOptions = new KvNodeOptions { Members = [.. Nodes.Select(static (node, i) => new RingMember(node, 1, $"zone-{i + 1}"))] };
         _nodeOptions = options.ConfigureNodes?.Invoke(_nodeOptions) ?? _nodeOptions;
+        _nodeOptions = _nodeOptions with { Access = _nodeOptions.Access.WithPeerKey() };
         _nodeOptions.Validate();
         _directory = options.OnDisk ? System.IO.Directory.CreateTempSubdirectory("orleanskv-test-") : null;
         var builder = new InProcessTestClusterBuilder((short)options.Nodes);

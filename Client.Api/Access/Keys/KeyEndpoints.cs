@@ -31,6 +31,7 @@ internal sealed class KeyEndpoints(ClusterGrains grains, AccessAnswers answers, 
         var wanted = NewKeyReader.Read(await json.ReadAsync(context));
         var (text, now) = (AccessKeyText.Create(), time.GetUtcNow());
         var key = new AccessKey(AccessKeyText.IdOf(text), wanted.Name, AccessKeyText.HashOf(text), now, now + wanted.Life, wanted.Grants);
+        if (key.IsLastingAdministrator()) key = key with { Fingerprint = new SigningKey(text).Fingerprint };
         var reply = await grains.Access.AddAsync(key).AsTask().WaitAsync(context.RequestAborted);
         answers.Forget();
         if (await RefuseAsync(context, reply))

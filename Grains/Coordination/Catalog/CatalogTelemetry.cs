@@ -21,6 +21,9 @@ internal static partial class CatalogLog
         "This node began a new cluster on an empty disk, and has now found its old one. It discards its unused catalog")]
     public static partial void FalseStart(this ILogger logger);
 
+    [LoggerMessage(1907, LogLevel.Information, "All members allow it, so the cluster now has feature level {FeatureLevel}")]
+    public static partial void LevelRaised(this ILogger logger, int featureLevel);
+
     [LoggerMessage(1920, LogLevel.Warning, "This node refuses requests that depend on the catalog. {Reason}")]
     public static partial void CatalogInDoubt(this ILogger logger, string reason);
 

@@ -101,6 +101,11 @@ internal sealed class ClusterCatalog(
         return request.Failure(new(KvErrorCode.QuorumNotMet, reason));
     });
 
+    /// <summary>What those of the nodes that answer say of themselves.</summary>
+    public Task<Dictionary<string, NodeIntroduction>> IntroductionsOfAsync(IEnumerable<string> nodes) => peers.AskAllAsync(
+        nodes, static (IRingAgreementGrain node) => node.IntroduceAsync(), peers.Options.ReplicaTimeout,
+        (node, exception) => logger.CatalogNotSynced(node, exception.Reason()));
+
     /// <summary>One attempt to catch up after a start. A node with a stored copy serves from it if nobody answers.</summary>
     public async Task JoinAsync()
     {
@@ -135,6 +140,10 @@ internal sealed class ClusterCatalog(
 
     private ValueTask<bool> AwaitCopyAsync(DateTimeOffset deadline) =>
         peers.Catalog.State.Version > 0 ? new(true) : Waits.EndsWithinAsync(peers.Catalog.Known, deadline - Now, peers.Time);
+
+    /// <summary>A new catalog has the highest level that the members allow. One that is absent cannot hold it back.</summary>
+    private async Task<int> FirstLevelAsync() => (await IntroductionsOfAsync(peers.Ring.Snapshot.Nodes)).Values
+        .Select(static node => node.HighestLevel()).Append(peers.Options.AllowedLevel).Min();
 
     private void BeginConfirming() => _ = ConfirmAsync(Now).AsTask();
 
@@ -174,6 +183,7 @@ internal sealed class ClusterCatalog(
             return true;
         }
 
+        var level = journal.State.Version == 0 && mayBegin ? await FirstLevelAsync() : FeatureLevel.Catalog;
         var (state, changes) = (journal.State, new List<CatalogChange>());
         if (state.Version != agreement.State.CatalogVersion || (state.Version == 0 && !mayBegin))
         {
@@ -186,7 +196,7 @@ internal sealed class ClusterCatalog(
         {
             (var change, request.Refusal) = request.Rule(state);
             if (change is null) continue;
-            changes.Add(state.Level == 0 ? change with { Level = change.Level ?? FeatureLevel.Latest } : change);
+            changes.Add(state.Level == 0 ? change with { Level = change.Level ?? level } : change);
             (state, request.IsProposed) = (state.Apply(changes[^1]), true);
         }
 

@@ -22,6 +22,8 @@ internal sealed record CatalogChange
     /// <summary>The ids of keys that expired long ago.</summary>
     public string[] ForgottenKeys { get; init; } = [];
 
+    public MemberEntry[] Members { get; init; } = [];
+
     public Deletion[] Deletions { get; init; } = [];
 
     /// <inheritdoc cref="DeletionTable.ForgottenUpTo"/>
@@ -95,6 +97,12 @@ internal sealed record BucketRaise(long Since, int From, BucketProperties To, lo
 /// <param name="RingVersion">The ring's version when the last one ended.</param>
 /// <param name="EmptiedAt">The entry's <see cref="BucketEntry.EmptiedAt"/> at that time.</param>
 internal sealed record PastRaises(int FirstN, long SwitchedAt, long RingVersion, long EmptiedAt);
+
+/// <summary>A member's <see cref="NodeCredentials"/>, from feature level 3 on. An entry without a fingerprint is removed.</summary>
+/// <param name="Node">The member.</param>
+/// <param name="Fingerprint">That of the secret in its store.</param>
+/// <param name="KeyId">The administrator's key in its settings; null for none.</param>
+internal sealed record MemberEntry(string Node, string? Fingerprint = null, string? KeyId = null);
 
 /// <summary>A link, and a checkpoint for each bucket to begin from. A link without a target is removed.</summary>
 internal sealed record LinkEntry(ClusterLink Link, Checkpoint[] Starts);

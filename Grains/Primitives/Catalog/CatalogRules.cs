@@ -109,7 +109,7 @@ internal static class CatalogRules
     {
         var others = state.Keys.Values;
         if (state.Keys.TryGetValue(key.Id, out var same) && same.Hash == key.Hash && same.Name == key.Name) return default;
-        if (state.Keys.IsEmpty && !IsLasting(key))
+        if (state.Keys.IsEmpty && !key.IsLastingAdministrator())
         {
             return Refused("The first key must be an administrator's, and not expire: from then on everybody needs a key, "
                 + "and nobody else could make one.");
@@ -126,18 +126,14 @@ internal static class CatalogRules
         string[] old = [.. others.Where(other => other.ExpiresAt < now - KeyMemory).Select(static other => other.Id)];
         return state.Keys.Count - old.Length >= MaxKeys
             ? Refused($"The cluster remembers {MaxKeys} keys, as many as it can. Those that expire are forgotten 30 days later.")
-            : new CatalogChange { Keys = [key], ForgottenKeys = old };
+            : new CatalogChange { Keys = [state.Storable(key)], ForgottenKeys = old };
     }
-
-    /// <summary>Adds the key from a node's settings, unless the catalog has it or has had it.</summary>
-    public static Ruling AddConfiguredKey(this CatalogState state, AccessKey key) =>
-        new(state.Keys.ContainsKey(key.Id) ? null : new() { Keys = [key] });
 
     public static Ruling WithdrawKey(this CatalogState state, string id, DateTimeOffset now)
     {
         if (state.Keys.GetValueOrDefault(id) is not { WithdrawnAt: null } key) return default;
-        return state.Keys.Values.Any(other => other.Id != id && IsLasting(other))
-            ? new CatalogChange { Keys = [key with { Hash = "", Grants = [], WithdrawnAt = now }] }
+        return state.Keys.Values.Any(other => other.Id != id && other.IsLastingAdministrator())
+            ? new CatalogChange { Keys = [key.Withdrawn(now)] }
             : Refused("It is the last administrator's key that does not expire: make another one first, or nobody could make any more.");
     }
 
@@ -177,9 +173,6 @@ internal static class CatalogRules
     }
 
     public static CatalogChange Of(BucketEntry entry) => new() { Buckets = [entry] };
-
-    private static bool IsLasting(AccessKey key) =>
-        key is { WithdrawnAt: null, ExpiresAt: null } && key.Allows(AccessNeed.AdministerCluster, null);
 
     private static RequestError Refused(string reason) => new(KvErrorCode.PreconditionFailed, reason);
 }

@@ -25,6 +25,8 @@ internal sealed record CatalogState
     /// <summary>By id. A withdrawn key stays, so that no node's configuration can add it again.</summary>
     public ImmutableSortedDictionary<string, AccessKey> Keys { get; init; } = Map<AccessKey>();
 
+    public ImmutableSortedDictionary<string, MemberEntry> Members { get; init; } = Map<MemberEntry>();
+
     public ImmutableSortedDictionary<string, Deletion> Deletions { get; init; } = Map<Deletion>();
 
     /// <inheritdoc cref="DeletionTable.ForgottenUpTo"/>
@@ -40,6 +42,7 @@ internal sealed record CatalogState
     /// <summary>Until when the nodes keep a history for backups, in Unix milliseconds.</summary>
     public long HistoryUntil { get; init; }
 
+    /// <summary>The entries that users have made.</summary>
     public int Count => Buckets.Count + Keys.Count + Deletions.Count + Links.Count + Copies.Count;
 
     public BucketEntry EntryOf(string bucket) => Buckets.GetValueOrDefault(bucket) ?? new(bucket);
@@ -62,6 +65,7 @@ internal sealed record CatalogState
             Branch = change.Branch ?? Branch,
             Buckets = Set(Buckets, change.Buckets, static each => each.Name, static each => (each.Properties ?? each.ReservedFor) is null),
             Keys = Set(Keys, change.Keys, static each => each.Id).RemoveRange(change.ForgottenKeys),
+            Members = Set(Members, change.Members, static each => each.Node, static each => each.Fingerprint is null),
             Deletions = Set(Deletions, deletions, static each => each.Id, each => each.KnownSince() <= upTo),
             ForgottenUpTo = upTo,
             LastBackup = Math.Max(LastBackup, change.LastBackup),
@@ -77,6 +81,7 @@ internal sealed record CatalogState
         Branch = Branch,
         Buckets = [.. Buckets.Values],
         Keys = [.. Keys.Values],
+        Members = [.. Members.Values],
         Deletions = [.. Deletions.Values],
         ForgottenUpTo = ForgottenUpTo,
         LastBackup = LastBackup,

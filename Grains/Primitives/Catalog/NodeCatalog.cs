@@ -19,6 +19,9 @@ internal sealed class NodeCatalog(DeletionTable deletions, ReplicationTable repl
     /// <summary>Raised when <see cref="CatalogState.HistoryUntil"/> has changed.</summary>
     public event Action? HistoryKept;
 
+    /// <summary>Raised when the peers that this node trusts may have changed.</summary>
+    public event Action? TrustChanged;
+
     public CatalogState State => Volatile.Read(ref _state);
 
     /// <summary>Completes when the node has tried to catch up after its start. A node without a stored copy must have succeeded.</summary>
@@ -29,6 +32,16 @@ internal sealed class NodeCatalog(DeletionTable deletions, ReplicationTable repl
     {
         get => Volatile.Read(ref field) && State.Version == 0;
         set => Volatile.Write(ref field, value);
+    }
+
+    /// <summary>True from when a peer says that its catalog has access keys, until this node has a catalog.</summary>
+    public bool ExpectsKeys
+    {
+        get => Volatile.Read(ref field) && State.Version == 0;
+        set
+        {
+            if (Interlocked.Exchange(ref field, value) != value) TrustChanged?.Invoke();
+        }
     }
 
     /// <summary>The node has set aside the plain values of all buckets that got their kind up to this version.</summary>
@@ -52,6 +65,7 @@ internal sealed class NodeCatalog(DeletionTable deletions, ReplicationTable repl
             replication.Learn(new() { Checkpoints = [.. links.SelectMany(static each => each.Starts)], Copies = [.. after.Copies.Values] });
         }
 
+        if (after.Level != before.Level || after.Keys != before.Keys || after.Members != before.Members) TrustChanged?.Invoke();
         if (after.HistoryUntil != before.HistoryUntil) HistoryKept?.Invoke();
         foreach (var bucket in changedBuckets) Learned?.Invoke(bucket);
     }

@@ -81,7 +81,7 @@ public sealed record CoordinationOptions
 
     /// <summary>
     /// The cluster's feature level does not rise above this while the node is a member. It never lowers the level. The lowest level
-    /// is 2, so 1 means 2. 1 to 2; default 2.
+    /// is 2, so 1 means 2. 1 to 3; default 3.
     /// </summary>
     public int MaxFeatureLevel { get; init; } = FeatureLevel.Latest;
 

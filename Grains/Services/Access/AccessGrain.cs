@@ -33,7 +33,7 @@ public sealed class AccessGrain(IServiceProvider services) : WorkerGrain, IAcces
 
     private static AccessReply Shown(AccessReply reply) => reply with { Keys = [.. reply.Keys.Select(static key => Shown(key)!)] };
 
-    private static AccessKey? Shown(AccessKey? key) => key is null ? null : key with { Hash = "" };
+    private static AccessKey? Shown(AccessKey? key) => key is null ? null : key with { Hash = "", Fingerprint = null };
 }
 
 /// <summary>The client of the cluster for whom the running call is made.</summary>

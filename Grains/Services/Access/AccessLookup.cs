@@ -4,7 +4,8 @@ using OrleansKv.Coordination;
 namespace OrleansKv.Access;
 
 /// <summary>Checks access keys against this node's copy of the catalog, and changes them.</summary>
-internal sealed class AccessLookup(Peers peers, ClusterCatalog catalog, AccessOptions options, ILogger<AccessLookup> logger)
+internal sealed class AccessLookup(
+    Peers peers, ClusterCatalog catalog, MemberReview review, AccessOptions options, ILogger<AccessLookup> logger)
 {
     public const int MaxNameLength = 64;
 
@@ -88,15 +89,15 @@ internal sealed class AccessLookup(Peers peers, ClusterCatalog catalog, AccessOp
         return ReplyOf(await catalog.ChangeAsync(state => state.LimitKey(id, wanted), deadline), key with { Limits = wanted });
     }
 
-    /// <summary>Brings the key of this node's settings into the catalog, and so to all nodes.</summary>
-    public async Task<RequestError?> ShareConfiguredAsync(DateTimeOffset deadline)
+    /// <summary>Warns once if the key in this node's settings is not the one that works.</summary>
+    public void CheckConfigured()
     {
-        if (_configured is not { } key) return null;
-        if (!Keys.TryGetValue(key.Id, out var known)) return await catalog.ChangeAsync(state => state.AddConfiguredKey(key), deadline);
-        if (known.WithdrawnAt is not null && !Interlocked.Exchange(ref _hasWarned, true)) logger.ConfiguredKeyWithdrawn(key.Id);
-        var other = Keys.Values.FirstOrDefault(each => each is { Name: AccessOptions.Name, WithdrawnAt: null } && each.Id != key.Id);
-        if (other is not null && !Interlocked.Exchange(ref _hasWarned, true)) logger.OtherConfiguredKey(key.Id, other.Id);
-        return null;
+        if (_hasWarned || _configured is not { } key || !Keys.TryGetValue(key.Id, out var known)) return;
+        var other = Keys.Values.FirstOrDefault(each => each is { IsConfigured: true, WithdrawnAt: null } && each.Id != key.Id);
+        if (known is { WithdrawnAt: not null, IsRetired: false }) logger.ConfiguredKeyWithdrawn(key.Id);
+        else if (other is not null && peers.Catalog.State.Level < FeatureLevel.PeerProof) logger.OtherConfiguredKey(key.Id, other.Id);
+        else return;
+        _hasWarned = true;
     }
 
     public static string? Check(AccessKey key) =>
@@ -114,8 +115,9 @@ internal sealed class AccessLookup(Peers peers, ClusterCatalog catalog, AccessOp
             ? new(null, error.Detail, false, [])
             : new(error, null, false, error is null ? keys : []);
 
+    /// <summary>From the first key on, members prove themselves to each other. So the catalog needs their credentials first.</summary>
     private async Task<RequestError?> ReadAsync(DateTimeOffset deadline) =>
-        (await catalog.SyncAsync(deadline)).Error ?? await ShareConfiguredAsync(deadline);
+        (await catalog.SyncAsync(deadline)).Error ?? (Keys.IsEmpty || review.IsOwnKeyNews ? await review.RunAsync(deadline) : null);
 
     /// <summary>The node may have missed that a key was made. All wrong keys together cause one look in an interval.</summary>
     private Task SeekAsync()
@@ -142,7 +144,7 @@ internal static partial class AccessLog
         5132,
         LogLevel.Warning,
         "Kv:Access:AdminKey is the key {Id} here, but the key {Other}, configured earlier or on another node, has all rights too. "
-        + "Changing the setting revokes nothing: run 'kv keys remove' for the one that should not work")]
+        + "Below feature level 3, changing the setting revokes nothing: run 'kv keys remove' for the one that should not work")]
     public static partial void OtherConfiguredKey(this ILogger logger, string id, string other);
 
     [LoggerMessage(1802, LogLevel.Warning, "An Orleans client was cut off: it called a grain '{Type}', which is for the nodes alone")]

@@ -3,9 +3,6 @@ namespace OrleansKv.Access;
 /// <summary>The access key that a cluster begins with. Others are made with it.</summary>
 public sealed record AccessOptions
 {
-    /// <summary>What the key is called, and how it is told from others.</summary>
-    internal const string Name = "configured";
-
     /// <summary>
     /// An administrator's key with all rights, the same on all nodes: 32 to 256 printable ASCII characters without spaces. Null, by
     /// default: none, and the node serves only its own machine until a key is made. A secret.
@@ -13,10 +10,10 @@ public sealed record AccessOptions
     public string? AdminKey { get; init; }
 
     /// <summary>
-    /// The former <see cref="AdminKey"/>, with which a node that has an empty store proves itself to the others during a rotation. It
-    /// admits no client. A secret.
+    /// A further secret with which a node proves that it belongs, such as the former <see cref="AdminKey"/> for a node that has an empty
+    /// store during a rotation. The setting admits no client.
     /// </summary>
-    public string? PreviousAdminKey { get; init; }
+    public string? PeerKey { get; init; }
 
     /// <summary>A key that may read metrics and status, and nothing else. It has the form of <see cref="AdminKey"/>. A secret.</summary>
     public string? MonitorKey { get; init; }
@@ -26,13 +23,19 @@ public sealed record AccessOptions
 
     /// <summary>The key as the cluster keeps it; null for none. It is the same on all nodes, so they agree without a word.</summary>
     internal AccessKey? Key => AdminKey is not { } text ? null : new AccessKey(
-        AccessKeyText.IdOf(text), Name, AccessKeyText.HashOf(text), DateTimeOffset.UnixEpoch, null,
+        AccessKeyText.IdOf(text), AccessKey.ConfiguredName, AccessKeyText.HashOf(text), DateTimeOffset.UnixEpoch, null,
         [
             new AccessGrant(null, AccessRights.Administer),
             new AccessGrant(
                 AccessGrant.AllBuckets,
                 AccessRights.Read | AccessRights.Write | AccessRights.Delete | AccessRights.List | AccessRights.Administer),
-        ]);
+        ])
+    {
+        Fingerprint = new SigningKey(text).Fingerprint,
+    };
+
+    /// <summary>For nodes that one program starts: they know each other also with empty stores, whichever keys are made later.</summary>
+    internal AccessOptions WithPeerKey() => this with { PeerKey = PeerKey ?? AccessKeyText.Create() };
 
     /// <summary>The key for monitoring; null for none. Only this node knows it: it is never in the catalog.</summary>
     internal AccessKey? Monitor => MonitorKey is not { } text ? null : new AccessKey(
@@ -44,12 +47,10 @@ public sealed record AccessOptions
     public void Validate()
     {
         Check(AdminKey, nameof(AdminKey));
-        Check(PreviousAdminKey, nameof(PreviousAdminKey));
+        Check(PeerKey, nameof(PeerKey));
         Check(MonitorKey, nameof(MonitorKey));
-        if (PreviousAdminKey is not null && AdminKey is null)
-            throw new ArgumentException($"Access.{nameof(PreviousAdminKey)} needs Access.{nameof(AdminKey)}.", nameof(PreviousAdminKey));
-        if (MonitorKey is not null && (MonitorKey == AdminKey || MonitorKey == PreviousAdminKey))
-            throw new ArgumentException($"Access.{nameof(MonitorKey)} must differ from the administrator's key.", nameof(MonitorKey));
+        if (MonitorKey is not null && (MonitorKey == AdminKey || MonitorKey == PeerKey))
+            throw new ArgumentException($"Access.{nameof(MonitorKey)} must differ from the other keys.", nameof(MonitorKey));
     }
 
     /// <summary>The settings without the keys.</summary>

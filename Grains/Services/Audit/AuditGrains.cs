@@ -109,14 +109,20 @@ internal sealed class AuditTrail(Peers peers, NodeLinks links, ILogger<AuditTrai
 {
     private const int MaxActionLength = 300;
 
-    public async Task RecordAsync(Requester who, string action, bool isSure)
+    public Task RecordAsync(Requester who, string action, bool isSure) => RecordAsync(links.NextRandom() >> 9, who, action, isSure);
+
+    /// <summary>Records a change of that catalog version which no client has asked for. Nodes that all record it make one entry.</summary>
+    public Task RecordSharedAsync(string action, long version, bool isSure) =>
+        RecordAsync((long)(Ring.KeyPosition.Of($"{version}", action) >> 74), default, action, isSure);
+
+    private async Task RecordAsync(long id, Requester who, string action, bool isSure)
     {
         // Names come from callers, and must not forge lines of the log.
         action = string.Concat(action.Take(MaxActionLength).Select(static c => char.IsControl(c) || char.IsSurrogate(c) ? '?' : c));
         logger.Changed(who.Key ?? "-", who.Address ?? "-", action, isSure ? "done" : "outcome unknown");
         try
         {
-            var entry = new AuditEntry(links.NextRandom() >> 9, peers.Time.GetUtcNow(), peers.Node, who.Key, who.Address, action, isSure);
+            var entry = new AuditEntry(id, peers.Time.GetUtcNow(), peers.Node, who.Key, who.Address, action, isSure);
             await peers.Grains.GetGrain<INodeAuditGrain>(peers.Node).RecordAsync(entry);
         }
         catch (Exception exception)

@@ -25,27 +25,36 @@ internal sealed class RestoredAccess(Peers peers, ClusterCatalog catalog, Access
         var (notes, count) = (new List<string>(), 0);
         foreach (var key in keys)
         {
-            var own = peers.Catalog.State.Keys.GetValueOrDefault(key.Id, key);
+            if (!peers.Catalog.State.Keys.TryGetValue(key.Id, out var own))
+            {
+                notes.Add($"The access key '{key.Name}' ({key.Id}) is left out: it came from the settings of the backup's nodes.");
+                continue;
+            }
+
             if (own.WithdrawnAt is null) count++;
             else notes.Add($"The access key '{key.Name}' stays revoked.");
-            if (own.Name != key.Name) notes.Add($"The access key '{key.Name}' is called '{own.Name}' here: its name was taken.");
+            var reason = key.IsConfigured ? "no node has it in its settings, so it works until it is removed" : "its name was taken";
+            if (own.Name != key.Name) notes.Add($"The access key '{key.Name}' is called '{own.Name}' here: {reason}.");
         }
 
         if (before.Keys.IsEmpty && count > 0) notes.Add("From now on, every request to this cluster needs an access key.");
         return new() { Notes = [$"Restored {count} access keys.", .. notes] };
     }
 
-    /// <summary>A key that the cluster knows stays as it is, so a revoked one does not return.</summary>
+    /// <summary>
+    /// A key that the cluster knows stays as it is, so a revoked one does not return. Nor does the backup's configured key, unless the
+    /// cluster has none at all and so needs an administrator. It then gets another name, and stays like a created key.
+    /// </summary>
     private static Ruling Add(CatalogState state, AccessKey[] keys, DateTimeOffset now)
     {
         var (added, next) = (new List<AccessKey>(), state);
         var names = state.Keys.Values.Where(key => key.IsInForce(now)).Select(static key => key.Name).ToHashSet();
         // A cluster's first key must be a lasting administrator's.
-        foreach (var key in keys.Where(key => !state.Keys.ContainsKey(key.Id))
+        foreach (var key in keys.Where(key => !state.Keys.ContainsKey(key.Id) && (!key.IsConfigured || state.Keys.IsEmpty))
             .OrderByDescending(static key => key.ExpiresAt is null && key.Allows(AccessNeed.AdministerCluster, null)))
         {
             var stem = key.Name[..Math.Clamp(AccessLookup.MaxNameLength - key.Id.Length - 1, 0, key.Name.Length)];
-            added.Add(names.Add(key.Name) ? key : key with { Name = $"{stem}-{key.Id}" });
+            added.Add(state.Storable(!key.IsConfigured && names.Add(key.Name) ? key : key with { Name = $"{stem}-{key.Id}" }));
             if (next.AddKey(added[^1], now).Refusal is { } refusal) return refusal;
             next = next.Apply(new CatalogChange { Keys = [added[^1]] });
         }

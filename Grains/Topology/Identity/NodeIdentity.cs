@@ -28,6 +28,9 @@ internal sealed class NodeIdentity(
     public bool HasUnusedCatalog =>
         catalog.State is var state && state.Count == (state.Keys.GetValueOrDefault(configuredKey) is { WithdrawnAt: null } ? 1 : 0);
 
+    /// <summary>Completes with <see cref="SetLoaded"/>.</summary>
+    public Task Loaded => _loaded.Task;
+
     /// <summary>Called when the node has read and checked its store. It meets nobody before.</summary>
     public void SetLoaded(bool isEmpty) => _loaded.TrySetResult(isEmpty);
 
@@ -42,7 +45,7 @@ internal sealed class NodeIdentity(
         var isBound = known.IsRemembered || (Cluster is null && !known.Identities.IsEmpty && await HasHeldKeysAsync());
         return new(
             silo.Name, ring.Snapshot.Version, isUnused && Chosen is null, isBound ? known.Identities : [], settings.Shared, Cluster,
-            catalog.AwaitsImport);
+            catalog.AwaitsImport, !catalog.State.Keys.IsEmpty);
     }
 
     /// <summary>Compares another node's card with this one's. Returns why the two must exchange nothing, or null.</summary>
@@ -60,6 +63,7 @@ internal sealed class NodeIdentity(
 
             if (own.Cluster is null ? !other.IsUnused : NodeCards.GivesWay(own, other)) Chosen = other.Cluster;
             if (other.AwaitsImport) catalog.AwaitsImport = true;
+            if (other.HasKeys) catalog.ExpectsKeys = true;
             settings.AreAgreed |= other.Node != own.Node;
         }
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using OrleansKv.Access.Silos;
 using OrleansKv.Catalog;
 using OrleansKv.Identity;
 using OrleansKv.Membership;
@@ -73,6 +74,11 @@ internal sealed class AddressExchange(
             if (isTold && reply.Sender is { } other && other.Silo.Equals(target)) Met(other, own);
             return reply.Sender?.Process == own.Process ? null : reply;
         }
+        catch (PeerRefusalException refused)
+        {
+            MembershipMetrics.AddressExchanges.Add(1, "refused");
+            return await MessageAsync(null) with { Refusal = refused.Message };
+        }
         catch (Exception exception) when (AddressWire.IsFailure(exception))
         {
             Failed(target, exception);
@@ -85,7 +91,8 @@ internal sealed class AddressExchange(
     {
         var caller = ((IPEndPoint)connection.RemoteEndPoint!).Address;
         var isLocal = IPAddress.IsLoopback(caller) || caller.Equals(((IPEndPoint)connection.LocalEndPoint!).Address);
-        if (RefusalOf(cluster, request, isLocal) is { } refusal)
+        var unproven = request.Sender is null ? null : PeerGuard.RefusalOf(connection);
+        if ((unproven ?? RefusalOf(cluster, request, isLocal)) is { } refusal)
         {
             logger.Refused(caller.ToString(), refusal);
             return new AddressMessage(cluster, Refusal: refusal);

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Options;
 using Orleans.Timers;
 using OrleansKv.Hosting;
 using OrleansKv.Logging;
@@ -25,12 +24,14 @@ internal static class SeedClustering
         silo.Configure<DeploymentLoadPublisherOptions>(static load => load.DeploymentLoadPublisherRefreshTime = TimeSpan.FromHours(1));
         silo.Configure<SiloConnectionOptions>(static connections =>
         {
-            connections.ConfigureSiloInboundConnection(static builder => Answer(builder, isSiloPort: true));
             connections.ConfigureGatewayInboundConnection(static builder => Answer(builder, isSiloPort: false));
             connections.ConfigureSiloOutboundConnection(
                 static builder => StaleConnections.AddTo(builder, builder.ApplicationServices.GetRequiredService<NodeMembershipTable>()));
         });
-        silo.Services.AddSingleton(source).AddSingleton(IdentityOf).AddSingleton(TableOf).AddSingleton(WireOf);
+        // Behind the authentication of peers.
+        silo.Services.PostConfigure<SiloConnectionOptions>(static connections =>
+            connections.ConfigureSiloInboundConnection(static builder => Answer(builder, isSiloPort: true)));
+        silo.Services.AddSingleton(source).AddSingleton(IdentityOf).AddSingleton(TableOf);
         silo.Services.AddSingleton<AddressExchange>().LogSparingly<AddressExchange>().LogSparingly<NodeDiscovery>();
         silo.Services.AddSingleton<IMembershipTable>(static services => services.GetRequiredService<NodeMembershipTable>());
         silo.Services.AddSingleton<IReminderRegistry>(static services => services.GetRequiredService<NodeReminders>());
@@ -60,12 +61,6 @@ internal static class SeedClustering
             time.GetUtcNow().ToUnixTimeMilliseconds(), ProcessState.Starting);
         // Orleans compares the rows' times with the machine's clock.
         return new NodeMembershipTable(new AddressBook(own), TimeProvider.System);
-    }
-
-    private static AddressWire WireOf(IServiceProvider services)
-    {
-        SiloConnectionOptions.ISiloConnectionBuilderOptions options = services.GetRequiredService<IOptions<SiloConnectionOptions>>().Value;
-        return new AddressWire(services, options.ConfigureSiloOutboundBuilder);
     }
 }
 

@@ -11,11 +11,14 @@ internal sealed record AccessSettings
     /// <summary>A file that holds that key. Set only one of the two.</summary>
     public string? AdminKeyFile { get; init; }
 
-    /// <summary>During a rotation: the former secret key, for a node with an empty store. It admits no client. Default none.</summary>
-    public string? PreviousAdminKey { get; init; }
+    /// <summary>
+    /// A secret that nodes accept from each other, such as the former key during a rotation. 32 to 256 printable ASCII characters, no
+    /// spaces; default none.
+    /// </summary>
+    public string? PeerKey { get; init; }
 
     /// <summary>A file that holds that key. Set only one of the two.</summary>
-    public string? PreviousAdminKeyFile { get; init; }
+    public string? PeerKeyFile { get; init; }
 
     /// <summary>A secret key for metrics and status alone. 32 to 256 printable ASCII characters, no spaces; default none.</summary>
     public string? MonitorKey { get; init; }
@@ -31,7 +34,7 @@ internal sealed record AccessSettings
     public AccessOptions Read() => new()
     {
         AdminKey = Read(nameof(AdminKey), AdminKey, AdminKeyFile),
-        PreviousAdminKey = Read(nameof(PreviousAdminKey), PreviousAdminKey, PreviousAdminKeyFile),
+        PeerKey = Read(nameof(PeerKey), PeerKey, PeerKeyFile),
         MonitorKey = Read(nameof(MonitorKey), MonitorKey, MonitorKeyFile),
         OpenToAnyone = OpenToAnyone,
     };

@@ -1,3 +1,4 @@
+using OrleansKv.Access.Silos;
 using OrleansKv.Client.Api.Clustering;
 using OrleansKv.Hosting;
 using OrleansKv.Identity;
@@ -109,8 +110,8 @@ internal static class ServeSilo
 /// membership table, where clients would take it for a gateway.
 /// </summary>
 internal sealed partial class NodeFormatCheck(
-    ILocalSiloDetails silo, ActiveNodes nodes, Handshakes handshakes, IGrainFactory grains, ILogger<NodeFormatCheck> logger,
-    int own = NodeFormat.Version) : ILifecycleParticipant<ISiloLifecycle>
+    ILocalSiloDetails silo, ActiveNodes nodes, Handshakes handshakes, PeerGuard guard, IGrainFactory grains,
+    ILogger<NodeFormatCheck> logger, int own = NodeFormat.Version) : ILifecycleParticipant<ISiloLifecycle>
 {
     /// <summary>A node that does not answer is not to hold up the start for long.</summary>
     private static readonly TimeSpan AskTime = TimeSpan.FromSeconds(1);
@@ -130,6 +131,9 @@ internal sealed partial class NodeFormatCheck(
                 $"Node '{silo.Name}' stores and sends data in format {own}, and node '{other}' in format {format}. "
                 + $"Run a release with format {format}.");
         }
+
+        if (guard.LastRefusal is { } reason)
+            throw new OrleansConfigurationException($"Node '{silo.Name}' was refused by a node in its clustering database. {reason}");
     }
 
     private async Task<string?> RefusalOfAsync(string other) => nodes.AddressOf(other) is { } address

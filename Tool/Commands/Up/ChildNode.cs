@@ -164,6 +164,7 @@ internal sealed class ChildNode : IRunningNode
         yield return ("Kv__Store__Fsync", FsyncText.Write(store.Fsync));
         yield return ("Kv__Store__ConnectionString", store.ConnectionString);
         yield return ("Kv__Access__AdminKey", options.Access.AdminKey);
+        yield return ("Kv__Access__PeerKey", options.Access.PeerKey);
         foreach (var variable in node.Redis?.Variables() ?? []) yield return variable;
         yield return ("ASPNETCORE_URLS", "http://127.0.0.1:0");
         // Clients must use the front door of the parent. It routes by key itself, and has the settings of Kv:Api.

@@ -143,7 +143,7 @@ internal sealed class MemoryLinks
     });
 
     /// <summary>The sockets of links look idle. Call it after the seeds were added: only a caller that speaks gets past those.</summary>
-    public static void MarkUsed(ISiloBuilder silo) => silo.Configure<SiloConnectionOptions>(static options =>
+    public static void MarkUsed(ISiloBuilder silo) => silo.Services.PostConfigure<SiloConnectionOptions>(static options =>
         options.ConfigureSiloInboundConnection(static builder => builder.Use(static next => connection =>
         {
             ConnectionBudget.MarkUsed(connection);

@@ -61,6 +61,7 @@ internal sealed class UpApplication(UpCluster cluster, WebApplication frontDoor,
         // Keys stay in force, also when the next start does not ask for them.
         if (settings.HasKeys || File.Exists(UpKey.FileOf(settings.Store)))
             options = options with { Access = new AccessOptions { AdminKey = UpKey.Read(settings.Store) } };
+        options = options with { Access = options.Access.WithPeerKey() };
         if (settings.Port != 0 && !NodePorts.IsFree(settings.Port)) throw Taken(settings.Port);
         await settings.Store.CheckUnusedAsync();
         var later = settings.Store.Check([.. options.Members.Select(static member => member.Node)]);

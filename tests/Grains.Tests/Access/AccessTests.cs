@@ -15,7 +15,8 @@ public sealed class AccessTests
     [Fact]
     public async Task A_key_is_known_everywhere_at_once_and_a_node_that_was_away_learns_what_was_withdrawn()
     {
-        await using var kv = await KvTestCluster.StartAsync(3);
+        // A node restarts with an empty store, and needs something to prove itself with.
+        await using var kv = await KvTestCluster.StartAsync(3, static options => options with { Access = options.Access.WithPeerKey() });
         kv.EntersByNode = "Silo_0";
         Assert.All(await CheckAllAsync(kv, null), static answer => Assert.Equal(AccessState.Off, answer.State));
 

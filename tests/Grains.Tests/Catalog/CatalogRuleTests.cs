@@ -76,7 +76,6 @@ public sealed class CatalogRuleTests
         Assert.Null(Decide(_state.WithdrawKey("a", Now)));
         Assert.NotNull(Decide(_state.WithdrawKey("b", Now)));
         Assert.NotNull(Decide(_state.AddKey(Key("a"), Now)));
-        Assert.Null(_state.AddConfiguredKey(Key("a")).Change);
     }
 
     [Fact]

@@ -1,6 +1,4 @@
-using System.IO.Pipelines;
 using System.Net;
-using System.Net.Sockets;
 using Orleans.Configuration;
 using OrleansKv.Catalog;
 using OrleansKv.Identity;
@@ -67,14 +65,10 @@ public sealed class OldPeerTests : IAsyncLifetime
         await StartAsync(FeatureLevel.Catalog);
         var old = await OldNodeAsync(FeatureLevel.Catalog, hasCard: false);
         await _nodes.StopAsync(0, isInOrder: true);
-        using var seed = new TcpListener(old.Sender!.Silo);
-        seed.Start();
+        using var seed = new PlainPeer(old.Sender!.Silo.Port, old);
 
-        var starting = _nodes.StartAsync(0, "a", _nodes.SeedAt(3), "--Kv:Members=a", "--Kv:Coordination:MaxFeatureLevel=2");
-        using var caller = await seed.AcceptTcpClientAsync().WaitAsync(Eventually.Patience);
-        await AddressWire.WriteAsync(PipeWriter.Create(caller.GetStream()), old, CancellationToken.None);
-
-        var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => starting);
+        var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(
+            () => _nodes.StartAsync(0, "a", _nodes.SeedAt(3), "--Kv:Members=a", "--Kv:Coordination:MaxFeatureLevel=2"));
         Assert.Contains("Node 'c' runs a release before 0.3.0", refusal.Message);
     }
 

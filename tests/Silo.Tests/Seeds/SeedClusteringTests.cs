@@ -1,4 +1,3 @@
-using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
@@ -70,24 +69,13 @@ public sealed class SeedClusteringTests : IAsyncLifetime
     public async Task A_running_process_is_told_when_another_takes_its_name()
     {
         await _nodes.StartAsync(0, "a", _nodes.SeedAt(0));
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        var first = AddressBookTests.At("b", ((IPEndPoint)listener.LocalEndpoint).Port, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        using var peer = new PlainPeer();
+        var first = AddressBookTests.At("b", peer.Port, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
         var twin = AddressBookTests.At("b", _nodes.Ports[3].Silo, first.Version + 1, generation: 2);
         await _nodes.Service<AddressExchange>(0).LearnAsync([first]);
         await _nodes.Service<AddressExchange>(0).LearnAsync([twin]);
 
-        using var overdue = new CancellationTokenSource(Eventually.Patience);
-        for (AddressMessage? told = null; told?.Known?.Contains(twin) != true;)
-        {
-            using var caller = await listener.AcceptTcpClientAsync(overdue.Token);
-            var input = PipeReader.Create(caller.GetStream());
-            // Orleans connects too.
-            var head = (await input.ReadAtLeastAsync(1, overdue.Token)).Buffer;
-            var isExchange = head.FirstSpan is [(byte)'O', ..];
-            input.AdvanceTo(head.Start);
-            if (isExchange) told = await AddressWire.ReadAsync(input, AddressWire.MaxRequestBytes, overdue.Token);
-        }
+        for (AddressMessage? told = null; told?.Known?.Contains(twin) != true;) told = await peer.NextRequestAsync();
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Configuration;
@@ -14,7 +15,7 @@ namespace OrleansKv.Silo.Seeds;
 internal sealed class SeedNodes : IAsyncDisposable
 {
     private readonly DataDirectory _data = new();
-    private readonly Dictionary<int, WebApplication> _running = [];
+    private readonly ConcurrentDictionary<int, WebApplication> _running = new();
 
     public NodePorts[] Ports { get; } = NodePorts.Find(4);
 

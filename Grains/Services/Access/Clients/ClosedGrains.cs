@@ -9,7 +9,7 @@ namespace OrleansKv.Access.Clients;
 /// look into silos, or steer them. <see cref="GatewayGuard"/> cuts off who tries.
 /// </summary>
 internal sealed class ClosedGrains(
-    NodeCatalog catalog, AccessOptions options, GrainTypeResolver types, IGrainFactory grains, ILogger<ClosedGrains> logger)
+    NodeCatalog catalog, PeerTrust trust, GrainTypeResolver types, IGrainFactory grains, ILogger<ClosedGrains> logger)
 {
     private readonly Lazy<List<GrainType>> _closed = new(() =>
     [
@@ -28,7 +28,7 @@ internal sealed class ClosedGrains(
     public bool Refuses(ReadOnlySpan<byte> type)
     {
         // A new cluster without keys serves everybody's programs from its first moment on, before its nodes have heard from each other.
-        if ((options.AdminKey is null && catalog.State.Keys.IsEmpty && !catalog.AwaitsImport) || !IsClosed(type)) return false;
+        if ((!trust.HasKeys && !catalog.AwaitsImport) || !IsClosed(type)) return false;
         logger.ClientCutOff(Encoding.UTF8.GetString(type));
         return true;
     }

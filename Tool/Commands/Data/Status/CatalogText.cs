@@ -1,3 +1,5 @@
+using OrleansKv.Access;
+using OrleansKv.Client.Api.Cluster;
 using static System.FormattableString;
 
 namespace OrleansKv.Silo.Data.Status;
@@ -16,6 +18,23 @@ internal static class CatalogText
             : Invariant($"catalog: version {catalog.Version}, cluster identity {catalog.Identity}");
         if (catalog.Doubt is { } doubt) yield return $"  in doubt, so requests are refused. {doubt}";
         if (catalog.FeatureLevel == 0) yield break;
+        foreach (var line in LevelOf(cluster, catalog).Concat(AccessOf(catalog))) yield return line;
+    }
+
+    private static IEnumerable<string> AccessOf(CatalogDocument catalog)
+    {
+        const string until = "until feature level 3, whoever reaches a silo port can join the cluster and read its data";
+        if (catalog.PeerProof == EnumText.Of(PeerProof.Missing))
+            yield return $"peers:   proof is missing: {until}";
+        else if (catalog.PeerProof is null)
+            yield return $"peers:   proof is missing, unless the nodes have mutual TLS: {until}";
+        if (catalog.ConfiguredKeys is not { } keys) yield break;
+        yield return "keys:    the members have different configured keys, and each works until no member has it";
+        foreach (var key in keys) yield return $"  {key.Id} on: {Names(key.Nodes)}";
+    }
+
+    private static IEnumerable<string> LevelOf(ClusterState cluster, CatalogDocument catalog)
+    {
         var level = Invariant($"level:   feature level {catalog.FeatureLevel}");
         if (catalog.FeatureLevel >= catalog.LatestFeatureLevel)
         {
