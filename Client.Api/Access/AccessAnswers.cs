@@ -11,7 +11,8 @@ namespace OrleansKv.Client.Api.Access;
 /// What the cluster says of access keys. With a key a request costs a hash and a look here. The last answer stands until there is a newer
 /// one, which is asked for while requests go on: the nodes check each call themselves.
 /// </summary>
-internal sealed class AccessAnswers(ICoordinators coordinators, ClusterGrains grains, TimeProvider time) : IAccessAnswers
+internal sealed class AccessAnswers(ICoordinators coordinators, ClusterGrains grains, TimeProvider time, DoorAccessSettings? own = null)
+    : IAccessAnswers
 {
     /// <summary>How old an answer grows before a newer one is asked for: so soon a withdrawn key is noticed.</summary>
     private static readonly TimeSpan Fresh = TimeSpan.FromSeconds(1);
@@ -95,6 +96,8 @@ internal sealed class AccessAnswers(ICoordinators coordinators, ClusterGrains gr
             clock.Follow(answer.Clock, at);
         if (answer.State == AccessState.Unknown)
             return answer;
+        if (own is { OpenToAnyone: true })
+            answer = answer with { IsOpenToAnyone = true };
         if (text is null)
         {
             _anyone = new Known(answer, at);

@@ -27,8 +27,7 @@ internal static class DoorHttps
     /// <exception cref="ArgumentException">The certificate cannot be used; the message names the setting.</exception>
     public static bool Add(WebApplicationBuilder builder)
     {
-        if (!Addresses(builder.Configuration).Any(static address => address.Contains("https:", StringComparison.OrdinalIgnoreCase)))
-            return false;
+        if (!IsConfigured(builder.Configuration)) return false;
         var hasCertificate = AddCertificate(builder);
         builder.Services.AddOptions<KestrelServerOptions>().Configure<IServiceProvider>((server, provider) =>
         {
@@ -42,6 +41,10 @@ internal static class DoorHttps
         });
         return hasCertificate;
     }
+
+    /// <summary>Whether an address begins with https.</summary>
+    public static bool IsConfigured(IConfiguration configuration) =>
+        Addresses(configuration).Any(static address => address.Contains("https:", StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Adds the default certificate as a <see cref="RenewedCertificate"/>. False if none is configured.</summary>
     /// <exception cref="ArgumentException">It cannot be used; the message names the setting.</exception>

@@ -1,6 +1,7 @@
 using System.Net;
 using Npgsql;
 using Orleans.Configuration;
+using OrleansKv.Access;
 using OrleansKv.Client.Api.Clustering;
 using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Client.Api.Export;
@@ -53,11 +54,13 @@ internal static class FrontDoorApplication
         try
         {
             builder = ProgramSettings.CreateBuilder(args, error);
-            SettingSlips.Warn<FrontDoorSettings>(builder.Configuration, error);
+            SettingSlips.Check<FrontDoorSettings>(builder.Configuration, error);
             settings = FrontDoorConfiguration.Read(builder.Configuration);
             OrleansClientComposition.Add(builder, settings);
-            builder.Services.AddFailover(settings.Failover).AddKvServer(settings.Api);
+            builder.Services.AddFailover(settings.Failover).AddKvServer(settings.Api).AddSingleton(settings.Access);
             UseDefaultUrl(builder);
+            if (!settings.Access.OpenToAnyone && DoorAddresses.FindExposed(builder.Configuration) is { } exposed)
+                ProtectedDoor.AddTo(builder.Services, ProtectedMode.Refusal(exposed));
             DoorHttps.Add(builder);
             export = OtlpExport.Start(settings.Api.Meters);
         }
@@ -77,21 +80,28 @@ internal static class FrontDoorApplication
         using var stop = new StopSignals();
         stop.AddTo(builder.Services);
         BudgetedListeners.AddTo(builder.Services);
+        // The host's errors count from the end of its start: a start that fails is told in a sentence.
+        var started = CancellationToken.None;
+        builder.Logging.AddFilter(
+            "Microsoft.Extensions.Hosting.Internal.Host", level => level >= LogLevel.Warning && started.IsCancellationRequested);
         await using var app = builder.Build();
+        started = app.Lifetime.ApplicationStarted;
+        var protection = app.Services.GetService<ProtectedDoor>();
         app.MapKvApi();
         app.MapKvPage();
         try
         {
             await app.WaitForClusteringAsync(OrleansSchema.Client, stop.Token);
             await app.RunAsync(stop.Token);
-            return 0;
+            return protection?.Refusal is { } refusal ? throw new OrleansConfigurationException(refusal) : 0;
         }
         catch (Exception exception) when (stop.Token.IsCancellationRequested && StopSignals.IsCancellation(exception))
         {
             // Told to stop while it still waited for the database, or the cluster.
             return 0;
         }
-        catch (Exception exception) when (exception is InvalidOperationException or NpgsqlException or IOException)
+        catch (Exception exception) when (
+            exception is InvalidOperationException or NpgsqlException or IOException or OrleansConfigurationException)
         {
             await error.WriteLineAsync($"Could not start: {exception.Message}");
             return 1;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Clustering;
 using OrleansKv.Client.Api.Coordinators;
 using OrleansKv.Security;
@@ -106,6 +107,9 @@ internal sealed record FrontDoorSettings
 
     /// <summary>TLS with the nodes; null: none.</summary>
     public KvTlsOptions? Tls { get; init; }
+
+    /// <summary>Who may use it.</summary>
+    public DoorAccessSettings Access { get; init; } = new();
 
     /// <summary>The API.</summary>
     public ApiOptions Api { get; init; } = new();

@@ -109,7 +109,6 @@ public static class KvApiServiceCollectionExtensions
         services.AddSingleton<HotKeys>().AddSingleton<HotKeysEndpoint>();
         services.AddSingleton<AccessGate>();
         services.AddSingleton<KeyEndpoints>();
-        services.AddHostedService<OpenDoorWarning>();
         services.TryAddSingleton<ClusteringState>();
         services.AddSingleton<HealthEndpoints>();
         services.AddSingleton<MetricsCollector>();

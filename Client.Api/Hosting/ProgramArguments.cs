@@ -49,6 +49,7 @@ internal static partial class ProgramArguments
             else if (argument.Length > 0)
             {
                 if (InSection().IsMatch(argument)) throw NoValue(position);
+                RefuseNearMiss(argument.Split('=')[0], position);
                 warnings.WriteLine($"Argument {position} is not a setting, and is ignored. Write --NAME=VALUE; quote values with spaces.");
                 if (next is null) return args[..^1];
             }
@@ -67,14 +68,24 @@ internal static partial class ProgramArguments
     /// <summary>.NET accepts any name. A mistyped section would go unnoticed, because nothing reads it.</summary>
     private static void CheckName(string name, int position, TextWriter warnings)
     {
-        if (!InSection().IsMatch(name) && !WebHostSetting().IsMatch($"{name}="))
-            warnings.WriteLine($"Argument {position} is not a known setting, and may have no effect. Check its name.");
+        if (InSection().IsMatch(name) || WebHostSetting().IsMatch($"{name}=")) return;
+        RefuseNearMiss(name, position);
+        warnings.WriteLine($"Argument {position} is not a known setting, and may have no effect. Check its name.");
+    }
+
+    /// <summary>Unlike the environment, the command line is meant for this program alone. So a likeness is enough.</summary>
+    private static void RefuseNearMiss(string name, int position)
+    {
+        if (!LikeOurs().IsMatch(name)) return;
+        throw new ArgumentException(
+            $"Argument {position} is not a setting, but nearly one. Write --Kv:Section:Name=VALUE, such as --Kv:Access:AdminKeyFile=FILE.");
     }
 
     /// <summary>Checks the argument that follows the name at <paramref name="position"/>.</summary>
     private static void CheckValue(string value, int position, TextWriter warnings)
     {
         if (IsSetting(value)) throw NoValue(position);
+        if (value is ['-', '-', ..]) RefuseNearMiss(value.Split('=')[0], position + 1);
         if (value is ['-', '-', ..] or ['=', ..])
             warnings.WriteLine($"Argument {position + 1} is taken as the value of argument {position}. If meant so, write --NAME=VALUE.");
     }
@@ -96,6 +107,11 @@ internal static partial class ProgramArguments
     /// <summary>A name in one of the sections, also in a wrong form such as <c>-Kv:a</c> or <c>--Kv__a</c>.</summary>
     [GeneratedRegex($"^[-/]*{Sections}(:|__)", RegexOptions.IgnoreCase)]
     private static partial Regex InSection();
+
+    /// <summary>A name with our prefix or a section but no prefix, or one about security, such as <c>--admin-key</c>.</summary>
+    [GeneratedRegex(
+        @"^[-/]*((Orleans)?.?Kv[\W_]|Redis[\W_])|key|access|admin|auth|pass|secret|token|tls|anyone", RegexOptions.IgnoreCase)]
+    private static partial Regex LikeOurs();
 
     /// <summary>Two dashes, a slash or an equals sign make it a setting for .NET. No name in the section Kv has a space.</summary>
     [GeneratedRegex($@"^(--|/|(?=[^=]*=))(?!Kv:[^=]*\s){Sections}:", RegexOptions.IgnoreCase)]

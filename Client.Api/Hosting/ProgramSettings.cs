@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text.Json;
 using Microsoft.Extensions.Configuration.Memory;
 
@@ -15,7 +14,7 @@ internal static class ProgramSettings
     {
         var builder = Read(ProgramArguments.Check(args, warnings));
         CheckLogLevels(builder.Configuration);
-        CheckAddresses(builder.Configuration);
+        DoorAddresses.Check(builder.Configuration);
         builder.Configuration.AddOrleansLogLevels();
         return builder;
     }
@@ -48,46 +47,6 @@ internal static class ProgramSettings
             if (string.IsNullOrEmpty(level) || !isLevel) continue;
             if (!Enum.TryParse<LogLevel>(level, ignoreCase: true, out _))
                 throw new ArgumentException($"{name} is '{level}'; it must be one of {string.Join(", ", Enum.GetNames<LogLevel>())}.");
-        }
-    }
-
-    /// <summary>
-    /// Checks only the addresses that the web server uses: its endpoints, or else the URLs, or else the ports. With
-    /// <c>preferHostingUrls</c>, the URLs come first.
-    /// </summary>
-    private static void CheckAddresses(IConfiguration configuration)
-    {
-        var urls = configuration.GetSection("urls");
-        var endpoints = configuration.GetSection("Kestrel:Endpoints").GetChildren().Select(static each => each.GetSection("Url")).ToList();
-        if (!string.IsNullOrEmpty(urls.Value) && configuration["preferHostingUrls"]?.ToUpperInvariant() is "TRUE" or "1") endpoints.Clear();
-        foreach (var setting in endpoints.DefaultIfEmpty(urls)) Check(setting, "", "an address such as http://127.0.0.1:8080");
-        if (endpoints.Count > 0 || !string.IsNullOrEmpty(urls.Value)) return;
-        Check(configuration.GetSection("http_ports"), "http://*:", "a port of 0 to 65535");
-        Check(configuration.GetSection("https_ports"), "https://*:", "a port of 0 to 65535");
-
-        static void Check(IConfigurationSection setting, string prefix, string expected)
-        {
-            foreach (var text in (setting.Value ?? "").Split(';', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
-                if (!IsAddress(prefix + text)) throw new ArgumentException($"{setting.Path} has '{text}'; it must be {expected}.");
-        }
-    }
-
-    private static bool IsAddress(string text)
-    {
-        try
-        {
-            var address = BindingAddress.Parse(text);
-            if (address.Scheme.ToUpperInvariant() is not ("HTTP" or "HTTPS")) return false;
-            if (address.IsUnixPipe || address.IsNamedPipe) return true;
-            // Kestrel takes a mistyped port for a part of the host's name. It would then listen on all interfaces.
-            var host = address.Host;
-            var isName = !host.AsSpan().ContainsAny(": ,") && !host.All(static c => c is '.' or (>= '0' and <= '9'));
-            if (!isName && !IPAddress.TryParse(host, out _)) return false;
-            return address.Port is >= 0 and <= IPEndPoint.MaxPort;
-        }
-        catch (Exception exception) when (exception is FormatException or ArgumentOutOfRangeException)
-        {
-            return false;
         }
     }
 }

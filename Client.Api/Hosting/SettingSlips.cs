@@ -2,53 +2,58 @@ using System.Reflection;
 
 namespace OrleansKv.Client.Api.Hosting;
 
-/// <summary>Warns of settings that are valid, but probably not what was meant. They keep their meaning, so scripts keep working.</summary>
+/// <summary>
+/// Finds settings that .NET would drop without a word, and durations that are probably not what was meant. It repeats no value but a
+/// duration. The binder refuses unknown names within the section <c>Kv</c>.
+/// </summary>
 internal static class SettingSlips
 {
+    /// <summary>A front door has no such settings. Whoever misspells one there still believes that it is protected.</summary>
     private static readonly string[] AdminKeys = ["Kv:Access:AdminKey", "Kv:Access:AdminKeyFile"];
 
-    /// <summary>Goes before the check of the bounds, whose refusal it may explain. It repeats no value but a duration.</summary>
+    /// <summary>Goes before the check of the bounds, whose refusal it may explain.</summary>
     /// <typeparam name="T">What the section <c>Kv</c> is bound to.</typeparam>
-    public static void Warn<T>(IConfiguration configuration, TextWriter warnings)
+    /// <exception cref="ArgumentException">A name is nearly that of a setting, or a setting has the wrong shape.</exception>
+    public static void Check<T>(IConfiguration configuration, TextWriter warnings)
     {
-        // Kubernetes describes a service named kv-redis in variables such as KV_REDIS_PORT=tcp://...
-        var unread = configuration.AsEnumerable()
-            .Where(static each => each.Value is { Length: > 0 } value && !value.StartsWith("tcp://", StringComparison.Ordinal)
-                && !each.Key.StartsWith("Kv:", StringComparison.OrdinalIgnoreCase))
-            .ToLookup(static each => LettersOf(each.Key), static each => each.Key);
-        foreach (var (name, type) in SettingsOf(typeof(T), FrontDoorConfiguration.Section))
+        var settings = SettingsOf(typeof(T), FrontDoorConfiguration.Section).ToList();
+        // Sections have no value either, and are told from JSON's null by their children.
+        var given = configuration.AsEnumerable()
+            .Where(each => each.Value is not null || !configuration.GetSection(each.Key).GetChildren().Any())
+            .ToDictionary(StringComparer.OrdinalIgnoreCase);
+        foreach (var (name, type) in settings)
         {
-            if (configuration[name] is not { } text)
-            {
-                foreach (var slip in SlipsOf(name, unread))
-                    warnings.WriteLine(
-                        $"Warning: {slip} has no effect. If it is meant for OrleansKv, write {name}, or {name.Replace(":", "__")}.");
-            }
-            else if (type == typeof(TimeSpan) && DurationText.DoubtOf(name, text) is { } doubt)
-            {
+            CheckShape(name, type, given);
+            if (type == typeof(TimeSpan) && configuration[name] is { } text && DurationText.DoubtOf(name, text) is { } doubt)
                 warnings.WriteLine($"Warning: {doubt}");
-            }
-            else if (AdminKeys.Contains(name) && AdminKeys.All(key => string.IsNullOrEmpty(configuration[key])))
-            {
-                warnings.WriteLine($"Warning: {name} is empty. A cluster that has no access key yet lets everybody in.");
-            }
+        }
+
+        var names = settings.Select(static each => each.Name).Union(AdminKeys).ToList();
+        foreach (var (key, value) in given.OrderBy(static each => each.Key, StringComparer.Ordinal))
+        {
+            if (NearMiss.Find(key, value, names, name => configuration[name] is not null) is not { } miss) continue;
+            if (miss.IsCertain) throw new ArgumentException(miss.Message);
+            warnings.WriteLine($"Warning: {miss.Message}");
         }
     }
 
-    /// <summary>The name with other separators, or with a missing or misspelt <c>Kv</c>. The binder refuses slips after that.</summary>
-    private static IEnumerable<string> SlipsOf(string name, ILookup<string, string> unread)
+    private static void CheckShape(string name, Type type, Dictionary<string, string?> given)
     {
-        var rest = name[FrontDoorConfiguration.Section.Length..];
-        var hasSection = rest.LastIndexOf(':') > 0;
-        return unread[LettersOf(name)].Union(unread.SelectMany(static keys => keys).Where(key =>
-            $":{key}".EndsWith(rest, StringComparison.OrdinalIgnoreCase)
-            && (hasSection || key.Contains("kv", StringComparison.OrdinalIgnoreCase))));
+        for (var end = name.LastIndexOf(':'); end > FrontDoorConfiguration.Section.Length; end = name.LastIndexOf(':', end - 1))
+        {
+            if (!string.IsNullOrEmpty(given.GetValueOrDefault(name[..end])))
+                throw new ArgumentException($"{name[..end]} is a section, and takes no value. Name a setting in it, such as {name}.");
+        }
+
+        if (!name.StartsWith(NearMiss.AccessSection, StringComparison.Ordinal) || type != typeof(string)) return;
+        if (given.Keys.Any(key => key.StartsWith($"{name}:", StringComparison.OrdinalIgnoreCase)))
+            throw new ArgumentException($"{name} must be one text, and not an array or a section.");
+        if (given.TryGetValue(name, out var value) && value is null)
+            throw new ArgumentException($"{name} is null. Give it a value, or remove it.");
     }
 
-    private static string LettersOf(string name) => string.Concat(name.Where(char.IsLetter)).ToUpperInvariant();
-
     private static IEnumerable<(string Name, Type Type)> SettingsOf(Type type, string name) =>
-        type.IsClass && type.Namespace?.StartsWith(nameof(OrleansKv), StringComparison.Ordinal) == true
+        type.IsClass && !type.IsArray && type.Namespace?.StartsWith(nameof(OrleansKv), StringComparison.Ordinal) == true
             ? type.GetProperties(BindingFlags.Public | BindingFlags.Instance).Where(static each => each.CanWrite)
                 .DistinctBy(static each => each.Name).SelectMany(each => SettingsOf(each.PropertyType, $"{name}:{each.Name}"))
             : [(name, Nullable.GetUnderlyingType(type) ?? type)];

@@ -101,6 +101,9 @@ internal sealed class FrontDoor(
             case DenialKind.NoRight:
                 ApiMeter.Denials.Add(1, "forbidden");
                 return problems.WriteAsync(context, ProblemKind.Forbidden, denial.Detail);
+            case DenialKind.Protected:
+                ApiMeter.Denials.Add(1, "forbidden");
+                return problems.WriteAsync(context, ProblemKind.Protected, denial.Detail);
             case DenialKind.RateLimited:
                 ApiMeter.Denials.Add(1, "too_many_requests");
                 context.Response.Headers.RetryAfter = Math.Ceiling(denial.RetryAfter.TotalSeconds).ToString(CultureInfo.InvariantCulture);

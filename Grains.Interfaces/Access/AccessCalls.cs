@@ -77,6 +77,10 @@ public sealed record AccessAnswer([property: Id(0)] AccessState State, [property
     /// <summary>Why the node cannot tell whether the caller's key is in force; null if it can.</summary>
     [Id(3)]
     internal string? Doubt { get; init; }
+
+    /// <summary>Whether other machines are served while there are no keys. See <see cref="ProtectedMode"/>.</summary>
+    [Id(4)]
+    internal bool IsOpenToAnyone { get; init; }
 }
 
 /// <summary>The answer to a change of the keys, or to a question for them.</summary>

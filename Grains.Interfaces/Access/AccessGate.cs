@@ -41,6 +41,9 @@ internal sealed class AccessGate(IAccessAnswers answers, ClientLimits limits, Ad
         if (denial is not null) return new(denial);
 
         var answer = await answers.FindAsync(text, cancellationToken);
+        // A client of a Unix socket has no address.
+        if (answer is { State: AccessState.Off, IsOpenToAnyone: false } && request.Address is { } from && !ProtectedMode.IsLoopback(from))
+            return new(Denial.Protected);
         var key = answer.State == AccessState.On ? answer.Key : null;
         if (budget is null && key?.Limits is not null) (denial, _, budget) = Limit(request, key, isCounted);
         return new(denial ?? request.Needed.Check(answer), key, budget);
@@ -69,7 +72,7 @@ internal readonly record struct ClientRequest(string? AccessKey, IPAddress? Addr
 /// <summary>A denial or none, and the client's key and budget. Those are null without access keys and without rate limits.</summary>
 internal readonly record struct Admission(Denial? Denial, AccessKey? Key = null, ClientBudget? Budget = null);
 
-internal enum DenialKind { NoKey, NoRight, RateLimited, NotReady }
+internal enum DenialKind { NoKey, NoRight, RateLimited, NotReady, Protected }
 
 /// <summary>Why a client's request may not run. Each protocol has its own codes for the kinds.</summary>
 internal sealed record Denial(DenialKind Kind, string Detail, TimeSpan RetryAfter = default)
@@ -84,6 +87,8 @@ internal sealed record Denial(DenialKind Kind, string Detail, TimeSpan RetryAfte
 
     public static readonly Denial NotReady = new(
         DenialKind.NotReady, "The node has an empty store, and has not yet heard from most others whether access keys are in force.");
+
+    public static readonly Denial Protected = new(DenialKind.Protected, ProtectedMode.Refusal("your address"));
 
     /// <summary>A node's refusal of a request that had passed the gate.</summary>
     public static Denial Of(AccessRefusedException refused) => refused.IsKnown ? new(DenialKind.NoRight, refused.Message) : NoKey;

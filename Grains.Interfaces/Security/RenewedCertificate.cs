@@ -92,10 +92,6 @@ internal sealed class RenewedCertificate : IDisposable
 /// </summary>
 internal static partial class SecurityLog
 {
-    [LoggerMessage(5015, LogLevel.Warning,
-        "Everybody who reaches {Address} may read and change all data: there are no access keys. See docs/operate/security.md")]
-    public static partial void OpenToAll(this ILogger logger, string address);
-
     [LoggerMessage(5200, LogLevel.Information, "The certificate for {Use} was renewed. It is valid until {Expires:u}.")]
     public static partial void LogRenewed(this ILogger logger, string use, DateTimeOffset expires);
 

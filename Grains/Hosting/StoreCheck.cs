@@ -27,6 +27,7 @@ internal sealed class StoreCheck(
             new NodeSetting("Kv:ClusterId", provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ClusterId, IsFixed: false));
         silo.Services.AddSingleton<FoundingSettings>().AddTransient<InferredSettings>().LogSparingly<NodeIdentity>();
         silo.Services.AddSingleton(provider => ActivatorUtilities.CreateInstance<NodeIdentity>(provider, options.Access.Key?.Id ?? ""));
+        ProtectedStart.AddTo(silo, options.Access);
         silo.AddStartupTask(static (provider, _) => ActivatorUtilities.CreateInstance<StoreCheck>(provider).RunAsync(), Stage);
     }
 

@@ -20,6 +20,14 @@ public static class StoreSiloBuilderExtensions
     public static ISiloBuilder UseLogStore(this ISiloBuilder silo, string directory, LogStoreOptions? options = null)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(directory);
+        // A refused first start leaves no store behind.
+        silo.AddStartupTask(
+            (provider, _) =>
+            {
+                if (!Directory.Exists(directory)) ProtectedStart.CheckWithoutKeys(provider);
+                return Task.CompletedTask;
+            },
+            ServiceLifecycleStage.First);
         return silo.UseLogStore(new SystemStoreDirectory(directory), options);
     }
 

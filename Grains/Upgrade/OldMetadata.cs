@@ -41,6 +41,18 @@ internal sealed class OldMetadata(
             || (store.Index is { } keys && (await peers.ListOwnRangesAsync(store)).Exists(range => HasObjects(keys[range])));
     }
 
+    /// <summary>Whether the import will bring access keys. It opens no replica, so a start can ask.</summary>
+    /// <exception cref="IOException">The store cannot be read.</exception>
+    public async Task<bool> HasKeysAsync()
+    {
+        if (!peers.Catalog.AwaitsImport) return false;
+        if (_cache.AccessKeys is [_, ..]) return true;
+        if (store.Index is not { } keys) return false;
+        foreach (var range in await peers.ListOwnRangesAsync(store))
+            if (await keys[range].FindAsync(new(BucketLookup.ReservedBucket, AccessObject)) is not null) return true;
+        return false;
+    }
+
     /// <exception cref="IOException">The store cannot be read.</exception>
     public async Task<CatalogChange> ReadAsync()
     {

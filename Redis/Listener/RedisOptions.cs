@@ -12,8 +12,11 @@ internal sealed record RedisOptions
     /// <summary>The IP address to listen on. <c>0.0.0.0</c> is all of IPv4. Default <c>127.0.0.1</c>.</summary>
     public string Address { get; init; } = "127.0.0.1";
 
-    /// <summary>Whether the port takes only TLS, with the certificate of <c>Kestrel:Certificates:Default</c>. Default false.</summary>
-    public bool Tls { get; init; }
+    /// <summary>
+    /// Whether the port takes only TLS, with the certificate of <c>Kestrel:Certificates:Default</c>. A node with HTTPS or mutual TLS must
+    /// set it for an address beyond loopback. Default no TLS.
+    /// </summary>
+    public bool? Tls { get; init; }
 
     /// <summary>A database's bucket is this prefix and its number. Set it alike on all nodes. Default <c>redis-</c>.</summary>
     public string BucketPrefix { get; init; } = "redis-";
@@ -56,6 +59,8 @@ internal sealed record RedisOptions
 
     /// <summary>A Lua script's memory. Its reply may have a quarter. 1 MiB to 1 GiB; default 64 MiB, at most 1/8 of memory.</summary>
     public long MaxScriptMemoryBytes { get; init; } = 8 * ProcessMemory.Limit(8 << 20);
+
+    internal bool UsesTls => Tls == true;
 
     /// <exception cref="ArgumentException">A setting is out of its bounds; the message names it.</exception>
     public void Validate()

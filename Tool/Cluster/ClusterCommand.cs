@@ -107,12 +107,12 @@ internal static class ClusterCommand
                 $"cluster cannot use {own}: it makes that setting itself. Unset it; "
                 + $"'{TypedCommand.Name} cluster up --help' lists the options.",
                 ExitCode.WrongCommandLine);
+        if (starts) CheckVariables(error);
         if (Value("--data") == "") throw Wrong("--data needs a value.");
         var readySeconds = NumberOf("KV_READY_SECONDS", Environment.GetEnvironmentVariable("KV_READY_SECONDS"), 3_600) ?? 60;
 
         var data = Path.TrimEndingDirectorySeparator(Path.GetFullPath(Value("--data") ?? "data/cluster"));
         DurableFiles.CreateDirectory(data, isPrivate: true);
-        if (action == "up") UpVariables.Read(error);
         var cluster = new LocalCluster(data, output, error) { PostgresPort = postgresPort, ReadySeconds = readySeconds };
         await (action switch
         {
@@ -140,6 +140,18 @@ internal static class ClusterCommand
         static int? NumberOf(string setting, string? text, int most) => text is null ? null
             : int.TryParse(text, out var number) && number >= 1 && number <= most ? number
             : throw Wrong($"{setting} must be 1 to {most}; it is '{text}'.");
+    }
+
+    private static void CheckVariables(TextWriter warnings)
+    {
+        try
+        {
+            UpVariables.Read(warnings);
+        }
+        catch (ArgumentException exception)
+        {
+            throw new CommandException(exception.Message, ExitCode.WrongCommandLine);
+        }
     }
 
     private static CommandException Wrong(string problem) => new($"cluster: {problem}");

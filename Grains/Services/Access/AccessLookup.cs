@@ -49,7 +49,7 @@ internal sealed class AccessLookup(
     {
         var state = State;
         if (state == AccessState.Unknown) return null;
-        if (state == AccessState.Off || text is null) return new AccessAnswer(state, null);
+        if (state == AccessState.Off || text is null) return new AccessAnswer(state, null) { IsOpenToAnyone = options.OpenToAnyone };
         // The node's own settings vouch for the configured keys.
         if (MonitorKey(text) is { } monitor) return new AccessAnswer(state, monitor);
         return KnownKey(text) is { } key && (!catalog.Doubt.IsInDoubt || key.Id == _configured?.Id) ? new AccessAnswer(state, key) : null;

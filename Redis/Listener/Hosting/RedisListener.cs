@@ -6,7 +6,6 @@ using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
-using OrleansKv.Access;
 using OrleansKv.Security;
 
 namespace OrleansKv.Redis;
@@ -22,7 +21,7 @@ internal delegate void TransportSetup(IServiceCollection services);
 /// the nodes of <c>kv up</c> have no web server.
 /// </summary>
 internal sealed class RedisListener(
-    RedisHandler handler, Sessions sessions, KeyStore store, INodeAccess access, RedisOptions options, ILoggerFactory logs,
+    RedisHandler handler, Sessions sessions, KeyStore store, RedisOptions options, ILoggerFactory logs,
     TimeProvider time, TlsSetup setUpTls, RenewedCertificate? certificate = null, TransportSetup? setUpTransport = null)
     : BackgroundService
 {
@@ -33,7 +32,7 @@ internal sealed class RedisListener(
     private WebApplication? _host;
     private IServer? _server;
 
-    private string Url => $"{(options.Tls ? "rediss" : "redis")}://{_endpoint}";
+    private string Url => $"{(options.UsesTls ? "rediss" : "redis")}://{_endpoint}";
 
     /// <exception cref="IOException">It cannot listen; the message says why.</exception>
     public override async Task StartAsync(CancellationToken cancellationToken)
@@ -55,7 +54,7 @@ internal sealed class RedisListener(
         {
             throw new IOException($"Redis clients cannot be served at {_endpoint}: {socket.Message}. See Kv:Redis:Port.", exception);
         }
-        catch (InvalidOperationException exception) when (options.Tls && certificate is null)
+        catch (InvalidOperationException exception) when (options.UsesTls && certificate is null)
         {
             throw new IOException("Kv:Redis:Tls needs a certificate: set Kestrel:Certificates:Default:Path.", exception);
         }
@@ -92,15 +91,8 @@ internal sealed class RedisListener(
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        var mayWarn = !IPAddress.IsLoopback(_endpoint.Address);
         using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1), time);
-        while (await timer.WaitForNextTickAsync(stoppingToken))
-        {
-            sessions.Sweep();
-            if (!mayWarn || access.State != AccessState.Off) continue;
-            _logger.OpenToAll(Url);
-            mayWarn = false;
-        }
+        while (await timer.WaitForNextTickAsync(stoppingToken)) sessions.Sweep();
     }
 
     private void Abort()
@@ -115,7 +107,7 @@ internal sealed class RedisListener(
         listen.KestrelServerOptions.Limits.MaxConcurrentConnections = options.MaxConnections + SpareConnections;
         listen.Protocols = HttpProtocols.Http1;
         listen.Use(next => connection => RunAsync(connection, next));
-        if (options.Tls) listen.UseHttps(https => setUpTls(https, certificate));
+        if (options.UsesTls) listen.UseHttps(https => setUpTls(https, certificate));
         listen.UseConnectionHandler<RedisHandler>();
     }
 

@@ -28,10 +28,10 @@ internal sealed class ServerConfig(NodeLimits limits, RedisOptions options, Data
         ("appendfsync", "always"), ("appendonly", limits.IsDurable ? "yes" : "no"), ("bind", options.Address),
         ("client-query-buffer-limit", options.MaxRequestBytes), ("cluster-enabled", "no"), ("databases", options.Databases),
         ("maxclients", options.MaxConnections), ("maxmemory", MemoryOf(session).Bytes), ("maxmemory-clients", options.MaxBufferedBytes),
-        ("maxmemory-policy", MemoryOf(session).Policy), ("notify-keyspace-events", ""), ("port", options.Tls ? 0 : options.Port),
+        ("maxmemory-policy", MemoryOf(session).Policy), ("notify-keyspace-events", ""), ("port", options.UsesTls ? 0 : options.Port),
         ("proto-max-bulk-len", limits.MaxValueBytes), ("replica-read-only", "yes"), ("replicaof", ""), ("save", ""),
         ("slave-read-only", "yes"), ("slaveof", ""), ("slowlog-log-slower-than", (long)SlowRequests.Threshold.TotalMicroseconds),
-        ("slowlog-max-len", SlowRequests.Capacity), ("timeout", 0), ("tls-port", options.Tls ? options.Port : 0),
+        ("slowlog-max-len", SlowRequests.Capacity), ("timeout", 0), ("tls-port", options.UsesTls ? options.Port : 0),
     ];
 
     public Reply Get(Session session, byte[][] command)

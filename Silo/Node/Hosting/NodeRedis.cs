@@ -20,6 +20,22 @@ internal static class NodeRedis
             throw new ArgumentException($"Kv:Redis:BucketPrefix is '{redis.BucketPrefix}'. {bad.Detail}");
     }
 
+    /// <summary>The listener's address, if other machines can reach it; otherwise null.</summary>
+    public static IPEndPoint? ExposedAddressOf(RedisOptions redis) =>
+        redis.Port > 0 && IPAddress.Parse(redis.Address) is var address && !ProtectedMode.IsLoopback(address)
+            ? new IPEndPoint(address, redis.Port)
+            : null;
+
+    /// <summary>For a node that encrypts another port. Its operator will expect the same of this one.</summary>
+    /// <exception cref="ArgumentException">It would take access keys in clear text, and nobody has said so.</exception>
+    public static void RequireChoiceOfTls(RedisOptions redis)
+    {
+        if (redis.Tls is not null || ExposedAddressOf(redis) is not { } address) return;
+        throw new ArgumentException(
+            $"This node uses TLS, but its Redis port {address} would take access keys and data in clear text. "
+            + "Set Kv:Redis:Tls=true to encrypt it, or Kv:Redis:Tls=false to accept that.");
+    }
+
     /// <summary>An import needs these also where the listener is off.</summary>
     public static void AddNames(IServiceCollection services, RedisOptions redis) =>
         services.AddSingleton(new DatabaseNames(redis.BucketPrefix, redis.Databases));

@@ -58,7 +58,9 @@ internal sealed record AccessSettings
         if (!string.IsNullOrEmpty(key)) throw new ArgumentException($"{setting} and {setting}File exclude each other.");
         try
         {
-            return LimitedInput.ReadText(file).Trim();
+            return LimitedInput.ReadText(file).Trim() is { Length: > 0 } text
+                ? text
+                : throw new ArgumentException($"{setting}File names an empty file. 'openssl rand -hex 32' makes a key.");
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

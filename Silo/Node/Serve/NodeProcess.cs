@@ -49,10 +49,11 @@ internal static class NodeProcess
             flags.CheckOthers(args);
             builder = ProgramSettings.CreateBuilder(args, error);
             flags.ApplyTo(builder.Configuration);
-            if (!hasParent) SettingSlips.Warn<ServeSettings>(builder.Configuration, error);
+            if (!hasParent) SettingSlips.Check<ServeSettings>(builder.Configuration, error);
             settings = ServeConfiguration.Read(builder.Configuration);
             Add(builder, settings);
             if (flags.ReadIdentity() is { } identity) builder.Services.AddSingleton(identity);
+            ServeProtection.Add(builder, settings);
             ServeSilo.Add(builder, settings, network, run, (code, reason) => End(error, code, reason));
             if (settings.Redis.Port > 0) AddRedis(builder, settings);
             else NodeRedis.AddNames(builder.Services, settings.Redis);
@@ -107,7 +108,7 @@ internal static class NodeProcess
 
     private static void AddRedis(WebApplicationBuilder builder, ServeSettings settings)
     {
-        if (settings.Redis.Tls) DoorHttps.AddCertificate(builder);
+        if (settings.Redis.UsesTls) DoorHttps.AddCertificate(builder);
         NodeRedis.Add(builder.Services, settings.Redis, settings.Coordination, settings.Store.Kind);
     }
 

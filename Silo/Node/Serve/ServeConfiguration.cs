@@ -37,6 +37,7 @@ internal static class ServeConfiguration
         Check(settings.Store);
         settings.Api.Validate();
         NodeRedis.Check(settings.Redis);
+        if (settings.Tls is not null || DoorHttps.IsConfigured(configuration)) NodeRedis.RequireChoiceOfTls(settings.Redis);
         NodeOptions(settings).Validate();
         return settings;
     }

@@ -94,7 +94,12 @@ internal sealed class UpApplication(UpCluster cluster, WebApplication frontDoor,
         }
     }
 
-    public Task WaitForShutdownAsync(CancellationToken cancellationToken) => frontDoor.WaitForShutdownAsync(cancellationToken);
+    /// <exception cref="IOException">The front door has stopped, because it would be open to other machines.</exception>
+    public async Task WaitForShutdownAsync(CancellationToken cancellationToken)
+    {
+        await frontDoor.WaitForShutdownAsync(cancellationToken);
+        if (frontDoor.Services.GetService<ProtectedDoor>()?.Refusal is { } refusal) throw new IOException(refusal);
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -156,6 +161,17 @@ internal sealed class UpApplication(UpCluster cluster, WebApplication frontDoor,
         }
     }
 
+    /// <summary>Kestrel's endpoints, from the environment or from appsettings.json, replace the address on loopback.</summary>
+    /// <exception cref="IOException">The cluster is new, and would be open to other machines.</exception>
+    private static void Protect(WebApplicationBuilder builder, UpSettings settings)
+    {
+        builder.Services.AddSingleton(new DoorAccessSettings { OpenToAnyone = settings.IsOpenToAnyone });
+        if (settings.HasKeys || settings.IsOpenToAnyone || DoorAddresses.FindExposed(builder.Configuration) is not { } exposed) return;
+        var (store, refusal) = (settings.Store, ProtectedMode.Refusal(exposed, "Start with --keys"));
+        if (store.Kind == StoreKind.Memory || (store.Kind == StoreKind.Log && !store.Data.Exists)) throw new IOException(refusal);
+        ProtectedDoor.AddTo(builder.Services, refusal);
+    }
+
     private static WebApplication FrontDoor(UpSettings settings, CoordinationOptions coordination, UpCluster cluster)
     {
         var builder = WebApplication.CreateSlimBuilder([FrontDoorConfiguration.ReadOnce]);
@@ -177,6 +193,7 @@ internal sealed class UpApplication(UpCluster cluster, WebApplication frontDoor,
             builder.Services.AddSingleton(LocalGrains.Of(() => cluster.EntryFrom(0)?.Grains ?? throw new InvalidOperationException("No node is running.")));
         }
         builder.Services.AddKvServer(settings.Api ?? new ApiOptions { MaxValueBytes = coordination.MaxValueBytes });
+        Protect(builder, settings);
         BudgetedListeners.AddTo(builder.Services);
         var app = builder.Build();
         app.MapKvApi();

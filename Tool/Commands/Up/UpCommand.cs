@@ -125,7 +125,7 @@ internal static class StartMessage
 
     private static string RedisText(UpRedis[] nodes) => nodes is not [{ Options: var first }, ..] ? "" : $"""
 
-          redis    redis-cli -p {first.Port}{(first.Tls ? " --tls" : "")}   (any node serves any key: {PortsOf(nodes)})
+          redis    redis-cli -p {first.Port}{(first.UsesTls ? " --tls" : "")}   (any node serves any key: {PortsOf(nodes)})
         """;
 
     private static string PortsOf(UpRedis[] nodes) => string.Join(", ", nodes.Select(static node => node.Options.Port));

@@ -41,7 +41,7 @@ internal sealed record UpRedis(RedisOptions Options, IServiceProvider FrontDoor)
         yield return ("Kv__Api__MaxValueBytes", $"{Api.MaxValueBytes}");
         yield return ("Kv__Api__ClientRequestsPerSecond", $"{Api.ClientRequestsPerSecond}");
         yield return ("Kv__Api__ClientBytesPerSecond", $"{Api.ClientBytesPerSecond}");
-        if (!Options.Tls) yield break;
+        if (!Options.UsesTls) yield break;
         foreach (var setting in FrontDoor.GetRequiredService<IConfiguration>().GetSection("Kestrel:Certificates:Default").GetChildren())
         {
             var isPath = setting.Key.EndsWith("Path", StringComparison.OrdinalIgnoreCase) && !string.IsNullOrEmpty(setting.Value);

@@ -19,6 +19,9 @@ internal sealed record UpSettings(int Nodes, int Port, StoreSettings Store)
     /// <summary>Whether everybody needs an access key.</summary>
     public bool HasKeys { get; init; }
 
+    /// <summary>Whether Kestrel's own settings may take the front door beyond loopback without keys.</summary>
+    public bool IsOpenToAnyone { get; init; }
+
     /// <summary>Whether the front door takes HTTPS, and nothing else.</summary>
     public bool IsHttps { get; init; }
 
@@ -53,11 +56,12 @@ internal static class UpVariables
     /// <summary>Whether a variable applies to all nodes.</summary>
     public static bool IsForNodes(string variable) => NodeSections.Any(section => IsIn(section, variable));
 
-    /// <summary>Reads the environment, and warns of slips in it.</summary>
+    /// <summary>Reads the environment, and checks it for slips.</summary>
+    /// <exception cref="ArgumentException">A variable is nearly a setting.</exception>
     public static IConfiguration Read(TextWriter warnings)
     {
         var variables = new ConfigurationBuilder().AddEnvironmentVariables().Build();
-        SettingSlips.Warn<ServeSettings>(variables, warnings);
+        SettingSlips.Check<ServeSettings>(variables, warnings);
         return variables;
     }
 
@@ -69,7 +73,8 @@ internal static class UpVariables
         var section = variables.GetSection(ServeConfiguration.Section);
         var refused = section.AsEnumerable(makePathsRelative: true).Where(static setting => setting.Value is not null)
             .Select(static setting => $"Kv__{setting.Key.Replace(":", "__", StringComparison.Ordinal)}")
-            .Where(static name => !IsForNodes(name) && !IsIn("Api", name) && !IsOfRedis(name)).Order(StringComparer.Ordinal).ToList();
+            .Where(static name => !IsForNodes(name) && !IsIn("Api", name) && !IsOfRedis(name))
+            .Except(["Kv__Access__OpenToAnyone"], StringComparer.OrdinalIgnoreCase).Order(StringComparer.Ordinal).ToList();
         if (refused.Count > 0)
         {
             throw new ArgumentException(
@@ -87,7 +92,7 @@ internal static class UpVariables
         api.Validate();
         var redis = settings.Redis.Port > 0 ? read.Redis with { Port = settings.Redis.Port } : read.Redis;
         NodeRedis.Check(redis);
-        return settings with { Api = api, Redis = redis, Configure = read.ApplyTo };
+        return settings with { Api = api, Redis = redis, Configure = read.ApplyTo, IsOpenToAnyone = read.Access.OpenToAnyone };
     }
 
     /// <summary>The listeners stay on loopback, and <c>--https</c> gives them TLS.</summary>

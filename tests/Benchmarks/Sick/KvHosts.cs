@@ -43,6 +43,7 @@ internal sealed class KvHosts : Hosts
         $"Kv__Node__Name={host.Name}",
         $"Kv__Node__AdvertisedAddress={host.Machine.Address}",
         $"Kv__Node__BindAddress={host.Machine.Address}",
+        "Kv__Access__OpenToAnyone=true",
         $"Kv__Store__Directory={DirectoryOf(host)}",
         $"Kv__Redis__Port={RedisConnections.Port}",
         $"ASPNETCORE_URLS={host.Http.BaseAddress}",

@@ -32,6 +32,9 @@ public abstract class NetworkTest : IAsyncLifetime
 
     internal Server[] Nodes { get; private set; } = [];
 
+    /// <summary>The nodes' arguments about access. Their addresses are not on loopback.</summary>
+    internal string[] Access { get; set; } = ["--Kv:Access:OpenToAnyone=true"];
+
     /// <summary>More arguments for the nodes.</summary>
     internal string[] Settings { get; set; } = [];
 
@@ -73,7 +76,7 @@ public abstract class NetworkTest : IAsyncLifetime
     internal Server AddNode(string host, string name) => Add(host, address =>
     [
         ProcessCluster.Program("Silo", "OrleansKv.Silo"), "serve", "--name", name, "--members", _members,
-        "--seeds", "node-1,node-2", "--address", address, "--data", Path.Combine(_directory, host), .. Settings,
+        "--seeds", "node-1,node-2", "--address", address, "--data", Path.Combine(_directory, host), .. Access, .. Settings,
     ]);
 
     /// <summary>Starts a second cluster, without writers.</summary>
@@ -83,7 +86,8 @@ public abstract class NetworkTest : IAsyncLifetime
         nodes.AddRange(names.Select(name => Add(name, address =>
         [
             ProcessCluster.Program("Silo", "OrleansKv.Silo"), "serve", "--name", name, "--members", string.Join(',', names),
-            "--seeds", nodes[0].Machine.Address, "--address", address, "--data", Path.Combine(_directory, name), .. Settings,
+            "--seeds", nodes[0].Machine.Address, "--address", address, "--data", Path.Combine(_directory, name),
+            .. Access, .. Settings,
         ])));
         foreach (var node in nodes) node.Start();
         await Task.WhenAll(nodes.Select(AwaitServingAsync));
@@ -163,7 +167,7 @@ public abstract class NetworkTest : IAsyncLifetime
 
     internal void Say(string line) => _output.WriteLine($"{DateTime.Now:HH:mm:ss.fff} {line}");
 
-    private Server Add(string host, Func<string, string[]> command)
+    internal Server Add(string host, Func<string, string[]> command)
     {
         _servers.Add(new Server(host, Router.AddMachine(), _directory, command));
         return _servers[^1];

@@ -24,16 +24,6 @@ public sealed class RedisFaultTests(ITestOutputHelper output) : NetworkTest(outp
     [Trait("Part", "slow")]
     public Task Fifty_clients_lose_nothing_when_each_of_five_nodes_is_killed_and_cut_off() => RunAsync("aaaaa", rounds: 5);
 
-    [NetworkFact]
-    [Trait("Part", "slow")]
-    public async Task A_listener_beyond_loopback_without_access_keys_warns()
-    {
-        Settings = [$"--Kv:Redis:Port={RedisCaller.Port}", "--Kv:Redis:Address=0.0.0.0"];
-        await StartNodesAsync("aa");
-        await ProcessCluster.EventuallyAsync("it warns", () => Task.FromResult(
-            Nodes[0].ReadLog().Any(static line => line.Contains("Everybody who reaches redis://0.0.0.0", StringComparison.Ordinal))));
-    }
-
     private async Task RunAsync(string zones, int rounds)
     {
         Settings = [$"--Kv:Redis:Port={RedisCaller.Port}", "--Kv:Redis:Address=127.0.0.1"];

@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using System.Net;
 using System.Text;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
@@ -191,8 +192,22 @@ public sealed class SessionTests : IKeyStore
     public async Task A_node_that_is_not_ready_refuses_all_but_what_later_commands_depend_on(string text, string refusal)
     {
         using var databases = new Databases(new(), null!, null!, TimeProvider.System, null!);
-        var (permissions, command) = (new Permissions(new Unready(), new(0, 0, TimeProvider.System), databases), CommandOf(text));
+        var access = new Keyless(AccessState.Unknown);
+        var (permissions, command) = (new Permissions(access, new(0, 0, TimeProvider.System), databases), CommandOf(text));
         Assert.Matches(refusal, $"{await permissions.CheckAsync(_session, Parse(command))}");
+    }
+
+    [Theory]
+    [InlineData("192.0.2.1:1", false, "^-DENIED .*Kv:Access:AdminKey.*Kv:Access:OpenToAnyone=true")]
+    [InlineData("192.0.2.1:1", true, "^$")]
+    [InlineData("127.0.0.1:1", false, "^$")]
+    public async Task Without_keys_another_machine_is_served_only_if_the_risk_is_named(string from, bool isOpen, string refusal)
+    {
+        using var databases = new Databases(new(), null!, null!, TimeProvider.System, null!);
+        var limits = new ClientLimits(0, 0, TimeProvider.System);
+        var connection = new DefaultConnectionContext { Transport = new Loop(new()), RemoteEndPoint = IPEndPoint.Parse(from) };
+        var permissions = new Permissions(new Keyless(AccessState.Off, isOpen), limits, databases);
+        Assert.Matches(refusal, $"{await permissions.CheckAsync(new(2, connection, this, limits, new(), 0), Parse(CommandOf("GET a")))}");
     }
 
     [Fact]
@@ -241,13 +256,14 @@ public sealed class SessionTests : IKeyStore
         foreach (var reply in replies) Assert.Equal(reply, await _replies.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(30)));
     }
 
-    private sealed class Unready : INodeAccess
+    private sealed class Keyless(AccessState state, bool isOpen = false) : INodeAccess
     {
-        public AccessState State => AccessState.Unknown;
+        public AccessState State => state;
 
         public AccessKey? KeyOf(string? text) => null;
 
-        public ValueTask<AccessAnswer> FindAsync(string? text, CancellationToken cancellationToken) => new(new AccessAnswer(State, null));
+        public ValueTask<AccessAnswer> FindAsync(string? text, CancellationToken cancellationToken) =>
+            new(new AccessAnswer(State, null) { IsOpenToAnyone = isOpen });
     }
 
     private sealed class Loop(Pipe pipe) : IDuplexPipe

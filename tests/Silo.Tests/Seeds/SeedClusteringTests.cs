@@ -110,7 +110,8 @@ public sealed class SeedClusteringTests : IAsyncLifetime
     public async Task An_address_of_another_machine_ends_the_start_with_a_sentence()
     {
         await using var node = KvProcess.Serve(
-            new Dictionary<string, string>(), "--name=a", "--members=a", "--address=192.0.2.1", "--Kv:Store:Kind=Memory", _nodes.SeedAt(0));
+            new Dictionary<string, string>(), "--name=a", "--members=a", "--address=192.0.2.1", "--Kv:Store:Kind=Memory", _nodes.SeedAt(0),
+            "--Kv:Access:OpenToAnyone=true");
         Assert.Equal(1, await node.EndedAsync());
         Assert.Contains("only at addresses of this machine", node.Said);
     }

@@ -38,7 +38,9 @@ internal sealed class SeedNodes : IAsyncDisposable
             $"--Kv:Node:SiloPort={Ports[place].Silo}", $"--Kv:Node:GatewayPort={Ports[place].Gateway}", .. settings,
         ]);
         builder.Logging.ClearProviders().AddProvider(Log);
-        ServeSilo.Add(builder, ServeConfiguration.Read(builder.Configuration), null, null, static (_, reason) => Assert.Fail(reason));
+        var read = ServeConfiguration.Read(builder.Configuration);
+        ServeProtection.Add(builder, read);
+        ServeSilo.Add(builder, read, null, null, static (_, reason) => Assert.Fail(reason));
         var node = builder.Build();
         try
         {

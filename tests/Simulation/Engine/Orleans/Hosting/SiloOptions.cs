@@ -1,3 +1,5 @@
+using System.Net;
+
 namespace Orleans.Configuration;
 
 /// <summary>Who a silo is.</summary>
@@ -15,6 +17,22 @@ public class ClusterOptions
 
     /// <summary>The service's identity, which outlives clusters; "default" by default.</summary>
     public string ServiceId { get; set; } = "default";
+}
+
+/// <summary>Where a silo listens. No socket is opened here.</summary>
+public class EndpointOptions
+{
+    /// <summary>The address that others use.</summary>
+    public IPAddress AdvertisedIPAddress { get; set; } = IPAddress.Loopback;
+
+    /// <summary>The port that other silos use.</summary>
+    public int SiloPort { get; set; }
+
+    /// <summary>Where it listens for silos; null: at the advertised address.</summary>
+    public IPEndPoint? SiloListeningEndpoint { get; set; }
+
+    /// <summary>Where it listens for clients; null: at the advertised address.</summary>
+    public IPEndPoint? GatewayListeningEndpoint { get; set; }
 }
 
 /// <summary>Messages between silos, which are passed by reference here.</summary>
