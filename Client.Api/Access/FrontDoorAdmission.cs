@@ -22,6 +22,9 @@ internal sealed class FrontDoorAdmission(ApiOptions options, RecentOverload over
     public BufferShare Uploads { get; } =
         new(BufferKind.Upload, options.MaxConcurrentRequests, options.MaxValueBytesInFlight, overload, time);
 
+    /// <summary>See <see cref="Hosting.RequestHeads"/>.</summary>
+    public BufferShare Heads { get; } = new(BufferKind.Upload, int.MaxValue, options.MaxValueBytesInFlight, overload, time);
+
     public BufferShare Downloads { get; } =
         new(BufferKind.Download, options.MaxConcurrentRequests, options.MaxValueBytesInFlight, overload, time);
 

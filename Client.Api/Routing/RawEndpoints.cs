@@ -1,3 +1,4 @@
+using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Client.Api.Problems;
 
 namespace OrleansKv.Client.Api.Routing;
@@ -74,6 +75,7 @@ internal sealed class ServerStartupFilter(FrontDoor door, ProblemWriter problems
     public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) => app =>
     {
         // The pipeline is built after the endpoints are mapped.
+        app.Use(static rest => context => RequestHeads.RunAsync(context, rest));
         app.Use(rest => Around(rest, new RawEndpoints(app.ApplicationServices.GetRequiredService<EndpointDataSource>().Endpoints)));
         next(app);
     };

@@ -1,5 +1,7 @@
 using System.Net;
 using Microsoft.AspNetCore.Connections;
+using OrleansKv.Client.Api.Access;
+using OrleansKv.Traffic;
 
 namespace OrleansKv.Client.Api.Hosting;
 
@@ -30,7 +32,8 @@ internal sealed class BudgetedListeners(IConnectionListenerFactory sockets, bool
         var kind = isSiloPort ? PortKind.Peers : isHttp ? PortKind.Http : PortKind.Sessions;
         var listener = await sockets.BindAsync(endpoint, cancellationToken);
         var logger = services.GetRequiredService<ILogger<ConnectionBudget>>();
-        return new Listener(listener, ConnectionBudget.OfProcess.Open(kind, logger));
+        var heads = isHttp ? services.GetService<FrontDoorAdmission>()?.Heads : null;
+        return new Listener(listener, ConnectionBudget.OfProcess.Open(kind, logger), heads);
     }
 
     private static IConnectionListenerFactory Create(ServiceDescriptor inner, IServiceProvider provider) => (IConnectionListenerFactory)(
@@ -39,7 +42,7 @@ internal sealed class BudgetedListeners(IConnectionListenerFactory sockets, bool
             : inner.ImplementationInstance ?? inner.ImplementationFactory?.Invoke(provider))
         ?? ActivatorUtilities.CreateInstance(provider, inner.IsKeyedService ? inner.KeyedImplementationType! : inner.ImplementationType!));
 
-    private sealed class Listener(IConnectionListener inner, ConnectionBudget.Port port) : IConnectionListener
+    private sealed class Listener(IConnectionListener inner, ConnectionBudget.Port port, BufferShare? heads) : IConnectionListener
     {
         public EndPoint EndPoint => inner.EndPoint;
 
@@ -47,7 +50,12 @@ internal sealed class BudgetedListeners(IConnectionListenerFactory sockets, bool
         {
             while (await inner.AcceptAsync(cancellationToken) is { } connection)
             {
-                if (ConnectionBudget.OfProcess.TryAdmit(port, connection)) return connection;
+                if (ConnectionBudget.OfProcess.TryAdmit(port, connection))
+                {
+                    if (heads is not null) RequestHeads.Watch(connection, heads);
+                    return connection;
+                }
+
                 connection.Abort();
                 await connection.DisposeAsync();
             }

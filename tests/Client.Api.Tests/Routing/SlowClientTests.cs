@@ -7,6 +7,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Client.Api.Access;
 using OrleansKv.Client.Api.Fakes;
+using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Traffic;
 
 namespace OrleansKv.Client.Api.Routing;
@@ -131,6 +132,29 @@ public sealed class SlowClientTests : IAsyncLifetime
         Assert.InRange(Door.Downloads.Bytes, Share, Share + Value);
         await OthersAreServedAsync();
         Assert.True(Overload is { RefusedRequests: 0, EndedDownloads: > Places });
+    }
+
+    [Fact]
+    public async Task Unfinished_headers_hold_a_bounded_share_until_they_are_complete_or_their_connection_closes()
+    {
+        _open.Add(_host = await ApiHost.StartAsync(
+            new() { MaxValueBytes = Value, MaxValueBytesInFlight = Share }, time: _time, configure: BudgetedListeners.AddTo));
+        var headers = string.Concat(Enumerable.Range(0, 60).Select(static i => $"X-{i}: {new string('x', 1000)}\r\n"));
+        var (charge, hanging) = (2L * headers.Length, new List<RawConnection>());
+        while (Overload is null)
+        {
+            var before = Door.Heads.Bytes;
+            hanging.Add(await HangAsync("GET /health/live", headers));
+            await UntilAsync(() => Door.Heads.Bytes > before + charge || Overload is not null);
+            _time.Advance(BufferShare.LongLag * 2);
+        }
+
+        Assert.InRange(hanging.Count, Share / charge, (Share / charge) + 2);
+        await OthersAreServedAsync();
+        await hanging[^1].WriteAsync("\r\n");
+        Assert.Equal(200, (await hanging[^1].ReadAsync()).Status);
+        foreach (var connection in hanging.SkipLast(1)) await connection.DisposeAsync();
+        await UntilAsync(() => Door.Heads is { Count: 0, Bytes: 0 });
     }
 
     private async Task StartAsync(HttpProtocols protocols) => _open.Add(_host = await ApiHost.StartAsync(
