@@ -201,14 +201,14 @@ public sealed class ClientAccessTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Only_an_administrator_sees_the_nodes()
+    public async Task Only_a_key_that_may_monitor_sees_the_nodes()
     {
         foreach (var (right, key) in _keys)
         {
             Use(key);
             var view = await _kv.Grains.GetGrain<IClusterGrain>(0).GetClusterAsync();
-            var isAdministrator = right is "root" or "administer the cluster";
-            Assert.Equal((right, isAdministrator, isAdministrator), (right, view.Nodes.Length > 0, view.AnsweredBy.Length > 0));
+            var mayMonitor = right is "root" or "administer the cluster" or "monitor";
+            Assert.Equal((right, mayMonitor, mayMonitor), (right, view.Nodes.Length > 0, view.AnsweredBy.Length > 0));
             // Whoever may administer a bucket needs them.
             Assert.NotNull(view.Defaults);
         }
