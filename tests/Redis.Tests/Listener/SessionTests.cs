@@ -15,6 +15,7 @@ public sealed class SessionTests : IKeyStore
 {
     private static readonly RequestError NoQuorum = new(KvErrorCode.QuorumNotMet, "Why.") { Outcome = FailureOutcome.Unknown };
 
+    private readonly BufferShare _uploads;
     private readonly Channel<(string Commands, TaskCompletionSource<CommandResult> Answer)> _calls =
         Channel.CreateUnbounded<(string, TaskCompletionSource<CommandResult>)>();
 
@@ -26,8 +27,8 @@ public sealed class SessionTests : IKeyStore
         var pipe = new Loop(new());
         var connection = new DefaultConnectionContext { Transport = pipe };
         var overload = new RecentOverload(TimeProvider.System, NullLogger<RecentOverload>.Instance);
-        var uploads = new BufferShare(BufferKind.Upload, 1, 1 << 20, overload, TimeProvider.System);
-        _session = new(1, connection, this, new(0, 0, TimeProvider.System), new() { MaxPipelineDepth = 4 }, uploads, 0);
+        _uploads = new BufferShare(BufferKind.Upload, 1, 1 << 20, overload, TimeProvider.System);
+        _session = new(1, connection, this, new(0, 0, TimeProvider.System), new() { MaxPipelineDepth = 4 }, _uploads, 0);
         _replies = new(pipe.Input.AsStream());
     }
 
@@ -207,7 +208,8 @@ public sealed class SessionTests : IKeyStore
         var limits = new ClientLimits(0, 0, TimeProvider.System);
         var connection = new DefaultConnectionContext { Transport = new Loop(new()), RemoteEndPoint = IPEndPoint.Parse(from) };
         var permissions = new Permissions(new Keyless(AccessState.Off, isOpen), limits, databases);
-        Assert.Matches(refusal, $"{await permissions.CheckAsync(new(2, connection, this, limits, new(), 0), Parse(CommandOf("GET a")))}");
+        var session = new Session(2, connection, this, limits, new(), _uploads, 0);
+        Assert.Matches(refusal, $"{await permissions.CheckAsync(session, Parse(CommandOf("GET a")))}");
     }
 
     [Fact]

@@ -1,5 +1,4 @@
 using System.Net;
-using Orleans.Configuration;
 using OrleansKv.Access;
 using OrleansKv.Audit;
 using OrleansKv.Catalog;

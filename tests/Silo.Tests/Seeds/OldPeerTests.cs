@@ -1,5 +1,4 @@
 using System.Net;
-using Orleans.Configuration;
 using OrleansKv.Catalog;
 using OrleansKv.Identity;
 using OrleansKv.Membership;
