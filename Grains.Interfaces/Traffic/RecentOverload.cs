@@ -28,7 +28,7 @@ internal sealed class RecentOverload(TimeProvider time, ILogger<RecentOverload> 
     public void NoteRefusal(string limit)
     {
         lock (_lock) Current().Refused++;
-        logger.Refused(limit);
+        logger.Overloaded(limit);
     }
 
     public void NoteEnded(BufferKind kind)
@@ -91,17 +91,4 @@ internal static class OverloadMeter
         new Meter("OrleansKv"), "kv.overload.ended", "{request}",
         "Unfinished uploads and unread answers that were ended, because their share of memory was full.",
         "kv.reason", "upload", "download");
-}
-
-/// <summary>Log messages on overload; event ids 5140 to 5149.</summary>
-internal static partial class OverloadLog
-{
-    [LoggerMessage(5140, LogLevel.Warning, "A request was refused as overloaded, at the limit of {Limit}. kv status counts further ones.")]
-    public static partial void Refused(this ILogger logger, string limit);
-
-    [LoggerMessage(5141, LogLevel.Warning, "Unfinished uploads fill their share of memory, so the slowest was ended.")]
-    public static partial void UploadEnded(this ILogger logger);
-
-    [LoggerMessage(5142, LogLevel.Warning, "Unread answers fill their share of memory, so the slowest was ended.")]
-    public static partial void DownloadEnded(this ILogger logger);
 }
