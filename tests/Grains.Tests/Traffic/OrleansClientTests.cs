@@ -12,7 +12,8 @@ public sealed class OrleansClientTests
     [Fact]
     public async Task Their_calls_are_counted_and_limited_and_their_changes_are_listed_by_a_node_that_missed_them()
     {
-        await using var kv = await KvTestCluster.StartAsync(3);
+        // A node restarts with an empty store, and needs something to prove itself with.
+        await using var kv = await KvTestCluster.StartAsync(3, static options => options with { Access = options.Access.WithPeerKey() });
         var (root, rootText) = AccessTests.New("root", new AccessGrant(null, AccessRights.Administer));
         var (shop, shopText) = AccessTests.New("shop", new AccessGrant("b", (AccessRights)31));
         Assert.Null((await kv.Grains.GetGrain<IAccessGrain>(0).AddAsync(root)).Refusal);

@@ -141,10 +141,10 @@ public sealed class DataCommandTests : IAsyncLifetime
     {
         Assert.Equal((0, ""), Ended(await RunAsync("bucket", "b", "ttl=1h")));
         var shown = await RunAsync("status");
-        Assert.Matches(@"\ncatalog: version [1-9]\d*, cluster identity [0-9a-f]{16}\nlevel:   feature level 2\n", shown.Text);
+        Assert.Matches(@"\ncatalog: version [1-9]\d*, cluster identity [0-9a-f]{16}\nlevel:   feature level 3\n", shown.Text);
         using var json = JsonDocument.Parse((await RunAsync("status", "--json")).Text);
         Assert.EndsWith(
-            "\"featureLevel\":2,\"latestFeatureLevel\":2,\"heldBackBy\":[],\"notUpgraded\":[]}",
+            "\"featureLevel\":3,\"latestFeatureLevel\":3,\"heldBackBy\":[],\"notUpgraded\":[],\"peerProof\":\"none\"}",
             json.RootElement.GetProperty("catalog").GetRawText());
     }
 
