@@ -71,7 +71,8 @@ internal sealed class HttpRoute
             var response = await ForwardAsync(request, cancellationToken).ConfigureAwait(false);
             var status = (int)response.StatusCode;
             // A proxy cannot answer inside a TLS tunnel, and the cluster's own refusals are JSON.
-            if (status is not (403 or 407 or >= 500) || (status != 407 && request.RequestUri!.Scheme == Uri.UriSchemeHttps)
+            var isFailure = status is 403 or 407 or >= 500 || (status is 401 or 404 or 405 && request.Method != HttpMethod.Head);
+            if (!isFailure || (status != 407 && request.RequestUri!.Scheme == Uri.UriSchemeHttps)
                 || response.Content.Headers.ContentType?.MediaType == "application/problem+json") return response;
             response.Dispose();
             // After a 5xx, the request may have reached the cluster.

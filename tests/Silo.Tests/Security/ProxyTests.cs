@@ -57,6 +57,7 @@ public sealed class ProxyTests : IAsyncLifetime
     [Theory]
     [InlineData("http", 502)]
     [InlineData("http", 403)]
+    [InlineData("http", 404)]
     [InlineData("http", 407)]
     [InlineData("https", 502)]
     [InlineData("https", 407)]
