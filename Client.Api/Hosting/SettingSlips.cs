@@ -45,6 +45,8 @@ internal static class SettingSlips
                 throw new ArgumentException($"{name[..end]} is a section, and takes no value. Name a setting in it, such as {name}.");
         }
 
+        if (name == "Kv:Versioning:ContextSecret" && given.GetValueOrDefault(name) == "")
+            throw new ArgumentException($"{name} is empty, as from a variable that is not set. Give it a value, or remove it.");
         if (!name.StartsWith(NearMiss.AccessSection, StringComparison.Ordinal) || type != typeof(string)) return;
         if (given.Keys.Any(key => key.StartsWith($"{name}:", StringComparison.OrdinalIgnoreCase)))
             throw new ArgumentException($"{name} must be one text, and not an array or a section.");

@@ -54,6 +54,7 @@ public sealed class SettingSlipsTests
     [InlineData("""{"Kv": {"Access": {"AdminKey": ["s3cret"]}}}""", "Kv:Access:AdminKey must be one text")]
     [InlineData("""{"Kv": {"Access": {"AdminKey": {"s3cret": 1}}}}""", "Kv:Access:AdminKey must be one text")]
     [InlineData("""{"Kv": {"Access": "s3cret"}}""", "Kv:Access is a section")]
+    [InlineData("""{"Kv": {"Versioning": {"ContextSecret": ""}}}""", "Kv:Versioning:ContextSecret is empty")]
     [InlineData("""{"Kv": {"Tls": true}}""", "Kv:Tls is a section")]
     [InlineData("""{"Kv": {}, "Access": {"AdminKey": null}}""", "write Kv:Access:AdminKey")]
     [InlineData("""{"AdminKey": "s3cret"}""", "write Kv:Access:AdminKey")]
