@@ -9,6 +9,7 @@ namespace OrleansKv.Identity;
 /// <param name="Cluster">The identity of its cluster; null for a new store, and before an import.</param>
 /// <param name="AwaitsImport">Its cluster has metadata from before the catalog, so nobody may begin an empty one.</param>
 /// <param name="HasKeys">Its catalog has access keys.</param>
+/// <param name="KnowsProof">False from release 8847e8fb, whose nodes cannot prove that they belong.</param>
 [GenerateSerializer, Immutable, Alias("kv.NodeCard")]
 internal sealed record NodeCard(
     [property: Id(0)] string Node,
@@ -18,7 +19,8 @@ internal sealed record NodeCard(
     [property: Id(4)] ImmutableArray<NodeSetting> Settings,
     [property: Id(5)] string? Cluster = null,
     [property: Id(6)] bool AwaitsImport = false,
-    [property: Id(7)] bool HasKeys = false);
+    [property: Id(7)] bool HasKeys = false,
+    [property: Id(8)] bool KnowsProof = false);
 
 /// <summary>A setting that a node's store records.</summary>
 /// <param name="Name">Its name in the configuration.</param>

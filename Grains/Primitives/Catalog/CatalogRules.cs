@@ -131,6 +131,8 @@ internal static class CatalogRules
 
     public static Ruling WithdrawKey(this CatalogState state, string id, DateTimeOffset now)
     {
+        if (state.Keys.GetValueOrDefault(id) is { IsRetired: true } retired)
+            return new CatalogChange { Keys = [retired with { IsRetired = false }] };
         if (state.Keys.GetValueOrDefault(id) is not { WithdrawnAt: null } key) return default;
         return state.Keys.Values.Any(other => other.Id != id && other.IsLastingAdministrator())
             ? new CatalogChange { Keys = [key.Withdrawn(now)] }

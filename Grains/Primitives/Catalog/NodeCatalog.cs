@@ -44,6 +44,13 @@ internal sealed class NodeCatalog(DeletionTable deletions, ReplicationTable repl
         }
     }
 
+    /// <summary>True from when a node of its cluster shows that the level is below 3, until this node has a catalog.</summary>
+    public bool ExpectsLowLevel
+    {
+        get => Volatile.Read(ref field) && State.Version == 0;
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>The node has set aside the plain values of all buckets that got their kind up to this version.</summary>
     public long CheckedUpTo { get; set; }
 

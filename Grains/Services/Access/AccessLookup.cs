@@ -76,7 +76,8 @@ internal sealed class AccessLookup(
     {
         var (now, deadline) = (Now, Deadline);
         if (await ReadAsync(deadline) is { } error) return ReplyOf(error);
-        if (Keys.GetValueOrDefault(id) is not { WithdrawnAt: null } key) return new AccessReply(null, null, true, []);
+        if (Keys.GetValueOrDefault(id) is not { } key || key is { WithdrawnAt: not null, IsRetired: false })
+            return new AccessReply(null, null, true, []);
         return ReplyOf(await catalog.ChangeAsync(state => state.WithdrawKey(id, now), deadline), Keys.GetValueOrDefault(id, key));
     }
 

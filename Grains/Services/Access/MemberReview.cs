@@ -84,7 +84,8 @@ internal sealed class MemberReview(
             var action = key.IsRetired
                 ? $"withdraw the access key '{key.Name}' ({key.Id}): no member has it in its settings any more"
                 : $"add the access key '{key.Name}' ({key.Id}) from the settings of a member: all rights";
-            await audit.RecordSharedAsync(action, before.Version, isSure);
+            var isInForce = peers.Catalog.State.Keys.GetValueOrDefault(key.Id) is { WithdrawnAt: null };
+            await audit.RecordSharedAsync(action, before.Version, isSure || isInForce != key.IsRetired);
         }
     }
 }

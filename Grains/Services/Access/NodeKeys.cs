@@ -32,8 +32,10 @@ internal sealed class NodeKeys
     /// <summary>The keys in the node's settings, each with its id as an access key.</summary>
     public ImmutableDictionary<SigningKey, string> OfSettings { get; }
 
-    /// <summary>All that the node signs with, the newest of its store first. Empty until the store is read.</summary>
-    public ImmutableArray<SigningKey> All { get; private set; } = [];
+    /// <summary>The keys in the node's store, the newest first. Empty until the store is read.</summary>
+    public ImmutableArray<SigningKey> OfStore { get; private set; } = [];
+
+    public IEnumerable<SigningKey> All => OfStore.Concat(OfSettings.Keys);
 
     /// <summary>It writes nothing, because the start may still be refused.</summary>
     /// <exception cref="IOException">The store cannot be read.</exception>
@@ -47,13 +49,13 @@ internal sealed class NodeKeys
             _kept = new Kept { KeyId = Configured?.Id, Secrets = [Convert.ToHexString(secret), .. _kept.Secrets.Take(SecretsKept - 1)] };
         }
 
-        All = [.. _kept.Secrets.Select(static secret => new SigningKey(secret)), .. OfSettings.Keys];
+        OfStore = [.. _kept.Secrets.Select(static secret => new SigningKey(secret))];
     }
 
     /// <summary>Null while the store does not take the secret: the catalog must not name one that a crash would lose.</summary>
     /// <remarks>For the turns of the ring grain.</remarks>
     public async Task<NodeCredentials?> CredentialsAsync() =>
-        _credentials ??= await _keeper.SaveAsync(_ => _kept) ? new(All[0].Fingerprint, Configured) : null;
+        _credentials ??= await _keeper.SaveAsync(_ => _kept) ? new(OfStore[0].Fingerprint, Configured) : null;
 
     private sealed record Kept
     {

@@ -11,17 +11,17 @@ namespace OrleansKv.Access;
 /// does not have as withdrawn.
 /// </item>
 /// <item>A node without a catalog cannot know these. It also trusts a node that it has called, and that has a catalog.</item>
+/// <item>It waives the proof of callers only once such a node has said that it is below level 3. A closed connection says nothing.</item>
 /// </list>
 /// </summary>
-internal sealed class PeerTrust(NodeCatalog catalog, NodeKeys own, SiloTransport transport, TimeProvider time)
+internal sealed class PeerTrust(NodeCatalog catalog, NodeKeys own, SiloTransport transport)
 {
+    /// <summary>Stands for the fingerprint of a node that was called, and seems to run release 0.3.0. No key has this one.</summary>
+    public const string OldCallee = "old";
+
     private const int MostIntroduced = 4_096;
 
-    /// <summary>A node that looks for its cluster calls again sooner.</summary>
-    private static readonly TimeSpan Memory = TimeSpan.FromSeconds(10);
-
-    private ImmutableHashSet<string> _introduced = [];
-    private volatile Meeting? _lowLevel;
+    private ImmutableHashSet<string> _introduced = [OldCallee];
 
     /// <summary>True if the cluster has access keys, as far as this node can tell.</summary>
     public bool HasKeys => own.Configured is not null || !catalog.State.Keys.IsEmpty || catalog.ExpectsKeys;
@@ -34,9 +34,7 @@ internal sealed class PeerTrust(NodeCatalog catalog, NodeKeys own, SiloTransport
         : IsBelowLevel ? PeerProof.Missing
         : PeerProof.Secret;
 
-    private bool IsBelowLevel => Level > 0
-        ? Level < FeatureLevel.PeerProof
-        : _lowLevel is { } met && time.GetElapsedTime(met.At) < Memory;
+    private bool IsBelowLevel => Level > 0 ? Level < FeatureLevel.PeerProof : catalog.ExpectsLowLevel;
 
     /// <summary>Whether a peer that has signed with the keys of these fingerprints may talk to this node.</summary>
     public bool Admits(ImmutableArray<string> fingerprints) => Required != PeerProof.Secret || fingerprints.Any(Knows);
@@ -45,11 +43,12 @@ internal sealed class PeerTrust(NodeCatalog catalog, NodeKeys own, SiloTransport
     public void NoteCalled(int level, ImmutableArray<string> fingerprints)
     {
         if (Level > 0 || level == 0) return;
-        if (level < FeatureLevel.PeerProof) _lowLevel = new(time.GetTimestamp());
+        if (level < FeatureLevel.PeerProof) catalog.ExpectsLowLevel = true;
         ImmutableInterlocked.Update(ref _introduced, known => known.Count < MostIntroduced ? known.Union(fingerprints) : known);
     }
 
-    private bool Knows(string fingerprint)
+    /// <summary>Whether the fingerprint is that of a secret of the cluster.</summary>
+    public bool Knows(string fingerprint)
     {
         var state = catalog.State;
         return own.OfSettings.Any(key => key.Key.Fingerprint == fingerprint && state.Keys.GetValueOrDefault(key.Value)?.WithdrawnAt is null)
@@ -57,8 +56,6 @@ internal sealed class PeerTrust(NodeCatalog catalog, NodeKeys own, SiloTransport
             || state.Keys.Values.Any(key => key.Fingerprint == fingerprint && key.IsLastingAdministrator())
             || (state.Version == 0 && Volatile.Read(ref _introduced).Contains(fingerprint));
     }
-
-    private sealed record Meeting(long At);
 }
 
 /// <summary>Whether the silo's connections have mutual TLS, whose certificates are proof enough.</summary>

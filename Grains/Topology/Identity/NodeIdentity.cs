@@ -45,7 +45,7 @@ internal sealed class NodeIdentity(
         var isBound = known.IsRemembered || (Cluster is null && !known.Identities.IsEmpty && await HasHeldKeysAsync());
         return new(
             silo.Name, ring.Snapshot.Version, isUnused && Chosen is null, isBound ? known.Identities : [], settings.Shared, Cluster,
-            catalog.AwaitsImport, !catalog.State.Keys.IsEmpty);
+            catalog.AwaitsImport, HasKeys: !catalog.State.Keys.IsEmpty, KnowsProof: true);
     }
 
     /// <summary>Compares another node's card with this one's. Returns why the two must exchange nothing, or null.</summary>
@@ -64,6 +64,7 @@ internal sealed class NodeIdentity(
             if (own.Cluster is null ? !other.IsUnused : NodeCards.GivesWay(own, other)) Chosen = other.Cluster;
             if (other.AwaitsImport) catalog.AwaitsImport = true;
             if (other.HasKeys) catalog.ExpectsKeys = true;
+            if (!other.KnowsProof) catalog.ExpectsLowLevel = true;
             settings.AreAgreed |= other.Node != own.Node;
         }
 

@@ -42,6 +42,21 @@ public sealed class PeerHandshakeTests
         Assert.Empty((await link.Caller.HearAsync()).Fingerprints);
     }
 
+    [Theory]
+    [InlineData("\"Node\":\"c\"", "\"Node\":\"c\"", true)]
+    [InlineData("\"Node\":\"c\"", "\"Node\":\"b\"", false)]
+    [InlineData("\"Removal\"", "\"Unknown\"", false)]
+    public async Task A_signed_notice_of_removal_holds_neither_for_another_node_nor_as_an_admission(string sent, string got, bool holds)
+    {
+        var link = await Link.GreetAsync(Address);
+        await link.Callee.RefuseAsync("Removed.", new RemovalNotice("cluster", "c", 7), [Key]);
+        var read = await link.Back.Reader.ReadAsync();
+        var text = Encoding.Latin1.GetString(read.Buffer);
+        link.Back.Reader.AdvanceTo(read.Buffer.End);
+        await link.Back.Writer.WriteAsync(Encoding.Latin1.GetBytes(text.Replace(sent, got, StringComparison.Ordinal)));
+        Assert.Equal(holds, (await link.Caller.HearAsync()).Fingerprints.Contains(Key.Fingerprint));
+    }
+
     [Fact]
     public async Task Both_sides_see_that_a_handshake_was_relayed_from_another_address()
     {

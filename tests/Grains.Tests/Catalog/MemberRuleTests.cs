@@ -66,6 +66,18 @@ public sealed class MemberRuleTests
     }
 
     [Fact]
+    public void A_key_that_no_member_has_any_more_can_still_be_withdrawn_for_good()
+    {
+        foreach (var node in _members) Say(node, First);
+        Follow();
+        foreach (var node in _members) Say(node, Second);
+        _state = Follow().Apply(_state.WithdrawKey(First.Id, Now).Change!);
+        Say("a", First);
+        Follow();
+        Assert.Equal([Second.Id], InForce);
+    }
+
+    [Fact]
     public void A_created_key_stays_when_no_member_has_it_configured_any_more()
     {
         _state = _state.Apply(_state.AddKey(First with { Name = "ops", MadeAt = Now }, Now).Change!);

@@ -4,6 +4,7 @@ using OrleansKv.Catalog;
 using OrleansKv.Coordination;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
+using OrleansKv.Ring;
 using OrleansKv.Silo.Seeds;
 
 namespace OrleansKv.Silo.Security;
@@ -11,6 +12,7 @@ namespace OrleansKv.Silo.Security;
 public sealed class PeerProofTests : KeyedNodes
 {
     private const string Held = "--Kv:Coordination:MaxFeatureLevel=2";
+    private const int Removed = 1457;
 
     [Fact]
     public async Task A_node_with_another_key_or_none_is_refused_and_one_with_the_clusters_key_needs_no_other_setting()
@@ -74,6 +76,39 @@ public sealed class PeerProofTests : KeyedNodes
         await Eventually.TrueAsync(() => Task.FromResult(Nodes.Service<NodeMembershipTable>(0).Book.Others.ContainsKey("b")), "a meets b");
         await LogsAsync(PeerRefused);
         Assert.All([0, 1], place => Assert.DoesNotContain("c", Nodes.Service<NodeMembershipTable>(place).Book.Others.Keys));
+    }
+
+    [Fact]
+    public async Task A_seed_that_closes_connections_without_a_word_opens_a_new_cluster_to_nobody()
+    {
+        using var proxy = new PlainPeer(Nodes.Ports[2].Silo);
+        await Task.WhenAll(StartAsync(0, Admin(First)), StartAsync(1, Admin(First)));
+        await proxy.NextRequestAsync();
+        Assert.Contains("proved none of its secrets", await RefusalAsync(Fourth, Admin(Second)));
+        Assert.All([0, 1], place => Assert.Equal(PeerProof.Secret, Nodes.Service<PeerTrust>(place).Required));
+    }
+
+    [Fact]
+    public async Task A_member_that_was_removed_while_it_missed_a_rotation_learns_of_its_removal_and_stops()
+    {
+        await StartAllAsync(Admin(First));
+        await Nodes.StopAsync(2, isInOrder: true);
+        foreach (var place in new[] { 0, 1 })
+        {
+            await Nodes.StopAsync(place, isInOrder: true);
+            await StartAsync(place, Admin(Second));
+        }
+
+        var plans = Nodes.Service<IGrainFactory>(0).GetGrain<IPlanGrain>(0);
+        RingPlanReply staged = null!;
+        await Eventually.TrueAsync(
+            async () => (staged = await plans.StageAsync([new RingChange(RingChangeKind.Remove, "c")])).Refusal is null,
+            () => $"the removal is staged: {staged.Refusal}");
+        Assert.Null((await plans.CommitAsync(staged.Plans[0].Plan.Id)).Refusal);
+        await Eventually.TrueAsync(() => Task.FromResult(!Takes(0, First) && !Takes(1, First)), "the old key has stopped working");
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => StartAsync(2, Admin(First)));
+        await LogsAsync(Removed);
     }
 
     private async Task<ClusterView> StatusAsync() => await Nodes.Service<IGrainFactory>(0).GetGrain<IClusterGrain>(0).GetNodesAsync();

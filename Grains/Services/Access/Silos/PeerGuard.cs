@@ -23,7 +23,8 @@ namespace OrleansKv.Access.Silos;
 /// </summary>
 internal sealed class PeerGuard
 {
-    private const string WayOut = "Give it the cluster's key in Kv:Access:AdminKey, or the former one in Kv:Access:PeerKey.";
+    private const string WayOut = "Give it the members' key in Kv:Access:AdminKey, or the former one in Kv:Access:PeerKey. If they have "
+        + "none configured, give it a non-expiring administrator's key that was created at feature level 3.";
     private const string Stranger = $"The cluster has access keys, and the node has proved none of its secrets. {WayOut}";
     private const string Unproven = "The cluster has access keys, and the node offers no proof that it belongs. Feature level 3 needs "
         + "a release after 0.3.0: upgrade it.";
@@ -37,15 +38,16 @@ internal sealed class PeerGuard
     private readonly NodeKeys _keys;
     private readonly NodeIdentity _identity;
     private readonly Lazy<AddressWire> _wire;
+    private readonly RemovalNotices _removals;
     private readonly string _endpoint;
     private readonly ILogger _logger;
     private volatile string? _lastRefusal;
 
     public PeerGuard(
         PeerTrust trust, NodeKeys keys, NodeIdentity identity, NodeCatalog catalog, Lazy<AddressWire> wire, ILocalSiloDetails silo,
-        ILogger<PeerGuard> logger)
+        RemovalNotices removals, ILogger<PeerGuard> logger)
     {
-        (_trust, _keys, _identity, _wire, _logger) = (trust, keys, identity, wire, logger);
+        (_trust, _keys, _identity, _wire, _removals, _logger) = (trust, keys, identity, wire, removals, logger);
         _endpoint = silo.SiloAddress.Endpoint.ToString();
         catalog.TrustChanged += CloseUntrusted;
     }
@@ -56,7 +58,7 @@ internal sealed class PeerGuard
     /// <summary>Middleware that is to run behind the guard must be added with <c>PostConfigure</c>.</summary>
     public static void AddTo(ISiloBuilder silo)
     {
-        silo.Services.AddSingleton<PeerGuard>().LogSparingly<PeerGuard>().AddSingleton(WireOf);
+        silo.Services.AddSingleton<PeerGuard>().LogSparingly<PeerGuard>().AddSingleton<RemovalNotices>().AddSingleton(WireOf);
         silo.Services.AddSingleton(static services => new Lazy<AddressWire>(services.GetRequiredService<AddressWire>));
         silo.Services.AddSingleton(static services => new SiloTransport(services.GetService<ClusterTls>() is not null));
         silo.Configure<SiloConnectionOptions>(static options =>
@@ -97,12 +99,14 @@ internal sealed class PeerGuard
             {
                 var handshake = new PeerHandshake(connection.Transport, overdue.Token);
                 await handshake.AnswerGreetingAsync(_endpoint);
-                (_, proved) = await handshake.HearAsync();
+                (var caller, proved) = await handshake.HearAsync();
                 await _identity.Loaded.WaitAsync(overdue.Token);
                 if (!_trust.Admits(proved))
                 {
-                    _logger.PeerRefused(PeerOf(connection), Stranger);
-                    await handshake.RefuseAsync(Stranger);
+                    var removal = _removals.Find(caller.Node);
+                    var reason = removal is null ? Stranger : $"Node '{removal.Node}' was removed from the cluster.";
+                    _logger.PeerRefused(PeerOf(connection), reason);
+                    await handshake.RefuseAsync(reason, removal, _keys.OfStore);
                     await Frames.AwaitCloseAsync(input, overdue.Token);
                     return;
                 }
@@ -149,19 +153,17 @@ internal sealed class PeerGuard
         var target = connection.RemoteEndPoint as IPEndPoint;
         if (target?.Address.IsIPv4MappedToIPv6 == true) target = new IPEndPoint(target.Address.MapToIPv4(), target.Port);
         if (_trust.Level < FeatureLevel.PeerProof && target is not null && await LacksHandshakeAsync(target, overdue.Token))
-        {
-            _trust.NoteCalled(FeatureLevel.Catalog, []);
-            return ([], true);
-        }
+            return ([PeerTrust.OldCallee], true);
 
         var handshake = new PeerHandshake(connection.Transport, overdue.Token);
         await handshake.GreetAsync(target?.ToString());
-        await handshake.ProveAsync(_keys.All, _trust.Level);
+        await handshake.ProveAsync(_keys.All, _trust.Level, _removals.Node);
         var (answer, proved) = await handshake.HearAsync();
         _lastRefusal = answer.Refusal;
         if (answer.Refusal is { } refusal)
         {
             _logger.RefusedByPeer(PeerOf(connection), refusal);
+            if (answer.Removal is { } removal && proved.Any(_trust.Knows)) _removals.Obey(removal);
             throw new PeerRefusalException(refusal);
         }
 
@@ -222,7 +224,7 @@ internal sealed class PeerGuard
         foreach (var (connection, proved) in _open)
         {
             if (_trust.Admits(proved)) continue;
-            _logger.PeerRefused(PeerOf(connection), proved.IsEmpty ? Unproven : Stranger);
+            _logger.PeerRefused(PeerOf(connection), proved is [] or [PeerTrust.OldCallee] ? Unproven : Stranger);
             connection.Abort(new ConnectionAbortedException("The peer has not proved that it belongs to the cluster."));
         }
     }

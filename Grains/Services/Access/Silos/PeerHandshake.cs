@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.IO.Pipelines;
 using System.Security.Cryptography;
 using System.Text;
@@ -10,7 +11,7 @@ namespace OrleansKv.Access.Silos;
 /// The mutual challenge and response at the beginning of a connection between two nodes. Each side sends a nonce and the callee's
 /// address as it sees it. Then the caller signs all four, and the callee does the same only if it admits the caller.
 /// <list type="number">
-/// <item>No secret is sent, and a stranger who calls gets no signature.</item>
+/// <item>No secret is sent, and a stranger who calls gets no signature that would admit it anywhere.</item>
 /// <item>A signature is good for one role in one handshake, so it can be neither replayed nor reflected.</item>
 /// <item>Whoever relays a handshake to another address cannot hide that from either side.</item>
 /// </list>
@@ -45,21 +46,20 @@ internal sealed class PeerHandshake(IDuplexPipe transport, CancellationToken can
         await WriteAsync(_callee = NewHello(own));
     }
 
-    public Task ProveAsync(IEnumerable<SigningKey> keys, int level)
-    {
-        var transcript = TranscriptOf(_isCaller);
-        return WriteAsync(new PeerAnswer([.. keys.Select(key => new PeerSignature(key.PublicKey, key.Sign(transcript)))], level));
-    }
+    public Task ProveAsync(IEnumerable<SigningKey> keys, int level, string? node = null) =>
+        WriteAsync(new PeerAnswer(Sign(keys, null), level, node));
 
-    public Task RefuseAsync(string reason) => WriteAsync(new PeerAnswer([], 0, reason));
+    /// <summary>Only a notice is signed.</summary>
+    public Task RefuseAsync(string reason, RemovalNotice? removal, IEnumerable<SigningKey> keys) =>
+        WriteAsync(new PeerAnswer(removal is null ? [] : Sign(keys, removal), 0, Refusal: reason, Removal: removal));
 
     /// <summary>The other side's answer, and the fingerprints of the keys with which it has really signed.</summary>
     /// <exception cref="IOException">The connection has ended, or the bytes are no answer.</exception>
     public async Task<(PeerAnswer Answer, ImmutableArray<string> Fingerprints)> HearAsync()
     {
         var answer = await Frames.ReadAsync(transport.Input, Magic, PeerJson.Default.PeerAnswer, MaxMessageBytes, cancellationToken);
-        if (answer.Signatures.Length > MaxSignatures || !AddressMessage.IsShortText(answer.Refusal)) throw Frames.NotValid();
-        var transcript = TranscriptOf(!_isCaller);
+        if (answer.Signatures.Length > MaxSignatures || !answer.IsValid) throw Frames.NotValid();
+        var transcript = TranscriptOf(!_isCaller, answer.Removal);
         var genuine = answer.Signatures.Where(each => each is not null && SigningKey.Verify(each.PublicKey, transcript, each.Signature));
         return (answer, [.. genuine.Select(static each => SigningKey.FingerprintOf(each.PublicKey))]);
     }
@@ -67,8 +67,15 @@ internal sealed class PeerHandshake(IDuplexPipe transport, CancellationToken can
     private static PeerHello NewHello(string? endpoint) => new(RandomNumberGenerator.GetHexString(2 * NonceBytes), endpoint);
 
     /// <summary>No part has a line break, so no two handshakes have the same text.</summary>
-    private byte[] TranscriptOf(bool isCaller) => Encoding.UTF8.GetBytes(string.Join(
-        '\n', "OrleansKv peer proof 1", isCaller ? "caller" : "callee", _caller.Nonce, _caller.Endpoint, _callee.Nonce, _callee.Endpoint));
+    private byte[] TranscriptOf(bool isCaller, RemovalNotice? removal) => Encoding.UTF8.GetBytes(string.Join(
+        '\n', "OrleansKv peer proof 1", isCaller ? "caller" : "callee", _caller.Nonce, _caller.Endpoint, _callee.Nonce, _callee.Endpoint,
+        removal?.Cluster, removal?.Node, removal?.RingVersion.ToString(CultureInfo.InvariantCulture)));
+
+    private PeerSignature[] Sign(IEnumerable<SigningKey> keys, RemovalNotice? removal)
+    {
+        var transcript = TranscriptOf(_isCaller, removal);
+        return [.. keys.Select(key => new PeerSignature(key.PublicKey, key.Sign(transcript)))];
+    }
 
     private async Task<PeerHello> ReadHelloAsync()
     {
@@ -87,8 +94,14 @@ internal sealed class PeerHandshake(IDuplexPipe transport, CancellationToken can
 /// <summary>A challenge, and the callee's silo address.</summary>
 internal sealed record PeerHello(string Nonce, string? Endpoint = null);
 
-/// <summary>A node's signatures and its <see cref="PeerTrust.Level"/>, or why the callee refuses the caller.</summary>
-internal sealed record PeerAnswer(PeerSignature[] Signatures, int Level, string? Refusal = null);
+/// <summary>A node's signatures, its <see cref="PeerTrust.Level"/> and a caller's name, or why the callee refuses the caller.</summary>
+internal sealed record PeerAnswer(
+    PeerSignature[] Signatures, int Level, string? Node = null, string? Refusal = null, RemovalNotice? Removal = null)
+{
+    /// <summary>Anybody can get a signed notice, so it must never pass for an admission.</summary>
+    internal bool IsValid => (Removal is null || Refusal is not null)
+        && new[] { Node, Refusal, Removal?.Cluster, Removal?.Node }.All(AddressMessage.IsShortText);
+}
 
 internal sealed record PeerSignature(byte[] PublicKey, byte[] Signature);
 

@@ -17,7 +17,6 @@ internal static class CatalogText
             ? "catalog: none yet"
             : Invariant($"catalog: version {catalog.Version}, cluster identity {catalog.Identity}");
         if (catalog.Doubt is { } doubt) yield return $"  in doubt, so requests are refused. {doubt}";
-        if (catalog.FeatureLevel == 0) yield break;
         foreach (var line in LevelOf(cluster, catalog).Concat(AccessOf(catalog))) yield return line;
     }
 
@@ -35,6 +34,7 @@ internal static class CatalogText
 
     private static IEnumerable<string> LevelOf(ClusterState cluster, CatalogDocument catalog)
     {
+        if (catalog.FeatureLevel == 0) yield break;
         var level = Invariant($"level:   feature level {catalog.FeatureLevel}");
         if (catalog.FeatureLevel >= catalog.LatestFeatureLevel)
         {
