@@ -14,7 +14,7 @@ public sealed class ForgetfulNodeTests(ITestOutputHelper output) : ServedCluster
     {
         await StartAllAsync(released: null);
         await Apis[0].AwaitPutAsync("buckets/plain/keys/old?w=all", 1);
-        await Apis[2].AwaitAsync("cluster", "\"featureLevel\":2");
+        await Apis[2].AwaitAsync("cluster", "\"featureLevel\":3");
         await Nodes[2].StopAsync();
         await Apis[0].AwaitPutAsync("buckets/one", new { consistency = "linearizable" });
         await Apis[0].AwaitPutAsync(Lock, 17);
@@ -52,6 +52,8 @@ public sealed class ForgetfulNodeTests(ITestOutputHelper output) : ServedCluster
     [Trait("Part", "slow")]
     public async Task They_open_no_bucket_to_a_withdrawn_key_and_still_show_the_cluster_to_an_administrator()
     {
+        // With only created keys, the node that loses its disk needs something to prove itself with.
+        foreach (var node in Nodes) node.Settings["Kv__Access__PeerKey"] = new string('p', 32);
         await StartAllAsync(released: null);
         await Apis[0].AwaitPutAsync("buckets/plain/keys/old?w=all", 1);
         Key = (await Apis[0].AddKeyAsync("admin")).Key;

@@ -30,5 +30,17 @@ public sealed class CatalogTextTests
         "feature level 1 of 2, held back\n  Kv:Coordination:MaxFeatureLevel is set on: a, b, c, d, e and 1 more\n",
         TextOf(new(null, 0, 1, 2, ["a", "b", "c", "d", "e", "f"], [])));
 
-    private static string TextOf(CatalogDocument catalog) => string.Join('\n', CatalogText.LinesOf(OfOldNode with { Catalog = catalog }));
+    [Theory]
+    [InlineData("missing", "peers:   proof is missing: until feature level 3")]
+    [InlineData(null, "peers:   proof is missing, unless the nodes have mutual TLS")]
+    public void A_missing_proof_of_peers_is_named_also_if_release_0_3_answers(string? proof, string expected) =>
+        Assert.Contains(expected, TextOf(new("ab", 7, 2, 3, [], []), proof));
+
+    [Fact]
+    public void Configured_keys_that_differ_are_listed_with_their_members() => Assert.EndsWith(
+        "until no member has it\n  11 on: a\n  22 on: b, c",
+        TextOf(new("ab", 7, 3, 3, [], []) { ConfiguredKeys = [new("11", ["a"]), new("22", ["b", "c"])] }, "secret"));
+
+    private static string TextOf(CatalogDocument catalog, string? proof = "none") =>
+        string.Join('\n', CatalogText.LinesOf(OfOldNode with { Catalog = catalog with { PeerProof = proof } }));
 }

@@ -44,22 +44,23 @@ public sealed class MachineTests : IDisposable
     }
 
     [Fact]
-    public async Task A_node_keeps_its_files_private_names_an_admin_key_that_still_works_and_ends_when_its_directory_is_moved()
+    public async Task A_node_keeps_its_files_private_withdraws_its_former_admin_key_and_ends_when_its_directory_is_moved()
     {
         // Each start has another key.
         const string Start = "umask 0; Kv__Access__AdminKey=$(printf %032d $$) Kv__AntiEntropy__Interval=30 exec \"$@\"";
+        const string Withdrawal = "no member has it in its settings any more";
         await using var node = new LoneNode(Store, "sh", "-c", Start, "sh");
         await node.StartAsync();
         await node.UntilAsync("the key is stored", async () =>
             (await new ChildProgram("grep", "-rq", "configured", Store).RunAsync()).Code == 0);
         await node.StopAsync();
         Assert.Contains("which means 30 days", node.Log);
-        Assert.DoesNotContain("[5132]", node.Log);
+        Assert.DoesNotContain(Withdrawal, node.Log);
         Assert.NotEmpty(Directory.GetFiles(Store, "*.sst", SearchOption.AllDirectories));
         Assert.Equal("", await new ChildProgram("find", Store, "-perm", "/077").SucceedAsync());
 
         await node.StartAsync();
-        await AwaitLogAsync(node, "Changing the setting revokes nothing");
+        await AwaitLogAsync(node, Withdrawal);
         Directory.Move(Store, $"{Store}.moved");
         await AwaitLogAsync(node, "is no longer the file that the node has open");
         await AwaitLogAsync(node, "stops serving because its store has failed");
