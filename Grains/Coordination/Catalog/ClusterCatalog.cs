@@ -141,10 +141,6 @@ internal sealed class ClusterCatalog(
     private ValueTask<bool> AwaitCopyAsync(DateTimeOffset deadline) =>
         peers.Catalog.State.Version > 0 ? new(true) : Waits.EndsWithinAsync(peers.Catalog.Known, deadline - Now, peers.Time);
 
-    /// <summary>A new catalog has the highest level that the members allow. One that is absent cannot hold it back.</summary>
-    private async Task<int> FirstLevelAsync() => (await IntroductionsOfAsync(peers.Ring.Snapshot.Nodes)).Values
-        .Select(static node => node.HighestLevel()).Append(peers.Options.AllowedLevel).Min();
-
     private void BeginConfirming() => _ = ConfirmAsync(Now).AsTask();
 
     private async Task TryConfirmAsync()
@@ -183,7 +179,7 @@ internal sealed class ClusterCatalog(
             return true;
         }
 
-        var level = journal.State.Version == 0 && mayBegin ? await FirstLevelAsync() : FeatureLevel.Catalog;
+        var founders = journal.State.Version == 0 && mayBegin ? await IntroductionsOfAsync(peers.Ring.Snapshot.Nodes) : [];
         var (state, changes) = (journal.State, new List<CatalogChange>());
         if (state.Version != agreement.State.CatalogVersion || (state.Version == 0 && !mayBegin))
         {
@@ -196,7 +192,7 @@ internal sealed class ClusterCatalog(
         {
             (var change, request.Refusal) = request.Rule(state);
             if (change is null) continue;
-            changes.Add(state.Level == 0 ? change with { Level = change.Level ?? level } : change);
+            changes.Add(state.Level == 0 ? change.AsFirst(founders, peers.Options.AllowedLevel) : change);
             (state, request.IsProposed) = (state.Apply(changes[^1]), true);
         }
 

@@ -7,16 +7,25 @@ namespace OrleansKv.Catalog;
 /// How the catalog follows what the members say of themselves. Pure.
 /// <list type="number">
 /// <item>The feature level rises only to what every member allows, and never falls.</item>
-/// <item>The change that reaches level 3 has the credentials of all members, so none of them is locked out by it.</item>
+/// <item>The change that reaches level 3 has the credentials of the members, so none of them is locked out by it.</item>
 /// <item>From level 3 on, a configured key is in force exactly while a member has it, unless an administrator has withdrawn it.</item>
 /// <item>Below level 3 no change has an entry or a field that a node of release 0.3.0 would drop.</item>
 /// </list>
 /// </summary>
 internal static class MemberRules
 {
-    /// <summary>The highest level at which a node may run.</summary>
-    public static int HighestLevel(this NodeIntroduction node) =>
-        Math.Max(FeatureLevel.Catalog, Math.Min(node.ReleaseLevel, node.AllowedLevel));
+    /// <summary>A new catalog has the highest level that the founders allow. One that is absent cannot hold it back.</summary>
+    public static CatalogChange AsFirst(this CatalogChange change, IReadOnlyDictionary<string, NodeIntroduction> founders, int ownLevel)
+    {
+        if (change.Level is not null) return change;
+        var level = founders.Values.Select(HighestLevel).Append(ownLevel).Min();
+        var entries =
+            from founder in founders.OrderBy(static each => each.Key, StringComparer.Ordinal)
+            let said = founder.Value.Credentials
+            where said is not null && level >= FeatureLevel.PeerProof
+            select new MemberEntry(founder.Key, said.Fingerprint, said.ConfiguredKey?.Id);
+        return change with { Level = level, Members = [.. entries] };
+    }
 
     /// <param name="state">The catalog.</param>
     /// <param name="members">The nodes of the ring.</param>
@@ -67,6 +76,10 @@ internal static class MemberRules
     /// <summary>A key as the catalog may have it at its level.</summary>
     public static AccessKey Storable(this CatalogState state, AccessKey key) =>
         state.Level < FeatureLevel.PeerProof ? key with { Fingerprint = null } : key;
+
+    /// <summary>The highest level at which a node may run.</summary>
+    private static int HighestLevel(this NodeIntroduction node) =>
+        Math.Max(FeatureLevel.Catalog, Math.Min(node.ReleaseLevel, node.AllowedLevel));
 
     /// <summary>The catalog's new entry for a key that a member has configured; null if the present one stays.</summary>
     private static AccessKey? Updated(AccessKey? known, AccessKey configured) => known switch

@@ -35,6 +35,17 @@ public sealed class MemberRuleTests
     }
 
     [Fact]
+    public void A_new_catalog_knows_its_founders_from_its_first_version_unless_one_holds_the_level()
+    {
+        Say("a", null);
+        Say("b", First);
+        var first = new CatalogChange().AsFirst(_answers, FeatureLevel.Latest);
+        Assert.Equal((FeatureLevel.PeerProof, "a b"), (first.Level, string.Join(' ', first.Members.Select(static each => each.Node))));
+        Say("c", null, allowed: 2);
+        Assert.True(new CatalogChange().AsFirst(_answers, FeatureLevel.Latest) is { Level: FeatureLevel.Catalog, Members: [] });
+    }
+
+    [Fact]
     public void A_configured_key_works_until_no_member_has_it_and_again_when_one_has()
     {
         foreach (var node in _members) Say(node, First);

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using OrleansKv.Access;
 using OrleansKv.Catalog;
+using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Coordination;
 using OrleansKv.Membership;
 using OrleansKv.Replicas;
@@ -107,7 +108,7 @@ public sealed class PeerProofTests : KeyedNodes
         Assert.Null((await plans.CommitAsync(staged.Plans[0].Plan.Id)).Refusal);
         await Eventually.TrueAsync(() => Task.FromResult(!Takes(0, First) && !Takes(1, First)), "the old key has stopped working");
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => StartAsync(2, Admin(First)));
+        Assert.True(StopSignals.IsCancellation(await Assert.ThrowsAnyAsync<Exception>(() => StartAsync(2, Admin(First)))));
         await LogsAsync(Removed);
     }
 
