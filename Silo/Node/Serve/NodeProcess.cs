@@ -116,6 +116,8 @@ internal static class NodeProcess
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(stops);
         app.Lifetime.ApplicationStopping.Register(() => _ = EndInTimeAsync(stopTimeout, stop.IsCancellationRequested ? Stopped : Ended, error));
+        // Also during the start, whose steps may ignore the token.
+        await using var stopping = stop.Token.Register(app.Lifetime.StopApplication);
         var started = new TaskCompletionSource();
         _ = parent?.RunAsync(started.Task).ContinueWith(_ => stop.Cancel(), TaskScheduler.Default);
         try
