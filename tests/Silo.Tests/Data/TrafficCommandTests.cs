@@ -37,7 +37,8 @@ public sealed class TrafficCommandTests
         var audit = await DoneAsync(again, "audit");
         const string Admin = @"\n[-\d]{10} [:\d]{8}  configured  127.0.0.1  ";
         Assert.Matches(
-            $"^time.*{Admin}add the access key 'shop'.*({Admin}limit the access key 'shop'.*){{2}}"
+            $"^time.*\n.*add the access key 'configured'.*{Admin}add the access key 'shop'.*"
+            + $"({Admin}limit the access key 'shop'.*){{2}}"
             + "\n.* shop +127.0.0.1  drop the bucket 'orders'"
             + $"{Admin}limit.*unlimited requests/s.*{Admin}withdraw the access key 'shop'.*\n$", audit);
         Assert.DoesNotContain(shop, audit);
