@@ -21,7 +21,7 @@ internal sealed class RequestHeads : DelegatingPipeReader
     private readonly ClientBuffer _charge;
     private ReadOnlySequence<byte> _buffer;
 
-    /// <summary>Bytes since a request last began or ended, those of them that are charged, and those that the server has not taken.</summary>
+    /// <summary>Bytes since the last request ended, those of them that are charged, and those that the server has not taken.</summary>
     private long _received, _charged, _untaken;
     private int _running;
 

@@ -68,7 +68,8 @@ public sealed class ProxyTests : IAsyncLifetime
         _proxy.Status = status;
         var address = status is null ? $"http://127.0.0.1:{TestPorts.Free()}" : _proxy.Url;
         var proxy = _proxy.UrlWithPassword.Replace(new Uri(_proxy.Url).Authority, new Uri(address).Authority, StringComparison.Ordinal);
-        string[][] commands = [["get", "b", "k"], ["put", "b", "k", "v"], ["status"], ["plan", "status"], ["backup", $"{folder.Info}/a.kvb"]];
+        string[][] commands =
+            [["get", "b", "k"], ["put", "b", "k", "v"], ["status"], ["plan", "status"], ["backup", $"{folder.Info}/a.kvb"]];
 
         foreach (var command in commands)
         {
