@@ -68,23 +68,26 @@ internal sealed class HistoryBuilder
     /// <param name="counter">The dot's counter; null for a new one.</param>
     /// <param name="completes">Whether the store says that it is durable.</param>
     /// <param name="expiresAt">When the version expires; null: as it was asked for.</param>
-    public MintedVersion Mint(Operation operation, int home, ulong? counter = null, bool completes = true, TimeSpan? expiresAt = null)
+    /// <param name="read">What the coordinator of a delete without a context had read; null: what the replica has.</param>
+    public MintedVersion Mint(
+        Operation operation, int home, ulong? counter = null, bool completes = true, TimeSpan? expiresAt = null, CausalContext? read = null)
     {
         Tick();
+        if (operation.IsBlindDelete) read ??= _replicas[home].Context;
         var expiry = expiresAt ?? _now + operation.Lifetime;
         var content = operation.Kind == OperationKind.Delete
             ? ValueChecksum.CreateTombstone()
             : ValueChecksum.Create(operation.Value, null, expiry is { } instant ? MachineClock.ToTimeOfDay(instant).ToUnixTimeMilliseconds() : null);
         var dot = new Dot(new Actor(Nodes[home], 1), counter ?? ++_minted);
         var set = VersionSets.Write(
-            _replicas[home], dot, content, operation.Context, new HybridTimestamp((long)_now.TotalMilliseconds << HybridTimestamp.LogicalBits), Bucket.Conflict, new VersioningOptions());
-        return Mint(operation, home, set, dot, completes);
+            _replicas[home], dot, content, read ?? operation.Context, new HybridTimestamp((long)_now.TotalMilliseconds << HybridTimestamp.LogicalBits), Bucket.Conflict, new VersioningOptions());
+        return Mint(operation, home, set, dot, completes, read);
     }
 
     /// <summary>A replica mints a version of an operation, and stores whatever set there is with it.</summary>
-    public MintedVersion Mint(Operation operation, int home, VersionSet set, Dot dot, bool completes = true)
+    public MintedVersion Mint(Operation operation, int home, VersionSet set, Dot dot, bool completes = true, CausalContext? read = null)
     {
-        var minted = new MintedVersion(_now, Nodes[home], Key, set.Siblings.First(sibling => sibling.Dot == dot), operation);
+        var minted = new MintedVersion(_now, Nodes[home], Key, set.Siblings.First(sibling => sibling.Dot == dot), operation) { Read = read };
         History.Add(minted);
         Store(home, set, tick: false, completes);
         return minted;

@@ -51,6 +51,18 @@ public sealed class NoAcknowledgedWriteLostTests
     }
 
     [Fact]
+    public void A_repeated_delete_whose_answer_has_a_context_must_stay()
+    {
+        var builder = new HistoryBuilder();
+        var delete = builder.Delete();
+        (delete.Attempts, delete.Returned) = (2, HistoryBuilder.Context(builder.Mint(delete, 0)));
+        builder.Acknowledge(delete);
+        var later = builder.PutEverywhere();
+        for (var home = 0; home < 3; home++) builder.Store(home, HistoryBuilder.Set([later]));
+        Assert.Contains("#0 Delete", Assert.Single(builder.End().Judge<NoAcknowledgedWriteLost>()).Detail, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_write_that_was_not_acknowledged_may_be_lost()
     {
         var builder = new HistoryBuilder();

@@ -59,6 +59,49 @@ public sealed class NoFalseMergeTests
     }
 
     [Fact]
+    public void A_version_that_nobody_withdrew_stays_beside_its_twin()
+    {
+        var builder = Withdrawn(late: 0, kept: 1);
+        builder.History.Withdrawals.Clear();
+        Assert.Single(builder.End().Judge<NoFalseMerge>());
+    }
+
+    [Fact]
+    public void Two_versions_cannot_stand_for_each_other()
+    {
+        var builder = Withdrawn(late: 0, kept: 1);
+        var (key, late, kept) = builder.History.Withdrawals.Single();
+        builder.History.Withdrawals.Add(new(key, kept, late));
+        builder.Store(0, builder[0] with { Siblings = [] });
+        Assert.Equal(2, builder.End().Judge<NoFalseMerge>().Count);
+    }
+
+    [Fact]
+    public void A_version_of_another_operation_stands_for_none()
+    {
+        var builder = new HistoryBuilder();
+        var (withdrawn, other) = (builder.Mint(builder.Put(), 0), builder.Mint(builder.Put(), 1));
+        builder.History.Withdrawals.Add(new(builder.Key, withdrawn.Dot, other.Dot));
+        builder.Store(0, HistoryBuilder.Set([other], withdrawn));
+        Assert.Single(builder.End().Judge<NoFalseMerge>());
+    }
+
+    [Fact]
+    public void A_delete_without_a_context_replaces_exactly_what_its_coordinator_read()
+    {
+        var builder = new HistoryBuilder();
+        var (read, missed) = (builder.PutEverywhere(), builder.Mint(builder.Put(), 0));
+        var tombstone = builder.Mint(builder.Delete(), 0, read: HistoryBuilder.Context(read));
+        Assert.Empty(builder.End().Judge<NoFalseMerge>());
+        Assert.Empty(builder.Judge<NoFalseSiblings>());
+
+        builder.Store(0, HistoryBuilder.Set([read, tombstone], missed));
+
+        Assert.Contains(missed.Describe(), Assert.Single(builder.Judge<NoFalseMerge>()).Detail, StringComparison.Ordinal);
+        Assert.Contains(read.Describe(), Assert.Single(builder.Judge<NoFalseSiblings>()).Detail, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_write_on_condition_may_replace_what_its_client_had_seen_and_what_had_ended_and_no_other_value()
     {
         Assert.Empty(OnCondition(isUnseenDeleted: true).Judge<NoFalseMerge>());
@@ -83,6 +126,7 @@ public sealed class NoFalseMergeTests
         var put = builder.Put();
         var withdrawn = builder.Mint(put, late);
         var standing = builder.Mint(put, kept);
+        builder.History.Withdrawals.Add(new(builder.Key, withdrawn.Dot, standing.Dot));
         builder.Store(late, HistoryBuilder.Set([standing], withdrawn));
         return builder;
     }

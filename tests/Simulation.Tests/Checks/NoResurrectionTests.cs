@@ -1,4 +1,5 @@
 using OrleansKv.Simulation.Histories;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Simulation.Checks;
 
@@ -35,7 +36,7 @@ public sealed class NoResurrectionTests
         var delete = builder.Delete();
         var second = builder.PutEverywhere();
         var before = builder[0];
-        var tombstone = builder.Mint(delete, 0);
+        var tombstone = builder.Mint(delete, 0, read: CausalContext.Empty);
         for (var home = 0; home < 3; home++) builder.Store(home, HistoryBuilder.Set([second, tombstone], first));
         builder.Acknowledge(delete);
         var read = builder.Read(2, before);

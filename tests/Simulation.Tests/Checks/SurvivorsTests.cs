@@ -51,18 +51,19 @@ public sealed class SurvivorsTests
     }
 
     [Fact]
-    public void Either_of_two_versions_of_one_value_stands_for_it()
+    public void The_version_that_was_kept_stands_for_its_withdrawn_twin()
     {
         var builder = new HistoryBuilder();
         var put = builder.Put();
         var (first, second) = (builder.Mint(put, 0), builder.Mint(put, 1));
+        builder.History.Withdrawals.Add(new(builder.Key, first.Dot, second.Dot));
         for (var home = 0; home < 3; home++) builder.Store(home, HistoryBuilder.Set([second], first));
         builder.Acknowledge(put);
         Assert.Empty(builder.End().Judge<Survivors>());
     }
 
     [Fact]
-    public void A_delete_without_a_context_may_have_replaced_what_came_before_it_and_nothing_after()
+    public void A_delete_without_a_context_replaces_what_it_read_and_nothing_after()
     {
         var builder = new HistoryBuilder();
         var first = builder.PutEverywhere();

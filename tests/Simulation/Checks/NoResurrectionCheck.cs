@@ -51,7 +51,7 @@ internal abstract class NoResurrectionCheck(bool afterLoss) : ICheck
                 var write = lineage.Acknowledged[_next];
                 // What fallbacks took is seen by home replicas later.
                 if (lineage.MayBeLost(write) || write.IsSloppy) continue;
-                replaced.Add(write.Context);
+                replaced.Add(lineage.CoveredBy(write));
                 if (!DeletesWhatItReads(lineage, write)) continue;
                 for (; _deleted < _next && lineage.Acknowledged[_deleted].Ended <= write.Started; _deleted++)
                 {
@@ -68,7 +68,7 @@ internal abstract class NoResurrectionCheck(bool afterLoss) : ICheck
             {
                 var write = lineage.Acknowledged[i];
                 if (lineage.MayBeLost(write)) continue;
-                if (write.Context.Contains(version.Dot)) return write;
+                if (lineage.CoveredBy(write).Contains(version.Dot)) return write;
                 if (DeletesWhatItReads(lineage, write) && version.Operation is { Outcome: OperationOutcome.Ok, IsSloppy: false } older && older.Ended <= write.Started && lineage.Of(older).Count == 1) return write;
             }
             return null;
@@ -76,7 +76,7 @@ internal abstract class NoResurrectionCheck(bool afterLoss) : ICheck
 
         /// <summary>A delete without a context, whose own read certainly met every write acknowledged before.</summary>
         private static bool DeletesWhatItReads(Lineage lineage, Operation write) =>
-            !(lineage.HasForgetfulReplica && write.IsSloppy) && write is { Kind: OperationKind.Delete, ContextUse: ContextUse.None }
+            !(lineage.HasForgetfulReplica && write.IsSloppy) && write.IsBlindDelete
             && QuorumArithmetic.Intersect(QuorumArithmetic.Resolve(write.Bucket.R, write.Bucket.N), write.Needed, write.Bucket.N);
     }
 }

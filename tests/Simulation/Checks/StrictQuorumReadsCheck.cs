@@ -60,7 +60,7 @@ internal abstract class StrictQuorumReadsCheck(bool afterLoss) : ICheck
     {
         // Readers do not see tombstones, nor what has expired.
         if (MayReadAsDeleted(lineage, read, version) && seen.Contains(version.Dot)) return true;
-        return seen.PerhapsReplaced.Contains(version.Dot) || lineage.MayBeDeleted(version, seen) || lineage.WasForgotten(version.Dot)
+        return seen.PerhapsReplaced.Contains(version.Dot) || lineage.WasForgotten(version.Dot)
             || lineage.WasReplacedByForgotten(version.Dot, seen) || lineage.WasReaped(version.Dot, read.Ended!.Value);
     }
 

@@ -41,6 +41,9 @@ internal sealed class History(SimulationPlan plan)
     /// <summary>Every write of a replica to its store.</summary>
     public IReadOnlyList<StoredSet> Stored => _stored;
 
+    /// <summary>The withdrawals that reached a replica's store.</summary>
+    public HashSet<Withdrawal> Withdrawals { get; } = [];
+
     public IReadOnlyList<InjectedFault> Faults => _faults;
 
     /// <summary>By how much the time of day of any node was behind the true time at most.</summary>

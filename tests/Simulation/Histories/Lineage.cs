@@ -4,8 +4,9 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Simulation.Histories;
 
 /// <summary>
-/// One key's versions: which took effect, which were replaced, which are left. What must be left follows from the writes and
-/// the contexts that their clients sent, without any of the product's merging: the oracle of Riak's <c>kv679</c> tests.
+/// One key's versions: which took effect, which were replaced, which are left. What must be left follows from the writes, the contexts
+/// that their clients sent, and what their coordinators read and withdrew, without any of the product's merging: the oracle of Riak's
+/// <c>kv679</c> tests.
 /// </summary>
 internal sealed class Lineage
 {
@@ -20,6 +21,7 @@ internal sealed class Lineage
     private readonly bool[] _tookEffect;
     private readonly HashSet<Dot> _shownAlone;
     private readonly List<(TimeSpan At, Coverage Known)> _reaped = [];
+    private readonly Dictionary<Dot, Dot> _withdrawnFor = [];
 
     public Lineage(History history, FinalKey final, IEnumerable<MintedVersion> minted, ImmutableArray<StoredSet> stored, ImmutableArray<Operation> operations)
     {
@@ -29,6 +31,8 @@ internal sealed class Lineage
         // A dot that names two values is another check's find; here the first counts.
         Minted = [.. minted.Where((version, _) => _indexes.TryAdd(version.Dot, _indexes.Count))];
         foreach (var version in Minted) Index(version);
+        foreach (var withdrawal in history.Withdrawals.Where(each => each.Key == Key))
+            _withdrawnFor.TryAdd(withdrawal.Late, withdrawal.Kept);
         _tookEffect = new bool[Minted.Length];
         _shownAlone = [.. operations.Select(static operation => operation.Sibling).OfType<Dot>()];
         foreach (var completed in stored.Where(static each => each.Completed is not null))
@@ -132,10 +136,14 @@ internal sealed class Lineage
 
     /// <summary>
     /// The versions of which one must be there, or replaced, because the operation was acknowledged: those minted until then. None for a delete
-    /// without a context that was sent more than once: one that finds nothing writes nothing, and which one was acknowledged is not known.
+    /// that was sent more than once, if the attempt that was acknowledged may have found nothing.
     /// </summary>
     public IEnumerable<MintedVersion> OfAcknowledged(Operation operation) =>
-        operation is { Kind: OperationKind.Delete, ContextUse: ContextUse.None, Attempts: > 1 } ? [] : Of(operation).Where(version => !(version.At > operation.Ended));
+        operation is { MayHaveFoundNothing: true, Attempts: > 1 } ? [] : Of(operation).Where(version => !(version.At > operation.Ended));
+
+    /// <summary>What an acknowledged write certainly covered. Each attempt of a delete without a context reads anew.</summary>
+    public CausalContext CoveredBy(Operation write) =>
+        write.IsBlindDelete && Of(write) is [var only] && OfAcknowledged(write).Any() ? only.Covers : write.Context;
 
     /// <summary>
     /// A write whose context certainly covered the dot, among those that somebody had seen; null when there is none. Not one that some client was shown alone: that client's context names
@@ -145,14 +153,13 @@ internal sealed class Lineage
     {
         // No context can cover a version that was minted later.
         for (var i = (IndexOf(dot) ?? Minted.Length) + 1; i < Minted.Length; i++)
-            if (Minted[i].Operation is { } write && seen.Contains(Minted[i].Dot) && _tookEffect[i] && !_shownAlone.Contains(Minted[i].Dot) && write.Context.Contains(dot)) return Minted[i];
+        {
+            var write = Minted[i];
+            if (seen.Contains(write.Dot) && _tookEffect[i] && !_shownAlone.Contains(write.Dot) && write.Covers.Contains(dot)) return write;
+        }
+
         return null;
     }
-
-    /// <summary>
-    /// A delete without a context among those seen that may have covered the version: it covers what its coordinator read, which its client does not learn.
-    /// </summary>
-    public bool MayBeDeleted(MintedVersion version, SeenVersions seen) => seen.LastDelete > IndexOf(version.Dot);
 
     /// <summary>
     /// A write with a condition among those seen that may have replaced the version although its client had not seen that: a tombstone, or a value that had expired, which no reader sees.
@@ -161,20 +168,30 @@ internal sealed class Lineage
         seen.LastConditional > IndexOf(version.Dot) && (version.Version.Content.IsTombstone || version.ExpiresAt - _clocksAhead <= Minted[seen.LastConditional].At);
 
     /// <summary>
-    /// Another version of the same operation among those seen that the product may have kept in the place of this one: a coordinator that
-    /// gave a slow replica up asks the next, and when the slow one minted a dot after all withdraws it. What was kept may have been replaced
-    /// and forgotten since.
+    /// The version, among those seen, for which the coordinator withdrew this one; null if it did not. A coordinator that gave a slow
+    /// replica up asks the next, and withdraws what the slow one minted after all. What was kept may have been replaced and forgotten.
     /// </summary>
-    public bool MayBeWithdrawn(MintedVersion version, SeenVersions seen) =>
-        version.Operation is { } operation
-        && Of(operation).Any(kept => kept.Node != version.Node && (seen.Contains(kept.Dot) || WasForgotten(kept.Dot)));
+    public MintedVersion? KeptInPlaceOf(MintedVersion version, SeenVersions seen) =>
+        _withdrawnFor.TryGetValue(version.Dot, out var dot) && Find(dot) is { } kept && kept.Operation == version.Operation
+        && LeavesAVersion(version.Dot) && (seen.Contains(dot) || WasForgotten(dot))
+            ? kept
+            : null;
+
+    /// <summary>False if the withdrawals that begin at a dot go round in a circle, so that nothing stands for the write.</summary>
+    private bool LeavesAVersion(Dot dot)
+    {
+        for (var passed = new HashSet<Dot>(); passed.Add(dot);)
+            if (!_withdrawnFor.TryGetValue(dot, out dot)) return true;
+        return false;
+    }
 
     /// <summary>True when some node's clock may have shown the version's expiry before a read was over.</summary>
     public bool MayHaveExpired(MintedVersion version, Operation read) => version.ExpiresAt - _clocksAhead <= read.Ended;
 
     /// <summary>Whether a version that seems to be gone for no reason has one.</summary>
     public bool MayBeGone(MintedVersion version, SeenVersions seen) =>
-        seen.PerhapsReplaced.Contains(version.Dot) || MayBeDeleted(version, seen) || MayBeWithdrawn(version, seen) || !TookEffect(version) || WasForgotten(version.Dot) || WasReaped(version.Dot, TimeSpan.MaxValue)
+        seen.PerhapsReplaced.Contains(version.Dot) || KeptInPlaceOf(version, seen) is not null || !TookEffect(version)
+        || WasForgotten(version.Dot) || WasReaped(version.Dot, TimeSpan.MaxValue)
         || MayHaveMadeRoom(version) || MayHaveEnded(version, seen) || WasReplacedByForgotten(version.Dot, seen);
 
     /// <summary>True when the version is left in the end, or was replaced, or may have been: what a write whose effect was seen can expect.</summary>
@@ -184,7 +201,7 @@ internal sealed class Lineage
         || MayHaveMadeRoom(version) || MayHaveEnded(version, Known)
         || (IsLastWriteWins
             ? Left.Any(left => Find(left) is { } winner && CompareWritten(winner.Version, version.Version) > 0)
-            : Known.PerhapsReplaced.Contains(version.Dot) || MayBeDeleted(version, Known) || MayBeWithdrawn(version, Known)
+            : Known.PerhapsReplaced.Contains(version.Dot) || (KeptInPlaceOf(version, Known) is { } kept && IsKept(kept))
                 || WasForgotten(version.Dot) || WasReplacedByForgotten(version.Dot, Known));
 
     /// <summary>A write of a key with as many siblings as are allowed replaces those that were deleted or have expired.</summary>
@@ -202,14 +219,15 @@ internal sealed class Lineage
     /// True when some write replaced the dot, and the context that its client got back was pruned of it. A replica that hears of that write
     /// only from this client keeps the replaced version. Nothing that a replica prunes is excused.
     /// </summary>
-    public bool WasForgotten(Dot dot) => Operations.Any(write => write.Context.Contains(dot) && WasCut(write.Returned, dot));
+    public bool WasForgotten(Dot dot) => Operations.Any(write =>
+        WasCut(write.Returned, dot) && (write.Context.Contains(dot) || Of(write).Any(version => version.Covers.Contains(dot))));
 
     /// <summary>
     /// True when a write replaced the dot, was replaced in turn, and was then cut from a full context. What was seen then has the dot and
     /// later writes, but no longer says what replaced it.
     /// </summary>
     public bool WasReplacedByForgotten(Dot dot, SeenVersions seen) => seen.Contains(dot) && Minted.Any(write =>
-        write.Operation?.Context.Contains(dot) == true && seen.All.Any(later => later.At > write.At) && WasForgotten(write.Dot));
+        write.Covers.Contains(dot) && seen.All.Any(later => later.At > write.At) && WasForgotten(write.Dot));
 
     /// <summary>The store write by which a version came into the world.</summary>
     public StoredSet? MintingOf(MintedVersion version) =>

@@ -14,6 +14,12 @@ internal sealed record MintedVersion(TimeSpan At, string Node, ObjectKey Key, Ve
 {
     public Dot Dot => Version.Dot;
 
+    /// <summary>What its coordinator had read before it; null if it read nothing.</summary>
+    public CausalContext? Read { get; init; }
+
+    /// <summary>What it replaces: what its client had seen, or for a delete without a context what its coordinator had read.</summary>
+    public CausalContext Covers => (Operation is { IsBlindDelete: true } ? Read : Operation?.Context) ?? CausalContext.Empty;
+
     /// <summary>The virtual instant from which on a clock that is right has it expired; null for never.</summary>
     public TimeSpan? ExpiresAt => Version.Content.ExpiresAt is { } expiry ? MachineClock.ToWorld(DateTimeOffset.FromUnixTimeMilliseconds(expiry)) : null;
 }

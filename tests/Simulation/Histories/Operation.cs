@@ -39,6 +39,12 @@ internal sealed class Operation
     /// <summary>True for a write that is made only if a condition holds.</summary>
     public bool IsConditional => ContextUse is ContextUse.Tag or ContextUse.Absent;
 
+    /// <summary>True for a delete without a context or a condition: it covers what its coordinator reads.</summary>
+    public bool IsBlindDelete => Kind == OperationKind.Delete && ContextUse == ContextUse.None;
+
+    /// <summary>True for such a delete, unless its answer has a context: one that finds nothing writes nothing, and returns none.</summary>
+    public bool MayHaveFoundNothing => IsBlindDelete && Returned is null;
+
     /// <summary>The one version that a read asked for; null for all.</summary>
     public Dot? Sibling { get; init; }
 

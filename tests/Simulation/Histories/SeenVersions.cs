@@ -17,10 +17,7 @@ internal sealed class SeenVersions(Lineage lineage)
     /// <summary>All that the contexts of the writes seen cover: those too of which nobody knows whether they took effect.</summary>
     public Coverage PerhapsReplaced { get; } = new();
 
-    /// <summary>The place among the key's versions of the last delete without a context that was seen; -1 for none.</summary>
-    public int LastDelete { get; private set; } = -1;
-
-    /// <summary>The place of the last write with a condition that was seen; -1 for none.</summary>
+    /// <summary>The place among the key's versions of the last write with a condition that was seen; -1 for none.</summary>
     public int LastConditional { get; private set; } = -1;
 
     public bool Contains(Dot dot) => lineage.IndexOf(dot) is { } index && _seen[index];
@@ -52,9 +49,8 @@ internal sealed class SeenVersions(Lineage lineage)
         var version = lineage.Minted[index];
         added.Add(version);
         if (version.Operation is not { } write) return;
-        PerhapsReplaced.Add(write.Context);
-        if (lineage.TookEffect(version)) Replaced.Add(write.Context);
-        if (write is { Kind: OperationKind.Delete, ContextUse: ContextUse.None }) LastDelete = Math.Max(LastDelete, index);
+        PerhapsReplaced.Add(version.Covers);
+        if (lineage.TookEffect(version)) Replaced.Add(version.Covers);
         if (write.IsConditional) LastConditional = Math.Max(LastConditional, index);
     }
 }

@@ -10,6 +10,15 @@ internal static partial class PlantedBug
     /// <summary>A store that was lost comes back with the epoch it had: its dots begin again.</summary>
     public const string NoEpochAfterWipedDisk = "no-epoch-after-wiped-disk";
 
+    /// <summary>A delete without a context replaces all that its minter holds, also what its read did not find.</summary>
+    public const string DeleteTakesUnread = "delete-takes-unread";
+
+    /// <summary>A delete without a context that finds a tombstone succeeds at once, although only one replica may have that.</summary>
+    public const string TombstoneTakenForDone = "tombstone-taken-for-done";
+
+    /// <summary>Of two versions of one write, each is withdrawn for the other.</summary>
+    public const string TwinsWithdrawEachOther = "twins-withdraw-each-other";
+
     /// <summary>Nodes do not compare their clusters.</summary>
     public const string StrangerAccepted = "stranger-accepted";
 

@@ -134,8 +134,8 @@ internal sealed class ObservedNodeStore : INodeStore
         public async ValueTask<uint> WriteAsync(ObjectKey key, VersionSet set)
         {
             foreach (var sibling in set.Siblings)
-                if (_new.Remove(sibling.Dot))
-                    world.History.Add(new MintedVersion(world.Now, node, key, sibling, BulkPutOf(sibling.Content) ?? OperationOf()));
+                if (_new.Remove(sibling.Dot)) world.History.Add(MintedOf(key, sibling));
+            if (ObservedCoordinator.Withdrawal is { } withdrawal) world.History.Withdrawals.Add(withdrawal);
             var stored = new StoredSet(world.Now, node, life, key, set);
             world.History.Add(stored);
             if (set.IsRegister()) world.Trace.Add(world.Now, "accept", node, $"{key.Bucket}/{key.Key}", RegisterRecords.BallotOf(set));
@@ -156,6 +156,9 @@ internal sealed class ObservedNodeStore : INodeStore
         }
 
         public ValueTask<IReadOnlyList<StoredKey>> ListAsync() => range.ListAsync();
+
+        private MintedVersion MintedOf(ObjectKey key, VersionedValue version) =>
+            new(world.Now, node, key, version, BulkPutOf(version.Content) ?? OperationOf()) { Read = ObservedCoordinator.Read };
 
         private Operation? BulkPutOf(ValueContent content) => world.History.WriterOf(content) is { IsBulk: true } put ? put : null;
 
