@@ -146,8 +146,8 @@ internal sealed class ClusterTls : IDisposable
         return null;
     }
 
-    /// <summary>Who comes has another port each time.</summary>
-    private static string PeerOf(ConnectionContext connection) =>
+    /// <summary>The address without the port, which differs with each connection.</summary>
+    public static string PeerOf(ConnectionContext connection) =>
         (connection.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "Somebody";
 }
 

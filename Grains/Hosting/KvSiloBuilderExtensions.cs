@@ -153,7 +153,7 @@ public static class KvSiloBuilderExtensions
         services.AddSingleton<RangeCompleteness>();
         services.AddSingleton<CatalogDoubt>().AddSingleton<BucketsInUse>().AddSingleton<IWitness, Witness>();
         services.AddSingleton(new CurrentRing(new RingSnapshot(1, new HashRing(options.Members, options.Ring))));
-        services.AddSingleton<RingJournal>();
+        services.AddSingleton<RingJournal>().AddSingleton<NodeRemoval>();
         services.AddSingleton(WithRingLog<RingAgreement>);
         services.AddSingleton(WithRingLog<RingChanges>).AddSingleton(WithRingLog<RingRecovery>);
         services.AddSingleton(provider => new AutoJoin(

@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using OrleansKv.Access;
@@ -28,7 +27,7 @@ internal sealed partial class RingGrain(
     BucketChanges buckets, StrayWrites strays, ReadRepair readRepair, WorkUnderWay requests, NodeJournals journals,
     FoundingSettings settings, Handshakes handshakes, CatalogImport import, Scrub.ScrubProgress scrub, AutoJoin autoJoin,
     AutomaticPlans automaticPlans, MemberReview review, NodeKeys keys, IOptions<ClusterOptions> cluster, Traffic.RecentOverload overload,
-    ILogger<RingGrain> logger, IHostApplicationLifetime? lifetime = null, Traffic.IRefusedCommands? redis = null)
+    ILogger<RingGrain> logger, NodeRemoval removal, Traffic.IRefusedCommands? redis = null)
     : PinnedGrain, IRingGrain, IRingAgreementGrain
 {
     private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(100);
@@ -37,7 +36,6 @@ internal sealed partial class RingGrain(
     private readonly RingHistory _history = new(RingHistory.KeeperOf(states, peers.Node), () => settings.AreRecorded, peers.Time);
     private readonly NamedJobs _jobs = new();
     private IGrainTimer? _asking;
-    private bool _isEnding;
     private (RingSnapshot Snapshot, RingView View)? _view;
 
     private string Node => peers.Node;
@@ -229,10 +227,7 @@ internal sealed partial class RingGrain(
     /// <summary>Stops the node once it has heard that the others have given it up for dead.</summary>
     private void End()
     {
-        if (_isEnding || agreement.State.FindFormer(Node) is not { WasRemoved: true } removed) return;
-        _isEnding = true;
-        logger.Removed(Node, removed.Version);
-        lifetime?.StopApplication();
+        if (agreement.State.FindFormer(Node) is { WasRemoved: true } removed) removal.Stop(removed.Version);
     }
 
     /// <summary>The ring as of now, noted.</summary>

@@ -5,12 +5,12 @@ namespace OrleansKv.Access;
 
 /// <summary>Checks access keys against this node's copy of the catalog, and changes them.</summary>
 internal sealed class AccessLookup(
-    Peers peers, ClusterCatalog catalog, MemberReview review, AccessOptions options, ILogger<AccessLookup> logger)
+    Peers peers, ClusterCatalog catalog, MemberReview review, NodeKeys own, AccessOptions options, ILogger<AccessLookup> logger)
 {
     public const int MaxNameLength = 64;
 
     /// <summary>It is in force on this node before the catalog has it.</summary>
-    private readonly AccessKey? _configured = options.Key;
+    private readonly AccessKey? _configured = own.Configured;
     private readonly AccessKey? _monitor = options.Monitor;
     private readonly Lock _lock = new();
 

@@ -12,7 +12,6 @@ internal sealed class NodeKeys
     /// <summary>Peers know an earlier secret until their catalogs have the new one.</summary>
     private const int SecretsKept = 3;
 
-    private readonly AccessOptions _options;
     private readonly RandomNumberGenerator _random;
     private readonly StateKeeper<Kept> _keeper;
     private Kept _kept = new();
@@ -20,7 +19,7 @@ internal sealed class NodeKeys
 
     public NodeKeys(AccessOptions options, NodeStates states, RandomNumberGenerator random, ILocalSiloDetails silo)
     {
-        (_options, _random, Configured) = (options, random, options.Key);
+        (_random, Configured) = (random, options.Key);
         _keeper = states.KeeperOf<Kept>("secrets", GrainId.Create("ring", silo.Name));
         OfSettings = new[] { options.AdminKey, options.PeerKey }.OfType<string>().Distinct()
             .ToImmutableDictionary(static text => new SigningKey(text), AccessKeyText.IdOf);

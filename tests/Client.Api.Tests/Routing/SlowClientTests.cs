@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
@@ -190,11 +191,8 @@ public sealed class SlowClientTests : IAsyncLifetime
         Assert.Equal("""{"status":"ok"}""", await client.GetStringAsync("/health/ready"));
     }
 
-    private static async Task UntilAsync(Func<bool> holds)
-    {
-        using var patience = new CancellationTokenSource(Eventually.Patience);
-        while (!holds()) await Task.Delay(1, patience.Token);
-    }
+    private static Task UntilAsync(Func<bool> holds, [CallerArgumentExpression(nameof(holds))] string what = "") =>
+        Eventually.TrueAsync(() => Task.FromResult(holds()), what);
 
     private sealed class HangingContent : HttpContent
     {

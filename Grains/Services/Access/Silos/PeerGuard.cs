@@ -85,9 +85,6 @@ internal sealed class PeerGuard
         return new AddressWire(services, options.ConfigureSiloOutboundBuilder);
     }
 
-    private static string PeerOf(ConnectionContext connection) =>
-        (connection.RemoteEndPoint as IPEndPoint)?.Address.ToString() ?? "Somebody";
-
     private async Task AnswerAsync(ConnectionContext connection, ConnectionDelegate next)
     {
         var (input, proved, refusal) = (connection.Transport.Input, ImmutableArray<string>.Empty, Unproven);
@@ -105,7 +102,7 @@ internal sealed class PeerGuard
                 {
                     var removal = _removals.Find(caller.Node);
                     var reason = removal is null ? Stranger : $"Node '{removal.Node}' was removed from the cluster.";
-                    _logger.PeerRefused(PeerOf(connection), reason);
+                    _logger.PeerRefused(ClusterTls.PeerOf(connection), reason);
                     await handshake.RefuseAsync(reason, removal, _keys.OfStore);
                     await Frames.AwaitCloseAsync(input, overdue.Token);
                     return;
@@ -123,7 +120,7 @@ internal sealed class PeerGuard
         }
         catch (Exception exception) when (AddressWire.IsFailure(exception))
         {
-            _logger.HandshakeFailed(PeerOf(connection), AddressWire.ReasonOf(exception));
+            _logger.HandshakeFailed(ClusterTls.PeerOf(connection), AddressWire.ReasonOf(exception));
             return;
         }
 
@@ -162,7 +159,7 @@ internal sealed class PeerGuard
         _lastRefusal = answer.Refusal;
         if (answer.Refusal is { } refusal)
         {
-            _logger.RefusedByPeer(PeerOf(connection), refusal);
+            _logger.RefusedByPeer(ClusterTls.PeerOf(connection), refusal);
             if (answer.Removal is { } removal && proved.Any(_trust.Knows)) _removals.Obey(removal);
             throw new PeerRefusalException(refusal);
         }
@@ -210,7 +207,7 @@ internal sealed class PeerGuard
         {
             var isAdmitted = _trust.Admits(proved);
             if (isAdmitted) await next(connection);
-            else _logger.PeerRefused(PeerOf(connection), refusal);
+            else _logger.PeerRefused(ClusterTls.PeerOf(connection), refusal);
             return isAdmitted;
         }
         finally
@@ -224,7 +221,7 @@ internal sealed class PeerGuard
         foreach (var (connection, proved) in _open)
         {
             if (_trust.Admits(proved)) continue;
-            _logger.PeerRefused(PeerOf(connection), proved is [] or [PeerTrust.OldCallee] ? Unproven : Stranger);
+            _logger.PeerRefused(ClusterTls.PeerOf(connection), proved is [] or [PeerTrust.OldCallee] ? Unproven : Stranger);
             connection.Abort(new ConnectionAbortedException("The peer has not proved that it belongs to the cluster."));
         }
     }

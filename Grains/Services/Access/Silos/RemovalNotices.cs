@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Hosting;
 using OrleansKv.Catalog;
 using OrleansKv.Ring;
 
@@ -8,11 +7,8 @@ namespace OrleansKv.Access.Silos;
 /// A node that was removed while it was away may have no secret left that the others accept, and so never gets the ring. It would go on
 /// serving, and with others of its kind take writes. So a refusal tells it of its removal, signed by a member that it knows.
 /// </summary>
-internal sealed class RemovalNotices(
-    CurrentRing ring, NodeCatalog catalog, ILocalSiloDetails silo, ILogger<RingGrain> logger, IHostApplicationLifetime? lifetime = null)
+internal sealed class RemovalNotices(CurrentRing ring, NodeCatalog catalog, ILocalSiloDetails silo, NodeRemoval removal)
 {
-    private bool _isEnding;
-
     public string Node => silo.Name;
 
     /// <summary>The notice for a caller that gives this name; null if no such node was removed.</summary>
@@ -23,9 +19,7 @@ internal sealed class RemovalNotices(
     /// <summary>Stops this node if a genuine notice is for it. A copy of its cluster has the same secrets, but another identity.</summary>
     public void Obey(RemovalNotice notice)
     {
-        if (notice.Node != Node || notice.Cluster != catalog.State.Cluster || Interlocked.Exchange(ref _isEnding, true)) return;
-        logger.Removed(Node, notice.RingVersion);
-        lifetime?.StopApplication();
+        if (notice.Node == Node && notice.Cluster == catalog.State.Cluster) removal.Stop(notice.RingVersion);
     }
 }
 
