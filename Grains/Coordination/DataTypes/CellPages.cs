@@ -10,7 +10,8 @@ namespace OrleansKv.DataTypes;
 /// <param name="Cell">What one of them told; its path is the whole one.</param>
 /// <param name="IsSame">Whether all who may know of the cell hold the same.</param>
 /// <param name="IsAtHome">Whether a home replica has told of it.</param>
-internal readonly record struct FoundCell(ShownCell Cell, bool IsSame, bool IsAtHome);
+/// <param name="Copies">How many replicas have told of it, fallbacks too.</param>
+internal readonly record struct FoundCell(ShownCell Cell, bool IsSame, bool IsAtHome, int Copies);
 
 /// <summary>
 /// Finds the cells of a value, some at a time in the order of their paths. A home replica tells of those that are there only: of what
@@ -28,6 +29,9 @@ internal sealed class CellPages(Peers peers, DataTarget target, string prefix, b
 
     /// <summary>The time by which cells expire, in Unix milliseconds. It is the same for all pages and replicas.</summary>
     public long At { get; init; } = peers.Time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>Whether home replicas also tell of the cells that were removed or have expired.</summary>
+    public bool WithEnded { get; init; }
 
     /// <summary>True when there are no more.</summary>
     public bool IsLast { get; private set; }
@@ -77,7 +81,7 @@ internal sealed class CellPages(Peers peers, DataTarget target, string prefix, b
                 NeedsWitnesses = target.NeedsWitnesses,
             };
             var request = new HeldNamesRequest(
-                CellNames.BucketOf(target.Key.Bucket), _cells, _after, size, replicas.RingVersion, OnlyThere: true);
+                CellNames.BucketOf(target.Key.Bucket), _cells, _after, size, replicas.RingVersion, OnlyThere: !WithEnded);
             await replicas.ListAsync(request with { At = At, IsCount = isCount }, withCells: withContent);
             var hasValue = _after is not null || replicas.Answers.Exists(static answer => answer.Names.Keys.Length > 0);
             var missed = replicas.Missed("Too few of the key's home replicas answered the read.", hasValue);
@@ -100,6 +104,7 @@ internal sealed class CellPages(Peers peers, DataTarget target, string prefix, b
                 known = new Known(
                     isKnown && !IsBetter(cell, known.Cell) ? known.Cell : cell,
                     known.Homes + (isHome ? 1 : 0),
+                    known.Copies + 1,
                     isKnown ? known.IsSame && known.Cell.IsSameAs(cell) : cell.Digest != 0);
             }
         }
@@ -110,7 +115,8 @@ internal sealed class CellPages(Peers peers, DataTarget target, string prefix, b
         var isSwept = peers.Deletions.FindUnfinished(target.Key) is null;
         // What fallbacks alone know to have ended is nowhere. Without its content, it may be a cell that has yet to expire.
         return found.Values.Where(known => known.Homes > 0 || !withContent || !HasEnded(known.Cell)).Select(known => new FoundCell(
-            known.Cell with { Path = prefix + known.Cell.Path }, isSwept && known.IsSame && known.Homes == homes, known.Homes > 0));
+            known.Cell with { Path = prefix + known.Cell.Path }, isSwept && known.IsSame && known.Homes == homes, known.Homes > 0,
+            known.Copies));
     }
 
     private List<ShownCell> Read(HeldNames names) => withContent
@@ -123,5 +129,5 @@ internal sealed class CellPages(Peers peers, DataTarget target, string prefix, b
 
     private static bool HasEnded(ShownCell cell) => RecordDigest.MayEnd(cell.Digest) && cell.Shown.IsEmpty;
 
-    private readonly record struct Known(ShownCell Cell, int Homes, bool IsSame);
+    private readonly record struct Known(ShownCell Cell, int Homes, int Copies, bool IsSame);
 }

@@ -53,7 +53,7 @@ internal sealed class CellRead(QuorumReader reader, DataTarget target, int maxBy
         {
             var (error, page) = await pages.NextAsync();
             if (error is not null) return (error, _cells);
-            foreach (var (cell, isSame, _) in page)
+            foreach (var (cell, isSame, _, _) in page)
             {
                 _found[cell.Path] = cell;
                 if (!isSame) _open.Add(cell.Path);

@@ -129,19 +129,34 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
     public async Task<(RequestError? Error, int Done)> RemoveAsync(
         DataTarget target, string prefix, ulong id, Dictionary<string, VersionSet>? written)
     {
-        var (pages, done) = (new CellPages(peers, WithReadsOfRemoval(target), prefix, withContent: false), 0);
+        var (reads, done) = (WithReadsOfRemoval(target), 0);
         var removal = new CellOperation(CellOperationKind.Remove, id, 0, []);
-        while (!pages.IsLast)
+        var failure = await RemoveEachAsync(new(peers, reads, prefix, withContent: false), static (_, _) => true);
+        // An earlier attempt may have left a tombstone on fewer than W disks, while a replica that was not asked still has the cell.
+        if (failure is null && target.W.Count > 1)
         {
-            var (error, cells) = await pages.NextAsync();
-            if (error is not null) return (error, done);
-            var writes = cells.Select(found => new CellWrite(found.Cell.Path, removal, found.IsSame ? found.Cell.Digest : null));
-            (error, var removed) = await WriteAsync(target, writes, written);
-            done += removed;
-            if (error is not null) return (error, done);
+            failure = await RemoveEachAsync(
+                new(peers, reads, prefix, withContent: false) { WithEnded = true },
+                (found, answers) => !found.IsSame || found.Copies < Math.Min(target.W.Count, answers));
         }
 
-        return (null, done);
+        return (failure, done);
+
+        async Task<RequestError?> RemoveEachAsync(CellPages pages, Func<FoundCell, int, bool> isDue)
+        {
+            while (!pages.IsLast)
+            {
+                var (error, cells) = await pages.NextAsync();
+                if (error is not null) return error;
+                var writes = cells.Where(found => isDue(found, pages.Replicas!.Answers.Count)).Select(found =>
+                    new CellWrite(found.Cell.Path, removal, found.IsSame && !pages.WithEnded ? found.Cell.Digest : null));
+                (error, var removed) = await WriteAsync(target, writes, written);
+                done += removed;
+                if (error is not null) return error;
+            }
+
+            return null;
+        }
     }
 
     /// <summary>A removal that finds nothing succeeds. So it asks W replicas: an earlier attempt may have reached fewer.</summary>

@@ -302,6 +302,31 @@ public sealed class DataGrainTests(DataGrainTests.ThreeNodes nodes) : IClassFixt
 
     private IDataGrain Data => Kv.Grains.GetGrain<IDataGrain>(0);
 
+    [Fact]
+    public async Task A_repeated_delete_fails_while_one_disk_has_the_tombstone_and_the_other_never_had_the_counter()
+    {
+        var stores = new ConcurrentDictionary<string, FaultyNodeStore>(StringComparer.Ordinal);
+        await using var kv = await KvTestCluster.StartAsync(
+            3, static options => options, node => stores[node] = new FaultyNodeStore(new Actor(node, 1)));
+        kv.EntersByFirstNode = true;
+        Assert.Null((await kv.Coordinator.PutBucketAsync("counts", Merging with { Type = DataType.Counter }, default)).Error);
+        var (key, data) = (new ObjectKey("counts", "k"), kv.Grains.GetGrain<IDataGrain>(0));
+        stores["Silo_2"].BeforeWrite = RefuseCells;
+        Assert.Null((await data.UpdateAsync(new DataUpdate(key, DataOperation.Increment(5)), default)).Error);
+        stores["Silo_1"].BeforeWrite = RefuseCells;
+        Assert.NotNull(await DeleteAsync());
+
+        await kv.KillAsync("Silo_1");
+        Assert.NotNull(await DeleteAsync());
+        stores["Silo_2"].BeforeWrite = null;
+        await Eventually.TrueAsync(async () => await DeleteAsync() is null, "the delete succeeds");
+
+        async Task<RequestError?> DeleteAsync() => (await data.DeleteAsync(new DataDelete(key), default)).Error;
+
+        static Task RefuseCells(ObjectKey cell, VersionSet _) =>
+            cell.Bucket == "$data:counts" ? throw new IOException("No space.") : Task.CompletedTask;
+    }
+
     private async Task<ObjectKey> KeyAsync(string bucket, DataType type)
     {
         Assert.Null((await Kv.Coordinator.PutBucketAsync(bucket, Merging with { Type = type }, CancellationToken.None)).Error);
