@@ -13,7 +13,7 @@ internal sealed class BucketEndpoints(ICoordinators coordinators, JsonBody json,
 {
     private const string NeedsUpgrade = "needs this release on all nodes. Finish the upgrade first.";
 
-    private static readonly string[] PutParameters = ["dead"];
+    private static readonly string[] PutParameters = ["dead", "discard"];
 
     /// <summary>GET.</summary>
     public async Task GetAsync(HttpContext context)
@@ -27,12 +27,17 @@ internal sealed class BucketEndpoints(ICoordinators coordinators, JsonBody json,
     /// <summary>PUT and PATCH. A field that is left out takes the cluster's default in a PUT, and stays in a PATCH.</summary>
     public async Task ChangeAsync(HttpContext context)
     {
-        var (bucket, dead, headers) = (RawPath.Of(context).GetBucket(), DeadNodesOf(context), context.Request.Headers);
+        var (bucket, (dead, discards), headers) = (RawPath.Of(context).GetBucket(), OptionsOf(context), context.Request.Headers);
         RequestHeaders.CheckDocument(headers, "the properties of a bucket", takesIfMatch: true);
         var change = BucketReader.Read(await json.ReadAsync(context), HttpMethods.IsPut(context.Request.Method));
         change = change with
         {
-            Values = change.Values with { DeadNodes = dead, KeepsConflictUnderKeys = headers.ContainsKey("X-Kv-Keep-Conflict") },
+            Values = change.Values with
+            {
+                DeadNodes = dead,
+                DiscardSiblings = discards,
+                KeepsConflictUnderKeys = headers.ContainsKey("X-Kv-Keep-Conflict"),
+            },
             // Every bucket has properties, so a star always matches.
             IfMatch = EntityTags.ReadCondition(headers, isDelete: false) is { ETags: not ["*"] and var tags } ? [.. tags] : null,
         };
@@ -80,14 +85,20 @@ internal sealed class BucketEndpoints(ICoordinators coordinators, JsonBody json,
     }
 
     /// <summary>The coordinator checks the names, because a bucket's administrator may not see the cluster's nodes.</summary>
-    private static string? DeadNodesOf(HttpContext context)
+    private static (string? Dead, bool DiscardsSiblings) OptionsOf(HttpContext context)
     {
         var query = new QueryReader(context.Request.QueryString.Value);
-        string? dead = null;
-        while (query.Read(PutParameters)) dead = query.DecodeValue();
+        var (dead, discard) = (default(string), default(string));
+        while (query.Read(PutParameters))
+        {
+            if (query.Name is "dead") dead = query.DecodeValue();
+            else discard = query.DecodeValue();
+        }
+
+        if (discard is not (null or "siblings")) throw new BadInputException("discard must be \"siblings\".");
         return dead is not null && Array.Exists(dead.Split(','), string.IsNullOrWhiteSpace)
             ? throw new BadInputException("dead must be node names with commas between, such as node-4,node-5.")
-            : dead;
+            : (dead, discard is not null);
     }
 
     private static string BucketOf(HttpContext context)

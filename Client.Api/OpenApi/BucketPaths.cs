@@ -25,8 +25,13 @@ internal static class BucketPaths
     private static OpenApiOperation Change(OperationBuilder operations, string id, string summary) => operations.Operation(
         id,
         summary,
-        [ObjectPaths.Bucket(), IfMatch(), OperationBuilder.InQuery("dead", DocumentSchemas.Text(
-            "Nodes that are known to be dead, with commas between. A change of n, type or consistency goes on without them."))],
+        [
+            ObjectPaths.Bucket(), IfMatch(),
+            OperationBuilder.InQuery("dead", DocumentSchemas.Text(
+                "Nodes that are known to be dead, with commas between. A change of n, type or consistency goes on without them.")),
+            OperationBuilder.InQuery("discard", DocumentSchemas.Choice(
+                "Confirms a change to lww in a bucket that has siblings: each key keeps only its latest value.", "siblings")),
+        ],
         [(200, Answer(operations))],
         [
             .. Problems, ProblemKind.RequestTimeout, ProblemKind.BucketInUse, ProblemKind.ValueTooLarge, ProblemKind.UnsupportedMediaType,

@@ -23,7 +23,7 @@ internal sealed class SentTypes : IConverter<ObjectKey, SentObjectKey>, IConvert
 
     public SentBucketProperties ConvertToSurrogate(in BucketProperties value) => new(
         value.N, value.R, value.W, value.Conflict, value.Consistency, value.Ttl, value.Type, value.KeepsConflictUnderKeys, value.IsDropped,
-        value.Changes, value.DeadNodes, value.QuotaBytes, value.Evicts, value.RaisingTo);
+        value.Changes, value.DeadNodes, value.QuotaBytes, value.Evicts, value.RaisingTo, value.DiscardSiblings);
 
     public BucketProperties ConvertFromSurrogate(in SentBucketProperties sent) =>
         new(sent.N, sent.R, sent.W, sent.Conflict, sent.Consistency, sent.Ttl)
@@ -36,6 +36,7 @@ internal sealed class SentTypes : IConverter<ObjectKey, SentObjectKey>, IConvert
             QuotaBytes = sent.QuotaBytes,
             Evicts = sent.Evicts,
             RaisingTo = sent.RaisingTo,
+            DiscardSiblings = sent.DiscardSiblings,
         };
 }
 
@@ -65,4 +66,5 @@ internal readonly record struct SentBucketProperties(
     [property: Id(10)] string? DeadNodes,
     [property: Id(11)] long? QuotaBytes,
     [property: Id(12)] bool Evicts,
-    [property: Id(13)] int? RaisingTo);
+    [property: Id(13)] int? RaisingTo,
+    [property: Id(14)] bool DiscardSiblings);

@@ -199,7 +199,7 @@ public static class KvSiloBuilderExtensions
         services.AddLifecycle<Resignation>();
         services.AddSingleton(options.Health).TryAddSingleton<IProcessorTime, ProcessorTime>();
         services.AddSingleton<RequestRunner>();
-        services.AddSingleton<BucketRequests>().AddSingleton<FewerCopies>();
+        services.AddSingleton<BucketRequests>().AddSingleton<ISiblingSearch, Listing.SiblingSearch>().AddSingleton<FewerCopies>();
         services.AddSingleton<HealthChecks>().AddSingleton<NodeDrains>();
         services.AddSingleton<BucketCounter>().AddSingleton<Quotas>().AddLifecycle<BucketShares>();
         services.AddSingleton<EvictingQuotas>().AddSingleton<Evictor>();

@@ -10,7 +10,7 @@ namespace OrleansKv.Coordination;
 /// </summary>
 internal sealed class BucketChanges(
     Peers peers, ClusterCatalog catalog, BucketLookup lookup, HybridLogicalClock clock, CatalogJournal journal, Random random,
-    ILogger<ClusterCatalog> logger)
+    ISiblingSearch siblings, ILogger<ClusterCatalog> logger)
 {
     private (CatalogState? State, List<BucketEntry> Reserved, long At) _looked = (null, [], 0);
 
@@ -49,7 +49,7 @@ internal sealed class BucketChanges(
         string bucket, BucketProperties asked, Func<BucketEntry, bool> stays, DateTimeOffset deadline, long? written = null,
         BucketProperties? expected = null)
     {
-        var (wanted, isBegun) = (asked with { KeepsConflictUnderKeys = false, DeadNodes = null }, false);
+        var (wanted, isBegun) = (asked.WithoutOptions(), false);
         var (reservedAt, isInDoubt) = (default(long?), false);
         var (error, former) = await lookup.FindTrustedAsync(bucket, deadline);
         while (error is null || (error == CatalogRules.Raced && Now < deadline))
@@ -96,7 +96,8 @@ internal sealed class BucketChanges(
     /// <summary>Asks for a higher N in a bucket that may have keys. Returns the properties in force, which have the old N yet.</summary>
     public async Task<BucketResult> RaiseAsync(string bucket, BucketProperties former, BucketProperties wanted, DateTimeOffset deadline)
     {
-        var (stored, now) = (Stored(wanted) with { KeepsConflictUnderKeys = false, DeadNodes = null }, clock.Next().Value);
+        if (await CheckSiblingsAsync(bucket, former, wanted, deadline) is { } refusal) return new(refusal, null);
+        var (stored, now) = (Stored(wanted).WithoutOptions(), clock.Next().Value);
         var error = await catalog.ChangeAsync(state => state.BeginRaise(bucket, former, stored, lookup.Defaults, now), deadline);
         return new(error, error is null || error == CatalogRules.Raced ? lookup.PropertiesOf(bucket) : null);
     }
@@ -164,12 +165,23 @@ internal sealed class BucketChanges(
         return await catalog.ChangeAsync(state => state.EndReservation(entry, isEmpty, now), deadline);
     }
 
+    /// <summary>Null unless a change to last-write-wins may discard values that the caller has not agreed to lose.</summary>
+    private async Task<RequestError?> CheckSiblingsAsync(
+        string bucket, BucketProperties former, BucketProperties wanted, DateTimeOffset deadline)
+    {
+        if (wanted.Conflict != ConflictPolicy.LastWriteWins || former.Conflict == wanted.Conflict || wanted.DiscardSiblings) return null;
+        var (hasKeys, _) = await FindKeysAsync(bucket, static _ => true, deadline);
+        // A quarter of the time is left for the change itself.
+        return hasKeys ? await siblings.CheckAsync(bucket, former, deadline - ((deadline - Now) / 4)) : null;
+    }
+
     /// <summary>Null unless the bucket's keys, or those that absent nodes may hold, forbid the change.</summary>
     private async Task<RequestError?> CheckAsync(string bucket, BucketProperties former, BucketProperties wanted, DateTimeOffset deadline)
     {
         var isSameKind = former.Kind() == wanted.Kind();
-        if (former.Kind().IsLinearizable || (isSameKind && !(wanted.KeepsConflictUnderKeys && former.Conflict != wanted.Conflict)))
-            return null;
+        if (former.Kind().IsLinearizable) return null;
+        if (isSameKind && !(wanted.KeepsConflictUnderKeys && former.Conflict != wanted.Conflict))
+            return await CheckSiblingsAsync(bucket, former, wanted, deadline);
         var (w, losesType) = (QuorumArithmetic.Resolve(former.W, former.N), former.Type is not null && former.Type != wanted.Type);
         var (hasKeys, absent) = await FindKeysAsync(bucket, MayBeAbsent, deadline);
         if (hasKeys) return InUse(former, wanted);

@@ -89,7 +89,7 @@ internal sealed class RestoredBuckets(Peers peers, ClusterCatalog catalog, Bucke
 
     private static string? FindMismatch(BucketProperties present, BucketRecord bucket) =>
         KindOf(present) != KindOf(bucket.Properties) ? $"it {KindOf(present)} here, and {KindOf(bucket.Properties)} in the backup."
-        : bucket.Written == 0 && present.Conflict == ConflictPolicy.LastWriteWins && present.Conflict != bucket.Properties.Conflict
+        : present.Conflict == ConflictPolicy.LastWriteWins && present.Conflict != bucket.Properties.Conflict
             ? "it has conflict 'lww' here, which would drop the backup's siblings."
             : null;
 

@@ -41,6 +41,9 @@ internal sealed class RangeListing(
         ? new NeededReplicas(QuorumArithmetic.Majority(properties.N))
         : NeededReplicas.Of(properties.R, properties.N);
 
+    /// <summary>Whether to list only the keys of which last-write-wins would discard a value.</summary>
+    public bool OnlySiblings { get; init; }
+
     public Task<EmptyRanges> FindEmptyRangesAsync() => EmptyRanges.FindAsync(reader.Peers, _held, properties.N, Needed);
 
     /// <summary>Some keys of a range.</summary>
@@ -65,11 +68,13 @@ internal sealed class RangeListing(
         }
     }
 
-    /// <summary>Indexes do not tell which keys an unfinished deletion has taken, so those are read.</summary>
+    /// <summary>Indexes do not tell which keys have siblings, or an unfinished deletion has taken, so those are read.</summary>
     private List<FoundName> NamesOf(RangeReplicas replicas, int max, out bool isLast) =>
     [
         .. NameMerge.Of(replicas.Answers.Select(static answer => answer.Names), max, out isLast).Select(found =>
-            reader.Peers.Deletions.FindUnfinished((_held, found.Name)) is null ? found : new(found.Name, HasValue: false, IsSame: false)),
+            reader.Peers.Deletions.FindUnfinished((_held, found.Name)) is not null ? new(found.Name, HasValue: false, IsSame: false)
+            : OnlySiblings ? found with { HasValue = false }
+            : found),
     ];
 
     /// <summary>Finds out which of the keys have values; null when a replica does not answer.</summary>
@@ -115,6 +120,8 @@ internal sealed class RangeListing(
             }
             else if (VersionSets.Reduce(sets[name.Name], properties.Conflict).Live(now) is { IsEmpty: false } live)
             {
+                if (OnlySiblings && VersionSets.Reduce(sets[name.Name], ConflictPolicy.LastWriteWins).Live(now).Length == live.Length)
+                    continue;
                 if (properties.Conflict == ConflictPolicy.Merge) live = merges.Show(live);
                 keys.Add(new ListedKey(name.Name, withValues ? [.. live.Select(static version => version.Content)] : []));
             }

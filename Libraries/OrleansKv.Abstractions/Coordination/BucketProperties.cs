@@ -53,6 +53,16 @@ public sealed record BucketProperties(
     [Id(13)]
     public int? RaisingTo { get; init; }
 
+    /// <summary>
+    /// Confirms a change to <see cref="ConflictPolicy.LastWriteWins"/> in a bucket that may have siblings: each key keeps only its latest
+    /// value. It holds for one change, and is not stored.
+    /// </summary>
+    [Id(14)]
+    public bool DiscardSiblings { get; init; }
+
+    /// <summary>Without what belongs to one write of properties.</summary>
+    internal BucketProperties WithoutOptions() => this with { KeepsConflictUnderKeys = false, DeadNodes = null, DiscardSiblings = false };
+
     internal BucketProperties AfterDrop() =>
         new(N, QuorumSize.Quorum, QuorumSize.Quorum, Conflict, Consistency) { IsDropped = true };
 }

@@ -64,7 +64,7 @@ internal sealed class PackageBucket(IKvClient client, string name, Func<BucketPr
             throw new KvException(
                 KvCodes.BucketInUse,
                 $"The bucket '{name}' has keys, and conflict=lww would hide their siblings. Nothing was changed. Set the option Bucket to "
-                + $"another bucket. Or, if only the last write of each key matters, run: kv bucket {name} conflict=lww",
+                + $"another bucket. Or, if only the last write of each key matters, run: kv bucket {name} conflict=lww --yes",
                 refusal);
         }
     }

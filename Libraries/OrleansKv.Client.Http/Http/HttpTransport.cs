@@ -146,7 +146,7 @@ internal sealed partial class HttpTransport : IKvTransport
 
     public async Task<BucketProperties> PutBucketAsync(string address, string bucket, BucketProperties properties, CancellationToken cancellationToken)
     {
-        using var message = new HttpRequestMessage(HttpMethod.Put, TargetWriter.Bucket(address, bucket, properties.DeadNodes));
+        using var message = new HttpRequestMessage(HttpMethod.Put, TargetWriter.Bucket(address, bucket, properties));
         message.Content = new ByteArrayContent(BucketText.Write(properties)) { Headers = { ContentType = Json } };
         if (properties.KeepsConflictUnderKeys) message.Headers.Add("X-Kv-Keep-Conflict", "if-keys");
         return await BucketAsync(message, cancellationToken);
@@ -155,7 +155,7 @@ internal sealed partial class HttpTransport : IKvTransport
     public async Task<BucketProperties?> PatchBucketAsync(
         string address, string bucket, BucketChange change, CancellationToken cancellationToken)
     {
-        using var message = new HttpRequestMessage(HttpMethod.Patch, TargetWriter.Bucket(address, bucket, change.Values.DeadNodes));
+        using var message = new HttpRequestMessage(HttpMethod.Patch, TargetWriter.Bucket(address, bucket, change.Values));
         message.Content = new ByteArrayContent(BucketText.Write(change)) { Headers = { ContentType = Json } };
         if (change.Values.KeepsConflictUnderKeys) message.Headers.Add("X-Kv-Keep-Conflict", "if-keys");
         foreach (var tag in change.IfMatch ?? []) Add(message.Headers, "If-Match", $"\"{tag}\"");

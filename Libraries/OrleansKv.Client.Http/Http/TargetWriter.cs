@@ -46,8 +46,9 @@ internal static class TargetWriter
     public static Uri Touch(string address, ObjectKey key, TimeSpan ttl, KvTouchOptions options) =>
         Object(address, key, 'w', options.W, options.Timeout, options.Sloppy, ttl, "/touch");
 
-    public static Uri Bucket(string address, string bucket, string? deadNodes = null) =>
-        List($"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}", ("dead", deadNodes));
+    public static Uri Bucket(string address, string bucket, BucketProperties? written = null) => List(
+        $"{address}/v1/buckets/{Uri.EscapeDataString(bucket)}",
+        ("dead", written?.DeadNodes), ("discard", written?.DiscardSiblings == true ? "siblings" : null));
 
     public static Uri Buckets(string address, string? after, string? usage = null) =>
         List($"{address}/v1/buckets", ("after", after), ("usage", usage));

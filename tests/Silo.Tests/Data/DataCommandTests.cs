@@ -124,6 +124,16 @@ public sealed class DataCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_bucket_with_siblings_becomes_lww_only_with_yes()
+    {
+        foreach (var value in (string[])["milk", "bread"]) await PutBlindlyAsync("lists/keys/cart", value);
+        var refused = await RunAsync("bucket", "lists", "conflict=lww");
+        Assert.Equal(1, refused.Code);
+        Assert.Contains("--yes", refused.Error);
+        Assert.Contains("\"conflict\":\"lww\"", (await RunAsync("bucket", "lists", "conflict=lww", "--yes", "--json")).Text);
+    }
+
+    [Fact]
     public async Task A_change_of_kind_goes_on_without_a_node_that_is_named_as_dead()
     {
         // With w=1, one absent node could have acknowledged a write alone.

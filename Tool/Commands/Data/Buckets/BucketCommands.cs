@@ -31,8 +31,9 @@ internal static class BucketCommand
         changes.CompletionSources.Add("changes=true", "changes=false");
         var dead = Symbols.Value<string?>(
             "--dead", "NODES", "Nodes known to be dead, such as node-4,node-5. A change of n, type or consistency goes on without them.");
+        var yes = new Option<bool>("--yes") { Description = "Sets conflict=lww even if that discards siblings." };
         return DataCommand.Create(
-            "bucket", "Shows a bucket's properties, or changes some.", [bucket, changes, dead, json], console,
+            "bucket", "Shows a bucket's properties, or changes some.", [bucket, changes, dead, yes, json], console,
             async (parsed, cluster, cancellationToken) =>
         {
             var name = parsed.GetValue(bucket)!;
@@ -40,7 +41,7 @@ internal static class BucketCommand
             if (deadNodes is not null && (deadNodes.Length == 0 || parsed.GetValue(changes) is not { Length: > 0 }))
                 throw new CommandException("--dead needs node names and a property to change.", ExitCode.WrongCommandLine);
             var properties = parsed.GetValue(changes) is { Length: > 0 } wanted
-                ? await ChangeAsync(cluster.Client, name, ChangeOf(wanted, deadNodes), console, cancellationToken)
+                ? await ChangeAsync(cluster.Client, name, ChangeOf(wanted, deadNodes, parsed.GetValue(yes)), console, cancellationToken)
                 : await cluster.Client.GetBucketAsync(name, cancellationToken);
             var document = BucketDocument.Of(properties);
             if (parsed.GetValue(json))
@@ -53,7 +54,7 @@ internal static class BucketCommand
 
     /// <summary>Reads changes as they are typed: <c>n=3</c>.</summary>
     /// <exception cref="CommandException">One is not well-formed, or not known.</exception>
-    public static BucketChange ChangeOf(IEnumerable<string> changes, string? deadNodes = null)
+    public static BucketChange ChangeOf(IEnumerable<string> changes, string? deadNodes = null, bool discardsSiblings = false)
     {
         var document = new JsonObject();
         foreach (var change in changes)
@@ -66,7 +67,7 @@ internal static class BucketCommand
         }
 
         return BucketReader.TryRead(JsonSerializer.SerializeToUtf8Bytes(document), out var read, out var problem)
-            ? read with { Values = read.Values with { DeadNodes = deadNodes } }
+            ? read with { Values = read.Values with { DeadNodes = deadNodes, DiscardSiblings = discardsSiblings } }
             : throw new CommandException(problem, ExitCode.WrongCommandLine);
     }
 
