@@ -19,7 +19,8 @@ internal sealed class Mirror(string bucket, ChangesRequest first)
     /// <summary>What reads showed when the run was over; null before.</summary>
     public SortedDictionary<string, string>? Truth { get; set; }
 
-    public List<(TimeSpan At, RequestError Error)> Refusals { get; } = [];
+    /// <summary>Each with the cursor that was sent.</summary>
+    public List<(TimeSpan At, RequestError Error, string? Since)> Refusals { get; } = [];
 
     public List<(TimeSpan At, string Key)> Deliveries { get; } = [];
 
@@ -29,7 +30,7 @@ internal sealed class Mirror(string bucket, ChangesRequest first)
 
     public void Apply(ChangePage page, TimeSpan at)
     {
-        if (page.Error is { Code: not KvErrorCode.QuorumNotMet } error) Refusals.Add((at, error));
+        if (page.Error is { Code: not KvErrorCode.QuorumNotMet } error) Refusals.Add((at, error, Request.Since));
         if (page.Error?.Code == KvErrorCode.CursorExpired)
         {
             Keys.Clear();

@@ -26,7 +26,7 @@ internal sealed class CompleteBeforeReads : ICheck
         foreach (var (at, ring) in history.Rings)
         {
             var layout = ring.LayoutOf(range);
-            // The range stays where it is, and the key's bucket keeps its N.
+            // The range stays where it is, and the key's bucket keeps its N. RaisesAreComplete judges those whose N rises.
             if (layout.Raise is not null) continue;
             if (layout.Phase == MovePhase.Filling && filling?.Version != layout.Version) (began, filling) = (at, layout);
             if (layout.Phase != MovePhase.Switching || filling is null)

@@ -99,6 +99,9 @@ internal sealed class History(SimulationPlan plan)
 
     public DeletionHistory Deletions { get; } = new();
 
+    /// <summary>The keys of raised buckets whose only write was acknowledged, and when. Nobody has tried to delete them.</summary>
+    public List<(ObjectKey Key, TimeSpan At)> RaisedWrites { get; } = [];
+
     public List<Raises.MissedWrite> MissedWrites { get; } = [];
 
     /// <summary>Each with the buckets of <see cref="KeptKeys"/> that it follows to its end.</summary>

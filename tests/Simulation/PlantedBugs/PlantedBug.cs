@@ -19,6 +19,12 @@ internal static partial class PlantedBug
     /// <summary>Of two versions of one write, each is withdrawn for the other.</summary>
     public const string TwinsWithdrawEachOther = "twins-withdraw-each-other";
 
+    /// <summary>A raise of N does not fill the last replica that it adds.</summary>
+    public const string LastAddedNotFilled = "last-added-not-filled";
+
+    /// <summary>The replicas that a raise has added count as lost journals, also for a reader who has caught up since.</summary>
+    public const string RaiseAlwaysCountsAsLoss = "raise-always-counts-as-loss";
+
     /// <summary>Nodes do not compare their clusters.</summary>
     public const string StrangerAccepted = "stranger-accepted";
 

@@ -11,15 +11,15 @@ using OrleansKv.Versioning;
 namespace OrleansKv.Simulation.Raises;
 
 /// <summary>A write that was acknowledged, and a later strict read or listing that lacks it.</summary>
-internal sealed record MissedWrite(ObjectKey Key, TimeSpan Acknowledged, string By, TimeSpan At);
+internal sealed record MissedWrite(ObjectKey Key, TimeSpan Acknowledged, string By, TimeSpan At, bool IsDelete = false);
 
 /// <summary>
-/// Raises the N of all buckets of a run, once or twice. It also writes each key of its own buckets once, and looks for it afterwards.
-/// That goes on after the faults, until the raises have ended.
+/// Raises the N of all buckets of a run, once or twice. It also writes each key of its own buckets once, deletes some, and looks for them
+/// afterwards. That goes on after the faults, until the raises have ended.
 /// </summary>
 internal sealed class RaiseWorkload(SimulatedWorld world)
 {
-    private const string Sloppy = "raised-sloppy";
+    public const string Sloppy = "raised-sloppy";
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
     private static readonly BucketProperties Strong =
@@ -35,7 +35,8 @@ internal sealed class RaiseWorkload(SimulatedWorld world)
     ];
 
     private readonly Random _random = Randomness.Stream(world.Plan.Seed, "raises");
-    private readonly List<(ObjectKey Key, TimeSpan At)> _written = [];
+    private readonly List<(ObjectKey Key, TimeSpan At)> _written = world.History.RaisedWrites;
+    private readonly List<(ObjectKey Key, TimeSpan At)> _deleted = [];
     private readonly Dictionary<string, int> _wanted = [];
     private Task _working = Task.CompletedTask;
     private bool _isOver;
@@ -81,7 +82,7 @@ internal sealed class RaiseWorkload(SimulatedWorld world)
         await _working;
     }
 
-    /// <summary>At rest, each bucket has the N that was acknowledged, and all its keys.</summary>
+    /// <summary>At rest, each bucket has the N that was acknowledged, and all keys but the deleted ones.</summary>
     public async Task ReadAllAsync()
     {
         foreach (var (bucket, n) in _wanted)
@@ -90,7 +91,7 @@ internal sealed class RaiseWorkload(SimulatedWorld world)
             if (read.Properties!.N < n) world.History.Unexpected.Add((world.Now, $"{bucket} has n={read.Properties.N}, and not {n}"));
         }
 
-        foreach (var some in _written.Chunk(32))
+        foreach (var some in _written.Concat(_deleted).Chunk(32))
         {
             await Task.WhenAll(some.Select(async write =>
             {
@@ -125,7 +126,17 @@ internal sealed class RaiseWorkload(SimulatedWorld world)
             if (bucket == Sloppy || _written.FindAll(write => write.Key.Bucket == bucket) is not [_, ..] earlier) continue;
             await ReadAsync(_random.Chance(0.5) ? earlier[^1] : _random.Pick(earlier));
             if (_random.Chance(0.03)) await ListAsync(bucket, earlier);
+            if (properties.Type is null && _random.Chance(0.2)) await DeleteAsync(_random.Pick(earlier));
         }
+    }
+
+    private async Task DeleteAsync((ObjectKey Key, TimeSpan At) write)
+    {
+        _written.Remove(write);
+        var delete = new DeleteRequest(write.Key, null, null, null, null);
+        if (await Nodes.CallAsync(node => node.Coordinator.DeleteAsync(delete, default)) is not { Error: null }) return;
+        _deleted.Add((write.Key, world.Now));
+        await ReadAsync(_random.Pick(_deleted));
     }
 
     private async Task<bool> WriteAsync(ObjectKey key, DataType? type)
@@ -147,7 +158,8 @@ internal sealed class RaiseWorkload(SimulatedWorld world)
     {
         var read = await Nodes.CallAsync(node => node.Coordinator.GetAsync(new GetRequest(write.Key, null, null), default));
         if (read is not { Error: null }) return false;
-        if (read.Siblings.IsEmpty) world.History.MissedWrites.Add(new(write.Key, write.At, "a read", world.Now));
+        var isDelete = _deleted.Contains(write);
+        if (read.Siblings.IsEmpty != isDelete) world.History.MissedWrites.Add(new(write.Key, write.At, "a read", world.Now, isDelete));
         return true;
     }
 
