@@ -80,6 +80,7 @@ internal sealed record HuntedBug(string Name, int MaxSeeds, ImmutableArray<strin
         new(PlantedBug.RaiseWithoutJointQuorum, 40, ["raises-keep-writes"], Faults: ["clog", "delay", "loss"]) { Raises = true },
         new(PlantedBug.HistoryGapIgnored, 24, ["backups-keep-writes"], Faults: ["crash", "delay", "loss"]) { Backups = true },
         new(PlantedBug.RaisedBeforeFilled, 40, ["raises-keep-writes"], Faults: ["clog", "delay", "loss"]) { Raises = true },
+        new(PlantedBug.LastAddedNotFilled, 9, ["raises-are-complete"], Faults: ["clog", "delay", "loss"]) { Raises = true },
         new(PlantedBug.LateCopyCounts, 80, ["increments-count-once"], Faults: ["cut-one-way", "slow-disk"]),
     ];
 }

@@ -14,6 +14,9 @@ internal sealed record MintedVersion(TimeSpan At, string Node, ObjectKey Key, Ve
 {
     public Dot Dot => Version.Dot;
 
+    /// <summary>The operation on a value of a data type that it was made for, or null.</summary>
+    public DataRecord? Data { get; init; }
+
     /// <summary>What its coordinator had read before it; null if it read nothing.</summary>
     public CausalContext? Read { get; init; }
 

@@ -25,6 +25,9 @@ internal static partial class PlantedBug
     /// <summary>The replicas that a raise has added count as lost journals, also for a reader who has caught up since.</summary>
     public const string RaiseAlwaysCountsAsLoss = "raise-always-counts-as-loss";
 
+    /// <summary>The delete of a counter succeeds if it finds no count, although an earlier attempt has reached only one replica.</summary>
+    public const string RemovalNotRepeated = "removal-not-repeated";
+
     /// <summary>Nodes do not compare their clusters.</summary>
     public const string StrangerAccepted = "stranger-accepted";
 

@@ -11,16 +11,14 @@ namespace OrleansKv.Simulation.Scenarios;
 internal static class RaiseScenarios
 {
     private const string Bucket = "raised";
+    private const int Keys = 8;
 
     private static readonly BucketProperties Single =
         new(1, QuorumSize.Quorum, QuorumSize.Quorum, ConflictPolicy.Siblings, Consistency.Strong) { Changes = true };
 
-    /// <summary>Each key gets its three copies, and a reader who has caught up since then keeps its cursor when one is lost.</summary>
+    /// <summary>A reader who has caught up since a raise from 1 to 3 keeps its cursor when one disk is lost.</summary>
     public static DirectedScenario Scenario { get; } =
-        new("raised-bucket", RunAsync, PlantedBug.LastAddedNotFilled, PlantedBug.RaiseAlwaysCountsAsLoss)
-        {
-            Adjust = static plan => plan with { FirstN = Single.N },
-        };
+        new("raised-feed", RunAsync, PlantedBug.RaiseAlwaysCountsAsLoss) { Adjust = static plan => plan with { FirstN = Single.N } };
 
     private static async Task RunAsync(Stage stage)
     {
@@ -30,11 +28,8 @@ internal static class RaiseScenarios
         await WriteAsync(stage, "before");
         await CatchUpAsync(stage, mirror);
 
-        // Otherwise repair fills C in time, whether the raise waits for that or not.
-        stage.C.Disk.Syncs.Delay = TimeSpan.FromMilliseconds(300);
         await PutBucketAsync(stage, Single with { N = 3 });
         await stage.UntilAsync(() => !world.IsRaising);
-        stage.C.Disk.Heal();
         await stage.PassAsync(1);
         await CatchUpAsync(stage, mirror);
 
@@ -43,7 +38,7 @@ internal static class RaiseScenarios
         await stage.C.EnsureRunningAsync();
         await stage.PassAsync(10);
         await CatchUpAsync(stage, mirror);
-        stage.Expect(mirror.Keys.Count == world.History.RaisedWrites.Count, "the mirror lacks keys");
+        stage.Expect(mirror.Keys.Count == 2 * Keys, "the mirror lacks keys");
     }
 
     private static async Task PutBucketAsync(Stage stage, BucketProperties properties)
@@ -54,12 +49,11 @@ internal static class RaiseScenarios
 
     private static async Task WriteAsync(Stage stage, string prefix)
     {
-        for (var i = 0; i < 16; i++)
+        for (var i = 0; i < Keys; i++)
         {
             var put = new PutRequest(new ObjectKey(Bucket, $"{prefix}{i}"), [1], null, null, null, null, null);
             var result = await stage.World.AskAsync(stage.A, (ICoordinatorGrain node) => node.PutAsync(put, default));
             stage.Expect(result is { Error: null }, "a write failed");
-            stage.World.History.RaisedWrites.Add((put.Key, stage.World.Now));
         }
     }
 

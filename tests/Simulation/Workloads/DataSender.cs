@@ -53,8 +53,11 @@ internal sealed class DataSender(SimulatedWorld world, Random random)
     public void SendLate(DataRecord record)
     {
         var up = world.Nodes.Where(static node => node.IsUp).ToList();
-        if (up.Count > 0) _ = SendAsync(random.Pick(up), record, new TaskCompletionSource());
+        if (up.Count > 0) _ = SendOnceAsync(random.Pick(up), record);
     }
+
+    /// <summary>Makes one attempt through a given node. The caller adds the record to the history.</summary>
+    public Task SendOnceAsync(SimulatedNode node, DataRecord record) => SendAsync(node, record, new TaskCompletionSource());
 
     private async Task SendAsync(SimulatedNode node, DataRecord record, TaskCompletionSource answered)
     {
@@ -103,6 +106,7 @@ internal sealed class DataSender(SimulatedWorld world, Random random)
         IDataGrain data, ICoordinatorGrain coordinator, DataRecord record)
     {
         var id = $"{record.Number}";
+        RequestContext.Set(ObservedNodeStore.DataEntry, record);
         switch (record.Action)
         {
             case DataAction.Put:

@@ -19,6 +19,9 @@ internal sealed class ObservedNodeStore : INodeStore
     /// <summary>Under which a client's request carries the number of its operation through the cluster.</summary>
     public const string OperationEntry = "simulation.operation";
 
+    /// <summary>Under which a request carries its <see cref="DataRecord"/>.</summary>
+    public const string DataEntry = "simulation.data";
+
     private static readonly ConditionalWeakTable<WriteCommand, Dictionary<string, object>?> Contexts = [];
 
     private readonly INodeStore _store;
@@ -158,7 +161,11 @@ internal sealed class ObservedNodeStore : INodeStore
         public ValueTask<IReadOnlyList<StoredKey>> ListAsync() => range.ListAsync();
 
         private MintedVersion MintedOf(ObjectKey key, VersionedValue version) =>
-            new(world.Now, node, key, version, BulkPutOf(version.Content) ?? OperationOf()) { Read = ObservedCoordinator.Read };
+            new(world.Now, node, key, version, BulkPutOf(version.Content) ?? OperationOf())
+            {
+                Read = ObservedCoordinator.Read,
+                Data = RequestContext.Get(DataEntry) as DataRecord,
+            };
 
         private Operation? BulkPutOf(ValueContent content) => world.History.WriterOf(content) is { IsBulk: true } put ? put : null;
 
