@@ -37,6 +37,10 @@ internal sealed record CommandBatch(
     [Id(3)]
     public long? MaxBytes { get; init; }
 
+    /// <summary>Whether a command that meets a limit aborts them all. A proposer below feature level 3 may ignore it.</summary>
+    [Id(4)]
+    public bool IsTransaction { get; init; }
+
     public static CommandBatch Of(byte[][][] commands, bool isResp3 = false, long? watched = null) =>
         new([.. Array.ConvertAll(commands, ByteStrings.Of)], isResp3, watched);
 

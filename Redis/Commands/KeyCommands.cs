@@ -11,6 +11,9 @@ internal readonly record struct CommandContext(long Now, int MaxValueBytes, bool
 {
     public bool IsInScript { get; init; }
 
+    /// <summary>Whether one of the <see cref="LimitErrors"/> aborts the whole batch on a key.</summary>
+    public bool IsTransaction { get; init; }
+
     /// <summary>For TIME in scripts, in Unix microseconds. Expiry goes by <see cref="Now"/>.</summary>
     public Func<long>? Clock { get; init; }
 
@@ -33,7 +36,12 @@ internal static class KeyCommands
         if (value?.ExpiresAt <= context.Now) value = null;
         var key = new WorkingKey(value, context);
         var replies = new byte[commands.Length][];
-        for (var i = 0; i < commands.Length; i++) replies[i] = RunOne(key, commands[i]);
+        for (var i = 0; i < commands.Length; i++)
+        {
+            replies[i] = RunOne(key, commands[i]);
+            if (context.IsTransaction && LimitErrors.Has(replies[i])) return (value, false, LimitErrors.Abort(replies[i]));
+        }
+
         return (key.IsChanged ? key.ToValue() : value, key.IsChanged, replies);
     }
 

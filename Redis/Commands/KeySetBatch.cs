@@ -13,6 +13,9 @@ internal sealed record KeySetBatch
     /// <summary>One for each command. Null if the run needs keys or effort, or is too large.</summary>
     public byte[][]? Replies { get; private init; }
 
+    /// <summary>The first of the replies that tells of a limit, or of a stopped script. The changes lack that command.</summary>
+    public byte[]? LimitError { get; private init; }
+
     /// <summary>The keys whose watchers must fail. A null value deletes.</summary>
     public IReadOnlyList<(ScriptKey Key, StoredValue? Value)> Changes { get; private init; } = [];
 
@@ -74,6 +77,7 @@ internal sealed record KeySetBatch
         private readonly OrderedDictionary<ScriptKey, (StoredValue? Value, bool IsChanged)> _used = [];
         private readonly List<byte[]> _messages = [];
         private WorkingKeys? _open;
+        private byte[]? _limitError;
         private bool _hasGuessed, _hasFailedOnGuess;
         private long _steps, _firstTime;
 
@@ -103,6 +107,7 @@ internal sealed record KeySetBatch
             return new()
             {
                 Replies = replies,
+                LimitError = _limitError,
                 Changes = [.. _used.Where(static pair => pair.Value.IsChanged).Select(static pair => (pair.Key, pair.Value.Value))],
                 Messages = _messages,
                 KeysOfScripts = _keysOfScripts,
@@ -124,7 +129,9 @@ internal sealed record KeySetBatch
         private byte[] RunCommand(ParsedCommand command, Budget budget)
         {
             _open ??= new(key => RefusalOf(key) is { } reason ? throw new CommandException(reason) : Read(key), limits.Databases, budget);
-            return _open.Run(command.Spec, command.Words, command.Database, context);
+            var reply = _open.Run(command.Spec, command.Words, command.Database, context);
+            if (LimitErrors.Has(reply)) _limitError ??= reply;
+            return reply;
         }
 
         /// <summary>Null if the effort is too small.</summary>
@@ -140,8 +147,13 @@ internal sealed record KeySetBatch
             if (_firstTime == 0) _firstTime = run.FirstTime;
             _hasFailedOnGuess |= _hasGuessed && run is { IsStopped: false, Reply: [(byte)'-', ..] };
             if (run.IsOverLimit && call.Effort != ScriptEffort.Large) return null;
-            if (run.SpendOnReply(budget) is { } refusal) return refusal;
-            if (!run.IsStopped) Keep(run.Keys);
+            if ((run.SpendOnReply(budget) ?? (run.IsStopped ? run.Reply : null)) is { } refusal)
+            {
+                _limitError ??= refusal;
+                return refusal;
+            }
+
+            Keep(run.Keys);
             _messages.AddRange(run.Messages);
             return run.Reply;
         }

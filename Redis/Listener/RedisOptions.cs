@@ -33,10 +33,13 @@ internal sealed record RedisOptions
     /// <summary>Unanswered commands of one connection; the next ones wait in the socket. 1 to 65,536; default 1,024.</summary>
     public int MaxPipelineDepth { get; init; } = 1_024;
 
-    /// <summary>Whether a connection's commands all keep their order, and a fault stops its pipeline's writes. Default false.</summary>
-    public bool StrictOrder { get; init; }
+    /// <summary>
+    /// Whether a connection's commands keep their order, as in Redis. With <c>false</c>, commands on different keys may overtake each
+    /// other, which is faster. Default true.
+    /// </summary>
+    public bool StrictOrder { get; init; } = true;
 
-    /// <summary>The silence that ends a pipeline whose writes are being refused. 10 ms to 1 minute; default 500 ms.</summary>
+    /// <summary>The silence that ends a pipeline, after a failed write or when the node stops. 10 ms to 1 minute; default 500 ms.</summary>
     public TimeSpan PipelineGap { get; init; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Unread replies at which a connection's commands wait. 64 KiB to 1 GiB; default 256 MiB.</summary>

@@ -35,7 +35,7 @@ internal static class RedisMeter
 {
     private static readonly Meter Meter = new("OrleansKv");
     private static readonly string[] Codes =
-        ["tryagain", "unknown", "oom", "noauth", "wrongpass", "noperm", "crossslot", "barrier", "other"];
+        ["unavailable", "unknown", "oom", "noauth", "wrongpass", "noperm", "crossslot", "barrier", "other"];
 
     public static readonly KnownCounter Dropped = new(
         Meter, "kv.redis.disconnected", "{connection}", "Redis connections that the node closed, by the reason.", "kv.reason",
@@ -66,7 +66,7 @@ internal static class RedisMeter
     public static void CountCommand() => Interlocked.Increment(ref _commands);
 
     public static void CountScript(byte[] reply) =>
-        Scripts.Add(1, reply[0] != '-' ? "done" : reply.AsSpan().EndsWith(ScriptRun.StoppedEnd) ? "stopped" : "failed");
+        Scripts.Add(1, reply[0] != '-' ? "done" : ScriptRun.IsStop(reply) ? "stopped" : "failed");
 
     public static void CountError(byte[] reply)
     {

@@ -64,7 +64,7 @@ public sealed class RunawayScriptTests(ITestOutputHelper output)
     private static async Task<string> RunAwayAsync(int port, int number)
     {
         var reply = await CallAsync(port, $"EVAL \"redis.call('set',KEYS[1],1) {Runaways[number % Runaways.Length]}\" 1 bad{number}");
-        Assert.Matches("^-(ERR|TRYAGAIN) .*changed nothing", reply);
+        Assert.Matches("^-(ERR|UNAVAILABLE) .*changed nothing", reply);
         Assert.Equal(":0", await CallAsync(port, $"EXISTS bad{number}"));
         return reply;
     }

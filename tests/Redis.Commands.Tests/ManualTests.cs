@@ -46,8 +46,7 @@ public sealed class ManualTests
 
     private static string Keys(CommandSpec row) => row.Kind switch
     {
-        CommandKind.OneKey => row.HasOneKeyPlace ? "one" : "several",
-        CommandKind.EachKey => "each",
+        CommandKind.OneKey or CommandKind.EachKey => row.HasOneKeyPlace ? "one" : "several",
         _ => "none",
     };
 

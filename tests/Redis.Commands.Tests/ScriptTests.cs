@@ -15,6 +15,12 @@ public sealed class ScriptTests
     [InlineData("local s = string.rep('x', 2^30)", "-ERR")]
     [InlineData("redis.call('keys', '*')", "not about one key")]
     [InlineData("redis.call('xadd', 'k', '*', 'a', 1)", "no streams")]
+    [InlineData("redis.pcall('randomkey')", "not about one key")]
+    [InlineData("redis.pcall('pfadd', 'k', 1)", "no HyperLogLog")]
+    [InlineData("redis.pcall('hexpire', 'k', 1)", "Unknown Redis command")]
+    [InlineData("redis.pcall('json.set', 'k', 1)", "Unknown Redis command")]
+    [InlineData("coroutine.resume(coroutine.create(function() setfenv(1, {}) end))", "'setfenv' is not supported")]
+    [InlineData("string.find(('a'):rep(3000), ('a?'):rep(3000))", "pattern too complex")]
     [InlineData("redis.pcall('setrange', 'k', 100000, 'x')", "MaxValueBytes")]
     [InlineData("redis.call('del', 'k') redis.call('sadd', 'k', 1) redis.pcall('srandmember', 'k', -1e6)", "'srandmember' exceeded")]
     [InlineData("redis.call('setrange', 'k', 99999, 'x') for i = 1, 1000 do redis.call('bitcount', 'k') end", "-ERR")]
@@ -64,7 +70,7 @@ public sealed class ScriptTests
     [InlineData("redis.setresp(3) redis.call('sadd', 'k', 'm') return redis.call('smembers', 'k').set.m", ":1")]
     [InlineData("redis.call('sadd', 'k', 'c', 'a', 'b') return table.concat(redis.call('sort', 'k', 'by', '_'))", "abc")]
     [InlineData("return redis.call('info'):match('redis_version:(%S+)') == redis.REDIS_VERSION and redis.REDIS_VERSION_NUM", ":458767")]
-    [InlineData("redis.pcall('randomkey') return redis.call('time')", "*2 $1 5 $1 0")]
+    [InlineData("return redis.call('time')", "*2 $1 5 $1 0")]
     public void A_script_gets_its_reply(string script, string end) => Assert.EndsWith(end, Run(Call(script).ToCommand())[0]);
 
     [Theory]
@@ -110,7 +116,7 @@ public sealed class ScriptTests
         Assert.Equal(1, threads.Kill());
         Assert.Contains("killed by user", Texts(await endless)[0]);
         Assert.False((await endless).IsChanged);
-        Assert.StartsWith("-TRYAGAIN", Texts(await RunAsync(TimeSpan.FromMilliseconds(20)))[0]);
+        Assert.StartsWith("-UNAVAILABLE", Texts(await RunAsync(TimeSpan.FromMilliseconds(20)))[0]);
         Assert.Equal(0, threads.Kill());
 
         Task<ScriptBatch> RunAsync(TimeSpan timeout) =>

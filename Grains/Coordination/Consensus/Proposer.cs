@@ -238,7 +238,13 @@ internal sealed partial class Proposer(RangeConsensus range, AnswerPages pages, 
     private async Task RunAheadAsync(Register register, RegisterOperation operation, ScriptEffort effort, DateTimeOffset now)
     {
         var (batch, value) = (operation.Commands!, register.Value);
-        var context = _commands with { Now = now.ToUnixTimeMilliseconds(), IsResp3 = batch.IsResp3, Random = new(random.Next()) };
+        var context = _commands with
+        {
+            Now = now.ToUnixTimeMilliseconds(),
+            IsResp3 = batch.IsResp3,
+            IsTransaction = batch.IsTransaction,
+            Random = new(random.Next()),
+        };
         // It ends early enough for the client to hear that nothing was changed.
         var timeout = TimeSpan.FromMilliseconds(Math.Clamp((operation.Deadline - context.Now) * 3 / 4, 0, int.MaxValue));
         register.RanAhead = (batch, await range.Scripts.RunAsync(

@@ -166,7 +166,8 @@ internal sealed partial class Register(Proposal? accepted, long floor, long cuto
         if (batch.Watched is { } watched && HasChangedSince(watched)) return new RegisterAnswer(AnswerKind.ConditionFailed);
         // Each command may copy the value, and that work would be thrown away.
         if (batch.Commands.Length > 1 && _content.Value.Length > batch.MaxBytes) return Needs(_content.Value.Length);
-        var (after, isChanged, replies) = Compute(batch, CommandContext with { Now = now, IsResp3 = batch.IsResp3 });
+        var context = CommandContext with { Now = now, IsResp3 = batch.IsResp3, IsTransaction = batch.IsTransaction };
+        var (after, isChanged, replies) = Compute(batch, context);
         if (replies is null) return new RegisterAnswer(AnswerKind.NeedsEffort);
         var bytes = replies.Sum(static reply => (long)reply.Length) + (isChanged ? after?.Bytes.Length ?? 0 : 0);
         if (bytes > batch.MaxBytes) return Needs(bytes);

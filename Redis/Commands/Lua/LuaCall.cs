@@ -16,9 +16,6 @@ internal readonly struct LuaCall(LuaSandbox lua, int slot, int count)
 
     public ReadOnlySpan<LuaValue> From(int index) => index > count ? [] : lua.Current.Stack.AsSpan(slot + index, count - index + 1);
 
-    /// <summary>The call of its first argument with the others.</summary>
-    public LuaCall Inner => new(lua, slot + 1, count - 1);
-
     public LuaValue Any(int index) => index <= count ? this[index] : throw BadArgument(index, "value expected");
 
     public string String(int index) => lua.ToText(this[index]) ?? throw Expected(index, "string");

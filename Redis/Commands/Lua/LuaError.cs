@@ -1,6 +1,6 @@
 namespace OrleansKv.Redis.Lua;
 
-/// <summary>An error that a script can catch.</summary>
+/// <summary>An error of a script.</summary>
 internal sealed class LuaError(LuaValue value) : Exception
 {
     public LuaValue Value => value;
@@ -11,6 +11,9 @@ internal sealed class LuaError(LuaValue value) : Exception
     public string Chunk { get; set; } = LuaCompiler.ScriptName;
 
     public int Line { get; set; }
+
+    /// <summary>Whether Redis' Lua would have gone on. The script cannot catch such an error, and more effort does not help.</summary>
+    public bool IsLimit { get; init; }
 }
 
 /// <summary>A script has exceeded a limit. It cannot catch this.</summary>

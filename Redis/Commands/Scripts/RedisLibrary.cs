@@ -16,7 +16,7 @@ internal static class RedisLibrary
     private static readonly Version Version = new(CommandTable.RedisVersion);
 
     public static readonly LuaTable Globals = LuaGlobals.With(("redis", LuaTable.Library(
-        ("call", new LuaNative(static call => Call(call, expectsErrors: false)) { Foresee = ForeseeError }),
+        ("call", new LuaNative(static call => Call(call, expectsErrors: false))),
         ("pcall", new LuaNative(static call => Call(call, expectsErrors: true))),
         ("error_reply", new LuaNative(ErrorReply)),
         ("status_reply", new LuaNative(StatusReply)),
@@ -40,15 +40,12 @@ internal static class RedisLibrary
     private static LuaValue Call(LuaCall call, bool expectsErrors)
     {
         if (CheckArguments(call) is { } bad) return expectsErrors ? CallReply.Field(call.Lua, "err", bad) : throw Error(call, bad);
-        ReadOnlySpan<byte> reply = HostOf(call).Run(call.Lua, CommandOf(call), expectsErrors);
+        ReadOnlySpan<byte> reply = HostOf(call).Run(call.Lua, CommandOf(call));
         var isError = reply[0] == '-';
         if (isError) call.Lua.Spend(ErrorSteps);
         var value = CallReply.Read(call.Lua, ref reply);
         return isError && !expectsErrors ? throw new LuaError(value) : value;
     }
-
-    private static string? ForeseeError(LuaCall call) =>
-        HostOf(call).IsConfined && CheckArguments(call) is null && HostOf(call).IsForeign(CommandOf(call)) ? ScriptHost.NotLocal : null;
 
     private static string? CheckArguments(LuaCall call)
     {

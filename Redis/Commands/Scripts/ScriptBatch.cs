@@ -24,6 +24,7 @@ internal sealed record ScriptBatch(StoredValue? Value, bool IsChanged, byte[][]?
             if (!ScriptCall.Is(command))
             {
                 replies.Add(KeyCommands.RunOne(key, command));
+                if (context.IsTransaction && LimitErrors.Has(replies[^1])) return Aborted();
                 continue;
             }
 
@@ -50,9 +51,15 @@ internal sealed record ScriptBatch(StoredValue? Value, bool IsChanged, byte[][]?
                 messages.AddRange(run.Messages);
                 foreach (var change in run.Keys.Changes) (value, isChanged) = (change.Value, true);
             }
+            else if (context.IsTransaction)
+            {
+                return Aborted();
+            }
             key = new(value, context) { Budget = key.Budget };
         }
         return new(key.ToValue(), isChanged || key.IsChanged, [.. replies, .. messages]);
+
+        ScriptBatch Aborted() => new(first, IsChanged: false, LimitErrors.Abort(replies[^1]));
     }
 
     private static IEnumerable<byte[]> NotRun(int count) => Enumerable.Repeat<byte[]>([], count);

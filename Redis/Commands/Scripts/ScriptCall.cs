@@ -41,9 +41,6 @@ internal sealed record ScriptCall(byte[] Source, int KeyCount, byte[][] Argument
 
     public bool IsInTransaction { get; init; }
 
-    /// <summary>Whether it runs as in Redis Cluster, on its own keys alone. Only the listener runs it so.</summary>
-    public bool IsConfined { get; init; }
-
     public ScriptEffort Effort { get; init; }
 
     public ScriptBan Ban { get; init; }

@@ -7,8 +7,6 @@ namespace OrleansKv.Redis;
 /// <summary>Checks and runs the commands that one script calls.</summary>
 internal sealed class ScriptHost(ScriptCall call, WorkingKeys keys, CommandContext context, LuaLimits limits)
 {
-    public const string NotLocal = "ERR Script attempted to access a non local key: it has more keys than a transaction can take";
-
     private const int MaxMessages = 1_024;
 
     private int _database = call.Database;
@@ -19,23 +17,7 @@ internal sealed class ScriptHost(ScriptCall call, WorkingKeys keys, CommandConte
 
     public long FirstTime { get; private set; }
 
-    public bool IsConfined => call.IsConfined;
-
     public List<byte[]> Messages { get; } = [];
-
-    /// <summary>Whether a confined script has used a declared key as a hash tag. So it was written for Redis Cluster.</summary>
-    public bool HasUsedHashTag { get; private set; }
-
-    /// <summary>Whether a confined script may not run the command, for a key that is neither declared nor has such a hash tag.</summary>
-    public bool IsForeign(byte[][] command)
-    {
-        if (!call.IsConfined || CommandTable.RowOf(command) is not { Run: not null } row || !row.Accepts(command.Length)) return false;
-        var declared = call.Arguments.Take(call.KeyCount);
-        var others = row.KeysOf(command).Where(name => !declared.Any(key => key.AsSpan().SequenceEqual(name))).ToList();
-        if (!others.TrueForAll(name => declared.Any(key => name.AsSpan().StartsWith([(byte)'{', .. key, (byte)'}'])))) return true;
-        HasUsedHashTag |= others.Count > 0;
-        return false;
-    }
 
     /// <summary>The channels belong to database 0.</summary>
     public bool Allows(CommandSpec row, byte[][] command) =>
@@ -43,18 +25,15 @@ internal sealed class ScriptHost(ScriptCall call, WorkingKeys keys, CommandConte
         .HasFlag(row.Accepts(command.Length) ? row.Needs(command) : row.UsualNeeds())
         && (row.TargetDatabase(command, keys.Databases) is not { } other || ((CommandNeeds)call.Rights[other]).HasFlag(CommandNeeds.Write));
 
-    /// <summary>Returns the encoded reply. With <c>redis.pcall</c>, the script expects errors.</summary>
-    public byte[] Run(LuaSandbox lua, byte[][] command, bool expectsErrors)
+    /// <summary>Returns the encoded reply. What only Redis would have run stops the script, even in <c>redis.pcall</c>.</summary>
+    public byte[] Run(LuaSandbox lua, byte[][] command)
     {
         try
         {
             var row = Check(command);
-            if (IsForeign(command)) throw new CommandException(NotLocal);
             if (row.Run is not null) return RunOnKey(lua, row, command);
-            if (RunWithoutKey(row.Name, command) is { } reply) return reply.Encode(IsResp3);
-            // Redis would run most of these. So the script's author has not planned for its earlier writes to stay alone.
-            var reason = $"ERR This Redis command is not allowed from script: {row.Refusal ?? $"'{row.Name}' is not about one key"}.";
-            throw expectsErrors ? new CommandException(reason) : new ScriptStoppedException(reason);
+            return RunWithoutKey(row.Name, command)?.Encode(IsResp3) ?? throw new ScriptStoppedException(
+                $"ERR This Redis command is not allowed from script: {row.Refusal ?? $"'{row.Name}' is not about one key"}.");
         }
         catch (CommandException refused)
         {
@@ -64,7 +43,9 @@ internal sealed class ScriptHost(ScriptCall call, WorkingKeys keys, CommandConte
 
     private CommandSpec Check(byte[][] command)
     {
-        var row = CommandTable.RowOf(command) ?? throw new CommandException("ERR Unknown Redis command called from script");
+        const string Unknown = "ERR Unknown Redis command called from script";
+        if (CommandTable.RowOf(command) is not { } row)
+            throw RefusedRows.NameOfNewer(command[0]) is null ? new CommandException(Unknown) : new ScriptStoppedException($"{Unknown}.");
         if (!row.Accepts(command.Length)) throw new CommandException("ERR Wrong number of args calling Redis command from script");
         if (row.Flags.Contains("noscript")) throw new CommandException("ERR This Redis command is not allowed from script");
         if (!Allows(row, command)) throw new CommandException($"NOPERM this user has no permissions to run the '{row.Name}' command");
@@ -77,11 +58,7 @@ internal sealed class ScriptHost(ScriptCall call, WorkingKeys keys, CommandConte
     {
         if ((call.Ban == ScriptBan.Writes && !KeyCommands.OnlyRead([command]))
             || (call.Ban == ScriptBan.Growth && KeyCommands.MayGrow([command])))
-        {
-            // Redis never refuses a script halfway for lack of memory: a DEL must not stay without the SET after it.
-            var reason = Encoding.Latin1.GetString(call.BanReason);
-            throw keys.IsChanged ? new ScriptStoppedException(reason) : new CommandException(reason);
-        }
+            throw new ScriptStoppedException(Encoding.Latin1.GetString(call.BanReason));
 
         keys.Budget.Restrict(limits.Steps - lua.StepsUsed, limits.MemoryBytes / 4);
         var steps = keys.Budget.Steps;
@@ -90,7 +67,7 @@ internal sealed class ScriptHost(ScriptCall call, WorkingKeys keys, CommandConte
         // One value has a limit of its own, which may be the higher one.
         if (keys.Budget.IsExceeded || (row.IsWrite && keys.Count > 1 && keys.ChangedBytes > limits.MemoryBytes + context.MaxValueBytes))
             throw new ScriptStoppedException($"ERR '{row.Name}' exceeded the script's limit of steps or memory.") { IsOverLimit = true };
-        return reply[0] == '-' && keys.HasOverflowed
+        return LimitErrors.Has(reply)
             ? throw new ScriptStoppedException($"{Encoding.Latin1.GetString(reply.AsSpan(1..^2))}.")
             : reply;
     }

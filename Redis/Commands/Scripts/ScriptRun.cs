@@ -25,8 +25,6 @@ internal sealed class ScriptRun
         try
         {
             Reply = Run(lua, call, context.IsResp3, limits);
-            // Any other script might only have ignored the errors, and left its work half done.
-            if (call.IsConfined && (!_host.HasUsedHashTag || Reply[0] == '-')) throw new ScriptStoppedException(ScriptHost.NotLocal);
         }
         catch (CommandException refused)
         {
@@ -63,6 +61,8 @@ internal sealed class ScriptRun
 
     /// <summary>The three arguments of each PUBLISH.</summary>
     public IReadOnlyList<byte[]> Messages => IsStopped ? [] : _host.Messages;
+
+    public static bool IsStop(byte[] reply) => reply is [(byte)'-', ..] && reply.AsSpan().EndsWith(StoppedEnd);
 
     public static byte[] Stopped(string reason) => [.. ErrorOf(reason).AsSpan(..^2), .. StoppedEnd];
 
@@ -105,8 +105,8 @@ internal sealed class ScriptRun
             var result = lua.Run(chunk);
             return new ScriptReply(lua, isResp3, _host.IsResp3, limits.MemoryBytes / 4).Of(result);
         }
-        // Lua lets a script catch this limit, so it comes as an ordinary error.
-        catch (LuaError error) when (error.Value.String?.EndsWith(" stack overflow", StringComparison.Ordinal) == true)
+        // Lua has the same limit of the stack, and lets a script catch it. So that comes as an ordinary error.
+        catch (LuaError error) when (error.IsLimit || error.Value.String?.EndsWith(" stack overflow", StringComparison.Ordinal) == true)
         {
             throw new ScriptStoppedException($"ERR {ScriptReply.LineOf(error.Value.ToString())}.");
         }

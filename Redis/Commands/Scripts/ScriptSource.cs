@@ -45,7 +45,7 @@ internal static class ScriptSource
         }
         catch (LuaError error)
         {
-            throw new CommandException($"ERR Error compiling script (new function): {error.Message}");
+            throw new CommandException($"ERR Error compiling script (new function): {error.Message}") { IsLimit = error.IsLimit };
         }
     }
 }

@@ -69,7 +69,7 @@ internal class ScriptThreads(TimeProvider time)
 /// <summary>Ends a run from outside.</summary>
 internal sealed class ScriptStop(TimeSpan timeout, TimeProvider time) : CancellationTokenSource(timeout, time)
 {
-    public string Reason { get; private set; } = "TRYAGAIN The script exceeded its time (Kv:Coordination:RequestTimeout).";
+    public string Reason { get; private set; } = "UNAVAILABLE The script exceeded its time (Kv:Coordination:RequestTimeout).";
 
     public void Kill()
     {

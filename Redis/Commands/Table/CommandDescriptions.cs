@@ -103,8 +103,7 @@ internal static class CommandDescriptions
     private static Reply Docs(CommandSpec row) => Fields(
         ("summary", Reply.Bulk(row.Kind switch
         {
-            CommandKind.OneKey => row.HasOneKeyPlace ? "Atomic on its key" : "Atomic across its keys",
-            CommandKind.EachKey => "Atomic up to the limits of a transaction; key by key above them",
+            CommandKind.OneKey or CommandKind.EachKey => row.HasOneKeyPlace ? "Atomic on its key" : "Atomic across its keys",
             _ when row.IsScript => "Atomic across the keys that the script uses",
             _ => "Run by the node that has the connection",
         })),

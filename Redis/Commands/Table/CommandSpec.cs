@@ -8,7 +8,7 @@ internal enum CommandKind
     /// <summary><see cref="KeyCommands"/> if it stays on one key, and otherwise <see cref="KeySetBatch"/>.</summary>
     OneKey,
 
-    /// <summary>The same, but it can also be split into a command for each key.</summary>
+    /// <summary>The same, but a transaction can split it into a command for each key's proposer.</summary>
     EachKey,
 
     /// <summary>The listener.</summary>

@@ -7,6 +7,13 @@ internal static class RefusedRows
 
     public static readonly string[] ModulePrefixes = ["BF.", "CF.", "CMS.", "FT.", "GRAPH.", "JSON.", "TDIGEST.", "TOPK.", "TS."];
 
+    /// <summary>Of later releases of Redis and Valkey.</summary>
+    private static readonly string[] LaterCommands =
+    [
+        "DELEX", "DELIFEQ", "DIGEST", "HEXPIRE", "HEXPIREAT", "HEXPIRETIME", "HGETDEL", "HGETEX", "HPERSIST", "HPEXPIRE", "HPEXPIREAT",
+        "HPEXPIRETIME", "HPTTL", "HSETEX", "HTTL", "MSETEX", "VADD", "VSIM", "WAITAOF", "XACKDEL", "XDELEX",
+    ];
+
     public static readonly CommandSpec[] All =
     [
         .. Because("OrleansKv has access keys in place of ACL users",
@@ -34,6 +41,15 @@ internal static class RefusedRows
         .. Because("OrleansKv has no streams",
             "xack xadd xautoclaim xclaim xdel xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim"),
     ];
+
+    /// <summary>The name of a later release's command, or the pattern of a module's. Null for any other word.</summary>
+    public static string? NameOfNewer(byte[] word)
+    {
+        var name = Operands.Echo(word);
+        return Array.Find(ModulePrefixes, prefix => name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase)) is { } module
+            ? $"{module}*"
+            : Operands.OneOf(word, LaterCommands);
+    }
 
     private static IEnumerable<CommandSpec> Because(string reason, string names) =>
         names.Split(' ').Select(name => new CommandSpec(name, -1, "") { Kind = CommandKind.Refused, Refusal = reason });

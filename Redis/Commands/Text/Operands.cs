@@ -73,4 +73,7 @@ internal static class Operands
 internal sealed class CommandException(string message) : Exception(message)
 {
     public Reply Reply => Reply.Error(Encoding.Latin1.GetBytes(Message));
+
+    /// <summary>For a script or a command without a key: whether Redis would have run it. That aborts its transaction.</summary>
+    public bool IsLimit { get; init; }
 }

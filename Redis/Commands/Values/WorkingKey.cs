@@ -20,9 +20,6 @@ internal sealed class WorkingKey(StoredValue? stored, CommandContext context)
 
     public Budget Budget { get; init; } = new(Math.Max(context.MaxValueBytes, stored?.Bytes.Length ?? 0));
 
-    /// <summary>Whether a command has failed because the value would be too large.</summary>
-    public bool HasOverflowed { get; private set; }
-
     public KeyType Type => _state.Type;
 
     public bool Exists => Type != KeyType.None;
@@ -201,7 +198,6 @@ internal sealed class WorkingKey(StoredValue? stored, CommandContext context)
 
     private void CheckSize(long bytes)
     {
-        HasOverflowed |= bytes > Context.MaxValueBytes;
         if (bytes > Context.MaxValueBytes)
             throw new CommandException($"ERR value exceeds maximum allowed size of {Context.MaxValueBytes} bytes (MaxValueBytes)"
                 + (_state.Items is null ? "" : "; this limit is for a whole collection"));

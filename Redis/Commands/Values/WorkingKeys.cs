@@ -19,10 +19,6 @@ internal sealed class WorkingKeys(Func<ScriptKey, StoredValue?> read, int databa
     /// <summary>The key that was refused last.</summary>
     public ScriptKey? Wanted { get; private set; }
 
-    public bool IsChanged => _keys.Values.Any(static key => key.IsChanged);
-
-    public bool HasOverflowed => _keys.Values.Any(static key => key.HasOverflowed);
-
     public long ChangedBytes => _keys.Values.Sum(static key => key.IsChanged ? key.Size : 0);
 
     public IEnumerable<(ScriptKey Key, StoredValue? Value)> Changes =>

@@ -1,5 +1,3 @@
-using OrleansKv.Transactions;
-
 namespace OrleansKv.Redis;
 
 /// <summary>Checks a command, and hands it to whatever runs it.</summary>
@@ -7,14 +5,15 @@ internal sealed class Dispatcher(
     Permissions permissions, ServerCommands server, ServerInfo info, Sessions sessions, Channels channels, NodeLimits limits,
     EvalCommands eval, ScriptCommands scripts, RedisOptions options)
 {
-    /// <summary>What RESP and a message add to a value, at most.</summary>
-    private const int FramingBytes = 32;
+    private static readonly Reply Stopping = Reply.Error(StoreErrors.Unavailable("The node is stopping."));
 
     /// <summary>Returns when the next command may begin. A command on a key is only queued by then.</summary>
     public async ValueTask RunAsync(Session session, byte[][] command)
     {
         info.CountCommand();
         var spec = CommandTable.Find(command, out var refusal);
+        if (command == RequestParser.TooLarge)
+            refusal = Reply.Error($"ERR the command exceeds {options.MaxRequestBytes} bytes (Kv:Redis:MaxRequestBytes)");
         var parsed = spec is null ? null : new ParsedCommand(spec, command, session.Transaction.Database);
         session.Command = session.Parser.IsTrusted && command.Length > 0 ? command : null;
         // The queues keep the order of commands on keys. Others run here.
@@ -25,6 +24,10 @@ internal sealed class Dispatcher(
             if (await session.Barrier.CheckAsync(parsed, command) is { } stopped)
             {
                 refusal = stopped;
+            }
+            else if (sessions.IsRefusing)
+            {
+                refusal = Stopping;
             }
             else if (parsed is not null && (refusal = await permissions.CheckAsync(session, parsed)) is null)
             {
@@ -61,9 +64,8 @@ internal sealed class Dispatcher(
         if (transaction.IsOpen && spec.Name is not ("exec" or "discard" or "multi" or "watch" or "quit" or "reset"))
             return transaction.Queue(parsed);
 
-        if (spec.Kind == CommandKind.EachKey && parsed.Names.Length > 1) await QueueEachKeyAsync(session, parsed);
-        else if (spec.Kind != CommandKind.Server) return await QueueAsync(session, parsed);
-        else if (CommandGroups.IsSubscription(spec)) await SubscribeAsync(session, command);
+        if (spec.Kind != CommandKind.Server) return await QueueAsync(session, parsed);
+        if (CommandGroups.IsSubscription(spec)) await SubscribeAsync(session, command);
         else if (spec.IsScript) return await eval.StartAsync(session, parsed);
         else if (spec.Name == "script|load") await scripts.StartLoadAsync(session, command[2]);
         else if (spec.Name == "exec") return await transaction.ExecuteAsync(server, eval);
@@ -71,7 +73,7 @@ internal sealed class Dispatcher(
         return null;
     }
 
-    private async ValueTask<Reply?> QueueAsync(Session session, ParsedCommand command)
+    internal async ValueTask<Reply?> QueueAsync(Session session, ParsedCommand command)
     {
         var batch = BatchOf(session, command);
         if (!command.StaysOnOneKey && batch.Refusal() is { } refusal) return refusal;
@@ -80,21 +82,6 @@ internal sealed class Dispatcher(
         session.Keys.Add(new(batch, session.ReplyLater().Send));
         if (isAlone) await session.Keys.WhenIdle();
         return null;
-    }
-
-    /// <summary>For MGET and its kin, which are atomic within the limits of a transaction, and run key by key beyond them.</summary>
-    internal ValueTask QueueEachKeyAsync(Session session, ParsedCommand command)
-    {
-        if (KeyByKey.RefusalOf(command, limits.MaxValueBytes) is { } refusal) throw refusal;
-        var (reply, keys) = (session.ReplyLater(), command.Names.Length);
-        var singly = new KeyByKey(command, reply, session, options.MaxOutputBytes);
-        var batch = keys <= KeyBatch.MaxKeys ? BatchOf(session, command) : null;
-        if (batch is not { Keys.Length: <= TransactionRequest.MaxOperations } || batch.Refusal() is not null)
-            return singly.StartAsync(session.Keys);
-        if (command.Spec.Name == "mget")
-            batch = batch with { MaxReadBytes = Math.Min(TransactionRequest.MaxBytes + (keys * FramingBytes), options.MaxOutputBytes) };
-        session.Keys.Add(new(batch, reply.Send) { Fallback = singly });
-        return default;
     }
 
     private KeyBatch BatchOf(Session session, ParsedCommand command) => new(
@@ -108,7 +95,7 @@ internal sealed class Dispatcher(
         session.Subscriptions.Run(command);
     }
 
-    /// <summary>The store checks this too, but then the other keys of an MSET would be written.</summary>
+    /// <summary>The store checks this too, but a transaction is to fail when the command is queued.</summary>
     private void Check(byte[] key)
     {
         if (!KeyNames.Fits(key, limits.MaxKeyBytes))

@@ -119,10 +119,10 @@ internal sealed class Permissions(INodeAccess access, ClientLimits limits, Datab
 
     private static Reply ReplyOf(Denial denial, Reply noKey) => denial.Kind switch
     {
-        DenialKind.NotReady => Reply.Error($"LOADING {denial.Detail}"),
+        DenialKind.NotReady => Reply.Error(StoreErrors.Unavailable(denial.Detail)),
         DenialKind.Protected => Reply.Error($"DENIED {denial.Detail}"),
         DenialKind.RateLimited => Reply.Error(
-            StoreErrors.TryAgain($"You are over the rate limit; wait {Math.Ceiling(denial.RetryAfter.TotalMilliseconds)} ms.")),
+            StoreErrors.Unavailable($"You are over the rate limit; wait {Math.Ceiling(denial.RetryAfter.TotalMilliseconds)} ms.")),
         _ => noKey,
     };
 }

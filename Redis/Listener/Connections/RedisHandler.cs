@@ -3,7 +3,10 @@ using Microsoft.AspNetCore.Connections;
 
 namespace OrleansKv.Redis;
 
-/// <summary>Serves a connection: reads its commands, and waits where they come faster than they finish.</summary>
+/// <summary>
+/// Serves a connection: reads its commands, and waits where they come faster than they finish. After a lost connection, some clients repeat
+/// their whole pipeline, and others their unanswered commands. So it closes at the end of a pipeline, when it has sent all replies.
+/// </summary>
 internal sealed class RedisHandler(
     Sessions sessions, Dispatcher dispatcher, Permissions permissions, RedisOptions options, TimeProvider time) : ConnectionHandler
 {
@@ -12,7 +15,7 @@ internal sealed class RedisHandler(
     private static readonly byte[] TooMany = Reply.Error("ERR max number of clients reached").Encode(isResp3: false);
 
     private static readonly Reply TooSlow = Reply.Error(
-        "TRYAGAIN Unfinished commands hold as much memory as they may, and this one was the slowest. It has not run.");
+        "UNAVAILABLE Unfinished commands hold as much memory as they may, and this one was the slowest. It has not run.");
 
     public override Task OnConnectedAsync(ConnectionContext connection)
     {
@@ -30,9 +33,10 @@ internal sealed class RedisHandler(
             return;
         }
 
+        var isStillSending = false;
         try
         {
-            await ReadAsync(session, connection);
+            isStillSending = await ReadAsync(session, connection);
             if (session.Upload.IsEnded) EndUpload(session);
         }
         catch (ProtocolException malformed)
@@ -52,7 +56,22 @@ internal sealed class RedisHandler(
             await session.Keys.WhenIdle();
             await session.ScriptsStored;
             await session.Replies.CloseAsync();
+            if (isStillSending) await DiscardAsync(connection.Transport.Input);
             sessions.Remove(session);
+        }
+    }
+
+    /// <summary>Input at a closed socket resets the connection, and that can destroy the replies on their way.</summary>
+    private async Task DiscardAsync(PipeReader input)
+    {
+        using var linger = new CancellationTokenSource(options.PipelineGap, time);
+        try
+        {
+            for (ReadResult read = default; !read.IsCompleted; input.AdvanceTo(read.Buffer.End)) read = await input.ReadAsync(linger.Token);
+        }
+        catch (Exception exception) when (exception is IOException or OperationCanceledException)
+        {
+            // The client has had its time, or is gone.
         }
     }
 
@@ -65,16 +84,18 @@ internal sealed class RedisHandler(
         session.Transaction.Clear();
     }
 
-    private async Task ReadAsync(Session session, ConnectionContext connection)
+    /// <summary>True if it has given up waiting for the end of a pipeline.</summary>
+    private async Task<bool> ReadAsync(Session session, ConnectionContext connection)
     {
         var input = connection.Transport.Input;
         session.Parser.IsTrusted = permissions.IsAuthenticated(session);
         PipelineEnd? end = null;
         while (!session.IsClosing)
         {
-            if (session.Barrier.IsClosed) end ??= new(options.PipelineGap, time);
-            var read = end is null ? await input.ReadAsync() : await ReadBehindBarrierAsync(session, input, end);
-            if (!session.Barrier.IsClosed) end = null;
+            if (session.IsDraining) session.Replies.Pause();
+            if (session.AwaitsPipelineEnd) end ??= new(options.PipelineGap, time);
+            var read = end is null ? await input.ReadAsync() : await ReadUpToEndAsync(session, input, end);
+            if (!session.AwaitsPipelineEnd) end = null;
             session.Keys.ArrivedAt = session.ActiveAt = time.GetTimestamp();
             var held = session.HeldBytes;
             foreach (var segment in read.Buffer)
@@ -98,24 +119,40 @@ internal sealed class RedisHandler(
             session.Grew(session.HeldBytes - held);
             session.Keys.Start();
             input.AdvanceTo(read.Buffer.End);
-            if (read.IsCompleted) return;
+            if (read.IsCompleted) return false;
             // A write may yet close the barrier, and the next read must know. What arrives meanwhile then runs together.
             if (options.StrictOrder) await session.Keys.WhenIdle();
         }
+
+        return end is { IsOverdue: true };
     }
 
-    /// <summary>Opens the barrier at the pipeline's end. Without an end, only a new connection can tell new writes from old ones.</summary>
-    private async Task<ReadResult> ReadBehindBarrierAsync(Session session, PipeReader input, PipelineEnd end)
+    /// <summary>
+    /// At the pipeline's end, it opens the barrier, or closes a connection that drains. Without an end, only a new connection can tell new
+    /// writes from old ones.
+    /// </summary>
+    private async Task<ReadResult> ReadUpToEndAsync(Session session, PipeReader input, PipelineEnd end)
     {
-        var read = input.ReadAsync().AsTask();
-        if (await end.WaitAsync(read, session.Parser.IsInCommand))
+        var (read, isInCommand) = (input.ReadAsync().AsTask(), session.Parser.IsInCommand);
+        if (!await end.WaitAsync(read, isInCommand))
+        {
+            if (end.IsOverdue && !session.IsDraining) sessions.Note(session.Remote, DropReason.Barrier);
+            if (end.IsOverdue) session.Close();
+        }
+        else if (isInCommand)
+        {
+            // The pipeline goes on, but its client may be waiting for a reply.
+            session.Replies.Resume();
+            await read;
+            session.Replies.Pause();
+        }
+        else if (session.IsDraining)
+        {
+            session.Close();
+        }
+        else
         {
             session.Barrier.Open();
-        }
-        else if (end.IsOverdue)
-        {
-            sessions.Note(session.Remote, DropReason.Barrier);
-            session.Close();
         }
 
         return await read;

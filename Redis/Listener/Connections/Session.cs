@@ -13,7 +13,7 @@ internal sealed class Session
     private readonly ClientLimits _limits;
     private readonly CancellationTokenSource _aborted = new();
     private readonly string? _address;
-    private volatile bool _isClosing;
+    private volatile bool _isClosing, _isDraining;
     private int _isAborted;
 
     public Session(
@@ -81,6 +81,9 @@ internal sealed class Session
 
     public ClientBudget? Budget { get; set; }
 
+    /// <summary>Whether a write of it may have run, which its client might repeat if the connection were lost.</summary>
+    public bool HasWritten { get; set; }
+
     public long OpenedAt { get; }
     public long ActiveAt { get; set; }
 
@@ -94,6 +97,8 @@ internal sealed class Session
     public Requester Who => new(Key?.Name, _address);
     public bool IsSubscriber => Subscriptions is { Count: > 0 };
     public bool IsClosing => _isClosing;
+    public bool IsDraining => _isDraining;
+    public bool AwaitsPipelineEnd => _isDraining || Barrier.IsClosed;
     public bool IsAborted => _aborted.IsCancellationRequested;
 
     /// <summary>What waits for more from the client: a part of a command, and a transaction before its EXEC.</summary>
@@ -112,6 +117,13 @@ internal sealed class Session
     public void SpendRequests(int count)
     {
         if (Budget is { } budget) _limits.SpendRequests(budget, count);
+    }
+
+    /// <summary>Closes at the end of the client's pipeline. Replies are held back until then, so that it begins no other.</summary>
+    public void Drain()
+    {
+        _isDraining = true;
+        _connection.Transport.Input.CancelPendingRead();
     }
 
     /// <summary>Takes no more commands, and closes when those under way are answered.</summary>
@@ -147,6 +159,7 @@ internal readonly struct LaterReply(
         if (reply is [(byte)'-', ..]) RedisMeter.CountError(reply);
         if (command is not null && (reply is [(byte)'-', ..] || Operands.Is(command[0], "exec"))) session.Refusals?.Note(command, reply);
         if (write is not null) session.Barrier.Note(write, reply);
+        if (write is not null) session.HasWritten = true;
         session.Spend(reply.Length);
         session.Replies.Fill(place, isMuted ? [] : reply);
         session.Grew(reply.Length);

@@ -18,12 +18,15 @@ internal sealed class Sessions(
 
     /// <summary>Half of all buffers, so that clients which stop sending do not get the others disconnected.</summary>
     private readonly BufferShare _uploads = new(BufferKind.Upload, int.MaxValue, options.MaxBufferedBytes / 2, overload, time);
-    private bool _isStopping;
+    private volatile bool _isStopping, _isRefusing;
     private long _growth;
 
     public long Accepted { get; private set; }
 
     public long Rejected { get; private set; }
+
+    /// <summary>Whether the node stops, and has no time left to run the rest of the pipelines.</summary>
+    public bool IsRefusing => _isRefusing;
 
     public Session[] All()
     {
@@ -59,9 +62,16 @@ internal sealed class Sessions(
         RedisMeter.CountConnections(-1);
     }
 
-    public void CloseAll()
+    public void DrainAll()
     {
         lock (_lock) _isStopping = true;
+        foreach (var session in All()) session.Drain();
+    }
+
+    public void RefuseAll() => _isRefusing = true;
+
+    public void CloseAll()
+    {
         foreach (var session in All()) session.Close();
     }
 
@@ -87,7 +97,7 @@ internal sealed class Sessions(
 
             var isLate = time.GetElapsedTime(session.TrustedAt, now) > options.AuthTimeout;
             if (isLate || (session.IsSubscriber && !permissions.MayListen(session))) Drop(session, DropReason.Unauthenticated);
-            else if (time.GetElapsedTime(session.Progress.At, now) > Stall) Drop(session, DropReason.Output);
+            else if (time.GetElapsedTime(session.Progress.At, now) > Stall) Relieve(session, session.HeldBytes, DropReason.Output);
         }
 
         Evict();
@@ -103,6 +113,14 @@ internal sealed class Sessions(
         RedisMeter.Dropped.Add(1, reason);
         logger.ClientDropped(client, reason);
         if (reason is DropReason.Memory or DropReason.Connections) overload.NoteRefusal(reason);
+    }
+
+    /// <summary>A client that has written loses its large replies rather than its connection, if that frees most of its memory.</summary>
+    private void Relieve(Session session, long heldBytes, string reason)
+    {
+        var maySpare = session is { HasWritten: true, Subscriptions: null, IsClosing: false };
+        if (maySpare) session.Replies.Shed();
+        if (!maySpare || session.HeldBytes > heldBytes / 2) Drop(session, reason);
     }
 
     /// <summary>Clients can fill the heap in less time than there is between two sweeps.</summary>
@@ -125,7 +143,7 @@ internal sealed class Sessions(
             {
                 if (excess <= 0 || bytes == 0) continue;
                 excess -= bytes;
-                Drop(session, DropReason.Memory);
+                Relieve(session, bytes, DropReason.Memory);
             }
         }
     }

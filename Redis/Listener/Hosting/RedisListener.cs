@@ -27,6 +27,9 @@ internal sealed class RedisListener(
 {
     private const int SpareConnections = 1_000;
 
+    /// <summary>A node that stops runs its pipelines for so long. Then it refuses their rest, and at last reads no more.</summary>
+    private static readonly TimeSpan RunFor = TimeSpan.FromSeconds(4), ReadFor = TimeSpan.FromSeconds(8);
+
     private readonly IPEndPoint _endpoint = new(IPAddress.Parse(options.Address), options.Port);
     private readonly ILogger _logger = logs.CreateLogger<RedisListener>();
     private WebApplication? _host;
@@ -69,7 +72,7 @@ internal sealed class RedisListener(
         await base.StopAsync(cancellationToken);
     }
 
-    /// <summary>Closes the port. Answers the commands under way, unless the token is cancelled.</summary>
+    /// <summary>Closes the port. Answers the pipelines under way, unless the token is cancelled.</summary>
     public async Task DrainAsync(CancellationToken cancellationToken)
     {
         if (Interlocked.Exchange(ref _server, null) is not { } server) return;
@@ -78,7 +81,9 @@ internal sealed class RedisListener(
         await using (patience.Token.Register(Abort))
         {
             var stopping = server.StopAsync(patience.Token);
-            sessions.CloseAll();
+            sessions.DrainAll();
+            await using var refusing = time.CreateTimer(_ => sessions.RefuseAll(), null, RunFor, Timeout.InfiniteTimeSpan);
+            await using var closing = time.CreateTimer(_ => sessions.CloseAll(), null, ReadFor, Timeout.InfiniteTimeSpan);
             await stopping;
         }
     }

@@ -11,11 +11,12 @@ internal static class FailedWrites
 
     private static readonly string[] StoreErrorStarts =
     [
-        "TRYAGAIN ", "UNKNOWN ", "OOM ", "READONLY ", "LOADING ", "CROSSSLOT ", "ERR the key exceeds ", "ERR too much work ",
+        "UNAVAILABLE ", "UNKNOWN ", "OOM ", "NOTWRITABLE ", "CROSSSLOT ", "ERR the key exceeds ", "ERR too much work ",
         $"ERR {KeyBatch.TooLargeStart}", "ERR a transaction may use ", "ERR the replies for one key ",
     ];
 
-    private static readonly string[] StoreErrorParts = ["Kv:", "(MaxValueBytes)", Encoding.ASCII.GetString(ScriptRun.StoppedEnd).Trim()];
+    private static readonly string[] StoreErrorParts =
+        ["Kv:", "(MaxValueBytes)", StoreErrors.AbortedEnd, Encoding.ASCII.GetString(ScriptRun.StoppedEnd).Trim()];
 
     /// <summary>Takes null for a command that the table has refused.</summary>
     public static bool MayWrite(ParsedCommand? parsed, byte[][] command)
@@ -30,14 +31,6 @@ internal static class FailedWrites
     public static bool IsOfStore(string error) =>
         Array.Exists(StoreErrorStarts, start => error.StartsWith(start, StringComparison.Ordinal))
         || Array.Exists(StoreErrorParts, part => error.Contains(part, StringComparison.Ordinal));
-
-    /// <summary>Whether an encoded reply has such an error.</summary>
-    public static bool HasErrorOfStore(byte[] reply)
-    {
-        for (ReadOnlySpan<byte> rest = reply; NextError(ref rest) is { } error;)
-            if (IsOfStore(error)) return true;
-        return false;
-    }
 
     /// <summary>Takes the next error off an encoded reply. EXEC and scripts answer with errors inside arrays.</summary>
     public static string? NextError(ref ReadOnlySpan<byte> rest)

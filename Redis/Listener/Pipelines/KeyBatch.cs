@@ -21,15 +21,14 @@ internal sealed record KeyBatch(ParsedCommand[] Commands, ScriptKey[] Keys, bool
     /// <summary>The stamps that these keys must still have.</summary>
     public IReadOnlyDictionary<ScriptKey, long> Watched { get; init; } = ImmutableDictionary<ScriptKey, long>.Empty;
 
-    /// <summary>Lowers the limit that all transactions have for what they read.</summary>
-    public long? MaxReadBytes { get; init; }
+    /// <summary>It is a MULTI. If one of its commands meets a limit, none takes effect.</summary>
+    public bool IsTransaction { get; init; }
 
     /// <summary>Its commands were sent one by one. It is rolled back if one meets a limit, which alone it might not.</summary>
     public bool IsChain { get; init; }
 
     /// <summary>False if one key's proposer can run it.</summary>
-    public bool IsJoint => IsChain || MaxReadBytes is not null
-        || KeysAndWatched().Length > 1 || !Array.TrueForAll(Commands, static each => each.StaysOnOneKey);
+    public bool IsJoint => IsChain || KeysAndWatched().Length > 1 || !Array.TrueForAll(Commands, static each => each.StaysOnOneKey);
 
     public bool OnlyReads => Array.TrueForAll(Commands, static each => each.Effect == CommandEffect.Reads);
 

@@ -1,4 +1,3 @@
-using OrleansKv.Coordination;
 using OrleansKv.Transactions;
 
 namespace OrleansKv.Redis;
@@ -95,7 +94,7 @@ internal sealed class KeyQueues(IKeyStore store, StoreCaller caller, RedisOption
                 foreach (var work in taken)
                 {
                     if (work.Writes && caller.IsStopped()) work.Finish(WriteBarrier.Stopped);
-                    else await FinishAsync(work, await store.RunAsync(work.Batch, work.ArrivedAt, caller));
+                    else work.Finish(await store.RunAsync(work.Batch, work.ArrivedAt, caller));
                 }
             }
 
@@ -109,7 +108,6 @@ internal sealed class KeyQueues(IKeyStore store, StoreCaller caller, RedisOption
     {
         var batch = new KeyBatch([.. taken.SelectMany(static work => work.Batch.Commands)], keys, taken[0].Batch.IsResp3)
         {
-            MaxReadBytes = taken.Min(static work => work.Batch.MaxReadBytes),
             IsChain = isChain,
         };
         var result = await store.RunAsync(batch, taken.Max(static work => work.ArrivedAt), caller);
@@ -127,20 +125,6 @@ internal sealed class KeyQueues(IKeyStore store, StoreCaller caller, RedisOption
         }
 
         return true;
-    }
-
-    private async Task FinishAsync(QueuedWork work, CommandResult result)
-    {
-        if (work.Fallback is null || result.Error is not { Code: KvErrorCode.InvalidArgument, Outcome: FailureOutcome.NotDone })
-        {
-            work.Finish(result);
-            return;
-        }
-
-        // Queues of its own, because it keeps its place in these.
-        var own = new KeyQueues(store, caller, options) { ArrivedAt = work.ArrivedAt };
-        await work.Fallback.StartAsync(own);
-        await own.WhenIdle();
     }
 
     /// <summary>Returns the keys of the work that it took. Null ends the worker.</summary>

@@ -31,7 +31,12 @@ internal sealed partial class KeyStore
         try
         {
             ImmutableArray<KeySteps> keys = [.. plan.Keys.Select(each => new KeySteps(KeyOf(each.Key), each.Steps))];
-            if (OutageOf(keys, arrivedAt) is { } known) return known;
+            if (OutageOf(keys, arrivedAt) is { } known)
+            {
+                if (plan.Batch.IsChain) FindOutage(plan, arrivedAt, caller);
+                return known;
+            }
+
             for (var i = 0; i < keys.Length; i++)
             {
                 if (await databases.EnsureAsync(plan.Keys[i].Key.Database, _stopped.Token) is { } missing)
@@ -58,7 +63,7 @@ internal sealed partial class KeyStore
         KeysPlan plan, ImmutableArray<KeySteps> keys, long needed, long arrivedAt, StoreCaller caller)
     {
         var (onlyReads, pause) = (plan.Batch.OnlyReads, TimeSpan.Zero);
-        var most = Math.Min(_room.MaxBytes, Math.Min(_maxJointBytes, plan.Batch.MaxReadBytes ?? long.MaxValue));
+        var most = Math.Min(_room.MaxBytes, _maxJointBytes);
         // Not the name of one key, whose own small commands would then queue as large ones.
         var name = new ObjectKey(keys[0].Key.Key, keys[^1].Key.Key);
         for (var reserved = Math.Max(needed, _room.NeedOf(name)); needed <= most;)
@@ -87,10 +92,13 @@ internal sealed partial class KeyStore
         return null;
     }
 
-    /// <summary>A transaction's error does not tell which range has failed. Reads of its keys tell <see cref="Outages"/>.</summary>
+    /// <summary>
+    /// A transaction's error does not tell which ranges have failed. Reads of its keys tell <see cref="Outages"/>. The commands of a chain
+    /// run in turn next, and would otherwise wait for a timeout of each range.
+    /// </summary>
     private void FindOutage(KeysPlan plan, long arrivedAt, StoreCaller caller)
     {
-        foreach (var (key, _) in plan.Keys.Take(TransactionRequest.MaxOperations))
+        foreach (var (key, _) in plan.Keys.Take(plan.Batch.IsChain ? plan.Keys.Length : TransactionRequest.MaxOperations))
             _ = RunAsync(new KeyBatch([], [key], IsResp3: false), arrivedAt, caller).AsTask();
     }
 }

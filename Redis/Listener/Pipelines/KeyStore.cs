@@ -88,7 +88,7 @@ internal sealed partial class KeyStore(
                 using var lease = await _room.ReserveAsync(reserved, caller);
                 if (!lease.IsAcquired || !caller.Wants(batch)) return Closed;
                 if (outages.Since(arrivedAt, stored) is { } shared) return shared;
-                var bounded = sent with { MaxBytes = _room.AllowanceOf(reserved) };
+                var bounded = sent with { MaxBytes = _room.AllowanceOf(reserved), IsTransaction = batch.IsTransaction };
                 var result = await commands.RunAsync(stored, bounded, CancellationToken.None).AsTask().WaitAsync(_stopped.Token);
                 if (result is { Error: null, Replies.Items: not null }) ticket.Charge(result.Replies.Bytes());
                 var isRefused = IsOverloaded(result.Error);

@@ -10,7 +10,10 @@ internal sealed class PipelineEnd(TimeSpan gap, TimeProvider time)
 
     private TimeSpan _waited;
 
-    /// <summary>The client does not pause, as when many callers share its connection. Time spent on commands does not count.</summary>
+    /// <summary>
+    /// The client sends whole commands without a pause, as when many callers share its connection. Time spent on commands does not count.
+    /// A wait within a command counts against it: that is a long pipeline on a slow network, which its client would repeat if it were cut.
+    /// </summary>
     public bool IsOverdue => _waited >= MaxGaps * gap;
 
     /// <summary>Returns true after a whole gap without input. Returns false when there is input, or the end is overdue.</summary>
@@ -19,12 +22,13 @@ internal sealed class PipelineEnd(TimeSpan gap, TimeProvider time)
         var step = gap / Steps;
         for (var silent = 0; !input.IsCompleted; silent++)
         {
-            if (silent == Steps && !isInCommand) return true;
+            if (silent == Steps) return true;
             if (IsOverdue) break;
             var began = time.GetTimestamp();
             // The caller awaits the input too, and gets its exception.
             await input.WaitAsync(step, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            _waited += TimeSpan.FromTicks(Math.Min(step.Ticks, time.GetElapsedTime(began).Ticks));
+            var ticks = Math.Min(step.Ticks, time.GetElapsedTime(began).Ticks);
+            _waited = TimeSpan.FromTicks(Math.Max(0, _waited.Ticks + (isInCommand ? -ticks : ticks)));
         }
 
         return false;

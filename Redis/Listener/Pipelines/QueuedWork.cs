@@ -38,26 +38,23 @@ internal sealed class QueuedWork(KeyBatch batch, Action<CommandResult> done)
     /// <summary>Whether a worker has it.</summary>
     public bool IsTaken { get; set; }
 
-    /// <summary>The command that it is one key of, if that runs key by key.</summary>
+    /// <summary>The WATCH that it is one key of.</summary>
     public object? Whole { get; init; }
 
     /// <summary>No write overtakes a write on several keys.</summary>
-    public bool HoldsUpWrites => Writes && (IsJoint || Whole is not null);
+    public bool HoldsUpWrites => Writes && IsJoint;
 
     /// <summary>Programs release a lock by a delete or a script, so those overtake nothing.</summary>
     public bool WaitsForAll => HoldsUpWrites || (Writes && _mayUnlock);
 
     /// <summary>Whether it can be part of a larger transaction. A changed watch, or the limits of a MULTI's scripts, are its own.</summary>
-    public bool MayJoin => Whole is null && Batch is { Watched.Count: 0, Commands.Length: > 0, FirstScript: not { IsInTransaction: true } };
-
-    /// <summary>Runs in its place if the store refuses it as a transaction.</summary>
-    public KeyByKey? Fallback { get; init; }
+    public bool MayJoin => Batch is { Watched.Count: 0, Commands.Length: > 0, FirstScript: not { IsInTransaction: true } };
 
     /// <summary>False if the reply may be as large as the value.</summary>
     public bool HasSmallReply => Batch.Commands is [{ Script: null } only] && (!only.Needs.HasFlag(CommandNeeds.Read)
         || only.Spec.Name is "incr" or "incrby" or "decr" or "decrby" or "hincrby" or "exists" or "touch");
 
-    private bool IsSingle => Batch is { Commands: [{ Script: null or { IsInTransaction: false } }], Watched.Count: 0 };
+    private bool IsSingle => Batch is { Commands.Length: 1, IsTransaction: false };
 
     /// <summary>On several keys, only like commands go together. Others could make a read take locks, or make values travel.</summary>
     public bool GoesWith(QueuedWork other) => IsSingle && other.IsSingle && IsJoint == other.IsJoint && Batch.IsResp3 == other.Batch.IsResp3

@@ -11,6 +11,9 @@ internal sealed class ReplyQueue(PipeWriter output, RedisOptions options) : IThr
 {
     private const int FlushBytes = 64 * 1024;
 
+    private static readonly byte[] Dropped =
+        Reply.Error(StoreErrors.Unknown("Its reply was dropped, because unread replies took too much memory.")).Encode(isResp3: false);
+
     private readonly Lock _lock = new();
     private readonly Queue<Place> _places = new();
     private readonly Queue<byte[]> _ready = new();
@@ -45,10 +48,25 @@ internal sealed class ReplyQueue(PipeWriter output, RedisOptions options) : IThr
         }
     }
 
-    /// <summary>Counts the parts of an unfinished reply. A negative number gives them back.</summary>
-    public void Hold(long bytes)
+    /// <summary>Puts an error in place of each larger reply that waits.</summary>
+    public void Shed()
     {
-        lock (_lock) _heldBytes += bytes;
+        lock (_lock)
+        {
+            var before = _heldBytes;
+            for (var left = _ready.Count; left > 0; left--) _ready.Enqueue(Shorten(_ready.Dequeue()));
+            _readyBytes -= before - _heldBytes;
+            foreach (var place in _places)
+                if (place.Reply is { } reply) place.Reply = Shorten(reply);
+            if (!IsFull) Signal.Set(ref _drained);
+        }
+
+        byte[] Shorten(byte[] reply)
+        {
+            if (reply.Length <= Dropped.Length) return reply;
+            _heldBytes -= reply.Length - Dropped.Length;
+            return Dropped;
+        }
     }
 
     /// <summary>Takes the next place in the order, for a reply that comes later.</summary>

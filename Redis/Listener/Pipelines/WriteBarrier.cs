@@ -82,7 +82,7 @@ internal sealed class WriteBarrier(Session session, RedisOptions options)
             _failure = session.Muted > 0 ? failure : null;
             _missedCalls.Clear();
             Close();
-            // Not TRYAGAIN: some clients would repeat the WAIT alone, which then passes.
+            // Not the write's own word: a program might repeat the WAIT alone, which then passes.
             return Reply.Error($"BARRIER An earlier write of this connection has failed: {failure}");
         }
     }

@@ -11,6 +11,13 @@ internal sealed class RequestParser(int maxRequestBytes)
     /// <summary>What an argument takes in memory beside its bytes.</summary>
     public const int ArgumentOverhead = 32;
 
+    /// <summary>
+    /// Stands for a command that Redis would take, and that is too large here. The rest of it is skipped. If the connection closed instead,
+    /// clients would repeat the commands before it.
+    /// </summary>
+    public static readonly byte[][] TooLarge = [[]];
+
+    private const int MaxSkippedArguments = (1 << 30) / ArgumentOverhead;
     private const int MaxUntrustedArguments = 10;
     private const int MaxUntrustedBytes = 16 * 1024;
 
@@ -21,11 +28,14 @@ internal sealed class RequestParser(int maxRequestBytes)
     private int _length, _filled;
     private int _completeBytes;
 
+    /// <summary>What is left of a command that is too large. Each argument has two lines: its length, and the end of its bytes.</summary>
+    private long _linesToSkip, _bytesToSkip;
+
     /// <summary>False until the client has authenticated. It may send only small commands then.</summary>
     public bool IsTrusted { get; set; } = true;
 
     /// <summary>Whether it has read only a part of a command.</summary>
-    public bool IsInCommand => _arguments is not null || _partialLine is not null;
+    public bool IsInCommand => _arguments is not null || _partialLine is not null || _linesToSkip > 0;
 
     /// <summary>The memory that the unfinished command holds.</summary>
     public long HeldBytes => _completeBytes + (_bulk?.Length ?? 0) + (_partialLine?.Capacity ?? 0);
@@ -47,9 +57,11 @@ internal sealed class RequestParser(int maxRequestBytes)
         while (command is null && !rest.IsEmpty)
         {
             if (_bulk is not null) command = FillBulk(ref rest);
+            else if (_bytesToSkip > 0) SkipBytes(ref rest);
             else if (!TryReadLine(ref rest, out var line)) break;
-            else if (_arguments is not null) BeginBulk(line);
-            else if (line is [(byte)'*', ..]) BeginArray(line);
+            else if (_linesToSkip > 0) SkipLine(line);
+            else if (_arguments is not null) command = BeginBulk(line);
+            else if (line is [(byte)'*', ..]) command = BeginArray(line);
             else command = InlineCommand.Split(line);
         }
 
@@ -81,21 +93,50 @@ internal sealed class RequestParser(int maxRequestBytes)
         return true;
     }
 
-    private void BeginArray(ReadOnlySpan<byte> line)
+    private byte[][]? BeginArray(ReadOnlySpan<byte> line)
     {
-        if (LengthIn(line) is not { } count || count > maxRequestBytes / ArgumentOverhead)
-            throw new ProtocolException("invalid multibulk length");
+        if (LengthIn(line) is not (<= MaxSkippedArguments and var count)) throw new ProtocolException("invalid multibulk length");
         if (!IsTrusted && count > MaxUntrustedArguments) throw new ProtocolException("unauthenticated multibulk length");
+        if (count > maxRequestBytes / ArgumentOverhead) return Skip(2 * count, bytes: 0);
         if (count > 0) (_arguments, _count, _index) = (new byte[Math.Min(count, 16)][], (int)count, 0);
+        return null;
     }
 
-    private void BeginBulk(ReadOnlySpan<byte> line)
+    private byte[][]? BeginBulk(ReadOnlySpan<byte> line)
+    {
+        var length = BulkLengthIn(line);
+        if (!IsTrusted && length > MaxUntrustedBytes) throw new ProtocolException("unauthenticated bulk length");
+        if (length > maxRequestBytes - _completeBytes - ArgumentOverhead) return Skip((2L * (_count - _index)) - 1, length);
+        (_bulk, _length, _filled) = ([], (int)length, 0);
+        return null;
+    }
+
+    private long BulkLengthIn(ReadOnlySpan<byte> line)
     {
         if (line is not [(byte)'$', ..]) throw new ProtocolException($"expected '$', got '{(line.IsEmpty ? ' ' : (char)line[0])}'");
-        if (LengthIn(line) is not (>= 0 and var length) || length > maxRequestBytes - _completeBytes - ArgumentOverhead)
-            throw new ProtocolException("invalid bulk length");
-        if (!IsTrusted && length > MaxUntrustedBytes) throw new ProtocolException("unauthenticated bulk length");
-        (_bulk, _length, _filled) = ([], (int)length, 0);
+        return LengthIn(line) is >= 0 and var length && length <= Math.Max(maxRequestBytes, StringCommands.LongestInRedis)
+            ? length
+            : throw new ProtocolException("invalid bulk length");
+    }
+
+    private byte[][] Skip(long lines, long bytes)
+    {
+        Clear();
+        (_linesToSkip, _bytesToSkip) = (lines, bytes);
+        return TooLarge;
+    }
+
+    private void SkipBytes(ref ReadOnlySpan<byte> rest)
+    {
+        var taken = (int)Math.Min(rest.Length, _bytesToSkip);
+        _bytesToSkip -= taken;
+        rest = rest[taken..];
+    }
+
+    private void SkipLine(ReadOnlySpan<byte> line)
+    {
+        if (_linesToSkip-- % 2 == 0) _bytesToSkip = BulkLengthIn(line);
+        else if (line is not [(byte)'\r']) throw new ProtocolException("invalid CRLF in request");
     }
 
     private byte[][]? FillBulk(ref ReadOnlySpan<byte> rest)

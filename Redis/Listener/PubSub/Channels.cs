@@ -24,7 +24,9 @@ internal sealed class Channels
     public async Task<Reply> RunAsync(CommandSpec spec, byte[][] command, CancellationToken cancellationToken)
     {
         if (spec.Name == "pubsub|help") return CommandTable.Help("pubsub");
-        if (Refuse(spec, command) is { } refusal) return refusal;
+        if (spec.Name is "pubsub|channels" or "pubsub|shardchannels" && command.Length > 3)
+            return Reply.Error($"ERR unknown subcommand or wrong number of arguments for '{Operands.Echo(command[1])}'. Try PUBSUB HELP.");
+        if (LimitOf(command) is { } refusal) return refusal;
         var answers = await _broadcast.SendAsync(command).WaitAsync(cancellationToken);
         if (spec.Name is "publish" or "spublish") return Sum(0);
         if (spec.Name is "pubsub|numsub" or "pubsub|shardnumsub")
@@ -38,6 +40,12 @@ internal sealed class Channels
         Reply Sum(int i) => Reply.Integer(answers.Sum(answer => answer.Counts.ElementAtOrDefault(i)));
     }
 
+    /// <summary>Null if the channel's name and the message fit.</summary>
+    public Reply? LimitOf(byte[][] command) => command[1].Length > SubscriberTable.MaxNameBytes ? SubscriberTable.NameTooLong
+        : command.Skip(2).Sum(static argument => Math.Max(1L, argument.Length)) > _broadcast.MaxBytes
+            ? Reply.Error($"ERR The message is too large: {_broadcast.MaxBytes} bytes is the limit.")
+            : null;
+
     /// <summary>Takes the three arguments of each PUBLISH of a script, which has checked them.</summary>
     public async Task PublishAsync(IEnumerable<byte[]> arguments)
     {
@@ -46,16 +54,6 @@ internal sealed class Channels
 
     private static BroadcastDone Listed(byte[][]? names) =>
         new([], names is null ? null : ByteStrings.Of(names));
-
-    private Reply? Refuse(CommandSpec spec, byte[][] command) => spec.Name switch
-    {
-        "pubsub|channels" or "pubsub|shardchannels" when command.Length > 3 =>
-            Reply.Error($"ERR unknown subcommand or wrong number of arguments for '{Operands.Echo(command[1])}'. Try PUBSUB HELP."),
-        _ when command[1].Length > SubscriberTable.MaxNameBytes => SubscriberTable.NameTooLong,
-        _ when command.Skip(2).Sum(static argument => Math.Max(1L, argument.Length)) > _broadcast.MaxBytes =>
-            Reply.Error($"ERR The message is too large: {_broadcast.MaxBytes} bytes is the limit."),
-        _ => null,
-    };
 
     private BroadcastDone Answer(byte[][] command)
     {

@@ -5,6 +5,9 @@ internal sealed record PreparedScript(byte[]? Reply, ParsedCommand? Command = nu
 {
     public IReadOnlyList<byte[]> Messages { get; init; } = [];
 
+    /// <summary>Whether its reply is an error that Redis would not have given.</summary>
+    public bool IsStopped { get; init; }
+
     /// <summary>Those that it is expected to use.</summary>
     public ScriptKey[] Keys { get; init; } = [];
 
@@ -43,17 +46,17 @@ internal sealed class EvalCommands(
     {
         try
         {
-            var call = await CallOfAsync(session, command.Spec, command.Words);
+            var call = await CallOfAsync(session, command.Spec, command.Words, isInTransaction);
             return await FindKeyAsync(session, call with { Database = command.Database, IsInTransaction = isInTransaction });
         }
         catch (CommandException refused)
         {
-            return new(refused.Reply.Encode(session.IsResp3));
+            return new(refused.Reply.Encode(session.IsResp3)) { IsStopped = refused.IsLimit };
         }
         catch (Exception exception)
         {
             logger.CommandFailed(exception);
-            return new(ScriptRun.Stopped("ERR The node could not run the script; its log says why."));
+            return Stopped("ERR The node could not run the script; its log says why.");
         }
     }
 
@@ -77,16 +80,18 @@ internal sealed class EvalCommands(
         return new(null, new(call) { StaysOnOneKey = habit != ScriptHabit.UndeclaredKeys }) { Keys = habits.KeysOf(call), Habit = habit };
     }
 
+    private static PreparedScript Stopped(string reason) => new(ScriptRun.Stopped(reason)) { IsStopped = true };
+
     private static CommandException NoScript() => new("NOSCRIPT No matching script. Please use EVAL.");
 
-    private async ValueTask<ScriptCall> CallOfAsync(Session session, CommandSpec spec, byte[][] command)
+    private async ValueTask<ScriptCall> CallOfAsync(Session session, CommandSpec spec, byte[][] command, bool isInTransaction)
     {
         var (isByName, isReadOnly) = (spec.Name is "evalsha" or "evalsha_ro", spec.Name is "eval_ro" or "evalsha_ro");
         if (isByName && command[1].Length != ScriptSlot.NameLength) throw NoScript();
         var keys = Operands.Integer(command[2]);
         if (keys > command.Length - 3) throw new CommandException("ERR Number of keys can't be greater than number of args");
         if (keys < 0) throw new CommandException("ERR Number of keys can't be negative");
-        var source = isByName ? await cache.FindAsync(command[1]) ?? throw NoScript() : command[1];
+        var source = isByName ? await cache.FindAsync(command[1], mustKnow: isInTransaction) ?? throw NoScript() : command[1];
         if (!isByName) await scripts.RememberAsync(session, source);
         var isFlaggedReadOnly = ScriptSource.FlagsOf(source)?.Contains("no-writes");
         if (isReadOnly && isFlaggedReadOnly == false)
@@ -110,15 +115,15 @@ internal sealed class EvalCommands(
             if (effort == ScriptEffort.Large && call.KeyCount == 1) return OnKey(call, new(call.Database, call.Arguments[0]));
             session.Keys.Start();
             using var turn = await lanes.EnterAsync(effort, caller: null);
-            if (turn is null) return new(ScriptRun.Stopped($"TRYAGAIN {ScriptLanes.Busy}"));
+            if (turn is null) return Stopped($"UNAVAILABLE {ScriptLanes.Busy}");
             var more = (call with { Effort = effort }).LimitsOfEffort;
             run = await threads.RunAsync(
                 effort, Timeout.InfiniteTimeSpan, stop => new ScriptRun(call, null, context with { Stop = stop }, more));
         }
 
-        if (run.Keys.Wanted is not { } key) return new(run.Reply) { Messages = run.Messages };
+        if (run.Keys.Wanted is not { } key) return new(run.Reply) { Messages = run.Messages, IsStopped = run.IsStopped };
         return key.Name.Length > limits.MaxKeyBytes
-            ? new(ScriptRun.Stopped($"ERR the key exceeds {limits.MaxKeyBytes} bytes."))
+            ? Stopped($"ERR the key exceeds {limits.MaxKeyBytes} bytes.")
             : OnKey(call with { FirstTime = run.FirstTime }, key);
     }
 }

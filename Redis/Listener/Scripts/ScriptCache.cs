@@ -67,7 +67,8 @@ internal sealed class ScriptCache(IScriptRecords records, TimeProvider time)
     }
 
     /// <summary>Also null if the slots cannot be read. Clients then send the script's text, which runs without them.</summary>
-    public async ValueTask<byte[]?> FindAsync(byte[] sha1)
+    /// <exception cref="CommandException">They cannot be read, and the caller must know.</exception>
+    public async ValueTask<byte[]?> FindAsync(byte[] sha1, bool mustKnow = false)
     {
         if (sha1.Length != ScriptSlot.NameLength || sha1.AsSpan().ContainsAnyExcept(Hex)) return null;
         var name = Encoding.ASCII.GetString(sha1).ToLowerInvariant();
@@ -79,7 +80,10 @@ internal sealed class ScriptCache(IScriptRecords records, TimeProvider time)
             generation = _generation;
         }
 
-        var source = await _loaded[SlotOf(name)].FindAsync(name, generation) ?? await _evaluated[SlotOf(name)].FindAsync(name, generation);
+        var loaded = await _loaded[SlotOf(name)].FindAsync(name, generation);
+        var (error, source) = loaded.Source is null ? await _evaluated[SlotOf(name)].FindAsync(name, generation) : loaded;
+        if (mustKnow && source is null && (loaded.Error ?? error) is { } failure)
+            throw new CommandException(StoreErrors.TextOf(failure.NotDone())) { IsLimit = true };
         lock (_lock)
         {
             if (source is not null && generation == _generation) Keep(name, new(source, Task.FromResult<RequestError?>(null)));

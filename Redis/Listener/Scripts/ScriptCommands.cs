@@ -63,7 +63,8 @@ internal sealed class ScriptCommands(
     /// <summary>Returns the name of a script that compiles.</summary>
     private async ValueTask<string> CheckAsync(byte[] source)
     {
-        if (source.Length > ScriptSource.MaxBytes) throw new CommandException($"ERR the script exceeds {ScriptSource.MaxBytes} bytes");
+        if (source.Length > ScriptSource.MaxBytes)
+            throw new CommandException($"ERR the script exceeds {ScriptSource.MaxBytes} bytes") { IsLimit = true };
         var name = ScriptSource.Sha1Of(source);
         await cache.RefreshAsync();
         if (cache.Holds(name)) return name;

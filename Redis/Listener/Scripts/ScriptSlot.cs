@@ -18,10 +18,12 @@ internal sealed class ScriptSlot(IScriptRecords records, string key, int capacit
     private TaskCompletionSource<RequestError?>? _next;
     private bool _isWriting;
 
-    public async Task<byte[]?> FindAsync(string name, long generation) =>
-        Decode((await records.ReadAsync(key)).Value) is var held && held.Generation >= generation
-            ? Array.Find(held.Scripts, script => script.Name == name)?.Source
-            : null;
+    public async Task<(RequestError? Error, byte[]? Source)> FindAsync(string name, long generation)
+    {
+        var (error, bytes, _) = await records.ReadAsync(key);
+        var held = Decode(bytes);
+        return (error, held.Generation >= generation ? Array.Find(held.Scripts, script => script.Name == name)?.Source : null);
+    }
 
     public Task<RequestError?> AddAsync(string name, byte[] source, long generation)
     {

@@ -13,13 +13,6 @@ internal sealed class Refusals(ILogger<Refusals> logger) : IRefusedCommands
 {
     public const string Unsupported = "not supported";
 
-    /// <summary>Of later releases of Redis and Valkey. Any other word might be a secret that was typed in the wrong place.</summary>
-    private static readonly string[] LaterCommands =
-    [
-        "DELEX", "DELIFEQ", "DIGEST", "HEXPIRE", "HEXPIREAT", "HEXPIRETIME", "HGETDEL", "HGETEX", "HPERSIST", "HPEXPIRE", "HPEXPIREAT",
-        "HPEXPIRETIME", "HPTTL", "HSETEX", "HTTL", "MSETEX", "VADD", "VSIM", "WAITAOF", "XACKDEL", "XDELEX",
-    ];
-
     /// <summary>By a part of the error.</summary>
     private static readonly (string Part, string Reason)[] Reasons =
     [
@@ -31,7 +24,7 @@ internal sealed class Refusals(ILogger<Refusals> logger) : IRefusedCommands
         ("MaxOutputBytes", "limit of reply size"), ("ERR the replies for one key", "limit of reply size"),
         ("ERR value is out of range, a reply", "limit of reply size"), ("ERR too much work ", "limit of work"),
         (" The script changed nothing.", "limit of scripts"), ("(Kv:Redis:Max", "limit of request size"),
-        ("times Kv:", "limit of request size"),
+        ("times Kv:", "limit of request size"), (StoreErrors.AbortedEnd, "limit of a command in it"),
     ];
 
     private readonly Dictionary<(string Command, string Reason), long> _counts = [];
@@ -73,9 +66,7 @@ internal sealed class Refusals(ILogger<Refusals> logger) : IRefusedCommands
     {
         if ((CommandTable.RowOf(command) ?? CommandTable.Named(command[0])) is { } row)
             return row.Name.Replace('|', ' ').ToUpperInvariant();
-        var name = Echo(command[0]);
-        return Array.Find(RefusedRows.ModulePrefixes, prefix => name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase)) is { } module
-            ? $"{module}*"
-            : OneOf(command[0], LaterCommands) ?? "(unknown)";
+        // Any other word might be a secret that was typed in the wrong place.
+        return RefusedRows.NameOfNewer(command[0]) ?? "(unknown)";
     }
 }

@@ -19,6 +19,26 @@ internal sealed class ServerCommands(
     public ValueTask<Reply> RunAsync(Session session, CommandSpec spec, byte[][] command) =>
         ChangeOf(session, spec) is { } change ? RunAuditedAsync(session, spec, command, change) : ReplyAsync(session, spec, command);
 
+    /// <summary>
+    /// For a command of a transaction, before any key changes: the error that it would get here, and not from Redis. Null for none.
+    /// </summary>
+    public async ValueTask<Reply?> FindLimitAsync(Session session, CommandSpec spec, byte[][] command)
+    {
+        try
+        {
+            if (CommandGroups.IsPublish(spec)) return channels.LimitOf(command);
+            if (spec.Name == "config|set") config.Set(session, command);
+            // It is also loaded for an EVALSHA after it. Its reply comes from a second run, in its turn.
+            return spec.Name == "script|load" && await scripts.RunAsync(session, spec.Name, command) is { IsError: true } failure
+                ? failure
+                : null;
+        }
+        catch (CommandException refused)
+        {
+            return refused.IsLimit ? refused.Reply : null;
+        }
+    }
+
     /// <summary>What the audit trail says of an administrative command; null for any other.</summary>
     private string? ChangeOf(Session session, CommandSpec spec) => spec.Name switch
     {
@@ -84,7 +104,8 @@ internal sealed class ServerCommands(
         {
             logger.CommandFailed(exception);
             const string Reason = "The call to the cluster failed; the node's log says why.";
-            return Reply.Error(spec.IsWrite || CommandGroups.IsPublish(spec) ? StoreErrors.Unknown(Reason) : StoreErrors.TryAgain(Reason));
+            var mayHaveRun = spec.IsWrite || CommandGroups.IsPublish(spec);
+            return Reply.Error(mayHaveRun ? StoreErrors.Unknown(Reason) : StoreErrors.Unavailable(Reason));
         }
     }
 

@@ -59,8 +59,8 @@ internal sealed class ServerConfig(NodeLimits limits, RedisOptions options, Data
     private void Check(Session session, byte[] name, byte[] value)
     {
         if (SettingsOf(session).Any(setting => Is(name, setting.Name) && Is(value, $"{setting.Value}"))) return;
-        var hint = OneOf(name, EncodingHints) ?? throw new CommandException(
-            $"ERR 'config|set' is not supported for '{Echo(name)}': OrleansKv is configured through its own settings");
+        var refusal = $"ERR 'config|set' is not supported for '{Echo(name)}': OrleansKv is configured through its own settings";
+        var hint = OneOf(name, EncodingHints) ?? throw new CommandException(refusal) { IsLimit = true };
         // CONFIG GET has no value for a hint, so a client that restores the old one sends none.
         if (value.Length > 0)
             Integer(value, $"ERR CONFIG SET failed (possibly related to argument '{hint}') - argument couldn't be parsed into an integer");

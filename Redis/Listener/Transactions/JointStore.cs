@@ -7,7 +7,7 @@ namespace OrleansKv.Redis;
 
 /// <summary>
 /// Runs a <see cref="KeyBatch"/>. Unless that can be split, the listener locks and reads the keys, runs the commands, and commits their
-/// changes. A run that needs more keys or effort rolls back, and starts again.
+/// changes. A run that needs more keys or effort rolls back, and starts again. A command that meets a limit aborts the whole batch.
 /// </summary>
 internal sealed class JointStore(
     KeyStore store, StoredValues stored, ScriptLanes lanes, ScriptThreads threads, ScriptHabits habits, Channels channels,
@@ -29,19 +29,17 @@ internal sealed class JointStore(
         // One place for all runs. Otherwise each script whose keys follow from a counter would spoil the keys that the others have found.
         using var place = batch.OnlyReads ? null : await store.QueueAsync(batch, caller);
         if (place is not null) caller = caller with { Place = place };
-        if (SplitBatch.Of(batch, limits.MaxValueBytes) is not { } split) return await ComputeOrConfineAsync(batch, arrivedAt, caller);
+        if (SplitBatch.Of(batch) is not { } split) return await ComputeAsync(batch, arrivedAt, caller);
         var plan = new KeysPlan([.. split.Steps()], batch)
         {
-            Then = batch.IsChain ? staged => new(MustRunSingly(batch, split.RepliesOf(staged)) ? null : NoMoreSteps) : null,
+            Then = static staged => new(SplitBatch.LimitErrorIn(staged) is null ? NoMoreSteps : null),
         };
         var (error, answers) = await store.RunAsync(plan, arrivedAt, caller);
         if (error is not null) return new(error);
-        var replies = split.RepliesOf(answers);
-        return MustRunSingly(batch, replies) ? ScriptTerms.TooMuch : new(null, ByteStrings.Of(replies));
+        return SplitBatch.LimitErrorIn(answers) is { } limit
+            ? new(StoreErrors.Aborted(limit))
+            : new(null, ByteStrings.Of(split.RepliesOf(answers)));
     }
-
-    private static bool MustRunSingly(KeyBatch batch, byte[][] replies) =>
-        batch.IsChain && Array.Exists(replies, FailedWrites.HasErrorOfStore);
 
     private static RequestError Refusal(string reason) => new RequestError(KvErrorCode.InvalidArgument, reason).NotDone();
 
@@ -55,24 +53,6 @@ internal sealed class JointStore(
                 : [];
             yield return (key, i < batch.Keys.Length ? steps.Add(RegisterOperation.Read) : steps);
         }
-    }
-
-    private static bool IsTooLarge(CommandResult result) => result.Error is { } error
-        ? error.Detail.StartsWith(KeyBatch.TooLargeStart, StringComparison.Ordinal)
-        : result.Replies.Items[0] is var reply && reply.AsSpan().StartsWith("-ERR a transaction may use "u8) && IsStopped(reply);
-
-    private static bool IsStopped(byte[] reply) => reply[0] == '-' && reply.AsSpan().EndsWith(ScriptRun.StoppedEnd);
-
-    /// <summary>
-    /// A script that is too large for a transaction gets a second run as in Redis Cluster. One that was written for that catches the errors
-    /// of foreign keys, and leaves those to its client. Symfony's tags are invalidated so.
-    /// </summary>
-    private async Task<CommandResult> ComputeOrConfineAsync(KeyBatch batch, long arrivedAt, StoreCaller caller)
-    {
-        var whole = await ComputeAsync(batch, arrivedAt, caller);
-        if (batch.Commands is not [{ Script: { KeyCount: > 0, IsInTransaction: false } script }] || !IsTooLarge(whole)) return whole;
-        var confined = await ComputeAsync(batch with { Commands = [new(script with { IsConfined = true })] }, arrivedAt, caller);
-        return confined.Error is null && IsStopped(confined.Replies.Items[0]) ? whole : confined;
     }
 
     private async Task<CommandResult> ComputeAsync(KeyBatch batch, long arrivedAt, StoreCaller caller)
@@ -111,13 +91,16 @@ internal sealed class JointStore(
 
     private async Task<CommandResult> FinishAsync(KeyBatch batch, KeySetBatch ran)
     {
+        // A script on its own has the reply of one that its proposer has stopped.
+        if (ran.LimitError is { } limit && batch is not { Commands.Length: 1, IsTransaction: false })
+            return new(StoreErrors.Aborted(limit));
         foreach (var (each, reply) in batch.Commands.Zip(ran.Replies!))
             if (each.Script is not null) RedisMeter.CountScript(reply);
         await channels.PublishAsync(ran.Messages);
         return new(null, ByteStrings.Of(ran.Replies!));
     }
 
-    /// <summary>Returns an error or a run. A run that has replies has committed.</summary>
+    /// <summary>Returns an error or a run. A run that has replies and met no limit has committed.</summary>
     private async Task<(RequestError? Error, KeySetBatch? Ran)> RunOnceAsync(
         KeyBatch batch, ScriptEffort effort, KeySetBatch? earlier, long arrivedAt, StoreCaller caller)
     {
@@ -137,8 +120,7 @@ internal sealed class JointStore(
                 var ran = await RunCommandsAsync(batch, values, effort, earlier);
                 var fits = !ran.IsTooLarge && ran.Changes.Sum(static change => change.Value?.Bytes.LongLength) <= MaxWrittenBytes;
                 last = fits ? (null, ran) : (Refusal(KeyBatch.TooManyBytesOf(MaxWrittenBytes)), null);
-                if (ran.Replies is not null && MustRunSingly(batch, ran.Replies)) last = (ScriptTerms.TooMuch.Error, null);
-                if (last.Ran?.Replies is null) return null;
+                if (last.Ran is not { Replies: not null, LimitError: null }) return null;
                 var mayGrow = Array.Exists(batch.Commands, static each => each.Effect == CommandEffect.Grows);
                 return [.. ran.Changes.Select(to => new KeySteps(store.KeyOf(to.Key), stored.Write(values[to.Key], to.Value, mayGrow)))];
             }

@@ -12,7 +12,7 @@ internal sealed class SplitBatch(KeyBatch batch)
     private readonly List<(CommandSpec Spec, (int Key, int Index)[] Parts)> _commands = new(batch.Commands.Length);
 
     /// <summary>Null if a command needs the values of several keys.</summary>
-    public static SplitBatch? Of(KeyBatch batch, int maxValueBytes)
+    public static SplitBatch? Of(KeyBatch batch)
     {
         var split = new SplitBatch(batch);
         foreach (var command in batch.Commands)
@@ -20,8 +20,8 @@ internal sealed class SplitBatch(KeyBatch batch)
             if (command.Script is not null) return null;
             if (command.StaysOnOneKey)
                 split._commands.Add((command.Spec, [split.Add(command, command.Names[0], command.Words)]));
-            else if (command.Spec.Kind == CommandKind.EachKey && KeyByKey.RefusalOf(command, maxValueBytes) is null)
-                split._commands.Add((command.Spec, [.. KeyByKey.PartsOf(command).Select(part => split.Add(command, part[1], part))]));
+            else if (PartsOf(command) is { } parts)
+                split._commands.Add((command.Spec, [.. parts.Select(part => split.Add(command, part[1], part))]));
             else return null;
         }
 
@@ -47,12 +47,25 @@ internal sealed class SplitBatch(KeyBatch batch)
         byte[] ReplyOf((int Key, int Index) part) => answers[part.Key]!.Steps!.Value[0].Replies!.Value.Items[part.Index];
     }
 
+    /// <summary>The first of the <see cref="LimitErrors"/> in the answers to <see cref="Steps"/>; null for none.</summary>
+    public static byte[]? LimitErrorIn(ImmutableArray<RegisterAnswer?> answers) =>
+        answers.SelectMany(static answer => answer!.Steps!.Value[0].Replies!.Value.Items).FirstOrDefault(LimitErrors.Has);
+
+    /// <summary>The same command for each of its keys. Null if it has no such form, as an MSET that lacks a value.</summary>
+    private static IEnumerable<byte[][]>? PartsOf(ParsedCommand command)
+    {
+        var (words, step) = (command.Words, command.Spec.Name == "mset" ? 2 : 1);
+        return command.Spec.Kind == CommandKind.EachKey && (words.Length - 1) % step == 0
+            ? words.Skip(1).Chunk(step).Select(byte[][] (arguments) => [words[0], .. arguments])
+            : null;
+    }
+
     private byte[] Join(CommandSpec spec, byte[][] parts) => Array.Find(parts, static part => part[0] == '-') ?? spec.Name switch
     {
         _ when parts.Length == 1 => parts[0],
         "mset" => parts[0],
-        "mget" => Reply.Array(parts.Select(KeyByKey.ValueOf)).Encode(batch.IsResp3),
-        _ => Reply.Integer(parts.Sum(KeyByKey.CountOf)).Encode(batch.IsResp3),
+        "mget" => Reply.Array(parts.Select(static part => Reply.Encoded(part["*1\r\n".Length..]))).Encode(batch.IsResp3),
+        _ => Reply.Integer(parts.Sum(static part => Operands.Integer(part.AsSpan(1..^2)))).Encode(batch.IsResp3),
     };
 
     private (int Key, int Index) Add(ParsedCommand command, byte[] name, byte[][] part)

@@ -4,6 +4,7 @@ namespace OrleansKv.Redis;
 
 /// <summary>
 /// A connection's WATCH and MULTI. The commands on keys run as one atomic batch. Those without a key run after it, and only if it ran.
+/// An error that Redis would not have given aborts all of it.
 /// </summary>
 internal sealed class Transaction(Session session, RedisOptions options)
 {
@@ -99,7 +100,7 @@ internal sealed class Transaction(Session session, RedisOptions options)
     public async ValueTask<Reply?> ExecuteAsync(ServerCommands server, EvalCommands eval)
     {
         if (_queued is not { } queued) return Reply.Error("ERR EXEC without MULTI");
-        if (queued.Exists(static step => step.Command.Spec.IsScript)) await PrepareScriptsAsync(queued, server, eval);
+        if (!queued.TrueForAll(static step => step.HasKey)) await PrepareAsync(queued, server, eval);
         var onKeys = queued.FindAll(static step => step.HasKey);
         var (batch, refusal) = (BatchOf(onKeys), _refusal);
         Clear();
@@ -124,7 +125,11 @@ internal sealed class Transaction(Session session, RedisOptions options)
     {
         var commands = steps.Select(static step => step.Script?.Command ?? step.Command);
         var keys = steps.SelectMany(step => step.Script?.Keys ?? step.Command.KeysAmong(options.Databases));
-        return new([.. commands], [.. keys.Distinct().Take(KeyBatch.MaxKeys + 1)], session.IsResp3) { Watched = _watched ?? [] };
+        return new([.. commands], [.. keys.Distinct().Take(KeyBatch.MaxKeys + 1)], session.IsResp3)
+        {
+            Watched = _watched ?? [],
+            IsTransaction = true,
+        };
     }
 
     /// <summary>Runs the commands without a key, and puts their replies among the others.</summary>
@@ -146,23 +151,25 @@ internal sealed class Transaction(Session session, RedisOptions options)
             : server.RunAsync(session, step.Command.Spec, step.Command.Words);
     }
 
-    /// <summary>Finds the keys of each script.</summary>
-    private async Task PrepareScriptsAsync(List<Step> queued, ServerCommands server, EvalCommands eval)
+    /// <summary>Finds the keys of each script, and the limits that commands without a key would meet after the commit.</summary>
+    private async Task PrepareAsync(List<Step> queued, ServerCommands server, EvalCommands eval)
     {
         for (var i = 0; i < queued.Count && _refusal is null && !session.IsAborted; i++)
         {
             var (spec, command) = (queued[i].Command.Spec, queued[i].Command.Words);
-            // For an EVALSHA after it. Its reply comes from a second run, in its turn.
-            if (spec.Name == "script|load") await server.RunAsync(session, spec, command);
+            if (await server.FindLimitAsync(session, spec, command) is { } limit) Abort(limit.Encode(isResp3: false));
             if (!spec.IsScript) continue;
             var script = await eval.PrepareAsync(session, queued[i].Command, isInTransaction: true);
             queued[i] = queued[i] with { Script = script };
+            if (script.IsStopped) Abort(script.Reply!);
             var grown = RequestParser.SizeOf(script.Command?.Words ?? [script.Reply!, .. script.Messages]) - RequestParser.SizeOf(command);
             if ((HeldBytes += grown) > options.MaxRequestBytes) _refusal = TooLarge().Reply;
             session.Grew(grown);
         }
 
         if (session.IsAborted) _refusal = Aborted;
+
+        void Abort(byte[] cause) => _refusal = StoreErrors.ReplyOf(StoreErrors.Aborted(cause));
     }
 
     private CommandException TooLarge() => new($"ERR the transaction exceeds {options.MaxRequestBytes} bytes (Kv:Redis:MaxRequestBytes)");

@@ -1,4 +1,5 @@
 using OrleansKv.Access;
+using OrleansKv.Catalog;
 using OrleansKv.Client.Api.Hosting;
 using OrleansKv.Coordination;
 using OrleansKv.Identity;
@@ -51,6 +52,8 @@ internal static class NodeRedis
         services.AddSingleton<RingSize>(static provider => () => provider.GetRequiredService<CurrentRing>().Snapshot.Ring.Members.Length);
         services.AddSingleton<RangeOfKey>(static provider =>
             key => KeySpace.RangeOf(key.Bucket, key.Key, provider.GetRequiredService<CurrentRing>().Snapshot.KeyRanges));
+        services.AddSingleton<ProposersAbort>(static provider =>
+            () => provider.GetRequiredService<NodeCatalog>().State.Level >= FeatureLevel.PeerProof);
         services.AddSingleton<MakeContent>(ValueChecksum.Create).AddSingleton<TransportSetup>(BudgetedListeners.AddTo);
         services.AddSingleton<INodeAccess, NodeAccess>().AddSingleton<TlsSetup>(DoorHttps.Configure).AddRedisListener(redis, limits);
     }

@@ -5,7 +5,7 @@ using StackExchange.Redis;
 
 namespace OrleansKv.Benchmarks.Peers;
 
-/// <summary>What the order of a Redis connection's commands costs: by default, in strict order, and in another tool.</summary>
+/// <summary>What the order of a Redis connection's commands costs: in free order, in strict order, and in another tool.</summary>
 internal static class OrderBenchmark
 {
     private const int Keys = 20_000, Rounds = 3;
@@ -52,8 +52,8 @@ internal static class OrderBenchmark
         if (before?.EndsWith(".dll", StringComparison.Ordinal) == false)
             before = await PeersBenchmark.UnpackAsync(before, data.CreateSubdirectory("package"), token);
         await using var earlier = before is null ? null : new Side("before", before, data);
-        await using Side usual = new("default", tool, data), strict = new("strict", tool, data);
-        Side[] sides = earlier is null ? [usual, strict] : [earlier, usual, strict];
+        await using Side free = new("free", tool, data), strict = new("strict", tool, data);
+        Side[] sides = earlier is null ? [free, strict] : [earlier, free, strict];
         foreach (var side in sides) await side.StartAsync(token);
         Console.WriteLine($"order: one connection to one of three nodes on {Environment.ProcessorCount} cores. Commands a second, as the "
             + $"median of {Rounds} rounds, and as a part of the first column.\n");

@@ -13,7 +13,7 @@ internal sealed class RedisCaller(Server[] nodes, int node) : IDisposable
     private StreamReader? _reader;
 
     /// <summary>Whether a reply is an error that leaves the outcome open.</summary>
-    public static bool IsUnknown(string reply) => reply[0] == '-' && reply.Split(' ')[0] is not ("-TRYAGAIN" or "-LOADING" or "-UNSENT");
+    public static bool IsUnknown(string reply) => reply[0] == '-' && reply.Split(' ')[0] is not ("-UNAVAILABLE" or "-UNSENT");
 
     /// <summary>Returns the last reply as its first line, or the text of a bulk string.</summary>
     public async Task<string> CallAsync(params string[] commands)

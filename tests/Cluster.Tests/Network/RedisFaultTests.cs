@@ -79,7 +79,7 @@ public sealed class RedisFaultTests(ITestOutputHelper output) : NetworkTest(outp
             var (name, token, which) = ($"name{Interlocked.Increment(ref _names) / 10}", $"{number}-{turn}", number % Locks);
             var claim = await redis.CallAsync($"SET {name} {token} NX");
             _claims.Enqueue((name, token, claim));
-            if (claim.StartsWith("-TRYAGAIN", StringComparison.Ordinal)) Interlocked.Increment(ref _refusals);
+            if (claim.StartsWith("-UNAVAILABLE", StringComparison.Ordinal)) Interlocked.Increment(ref _refusals);
 
             var holds = await redis.CallAsync($"SET lock{which} {token} NX") == "+OK";
             if (holds) Assert.True(Interlocked.Increment(ref _holders[which]) == 1, $"lock{which} has two holders.");

@@ -39,11 +39,13 @@ public sealed class LuaSandboxTests
         Assert.Matches("stack overflow|too complex|syntax levels", error!.Message);
     }
 
-    [Theory]
-    [InlineData(2_000, "matched")]
-    [InlineData(2_001, "pattern too complex")]
-    public void A_pattern_has_at_most_two_thousand_repeated_items(int items, string result) =>
-        Assert.EndsWith(result, TestScript.Run("return select(2, pcall(string.match, 'matched', ('.?'):rep(ARGV[1])))", items));
+    [Fact]
+    public void A_pattern_has_at_most_two_thousand_repeated_items()
+    {
+        const string Script = "return select(2, pcall(string.match, 'matched', ('.?'):rep(ARGV[1])))";
+        Assert.Equal("matched", TestScript.Run(Script, 2_000));
+        Assert.EndsWith("pattern too complex", Assert.Throws<LuaError>(() => TestScript.Run(Script, 2_001)).Message);
+    }
 
     [Fact]
     public void A_script_takes_the_same_steps_each_time_and_may_use_all()

@@ -19,6 +19,25 @@ public sealed class StackExchangeTests(RedisCluster cluster)
         await AssertShareAsync(one, other);
     }
 
+    /// <summary>Hangfire enqueues a job so, and looks only at the result of <c>Execute</c>.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_transaction_that_overfills_a_list_throws_and_changes_nothing(bool hasOtherKey)
+    {
+        await using var redis = await ConnectionMultiplexer.ConnectAsync(cluster.ConfigurationOf(0));
+        var (database, queue, job) = (redis.GetDatabase(), RedisCluster.NewKey(), new string('j', 600_000));
+        await database.ListLeftPushAsync(queue, job);
+        var transaction = database.CreateTransaction();
+        Task first = hasOtherKey ? transaction.HashSetAsync($"{queue}:job", "State", "Enqueued") : transaction.KeyExpireAsync(queue, Hour);
+        Task[] parts = [first, transaction.ListLeftPushAsync(queue, job)];
+
+        Assert.Contains("MaxValueBytes", (await Assert.ThrowsAsync<RedisServerException>(() => transaction.ExecuteAsync())).Message);
+
+        foreach (var part in parts) await Assert.ThrowsAsync<RedisServerException>(() => part);
+        Assert.Equal((false, null), (await database.KeyExistsAsync($"{queue}:job"), await database.KeyTimeToLiveAsync(queue)));
+    }
+
     internal static async Task AssertShareAsync(ConnectionMultiplexer one, ConnectionMultiplexer other)
     {
         var (here, there, key) = (one.GetDatabase(), other.GetDatabase(), $"{Guid.NewGuid()}");

@@ -96,7 +96,7 @@ public sealed class KeyspaceCommandTests(RedisCluster cluster) : IAsyncLifetime
     {
         await using var own = await RedisCluster.StartAsync(1, static up => up with { Redis = new() { MaxOutputBytes = 2_048 * 64 } });
         using var client = await own.ConnectAsync();
-        await client.RunAsync($"MSET {string.Join(" v ", Enumerable.Range(0, 2_048).Select(static i => $"{i:D32}"))} v");
+        await client.RunAsync(string.Join("; ", Enumerable.Range(0, 2_048).Select(static i => $"SET {i:D32} v")));
         Assert.StartsWith("*2048 ", await client.RunAsync("KEYS *"));
         Assert.Equal(
             "+OK; -ERR The keys take more than 131072 bytes. Use SCAN.; :2049; +OK; :0",

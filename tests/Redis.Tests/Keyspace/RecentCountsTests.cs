@@ -35,7 +35,7 @@ public sealed class RecentCountsTests
     [Fact]
     public async Task A_failed_count_shows_nothing_and_is_tried_again_after_a_pause()
     {
-        var counts = Counting(() => ++_calls == 2 ? throw new CommandException("TRYAGAIN") : Task.FromResult<KeyCount[]>([]));
+        var counts = Counting(() => ++_calls == 2 ? throw new CommandException("UNAVAILABLE") : Task.FromResult<KeyCount[]>([]));
         foreach (var (seconds, isKnown) in new[] { (0, true), (1, false), (9, false), (1, true) })
         {
             _time.Advance(TimeSpan.FromSeconds(seconds));

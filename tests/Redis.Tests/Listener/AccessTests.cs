@@ -149,7 +149,7 @@ public sealed class AccessTests(AccessTests.Secured secured) : IClassFixture<Acc
         Assert.Equal(("127.0.0.1", "FLUSHDB: delete all keys of the bucket 'redis-5'"), (entry.Address, entry.Action));
 
         await grains.GetGrain<IKeyLimitsGrain>(0).SetLimitsAsync(id, new(1));
-        Assert.Contains("-TRYAGAIN", await client.RunAsync("GET a; GET a; GET a; GET a"));
+        Assert.Contains("-UNAVAILABLE", await client.RunAsync("GET a; GET a; GET a; GET a"));
     }
 
     [Fact]

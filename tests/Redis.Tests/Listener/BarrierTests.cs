@@ -30,7 +30,7 @@ public sealed class BarrierTests(BarrierTests.Nodes nodes) : IClassFixture<Barri
     [InlineData($"{TooLarge}; SET @more 1; SELECT 1; RESET")]
     public async Task A_failed_write_fails_the_next_barrier_once_whether_or_not_its_error_was_read(string write)
     {
-        using var client = await nodes.Usual.ConnectAsync();
+        using var client = await nodes.Free.ConnectAsync();
         const string Rest = "WAIT 0 0; SET @ready 1; EXISTS @ready";
         Assert.EndsWith("-BARRIER -BARRIER :0", await RunAsync(client, $"{write}; {Rest}"));
         await RunAsync(client, write);
@@ -45,14 +45,14 @@ public sealed class BarrierTests(BarrierTests.Nodes nodes) : IClassFixture<Barri
     [InlineData("SET @data -1\r\n-ERR; MULTI; GETDEL @data; EXEC")]
     public async Task Failed_reads_and_unmet_conditions_are_no_failed_writes(string commands)
     {
-        using var client = await nodes.Usual.ConnectAsync();
+        using var client = await nodes.Free.ConnectAsync();
         Assert.EndsWith(":0 +OK", await RunAsync(client, $"{commands}; WAIT 0 0; SET @ready 1"));
     }
 
     [Fact]
     public async Task A_script_call_that_is_repeated_after_NOSCRIPT_has_not_failed()
     {
-        using var client = await nodes.Usual.ConnectAsync();
+        using var client = await nodes.Free.ConnectAsync();
         var script = $"return(1)--{_key}";
         var sha = Convert.ToHexStringLower(SHA1.HashData(Encoding.ASCII.GetBytes(script)));
         Assert.Equal("-NOSCRIPT :1 :0", await RunAsync(client, $"EVALSHA {sha} 1 @data; EVAL {script} 1 @data; WAIT 0 0"));
@@ -69,7 +69,7 @@ public sealed class BarrierTests(BarrierTests.Nodes nodes) : IClassFixture<Barri
     [InlineData("WAITAOF 1 0 0; DEL @kept", "-BARRIER -BARRIER")]
     public async Task No_kind_of_write_runs_behind_a_failed_barrier(string commands, string replies)
     {
-        using var client = await nodes.Usual.ConnectAsync();
+        using var client = await nodes.Free.ConnectAsync();
         Assert.Equal($":1 -ERR {replies}", await RunAsync(client, $"INCR @kept; {TooLarge}; {commands}"));
         Assert.Equal(":0 :2", await RunAsync(client, "WAIT 0 0; INCR @kept"));
     }
@@ -77,7 +77,7 @@ public sealed class BarrierTests(BarrierTests.Nodes nodes) : IClassFixture<Barri
     [Fact]
     public async Task A_barrier_in_a_transaction_holds_across_a_gap()
     {
-        using var client = await nodes.Usual.ConnectAsync();
+        using var client = await nodes.Free.ConnectAsync();
         Assert.Equal("-ERR +OK -BARRIER", await RunAsync(client, $"{TooLarge}; MULTI; WAIT 0 0"));
         Assert.Equal("+QUEUED -EXECABORT :0", await RunAsync(client, "SET @ready 1; EXEC; EXISTS @ready"));
     }
@@ -85,18 +85,20 @@ public sealed class BarrierTests(BarrierTests.Nodes nodes) : IClassFixture<Barri
     [Fact]
     public async Task A_barrier_without_a_reply_leaves_the_failure_to_the_next()
     {
-        using var client = await nodes.Usual.ConnectAsync();
+        using var client = await nodes.Free.ConnectAsync();
         await client.SendAsync(Encode($"CLIENT REPLY OFF; {TooLarge}; WAIT 0 0; SET @ready 1; CLIENT REPLY ON"));
         Assert.Equal("+OK\r\n", await client.ReadAsync());
         Assert.Equal("-BARRIER :0", await RunAsync(client, "WAIT 0 0; EXISTS @ready"));
     }
 
     [Fact]
-    public async Task A_pipeline_that_does_not_end_gets_its_replies_and_loses_its_connection()
+    public async Task A_pipeline_that_stalls_within_a_command_gets_its_replies_and_stays_stopped()
     {
-        using var client = await nodes.Usual.ConnectAsync();
+        using var client = await nodes.Free.ConnectAsync();
         await client.SendAsync(Encode($"{TooLarge}; WAIT 0 0; SET @ready 1")[..^3]);
-        Assert.Matches("^-ERR .*\n-BARRIER .*MaxValueBytes.*\n$", await client.ReadToEndAsync());
+        Assert.Matches("^-ERR .*\n-BARRIER .*MaxValueBytes.*\n$", await client.ReadAsync() + await client.ReadAsync());
+        await client.SendAsync("1\r\n");
+        Assert.StartsWith("-BARRIER", await client.ReadAsync());
     }
 
     [Fact]
@@ -118,7 +120,7 @@ public sealed class BarrierTests(BarrierTests.Nodes nodes) : IClassFixture<Barri
 
     [Theory]
     [InlineData(TooLarge, "-ERR -BARRIER", ":1")]
-    [InlineData($"MULTI; INCRBY @data x; {TooLarge}; EXEC", "+OK +QUEUED +QUEUED *2 -BARRIER", ":1")]
+    [InlineData($"MULTI; INCRBY @data x; {TooLarge}; EXEC", "+OK +QUEUED +QUEUED -ERR -BARRIER", ":1")]
     [InlineData("MULTI; DBSIZE; EXEC", "+OK +QUEUED -CROSSSLOT -BARRIER", ":1")]
     [InlineData("EVAL string.rep('x',1e9) 1 @data", "-ERR -BARRIER", ":1")]
     [InlineData("EVAL error('no') 1 @data", "-ERR :1", ":2")]
@@ -150,7 +152,7 @@ public sealed class BarrierTests(BarrierTests.Nodes nodes) : IClassFixture<Barri
     public async Task In_strict_order_a_reader_never_sees_a_later_write_without_an_earlier_one()
     {
         using RespClient writer = await nodes.Strict.ConnectAsync(), reader = await nodes.Strict.ConnectAsync();
-        // Without the setting, the one write of ready would overtake this queue of transactions.
+        // In free order, the one write of ready would overtake this queue of transactions.
         var writing = RunAsync(writer, string.Concat(Enumerable.Repeat("MULTI; APPEND @data x; EXEC; ", 200)) + "SET @ready 1");
         while (!writing.IsCompleted) Assert.Matches("^(:0 .*|:1 :200)$", await RunAsync(reader, "EXISTS @ready; STRLEN @data"));
         Assert.EndsWith("+OK", await writing);
@@ -183,23 +185,23 @@ public sealed class BarrierTests(BarrierTests.Nodes nodes) : IClassFixture<Barri
 
     public sealed class Nodes : IAsyncLifetime
     {
-        public RedisCluster Usual { get; private set; } = new();
+        public RedisCluster Free { get; private set; } = new();
         public RedisCluster Strict { get; private set; } = new();
         public RedisCluster Patient { get; private set; } = new();
 
         public async Task InitializeAsync()
         {
             var usual = new RedisOptions { PipelineGap = TimeSpan.FromMilliseconds(10) };
-            Usual = await StartAsync(usual);
-            Strict = await StartAsync(usual with { StrictOrder = true });
-            Patient = await StartAsync(new() { PipelineGap = TimeSpan.FromMinutes(1), MaxOutputBytes = 1 << 20 });
+            Free = await StartAsync(usual with { StrictOrder = false });
+            Strict = await StartAsync(usual);
+            Patient = await StartAsync(new() { PipelineGap = TimeSpan.FromMinutes(1), MaxOutputBytes = 1 << 20, StrictOrder = false });
 
             static Task<RedisCluster> StartAsync(RedisOptions options) => RedisCluster.StartAsync(1, up => up with { Redis = options });
         }
 
         public async Task DisposeAsync()
         {
-            foreach (var node in new[] { Usual, Strict, Patient }) await node.DisposeAsync();
+            foreach (var node in new[] { Free, Strict, Patient }) await node.DisposeAsync();
         }
     }
 }

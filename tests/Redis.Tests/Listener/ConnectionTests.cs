@@ -121,9 +121,11 @@ public sealed class ConnectionTests(RedisCluster cluster)
     {
         using var client = await cluster.ConnectAsync();
         var (value, name) = (new string('v', 1 << 20), _key.PadRight(1_024, 'k'));
-        var replies = await client.RunAsync(
-            $"SET {name} {value}; SET {name} {value}v; MSET {name} a b {value}v; MSET {name} a {name}k b; STRLEN {name}; DEL {name}");
-        Assert.Matches(@"^\+OK; -ERR .*; -ERR .*; -ERR the key .*; :1048576; :1$", replies);
+        Assert.Equal("+OK", await client.RunAsync($"SET {name} {value}"));
+        Assert.StartsWith("-ERR value exceeds", await client.RunAsync($"SET {name} {value}v"));
+        Assert.StartsWith("-ERR value exceeds", await client.RunAsync($"MSET {name} a b {value}v"));
+        Assert.StartsWith("-ERR the key", await client.RunAsync($"MSET {name} a {name}k b"));
+        Assert.Equal(":1048576; :1", await client.RunAsync($"STRLEN {name}; DEL {name}"));
     }
 
     [Fact]

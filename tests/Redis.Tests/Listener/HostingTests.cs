@@ -32,16 +32,18 @@ public sealed class HostingTests
     }
 
     [Fact]
-    public async Task A_stop_answers_the_commands_under_way_and_closes_idle_connections()
+    public async Task A_stop_answers_all_of_a_pipeline_under_way_and_closes_idle_connections()
     {
         await using var cluster = await RedisCluster.StartAsync(1);
         Assert.Contains($"redis-cli -p {cluster.PortOf(0)}", StartMessage.For(cluster.Up));
         using RespClient idle = await cluster.ConnectAsync(), busy = await cluster.ConnectAsync();
         Assert.Equal(":0", await idle.RunAsync("WAIT 1 0"));
-        await busy.SendAsync($"MSET {string.Concat(Enumerable.Range(0, 3_000).Select(static i => $"{i} v "))}\r\n");
-        await Eventually.TrueAsync(async () => await idle.RunAsync("EXISTS 0") == ":1", "it has begun");
+        await busy.SendAsync("INCR a\r\nINCR");
+        Assert.Equal(":1\r\n", await busy.ReadAsync());
         var stop = cluster.Up.Cluster.StopAsync(CancellationToken.None);
-        Assert.Equal(("", "+OK\r\n"), (await idle.ReadToEndAsync(), await busy.ReadToEndAsync()));
+        Assert.Equal("", await idle.ReadToEndAsync());
+        await busy.SendAsync(" a\r\n");
+        Assert.Matches("^(:2|-UNAVAILABLE .* stopping.)\r\n$", await busy.ReadToEndAsync());
         await stop;
     }
 
@@ -54,7 +56,9 @@ public sealed class HostingTests
         await client.ReadAsync();
         var replies = client.ReadToEndAsync();
         await cluster.DisposeAsync();
-        Assert.All((await replies).Split("\r\n")[..^1], static reply => Assert.True(reply[0] == ':', reply));
+        var lines = (await replies).Split("\r\n")[..^1];
+        Assert.Equal(39_999, lines.Length);
+        Assert.All(lines, static reply => Assert.Matches("^(:|-UNAVAILABLE .* stopping.$|-BARRIER )", reply));
     }
 
     [Theory, Trait("Part", "slow")]

@@ -29,7 +29,7 @@ public sealed class LimitTests
         using var client = await cluster.ConnectAsync();
         Assert.Matches("^-WRONGPASS .* rate limit", await client.RunAsync(Repeat("AUTH guess", 50)));
         var replies = await client.RunAsync($"AUTH {cluster.Up.Key}; {Repeat("GET a", 50)}; MULTI; {Repeat("INCR a", 50)}; EXEC");
-        Assert.Matches(@"^\+OK; \$-1; .*-TRYAGAIN .* rate limit.*; \+OK; .*-EXECABORT [^;]* previous errors", replies);
+        Assert.Matches(@"^\+OK; \$-1; .*-UNAVAILABLE .* rate limit.*; \+OK; .*-EXECABORT [^;]* previous errors", replies);
     }
 
     [Fact]
@@ -38,7 +38,7 @@ public sealed class LimitTests
         await using var cluster = await RedisCluster.StartAsync(1, static up => up with { Api = new() { ClientRequestsPerSecond = 5 } });
         using var client = await cluster.ConnectAsync();
         var replies = await client.RunAsync($"MSET a 1 b 2 c 3; EXISTS {string.Join(' ', Enumerable.Repeat('a', 500))}; GET a");
-        Assert.Matches(@"^\+OK; :500; -TRYAGAIN .* rate limit", replies);
+        Assert.Matches(@"^\+OK; :500; -UNAVAILABLE .* rate limit", replies);
     }
 
     [Fact, Trait("Part", "slow")]
@@ -72,7 +72,7 @@ public sealed class LimitTests
         using RespClient client = await cluster.ConnectAsync(), subscriber = await cluster.ConnectAsync();
         Assert.EndsWith("*2 +OK +OK", await client.RunAsync($"MULTI; {Repeat($"SET a {Value}", 2)}; EXEC"));
         Assert.Matches("MaxRequestBytes.; -EXECABORT", await client.RunAsync($"MULTI; {Repeat($"SET a {Value}", 3)}; EXEC"));
-        Assert.Matches(@"^\*2 .*; -ERR .*MaxOutputBytes", await client.RunAsync("MGET a a; MGET a a a"));
+        Assert.Matches(@"^:1; -ERR .*MaxRequestBytes.; \$1 1$", await client.RunAsync($"INCR n; SET a {Value}{Value}{Value}; GET n"));
         Assert.Equal(Repeat($"$30000 {Value}", 300), await client.RunAsync(Repeat("GET a", 300)));
 
         await subscriber.RunAsync("SUBSCRIBE c");
@@ -87,7 +87,7 @@ public sealed class LimitTests
         using RespClient small = await cluster.ConnectAsync(), large = await cluster.ConnectAsync();
         await large.RunAsync($"MULTI; SET a {Value}{Value}");
         await small.RunAsync($"MULTI; SET a {Value}");
-        Assert.Matches("^(-TRYAGAIN .*\r\n)?$", await large.ReadToEndAsync());
+        Assert.Matches("^(-UNAVAILABLE .*\r\n)?$", await large.ReadToEndAsync());
         Assert.Equal("*1 +OK", await small.RunAsync("EXEC"));
     }
 
@@ -106,7 +106,7 @@ public sealed class LimitTests
         }
 
         var first = await Task.WhenAny(hanging.Select(static each => each.ReadToEndAsync()));
-        Assert.StartsWith("-TRYAGAIN Unfinished commands", await first);
+        Assert.StartsWith("-UNAVAILABLE Unfinished commands", await first);
         using var honest = await cluster.ConnectAsync();
         if (hasKeys) await honest.RunAsync($"AUTH {cluster.Up.Key}");
         await Eventually.TrueAsync(async () => (await honest.RunAsync("CLIENT LIST")).Split("qbuf=").Length < 22, "half are gone");
@@ -118,12 +118,27 @@ public sealed class LimitTests
         hanging.ForEach(static each => each.Dispose());
     }
 
+    [Fact]
+    public async Task A_client_that_has_written_loses_unread_replies_but_not_its_connection()
+    {
+        await using var cluster = await StartAsync(new() { MaxBufferedBytes = 4 << 20 });
+        using RespClient client = await cluster.ConnectAsync(), other = await cluster.ConnectAsync();
+        await client.RunAsync($"SET a {Value}");
+        await client.SendAsync($"INCR n\r\n{string.Concat(Enumerable.Repeat("GET a\r\n", 1_500))}INCR n\r\n");
+        await Eventually.TrueAsync(async () => await other.RunAsync("GET n") == "$1 2", "the pipeline has run");
+
+        var replies = new List<string>();
+        while (replies.Count < 1_502) replies.Add((await client.ReadAsync()).Split(' ', '\r')[0]);
+
+        Assert.Equal([":1", "$30000", "-UNKNOWN", ":2"], replies.Distinct());
+    }
+
     [Fact, Trait("Part", "slow")]
     public async Task A_client_that_never_reads_is_disconnected()
     {
         await using var cluster = await StartAsync(new() { MaxOutputBytes = Small });
         using RespClient client = await cluster.ConnectAsync(), deaf = await cluster.ConnectAsync();
-        await deaf.RunAsync($"SET a {Value}");
+        await client.RunAsync($"SET a {Value}");
         await deaf.SendAsync(string.Concat(Enumerable.Repeat("GET a\r\n", 5_000)));
         await AloneAsync(client);
     }

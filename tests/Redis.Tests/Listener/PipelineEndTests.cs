@@ -7,14 +7,14 @@ public sealed class PipelineEndTests
     private readonly ManualTime _time = new();
 
     [Theory]
-    [InlineData(false, 1)]
-    [InlineData(true, 4)]
-    public async Task Silence_ends_a_pipeline_only_between_commands(bool isInCommand, int gaps)
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Silence_is_found_after_one_gap(bool isInCommand)
     {
         var (end, began) = (new PipelineEnd(Gap, _time), _time.GetTimestamp());
         var wait = end.WaitAsync(new TaskCompletionSource().Task, isInCommand);
         while (await IsWaitingAsync(wait)) _time.Advance(Gap / 5);
-        Assert.Equal((!isInCommand, isInCommand, gaps * Gap), (await wait, end.IsOverdue, _time.GetElapsedTime(began)));
+        Assert.Equal((true, false, Gap), (await wait, end.IsOverdue, _time.GetElapsedTime(began)));
     }
 
     [Fact]
@@ -28,17 +28,19 @@ public sealed class PipelineEndTests
         Assert.Equal((false, false), (await wait, end.IsOverdue));
     }
 
-    [Fact]
-    public async Task Steady_input_makes_the_end_overdue_after_four_gaps()
+    [Theory]
+    [InlineData(false, 40)]
+    [InlineData(true, 400)]
+    public async Task Steady_input_makes_the_end_overdue_after_four_gaps_unless_it_is_a_slow_upload(bool isUpload, int pieces)
     {
         var end = new PipelineEnd(Gap, _time);
-        for (var i = 1; i <= 40; i++)
+        for (var i = 1; i <= pieces; i++)
         {
             var input = new TaskCompletionSource();
-            var wait = end.WaitAsync(input.Task, isInCommand: false);
+            var wait = end.WaitAsync(input.Task, isInCommand: isUpload && i % 3 > 0);
             _time.Advance(Gap / 10);
             input.SetResult();
-            Assert.Equal((false, i == 40), (await wait, end.IsOverdue));
+            Assert.Equal((false, !isUpload && i == 40), (await wait, end.IsOverdue));
         }
     }
 

@@ -13,7 +13,8 @@ public sealed class RefusalTests
     {
         await using var cluster = await RedisCluster.StartAsync(1);
         using var client = await cluster.ConnectAsync();
-        await client.RunAsync("XADD s * a b; XADD s * a b; HEXPIRE h 1; SETRANGE k 2000000 x; MULTI; SETRANGE k 2000000 x; EXEC");
+        await client.RunAsync("XADD s * a b; XADD s * a b; HEXPIRE h 1; SETRANGE k 2000000 x");
+        await client.RunAsync("MULTI; SETRANGE k 2000000 x; EXEC");
         await client.RunAsync("SENTINEL masters; CLIENT MAINT_NOTIFICATIONS on; GET; SET k v; LPUSH k v; EVAL error('no') 0");
 
         var lines = (await CommandRun.RunAsync(cluster.Url, [], false, "status")).Text.Split('\n').Where(line => line.StartsWith("redis:"));

@@ -32,8 +32,8 @@ public sealed class RequestParserTests
     [Fact]
     public void Each_limit_takes_its_bound_and_refuses_one_more()
     {
-        Check(static n => RespClient.Encode("a", new('b', n)), Limit - 65, true, "invalid bulk length");
-        Check(static n => RespClient.Encode([.. Enumerable.Repeat("", n)]), Limit / 32, true, "invalid multibulk length");
+        Check(static n => $"*1\r\n${n}\r\n", 512 << 20, true, "invalid bulk length");
+        Check(static n => $"*{n}\r\n", 32 << 20, true, "invalid multibulk length");
         Check(static n => new string('a', n) + "\n", 65_536, true, "too big inline request");
         Check(static n => "*" + new string('1', n), 65_535, true, "too big mbulk count string");
         Check(static n => "*1\r\n$" + new string('1', n), 65_535, true, "too big bulk count string");
@@ -44,6 +44,23 @@ public sealed class RequestParserTests
         {
             Assert.DoesNotContain('!', Parse(input(bound), 1_000, isTrusted));
             Assert.Equal($"!{error}", Parse(input(bound + 1), 1_000, isTrusted));
+        }
+    }
+
+    [Theory]
+    [InlineData(1), InlineData(7), InlineData(int.MaxValue)]
+    public void A_command_over_the_limit_is_skipped_whatever_it_holds(int piece)
+    {
+        Check(static n => RespClient.Encode("a", "\r\nDEL a\r\n".PadRight(n, 'b')), Limit - 65);
+        Check(static n => RespClient.Encode("a", new('b', n), "", "DEL a\r\n"), Limit - 136);
+        Check(static n => RespClient.Encode([.. Enumerable.Repeat("", n)]), Limit / 32);
+        Assert.Equal("(too large);!invalid CRLF in request", Parse($"*1\r\n${Limit}\r\n{new string('b', Limit)}DEL a\r\n", piece));
+
+        void Check(Func<int, string> input, int bound)
+        {
+            Assert.DoesNotContain("too large", Parse(input(bound), piece));
+            Assert.Equal("(too large);PING", Parse(input(bound + 1) + "PING\r\n", piece));
+            Assert.Equal("(too large);PING", Parse(input(2 * bound) + "PING\r\n", piece));
         }
     }
 
@@ -93,7 +110,12 @@ public sealed class RequestParserTests
             foreach (var chunk in Encoding.Latin1.GetBytes(input).Chunk(piece))
             {
                 ReadOnlyMemory<byte> rest = chunk;
-                while (parser.Read(ref rest) is { } command) found.Add(string.Join(',', command.Select(Encoding.Latin1.GetString)));
+                while (parser.Read(ref rest) is { } command)
+                {
+                    var words = string.Join(',', command.Select(Encoding.Latin1.GetString));
+                    found.Add(command == RequestParser.TooLarge ? "(too large)" : words);
+                }
+
                 Assert.True(rest.IsEmpty);
             }
         }

@@ -10,7 +10,7 @@ using OrleansKv.Traffic;
 
 namespace OrleansKv.Redis;
 
-/// <summary>A connection in front of a store that answers when and what the test says.</summary>
+/// <summary>A connection with free order, in front of a store that answers when and what the test says.</summary>
 public sealed class SessionTests : IKeyStore
 {
     private static readonly RequestError NoQuorum = new(KvErrorCode.QuorumNotMet, "Why.") { Outcome = FailureOutcome.Unknown };
@@ -28,7 +28,8 @@ public sealed class SessionTests : IKeyStore
         var connection = new DefaultConnectionContext { Transport = pipe };
         var overload = new RecentOverload(TimeProvider.System, NullLogger<RecentOverload>.Instance);
         _uploads = new BufferShare(BufferKind.Upload, 1, 1 << 20, overload, TimeProvider.System);
-        _session = new(1, connection, this, new(0, 0, TimeProvider.System), new() { MaxPipelineDepth = 4 }, _uploads, 0);
+        var options = new RedisOptions { MaxPipelineDepth = 4, StrictOrder = false };
+        _session = new(1, connection, this, new(0, 0, TimeProvider.System), options, _uploads, 0);
         _replies = new(pipe.Input.AsStream());
     }
 
@@ -39,39 +40,42 @@ public sealed class SessionTests : IKeyStore
     {
         Send("INCR a");
         var first = await NextAsync("INCR a");
-        await SendEachKeyAsync("EXISTS a b");
-        await SendEachKeyAsync("EXISTS b c");
+        await DispatchAsync("EXISTS a b");
+        await DispatchAsync("EXISTS b c");
         Send("INCR c");
-        await SendEachKeyAsync("EXISTS a c");
-        await SendEachKeyAsync("EXISTS x y");
+        await DispatchAsync("EXISTS a c");
+        await DispatchAsync("EXISTS x y");
         (await NextAsync("EXISTS x y")).SetResult(Done(6));
         first.SetResult(Done(1));
         (await NextAsync("EXISTS a b; EXISTS b c")).SetResult(Done(2, 3));
         (await NextAsync("INCR c")).SetResult(Done(4));
         (await NextAsync("EXISTS a c")).SetResult(new(NoQuorum));
-        await ExpectAsync(":1", ":2", ":3", ":4", "-TRYAGAIN The command changed nothing. Why.", ":6");
+        await ExpectAsync(":1", ":2", ":3", ":4", "-UNAVAILABLE The command changed nothing. Why.", ":6");
     }
 
     [Fact]
     public async Task Commands_that_went_together_do_not_share_the_outage_of_one_key()
     {
         Send("INCR a");
-        await SendEachKeyAsync("DEL a down");
-        await SendEachKeyAsync("DEL a b");
+        await DispatchAsync("DEL a down");
+        await DispatchAsync("DEL a b");
         (await NextAsync("INCR a")).SetResult(Done(1));
         (await NextAsync("DEL a down; DEL a b")).SetResult(new(NoQuorum.NotDone()));
         (await NextAsync("DEL a down")).SetResult(new(NoQuorum.NotDone()));
         (await NextAsync("DEL a b")).SetResult(Done(2));
-        await ExpectAsync(":1", "-TRYAGAIN The command changed nothing. Why.", ":2");
+        await ExpectAsync(":1", "-UNAVAILABLE The command changed nothing. Why.", ":2");
     }
 
     [Theory]
-    [InlineData(100, 1, true), InlineData(101, 1, false), InlineData(2, 2 << 20, true), InlineData(2, (2 << 20) + 1, false)]
-    public async Task An_MSET_is_one_transaction_up_to_100_keys_and_4_MiB(int keys, int bytes, bool isAtomic)
+    [InlineData(1_000, 1, null), InlineData(1_001, 1, "1000 keys")]
+    [InlineData(2, 2 << 20, null), InlineData(2, (2 << 20) + 1, "4194304 bytes of values on several keys")]
+    public async Task An_MSET_is_one_transaction_or_refused(int keys, int bytes, string? limit)
     {
-        var pair = $"# {new string('v', bytes)}";
-        _ = SendEachKeyAsync($"MSET {SeveralKeysTests.Each(keys, pair)}");
-        await NextAsync($"MSET {SeveralKeysTests.Each(isAtomic ? keys : 1, pair)}");
+        var command = $"MSET {SeveralKeysTests.Each(keys, $"# {new string('v', bytes)}")}";
+        await DispatchAsync(command);
+        if (limit is null) await NextAsync(command);
+        else await ExpectAsync($"-ERR the transaction exceeds {limit}");
+        Assert.Equal(0, _calls.Reader.Count);
     }
 
     [Fact]
@@ -103,11 +107,11 @@ public sealed class SessionTests : IKeyStore
     {
         Send("INCR a", "GET a");
         (await NextAsync("INCR a; GET a")).SetResult(new(NoQuorum));
-        await ExpectAsync("-UNKNOWN The command may have taken effect. Why.", "-TRYAGAIN The command changed nothing. Why.");
+        await ExpectAsync("-UNKNOWN The command may have taken effect. Why.", "-UNAVAILABLE The command changed nothing. Why.");
     }
 
     [Theory]
-    [InlineData(KvErrorCode.ReadOnly, "-READONLY Why.")]
+    [InlineData(KvErrorCode.ReadOnly, "-NOTWRITABLE Why.")]
     [InlineData(KvErrorCode.StoreFull, "-OOM Why.")]
     public async Task A_refused_write_does_not_fail_the_read_in_its_batch(KvErrorCode code, string reply)
     {
@@ -120,35 +124,18 @@ public sealed class SessionTests : IKeyStore
     }
 
     [Theory]
-    [InlineData("DEL", "-UNKNOWN The command may have taken effect. 1 of 2 keys are done. Why.")]
-    [InlineData("EXISTS", "-TRYAGAIN The command changed nothing. Why.")]
-    public async Task A_command_that_fails_for_one_of_its_keys_says_whether_others_changed(string name, string reply)
-    {
-        var command = CommandOf($"{name} a b");
-        await new KeyByKey(Parse(command), _session.ReplyLater(), _session, 1).StartAsync(_session.Keys);
-        _session.Keys.Start();
-        (await NextAsync($"{name} a")).SetResult(new(NoQuorum.NotDone()));
-        (await NextAsync($"{name} b")).SetResult(Done(1));
-        await ExpectAsync(reply);
-    }
-
-    [Theory]
     [InlineData(KvErrorCode.QuorumNotMet, FailureOutcome.Unknown, "UNKNOWN")]
-    [InlineData(KvErrorCode.QuorumNotMet, FailureOutcome.NotDone, "TRYAGAIN")]
-    [InlineData(KvErrorCode.Overloaded, FailureOutcome.NotDone, "TRYAGAIN")]
+    [InlineData(KvErrorCode.QuorumNotMet, FailureOutcome.NotDone, "UNAVAILABLE")]
+    [InlineData(KvErrorCode.Overloaded, FailureOutcome.NotDone, "UNAVAILABLE")]
     [InlineData(KvErrorCode.StoreFull, FailureOutcome.NotDone, "OOM")]
-    [InlineData(KvErrorCode.ReadOnly, FailureOutcome.NotDone, "READONLY")]
-    public async Task A_barrier_waits_for_each_key_of_a_write_and_names_its_failure(KvErrorCode code, FailureOutcome outcome, string word)
+    [InlineData(KvErrorCode.ReadOnly, FailureOutcome.NotDone, "NOTWRITABLE")]
+    public async Task A_barrier_waits_for_a_write_and_names_its_failure(KvErrorCode code, FailureOutcome outcome, string word)
     {
-        var command = CommandOf("DEL a b");
         Assert.Null(await CheckAsync("DEL a b"));
-        await new KeyByKey(Parse(command), _session.ReplyLater(), _session, 1).StartAsync(_session.Keys);
+        await DispatchAsync("DEL a b");
         var barrier = CheckAsync("WAIT 0 1");
-        foreach (var key in "ab")
-        {
-            Assert.False(barrier.IsCompleted);
-            (await NextAsync($"DEL {key}")).SetResult(new(new RequestError(code, "Why.") { Outcome = outcome }));
-        }
+        Assert.False(barrier.IsCompleted);
+        (await NextAsync("DEL a b")).SetResult(new(new RequestError(code, "Why.") { Outcome = outcome }));
 
         Assert.Matches($"^-BARRIER .*: {word} ", $"{await barrier}");
         Assert.StartsWith("-BARRIER", $"{await CheckAsync("SET ready 1")}");
@@ -164,10 +151,10 @@ public sealed class SessionTests : IKeyStore
         var (transaction, command) = (_session.Transaction, CommandOf("INCR a"));
         var watch = transaction.WatchAsync(CommandOf("WATCH a"));
         (await NextAsync("")).SetResult(new(NoQuorum));
-        Assert.StartsWith("-TRYAGAIN", $"{await watch}");
+        Assert.StartsWith("-UNAVAILABLE", $"{await watch}");
         transaction.Begin();
         transaction.Queue(Parse(command));
-        Assert.StartsWith("-TRYAGAIN", $"{await transaction.ExecuteAsync(null!, null!)}");
+        Assert.StartsWith("-UNAVAILABLE", $"{await transaction.ExecuteAsync(null!, null!)}");
         Assert.True(_session.Keys.WhenIdle().IsCompleted);
     }
 
@@ -183,11 +170,11 @@ public sealed class SessionTests : IKeyStore
         (await NextAsync("")).SetResult(Done());
         Assert.Equal(Reply.Ok, await next);
         transaction.Begin();
-        Assert.StartsWith("-TRYAGAIN", $"{await transaction.ExecuteAsync(null!, null!)}");
+        Assert.StartsWith("-UNAVAILABLE", $"{await transaction.ExecuteAsync(null!, null!)}");
     }
 
     [Theory]
-    [InlineData("GET a", "^-LOADING ")]
+    [InlineData("GET a", "^-UNAVAILABLE ")]
     [InlineData("SELECT 1", "^$")]
     [InlineData("MULTI", "^$")]
     public async Task A_node_that_is_not_ready_refuses_all_but_what_later_commands_depend_on(string text, string refusal)
@@ -231,11 +218,11 @@ public sealed class SessionTests : IKeyStore
 
     private static ParsedCommand Parse(byte[][] command) => new(CommandTable.RowOf(command)!, command, 0);
 
-    private async Task SendEachKeyAsync(string text)
+    private async Task DispatchAsync(string text)
     {
         var limits = new NodeLimits(1_024, MaxValueBytes, 1, 1, default, false);
         var dispatcher = new Dispatcher(null!, null!, null!, null!, null!, limits, null!, null!, new());
-        await dispatcher.QueueEachKeyAsync(_session, Parse(CommandOf(text)));
+        if (await dispatcher.QueueAsync(_session, Parse(CommandOf(text))) is { } refusal) _session.Reply(refusal);
         _session.Keys.Start();
     }
 

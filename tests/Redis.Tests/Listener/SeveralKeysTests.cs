@@ -31,7 +31,14 @@ public sealed class SeveralKeysTests(RedisCluster cluster)
     {
         await RunAsync(turn % 5 == 0 ? "DEL @a @b @c @d" : $"MSET @a {turn} @b {turn} @c {turn} @d {turn}", turn);
         var replies = (await RunAsync("MGET @d @c @b @a; EXISTS @a @b @c @d", turn)).Split("; ");
-        Assert.All(replies, static reply => Assert.Matches(@"^(\*4( .+)\2\2\2|:0|:4|-TRYAGAIN .*)$", reply));
+        Assert.All(replies, static reply => Assert.Matches(@"^(\*4( .+)\2\2\2|:0|:4|-UNAVAILABLE .*)$", reply));
+    });
+
+    [Fact]
+    public Task Nobody_sees_half_an_MSET_or_a_DEL_of_more_than_100_keys() => CompeteAsync(async turn =>
+    {
+        if (turn % 2 == 0) await RunAsync(turn % 10 == 0 ? $"DEL {Each(101, "@#")}" : $"MSET {Each(101, $"@# {turn}")}", turn);
+        else Assert.Matches(@"^(\*101( \$-1| \$\d \d+)\2{100}|-UNAVAILABLE .*)$", await RunAsync($"MGET {Each(101, "@#")}", turn));
     });
 
     [Fact]
@@ -39,7 +46,7 @@ public sealed class SeveralKeysTests(RedisCluster cluster)
     {
         await RunAsync($"MSET @hot 0 @text abcdef {Each(6, "@# #")}");
         var reading = CompeteAsync(async turn => Assert.Matches(
-            $@"; (\*2 \$1 {"abcdef"[turn % 6]} \*2 \$1 {turn % 6} \$\d+ \d+|-TRYAGAIN .*)$",
+            $@"; (\*2 \$1 {"abcdef"[turn % 6]} \*2 \$1 {turn % 6} \$\d+ \d+|-UNAVAILABLE .*)$",
             await RunAsync($"MULTI; GETRANGE @text {turn % 6} {turn % 6}; MGET @{turn % 6} @hot; EXEC")));
         await Task.WhenAll(Enumerable.Range(0, 3).Select(async node =>
         {
@@ -53,7 +60,7 @@ public sealed class SeveralKeysTests(RedisCluster cluster)
     {
         await RunAsync("RPUSH @0 a b c; RPUSH @1 d e f");
         await CompeteAsync(async turn =>
-            Assert.Matches(@"^(\$|-TRYAGAIN|-UNKNOWN)", await RunAsync($"LMOVE @{turn % 2} @{1 - (turn % 2)} LEFT RIGHT", turn)));
+            Assert.Matches(@"^(\$|-UNAVAILABLE|-UNKNOWN)", await RunAsync($"LMOVE @{turn % 2} @{1 - (turn % 2)} LEFT RIGHT", turn)));
         var lists = await RunAsync("MULTI; LRANGE @0 0 -1; LRANGE @1 0 -1; EXEC");
         Assert.Equal("abcdef", string.Concat(lists.Where(char.IsLower).Order()));
     }
@@ -62,7 +69,7 @@ public sealed class SeveralKeysTests(RedisCluster cluster)
     public async Task Scripts_that_take_their_key_from_a_counter_all_finish()
     {
         const string Create = "EVAL return(redis.call('incr','@'..redis.call('incr',KEYS[1])-1)) 1 @next";
-        await CompeteAsync(turn => Eventually.TrueAsync(async () => !(await RunAsync(Create, turn)).Contains("TRYAGAIN"), "it runs"));
+        await CompeteAsync(turn => Eventually.TrueAsync(async () => !(await RunAsync(Create, turn)).Contains("UNAVAILABLE"), "it runs"));
         Assert.Equal("$2 48; :48", await RunAsync($"GET @next; EXISTS {Each(48, "@#")}"));
     }
 
@@ -72,8 +79,9 @@ public sealed class SeveralKeysTests(RedisCluster cluster)
         using var subscriber = await cluster.ConnectAsync(1);
         await subscriber.RunAsync($"SUBSCRIBE {_prefix}");
         const string Tell = "redis.call('publish','@',redis.call('incr','@a'))redis.call('incr','@b')";
-        var replies = await RunAsync($"EVAL {Tell}for\ti=1,2e5\tdo\tend 0; EVAL {Tell}string.rep('x',2^30) 0; MGET @a @b; PUBLISH @ end");
-        Assert.Matches(@"^\$-1; -ERR .* changed nothing.; \*2 \$1 1 \$1 1; :1$", replies);
+        var replies = await RunAsync($"EVAL {Tell}for\ti=1,2e5\tdo\tend 0; EVAL {Tell}string.rep('x',2^30) 0; MGET @a @b");
+        Assert.Matches(@"^\$-1; -ERR .* changed nothing.; \*2 \$1 1 \$1 1$", replies);
+        Assert.Equal(":1", await RunAsync("PUBLISH @ end"));
         Assert.EndsWith("\r\n1\r\n", await subscriber.ReadAsync());
         Assert.EndsWith("\r\nend\r\n", await subscriber.ReadAsync());
     }
@@ -82,7 +90,11 @@ public sealed class SeveralKeysTests(RedisCluster cluster)
     public async Task More_than_1000_keys_are_refused()
     {
         Assert.EndsWith($"{TooMany}; :0", await RunAsync($"MULTI; {Each(1_001, "INCR @#;")} EXEC; EXISTS @0"));
-        Assert.Equal($"{TooMany}; :0", await RunAsync($"MSETNX {Each(1_001, "@# 1")}; EXISTS @0"));
+        foreach (var name in new[] { "MSET", "MSETNX" })
+            Assert.Equal($"{TooMany}; :0", await RunAsync($"{name} {Each(1_001, "@# 1")}; EXISTS @0"));
+        await RunAsync("SET @0 1");
+        foreach (var name in new[] { "MGET", "DEL", "UNLINK", "EXISTS", "TOUCH", "SUNION" })
+            Assert.Equal($"{TooMany}; :1", await RunAsync($"{name} {Each(1_001, "@#")}; EXISTS @0"));
         Assert.Equal($"{TooMany}; +OK; {TooMany}", await RunAsync($"WATCH {Each(1_001, "@#")}; MULTI; EXEC"));
     }
 
@@ -101,6 +113,7 @@ public sealed class SeveralKeysTests(RedisCluster cluster)
         var value = new string('v', 1 << 20);
         var pairs = Each(4, $"@# {value}");
         Assert.Matches("; -ERR .* 4194304 bytes.*; :0$", await RunAsync($"MULTI; MSET {pairs} @4 x; EXEC; EXISTS @0 @4"));
+        Assert.Matches("^-ERR .* 4194304 bytes.*; :0$", await RunAsync($"MSET {pairs} @4 x; EXISTS @0 @4"));
         Assert.EndsWith("*1 +OK; +OK", await RunAsync($"MULTI; MSET {pairs}; EXEC; RENAME @0 @4"));
         const string Copies = "for\ti=5,9\tdo\tredis.call('copy','@1','@'..i)end";
         Assert.Matches("^-ERR .* 4194304 bytes.*; :0$", await RunAsync($"EVAL {Copies} 0; EXISTS @5"));

@@ -39,9 +39,9 @@ public sealed class EvalTests(RedisCluster cluster)
         await subscriber.RunAsync($"SUBSCRIBE {_key}");
         const string Tell = "redis.call('publish',KEYS[1],redis.call('incr',KEYS[1]))";
         var replies = await client.RunAsync(
-            $"INCR {_key}; EVAL {Tell}for\ti=1,4e6\tdo\tend 1 {_key}; EVAL {Tell}string.rep('x',2^30) 1 {_key}; INCR {_key}; "
-            + $"EVAL redis.call('publish',ARGV[1],'end') 0 {_key}");
-        Assert.Matches(@"^:1; \$-1; -ERR .* changed nothing.; :3; \$-1$", replies);
+            $"INCR {_key}; EVAL {Tell}for\ti=1,4e6\tdo\tend 1 {_key}; EVAL {Tell}string.rep('x',2^30) 1 {_key}");
+        Assert.Matches(@"^:1; \$-1; -ERR .* changed nothing.$", replies);
+        Assert.Equal(":3; $-1", await client.RunAsync($"INCR {_key}; EVAL redis.call('publish',ARGV[1],'end') 0 {_key}"));
         Assert.EndsWith("\r\n2\r\n", await subscriber.ReadAsync());
         Assert.EndsWith("\r\nend\r\n", await subscriber.ReadAsync());
     }
@@ -95,7 +95,7 @@ public sealed class EvalTests(RedisCluster cluster)
     [Fact]
     public async Task A_full_or_read_only_database_refuses_only_the_commands_that_it_must()
     {
-        await using var own = await RedisCluster.StartAsync(1);
+        await using var own = await RedisCluster.StartAsync(1, static up => up with { Redis = new() { StrictOrder = false } });
         using var client = await own.ConnectAsync();
         using var http = new HttpClient();
         await client.RunAsync($"MSET a 1 lock 1 large {new string('x', 5_000)}; SADD s 1 2; SADD t 1");
@@ -104,15 +104,17 @@ public sealed class EvalTests(RedisCluster cluster)
         await Eventually.TrueAsync(async () => await client.RunAsync("SET a 1") != "+OK", "the quota holds");
         const string Calls = "EVAL redis.call('del','a')redis.call('set','a',2) 0; EVAL return(redis.call('get','a')) 0";
         Assert.Matches(@"^-OOM .*; \$1 1; :1; :4$", await client.RunAsync($"{Calls}; EVAL return(redis.call('del','lock')) 0; DBSIZE"));
+        const string Caught = "EVAL redis.pcall('set','a',2)redis.call('del','a') 0";
+        Assert.Matches(@"^-OOM .*; -OOM [^;]*; :1$", await client.RunAsync($"{Caught}; MULTI; DEL a; {Caught}; EXEC; EXISTS a"));
         const string Joint = "MSET a 2 b 2; EVAL redis.call('del','a')redis.call('set','b',2) 0; EVAL return(redis.call('mget','a','b')) 0";
         const string Release = "EVAL return(redis.call('srem','s',1)+redis.call('srem','t',1)) 0";
         Assert.Matches(@"^(-OOM .*){2}; \*2 \$1 1 \$-1; :2$", await client.RunAsync($"{Joint}; {Release}"));
 
         var table = own.Up.Cluster.EntryFrom(0)!.Services.GetRequiredService<ReplicationTable>();
         table.Learn(new() { Copies = [new BucketCopy("redis-0", 1, "g") { LinkId = "link" }] });
-        Assert.Matches(@"^-READONLY .*; \$1 1$", await client.RunAsync(Calls));
+        Assert.Matches(@"^-NOTWRITABLE .*; \$1 1$", await client.RunAsync(Calls));
         Assert.Matches(
-            @"; \*2 \$1 1 \$-1(; -READONLY .*){2}$",
+            @"; \*2 \$1 1 \$-1(; -NOTWRITABLE .*){2}$",
             await client.RunAsync($"{Joint}; DEL a s; EVAL redis.call('del','a','s') 0"));
     }
 

@@ -16,21 +16,17 @@ public sealed class LargeTagTests(RedisCluster cluster)
     private readonly string _tag = RedisCluster.NewKey()[..8];
 
     [Theory]
-    [InlineData(998, HandOver, ":0", ":0")]
-    [InlineData(999, HandOver, ":999", ":1")]
-    [InlineData(60_000, HandOver, ":60000", ":1")]
-    [InlineData(1_000, "", "-ERR a transaction may use at most 1000 keys. The script changed nothing.", ":1")]
-    [InlineData(1_000, $"{HandOver} redis.call('DEL', left[1])", "-ERR a transaction may use at most 1000 keys.", ":1")]
-    public async Task Beyond_the_limit_only_a_script_for_Redis_Cluster_gets_errors_that_it_can_catch(
-        int items, string end, string reply, string exists)
+    [InlineData(998, ":0", ":0")]
+    [InlineData(999, "-ERR a transaction may use at most 1000 keys. The script changed nothing.", ":1")]
+    public async Task A_script_cannot_catch_the_limit_of_keys(int items, string reply, string exists)
     {
         using var client = await cluster.ConnectAsync();
         await client.CallAsync(["SADD", _tag, .. Enumerable.Range(0, items).Select(i => $"{_tag}{i}")]);
         await client.CallAsync("SET", $"{_tag}0", "v");
 
-        Assert.StartsWith(reply, await client.CallAsync("EVAL", $"{Purge}{end} return #left", "1", _tag));
+        Assert.StartsWith(reply, await client.CallAsync("EVAL", $"{Purge}{HandOver} return #left", "1", _tag));
 
-        Assert.Equal($"{exists}; {(reply[0] == '-' ? ":1" : ":0")}", await client.RunAsync($"EXISTS {_tag}0; EXISTS {_tag}"));
+        Assert.Equal($"{exists}; {exists}", await client.RunAsync($"EXISTS {_tag}0; EXISTS {_tag}"));
     }
 
     [Theory]

@@ -131,7 +131,7 @@ internal static class MessagePackLibrary
 
         private LuaTable ReadTable(ulong count, bool isMap, int depth)
         {
-            if (depth > UnpackDepth) throw call.Error("stack overflow (too many nested tables)");
+            if (depth > UnpackDepth) throw new LuaError(call.Error("stack overflow (too many nested tables)").Value) { IsLimit = true };
             call.Lua.Descend(depth);
             var table = call.Lua.NewTable();
             for (var i = 1UL; i <= count; i++) table[isMap ? Read(depth + 1) : i] = Read(depth + 1);

@@ -19,7 +19,8 @@ internal static partial class LuaDialect
 
     public static void CheckLength(int bytes, string name)
     {
-        if (bytes > MaxBytes) throw new LuaError($"{LuaChunk.Position(name, 1)}the script has more than {MaxBytes} bytes");
+        if (bytes > MaxBytes)
+            throw new LuaError($"{LuaChunk.Position(name, 1)}the script has more than {MaxBytes} bytes") { IsLimit = true };
     }
 
     public static string Translate(string source, string name, LuaMeter? meter)
@@ -40,8 +41,8 @@ internal static partial class LuaDialect
             var isNumber = token is [>= '0' and <= '9', ..] or ['.', >= '0' and <= '9', ..];
             if (isNumber && LuaNumbers.Parse(token) is null) throw Error($"malformed number near '{token}'");
             if (isNumber || char.IsAsciiLetter(token[0]) || token is ['_' or '"' or '\'', ..] or ['[', _, ..]) words++;
-            if (words > MaxWords) throw Error($"the script has more than {MaxWords} names, keywords and literals");
-            if (tokens.Count > MaxTokens) throw Error($"the script has more than {MaxTokens} tokens");
+            if (words > MaxWords) throw Error($"the script has more than {MaxWords} names, keywords and literals", isLimit: true);
+            if (tokens.Count > MaxTokens) throw Error($"the script has more than {MaxTokens} tokens", isLimit: true);
             if (token is "goto" or "_ENV") output[^1] = $"{output[^1][..^1]}{Renamed} ";
             if (usesArg && inParameters && tokens is [.., "...", ")"]) output[^1] += "local arg={n=_ENV.select('#',...),...};";
             inParameters = token == "function" || (inParameters && token != ")");
@@ -50,7 +51,8 @@ internal static partial class LuaDialect
         foreach (var index in AssignmentRepair.VariablesToCopy(tokens)) output[index] += $".{AssignmentRepair.CopyField} ";
         return string.Concat(output) + source[end..];
 
-        LuaError Error(string message) => new(LuaChunk.Position(name, source.AsSpan(0, end).Count('\n') + 1) + message);
+        LuaError Error(string message, bool isLimit = false) =>
+            new(LuaChunk.Position(name, source.AsSpan(0, end).Count('\n') + 1) + message) { IsLimit = isLimit };
     }
 
     public static bool IsName(string token) =>

@@ -35,6 +35,7 @@ internal static class BaseLibrary
             : throw call.Lua.Error(LuaNumbers.UntilZero(call.String(2, "assertion failed!")), level: 1)),
         Function("error", static call =>
             throw (call.Int(2, 1) is > 0 and var level && call[1].Text is { } text ? call.Lua.Error(text, level) : new(call[1]))),
+        Lacking("getfenv"), Lacking("setfenv"), Lacking("newproxy"),
         Function("pcall", ProtectedCall),
         Function("xpcall", CallWithHandler),
         Function("loadstring", static call => Compile(call, call.String(1), call.String(2, call.String(1)))),
@@ -83,6 +84,9 @@ internal static class BaseLibrary
         return call.Return();
     }
 
+    private static (string, LuaValue) Lacking(string name) =>
+        Function(name, _ => throw new LuaError($"'{name}' is not supported") { IsLimit = true });
+
     private static LuaValue RawSet(LuaCall call)
     {
         call.Table(1)[call.Any(2)] = call.Any(3);
@@ -100,8 +104,6 @@ internal static class BaseLibrary
 
     private static LuaValue ProtectedCall(LuaCall call)
     {
-        if (call.Any(1).Reference is LuaNative { Foresee: { } foresee } && foresee(call.Inner) is { } foreseen)
-            return call.Return(false, foreseen);
         call.Push(true);
         if (call.Lua.TryCall(call.From(1))) return call.Return();
         call.Results[0] = false;
@@ -151,7 +153,7 @@ internal static class BaseLibrary
         {
             return call.Lua.Load(LuaCompiler.Compile(source, name, call.Lua.Meter));
         }
-        catch (LuaError error)
+        catch (LuaError error) when (!error.IsLimit)
         {
             // The exception may have unwound a level of the parser for each byte.
             call.Lua.Spend(2000 * (4 + Math.Min(source.Length, 200)));

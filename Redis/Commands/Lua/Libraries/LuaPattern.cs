@@ -17,6 +17,8 @@ internal readonly record struct PatternItem(PatternKind Kind, int A = 0, int B =
 /// </summary>
 internal sealed class LuaPattern : LuaObject
 {
+    public const string TooComplex = "pattern too complex";
+
     private const int MaxCaptures = 32;
     private const int MaxRepeats = 2000;
     private const int ItemBytes = 64, FixedBytes = 128;
@@ -132,7 +134,7 @@ internal sealed class LuaPattern : LuaObject
             _ => new(PatternKind.One, Set: set),
         };
         if (item.Kind == PatternKind.One) return (item, length);
-        return (++Repeats > MaxRepeats ? Malformed("pattern too complex") : item, length + 1);
+        return (++Repeats > MaxRepeats ? Malformed(TooComplex) : item, length + 1);
     }
 
     private PatternItem AddCapture(CaptureKind kind)

@@ -95,7 +95,7 @@ internal sealed class PatternMatcher(LuaCall call, string text, LuaPattern patte
             case PatternKind.End:
                 return rest.IsEmpty ? 0 : NoMatch;
             default:
-                throw call.Error(pattern.Error!);
+                throw new LuaError(call.Error(pattern.Error!).Value) { IsLimit = pattern.Error == LuaPattern.TooComplex };
         }
     }
 

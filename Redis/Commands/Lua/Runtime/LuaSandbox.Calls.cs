@@ -34,7 +34,7 @@ internal sealed partial class LuaSandbox
             CallAt(slot, LuaFrame.AllResults);
             return true;
         }
-        catch (LuaError error)
+        catch (LuaError error) when (!error.IsLimit)
         {
             Unwind(slot, nesting);
             (Current.Frame, Meter.Held) = (frame, held);
@@ -61,7 +61,7 @@ internal sealed partial class LuaSandbox
             thread.Top = first;
             return true;
         }
-        catch (LuaError error)
+        catch (LuaError error) when (!error.IsLimit)
         {
             Unwind(0, nesting);
             thread.Frame = new(null);

@@ -25,9 +25,6 @@ internal sealed class LuaNative(Func<LuaCall, LuaValue> body, params LuaValue[] 
 
     public Func<LuaCall, LuaValue> Body => body;
 
-    /// <summary>Tells <c>pcall</c> an error that the body would throw, or null. That saves an exception, which is slow.</summary>
-    public Func<LuaCall, string?>? Foresee { get; init; }
-
     public override void AddTo(MemoryCount count)
     {
         count.Bytes += DelegateBytes;
