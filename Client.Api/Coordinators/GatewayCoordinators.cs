@@ -9,8 +9,8 @@ namespace OrleansKv.Client.Api.Coordinators;
 
 /// <summary>
 /// The coordinators behind a cluster's gateways. Orleans waits for the answer of a gateway that was killed, or is frozen, until the call's own time-out; here another coordinator is asked long before
-/// that, where a request may be carried out twice: a read, and a write without a condition. None may write after it was given up: it would replace what has been written since. A write that two have
-/// made stands as two versions, as one does whose first replica dies under it.
+/// that, where a request may be carried out twice: a read, and a write without a condition. None may write after it was given up: it would
+/// replace what has been written since. Each write has an idempotency key, so the second coordinator finds what the first has made of it.
 /// </summary>
 internal sealed class GatewayCoordinators(ClusterGrains grains, Lanes lanes, FailoverOptions options, TimeProvider time, ILogger<GatewayCoordinators> logger) : ICoordinators
 {
@@ -35,12 +35,12 @@ internal sealed class GatewayCoordinators(ClusterGrains grains, Lanes lanes, Fai
         static result => result.Error, cancellationToken);
 
     public ValueTask<PutResult> PutAsync(PutRequest request, CancellationToken cancellationToken) => RunAsync(
-        request, request.Timeout, isWrite: true, mayRepeat: request.Precondition is null,
+        Repeats.WithKey(request), request.Timeout, isWrite: true, mayRepeat: request.Precondition is null,
         static (grains, lane, request, bounds, cancellation) => grains.Coordinator(lane).PutAsync(request with { Timeout = bounds.Timeout, NotAfter = bounds.NotAfter }, cancellation),
         static result => result.Error, cancellationToken);
 
     public ValueTask<BulkResult> PutManyAsync(BulkRequest request, CancellationToken cancellationToken) => RunAsync(
-        request, request.Timeout, isWrite: true, mayRepeat: !request.HasCondition,
+        Repeats.WithKey(request), request.Timeout, isWrite: true, mayRepeat: !request.HasCondition,
         static (grains, lane, request, bounds, cancellation) =>
             grains.At<IBulkGrain>(lane).PutManyAsync(request with { Timeout = bounds.Timeout, NotAfter = bounds.NotAfter }, cancellation),
         static result => result.Error, cancellationToken);
@@ -54,7 +54,7 @@ internal sealed class GatewayCoordinators(ClusterGrains grains, Lanes lanes, Fai
         static result => result.Error, cancellationToken);
 
     public ValueTask<PutResult> DeleteAsync(DeleteRequest request, CancellationToken cancellationToken) => RunAsync(
-        request, request.Timeout, isWrite: true, mayRepeat: request.Precondition is null,
+        Repeats.WithKey(request), request.Timeout, isWrite: true, mayRepeat: request.Precondition is null,
         static (grains, lane, request, bounds, cancellation) => grains.Coordinator(lane).DeleteAsync(request with { Timeout = bounds.Timeout, NotAfter = bounds.NotAfter }, cancellation),
         static result => result.Error, cancellationToken);
 

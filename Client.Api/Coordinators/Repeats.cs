@@ -8,7 +8,16 @@ namespace OrleansKv.Client.Api.Coordinators;
 /// <summary>What changes when a front door sends a write to a second coordinator. The first one may have made it.</summary>
 internal static class Repeats
 {
-    /// <summary>A linearizable bucket takes a repeat only with an idempotency key.</summary>
+    /// <summary>Gives a write that may be repeated a key, if the client has not.</summary>
+    public static PutRequest WithKey(PutRequest put) =>
+        put.Precondition is null && put.KeyOfRetries is null ? put with { GeneratedKey = NewKey() } : put;
+
+    public static DeleteRequest WithKey(DeleteRequest delete) =>
+        delete.Precondition is null && string.IsNullOrEmpty(delete.IdempotencyKey) ? delete with { GeneratedKey = NewKey() } : delete;
+
+    public static BulkRequest WithKey(BulkRequest bulk) => bulk.HasCondition ? bulk : bulk with { GeneratedKey = NewKey() };
+
+    /// <summary>A linearizable bucket takes a repeat only with the idempotency key of a client.</summary>
     public static TRequest Of<TRequest>(TRequest request) => request switch
     {
         PutRequest put => (TRequest)(object)(put with { IsRepeat = true }),
@@ -32,6 +41,8 @@ internal static class Repeats
             (TResult)(object)(transaction with { Error = Unknown(error) }),
         _ => result,
     };
+
+    private static string NewKey() => Guid.NewGuid().ToString("N");
 
     private static RequestError Unknown(RequestError error) => error.Code is KvErrorCode.InvalidArgument or KvErrorCode.ValueTooLarge
         ? error

@@ -9,6 +9,9 @@ internal static class HeaderNames
     /// <summary>The name of an operation, under which it counts once however often it is sent.</summary>
     public const string IdempotencyKey = "Idempotency-Key";
 
+    /// <summary>The client has just made the idempotency key, so the cluster need not look for an earlier attempt.</summary>
+    public const string FirstAttempt = "X-Kv-First-Attempt";
+
     /// <summary>In a linearizable bucket: a number that rises with each write of the key.</summary>
     public const string Revision = "X-Kv-Revision";
 

@@ -170,6 +170,7 @@ internal sealed class ObjectEndpoints(
             var put = new PutRequest(key, value, contentType, causal, condition, query.Quorum, timeout, query.Sloppy, query.Ttl)
             {
                 IdempotencyKey = RequestHeaders.IdempotencyKeyOf(request.Headers),
+                IsKeyNew = RequestHeaders.IsFirstAttempt(request.Headers),
             };
             result = await coordinators.PutAsync(put, context.RequestAborted);
         }
@@ -185,7 +186,8 @@ internal sealed class ObjectEndpoints(
         var (causal, condition) = (RequestHeaders.ContextOf(headers), EntityTags.ReadCondition(headers, isDelete: true));
         var delete = new DeleteRequest(key, causal, condition, query.Quorum, query.Timeout, query.Sloppy)
         {
-            IdempotencyKey = RequestHeaders.IdempotencyKeyOf(context.Request.Headers),
+            IdempotencyKey = RequestHeaders.IdempotencyKeyOf(headers),
+            IsKeyNew = RequestHeaders.IsFirstAttempt(headers),
         };
         await AnswerAsync(context, await coordinators.DeleteAsync(delete, context.RequestAborted));
     }
@@ -242,7 +244,8 @@ internal sealed class ObjectEndpoints(
         var update = new DataUpdate(key, OperationReader.Read(body), id, query.Quorum, timeout, query.Sloppy, query.WithValue);
         // It may be sent to several coordinators.
         if (id is null) update = update with { Id = Guid.NewGuid().ToString("N"), IsIdGenerated = true };
-        return await coordinators.UpdateAsync(update with { Ttl = query.Ttl }, context.RequestAborted);
+        update = update with { Ttl = query.Ttl, IsIdNew = RequestHeaders.IsFirstAttempt(headers) };
+        return await coordinators.UpdateAsync(update, context.RequestAborted);
     }
 
     private Task AnswerAsync(HttpContext context, byte[] value)

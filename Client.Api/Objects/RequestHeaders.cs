@@ -35,13 +35,16 @@ internal static class RequestHeaders
         _ => throw new BadInputException("Content-Type is given more than once."),
     };
 
-    /// <summary>The idempotency key of a write. Only linearizable buckets check it, so several count as an empty one.</summary>
+    /// <summary>The idempotency key of a write. Several count as an empty one, which only linearizable buckets refuse.</summary>
     public static string? IdempotencyKeyOf(IHeaderDictionary headers) => headers[HeaderNames.IdempotencyKey] switch
     {
         [] => null,
         [var id] => id,
         _ => "",
     };
+
+    /// <summary>Whether the client says that it has not sent this idempotency key before.</summary>
+    public static bool IsFirstAttempt(IHeaderDictionary headers) => headers[HeaderNames.FirstAttempt] == "true";
 
     /// <summary>An operation's id, if the client gives one.</summary>
     public static string? OperationIdOf(IHeaderDictionary headers) => headers[HeaderNames.IdempotencyKey] switch

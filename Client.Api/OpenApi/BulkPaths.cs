@@ -36,7 +36,7 @@ internal static class BulkPaths
             ("ifAbsent", Truth("Write only if the key has no value.")),
             ("ttl", Ttl("How long the value lives; the bucket's ttl when left out; none: for ever.", "^(none|[0-9]{1,9}(ms|s|m|h|d))$")),
             ("context", Text("The context of the read whose versions this write replaces.")),
-            ("idempotencyKey", Text("In a linearizable bucket, a repeat with the same 1 to 64 characters gets the first answer.")));
+            ("idempotencyKey", Text("1 to 64 characters. A repeat with the same one counts once, and another put with it is refused.")));
         put.Required!.IntersectWith(["key", "value"]);
         put.AdditionalPropertiesAllowed = false;
         var puts = Array(put);

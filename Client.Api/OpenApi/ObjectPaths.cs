@@ -171,7 +171,9 @@ internal static class ObjectPaths
         .. WriteQuery(),
         OperationBuilder.InHeader(
             HeaderNames.IdempotencyKey,
-            "1 to 64 characters. A repeat with the same one counts once. For operations, and for all writes to a linearizable bucket."),
+            "1 to 64 characters. A repeat with the same one counts once, and another request with it is refused."),
+        OperationBuilder.InHeader(
+            HeaderNames.FirstAttempt, "true: the idempotency key has never been sent, which saves the read that looks for it."),
     ];
 
     public static OpenApiParameter[] WriteQuery() =>

@@ -23,7 +23,8 @@ internal sealed record BulkRequest(
     [property: Id(4)] bool? Sloppy = null,
     [property: Id(5)] bool IsMinimal = false,
     [property: Id(6)] DateTimeOffset? NotAfter = null,
-    [property: Id(7)] bool IsRepeat = false)
+    [property: Id(7)] bool IsRepeat = false,
+    [property: Id(8)] string? GeneratedKey = null)
 {
     public bool HasCondition => Puts.Any(static put => put.IfAbsent);
 
@@ -36,6 +37,7 @@ internal sealed record BulkRequest(
         {
             IdempotencyKey = put.IdempotencyKey,
             IsRepeat = IsRepeat,
+            GeneratedKey = GeneratedKey is null ? null : $"{GeneratedKey}/{index}",
         };
     }
 }

@@ -124,13 +124,26 @@ public sealed record PutRequest(
         init => _bytes = ImmutableCollectionsMarshal.AsArray(value);
     }
 
-    /// <summary>In a linearizable bucket, a repeat with the same 1 to 64 characters gets the first answer. Others ignore it.</summary>
+    /// <summary>A repeat with the same 1 to 64 characters changes nothing, and another request with them is refused.</summary>
     [Id(10)]
     public string? IdempotencyKey { get; init; }
 
     /// <summary>A front door has sent it to another coordinator before.</summary>
     [Id(11)]
     internal bool IsRepeat { get; init; }
+
+    /// <summary>The client has just made the idempotency key, so nobody needs to look for an earlier attempt.</summary>
+    [Id(12)]
+    internal bool IsKeyNew { get; init; }
+
+    /// <summary>A front door's key for its own retries, if the client gave none. Linearizable buckets do not remember it.</summary>
+    [Id(13)]
+    internal string? GeneratedKey { get; init; }
+
+    internal string? KeyOfRetries => string.IsNullOrEmpty(IdempotencyKey) ? GeneratedKey : IdempotencyKey;
+
+    /// <summary>False if no earlier attempt can have had the key.</summary>
+    internal bool MayBeRetry => IsRepeat || !(IsKeyNew || string.IsNullOrEmpty(IdempotencyKey));
 }
 
 /// <summary>A delete: a write of a tombstone.</summary>
@@ -155,13 +168,21 @@ public sealed record DeleteRequest(
     [property: Id(5)] bool? Sloppy = null,
     [property: Id(6)] DateTimeOffset? NotAfter = null)
 {
-    /// <summary>In a linearizable bucket, a repeat with the same 1 to 64 characters gets the first answer. Others ignore it.</summary>
+    /// <summary>A repeat with the same 1 to 64 characters changes nothing, and another request with them is refused.</summary>
     [Id(7)]
     public string? IdempotencyKey { get; init; }
 
     /// <summary>A front door has sent it to another coordinator before.</summary>
     [Id(8)]
     internal bool IsRepeat { get; init; }
+
+    /// <inheritdoc cref="PutRequest.IsKeyNew"/>
+    [Id(9)]
+    internal bool IsKeyNew { get; init; }
+
+    /// <inheritdoc cref="PutRequest.GeneratedKey"/>
+    [Id(10)]
+    internal string? GeneratedKey { get; init; }
 }
 
 /// <summary>
@@ -183,7 +204,7 @@ public sealed record TouchRequest(
     [property: Id(3)] TimeSpan? Timeout = null,
     [property: Id(4)] bool? Sloppy = null)
 {
-    /// <summary>In a linearizable bucket, a repeat with the same 1 to 64 characters gets the first answer. Others ignore it.</summary>
+    /// <summary>A repeat with the same 1 to 64 characters changes nothing, and another request with them is refused.</summary>
     [Id(5)]
     public string? IdempotencyKey { get; init; }
 

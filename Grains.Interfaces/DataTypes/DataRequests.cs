@@ -31,7 +31,7 @@ public interface IDataGrain : IGrainWithIntegerKey
 /// <param name="Operation">What to do, of the bucket's type.</param>
 /// <param name="Id">
 /// The operation's id, 1 to 64 characters, which no other operation on the value has, of whatever client: one that is sent again under it
-/// counts once. Null: the coordinator makes one.
+/// counts once, and another one is refused. Null: the coordinator makes one.
 /// Whoever may send the request to a second coordinator must give one.
 /// </param>
 /// <param name="W">Replicas to wait for; null: the bucket's.</param>
@@ -63,13 +63,19 @@ public sealed record DataUpdate(
     /// </summary>
     [Id(9)]
     internal TimeSpan? Ttl { get; init; }
+
+    /// <summary>The client has just made the id, so nobody needs to look for an earlier attempt.</summary>
+    [Id(10)]
+    internal bool IsIdNew { get; init; }
+
+    /// <summary>False if no earlier attempt can have had the id.</summary>
+    internal bool MayBeRetry => IsRepeat || !(IsIdNew || IsIdGenerated);
 }
 
 /// <summary>Asks for the removal of a value. There is no error when there is none.</summary>
 /// <param name="Key">The object.</param>
 /// <param name="Id">
-/// As in <see cref="DataUpdate"/>: sent again, it leaves what it removed before and others have added since. It takes what was not there at
-/// the first time.
+/// As in <see cref="DataUpdate"/>: sent again after it has succeeded, it leaves what others have added since.
 /// </param>
 /// <param name="W">Replicas to wait for; null: the bucket's.</param>
 /// <param name="Timeout">How long the request may take; null: the configured default.</param>

@@ -85,7 +85,8 @@ internal readonly record struct BulkMint(
     [property: Id(0)] BulkKey Key,
     [property: Id(1)] ValueContent Content,
     [property: Id(2)] CausalContext? Context,
-    [property: Id(3)] bool IfAbsent);
+    [property: Id(3)] bool IfAbsent,
+    [property: Id(4)] WriteId? WriteId = null);
 
 /// <summary>
 /// A <see cref="WriteReply"/>. The set is encoded as in the log, so the coordinator passes it on unread. The new version is given by its

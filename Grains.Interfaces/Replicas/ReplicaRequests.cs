@@ -85,7 +85,7 @@ public sealed record CallBatch(ImmutableArray<byte> Value)
 /// <param name="Conflict">The bucket's conflict policy.</param>
 /// <param name="Precondition">What must hold, or null.</param>
 /// <param name="Known">What a quorum of replicas knew just before; joined in before the precondition is looked at. Null without a
-/// precondition, but for the removal of a part of a value of a data type.</param>
+/// precondition, but for a retry, and for the removal of a part of a value of a data type.</param>
 /// <param name="RingVersion">The version of the ring by which the coordinator chose this replica.</param>
 /// <param name="Deadline">When the coordinator gives this replica up and asks another; a dot is not minted later.</param>
 /// <param name="StandIn">Whom the replica stands in for; null for a home replica.</param>
@@ -115,7 +115,17 @@ public sealed record WriteCommand(
     /// <summary>Another minter may have made this write already, so a failed condition must say what the replica has seen.</summary>
     [Id(12)]
     internal bool AsksForSeen { get; init; }
+
+    /// <summary>A replica that has a receipt for this id makes no new version, and answers with the dot of the first.</summary>
+    [Id(13)]
+    internal WriteId? WriteId { get; init; }
 }
+
+/// <summary>Tells the retry of a write from another request under the same idempotency key. Sent only from feature level 3 on.</summary>
+/// <param name="Key">The hash of the idempotency key.</param>
+/// <param name="Fingerprint">The hash of what the request asks for.</param>
+[GenerateSerializer, Immutable, Alias("kv.WriteId")]
+internal sealed record WriteId([property: Id(0)] ulong Key, [property: Id(1)] uint Fingerprint);
 
 /// <summary>What must hold of the key's present version set for a write to be made (RFC 9110, section 13).</summary>
 /// <param name="MustBeAbsent"><c>If-None-Match: *</c>: the key has no live value.</param>
@@ -219,6 +229,9 @@ public enum WriteStatus
 
     /// <summary>The CRDT expires, and the operation does not say when its change does. Nothing was written.</summary>
     NeedsExpiry,
+
+    /// <summary>The idempotency key was used for a different request to this key. Nothing was written.</summary>
+    KeyReused,
 }
 
 /// <summary>

@@ -13,8 +13,19 @@ public sealed record VersionSet(
     [property: Id(0)] CausalContext Context,
     [property: Id(1)] ImmutableArray<VersionedValue> Siblings)
 {
+    /// <summary>Null for none.</summary>
+    [Id(2)]
+    private readonly byte[]? _receipts;
+
     /// <summary>A key of which nothing is known.</summary>
     public static VersionSet Empty { get; } = new(CausalContext.Empty, []);
+
+    /// <summary>The latest writes that had an idempotency key, packed as they are stored. Shared, and never changed.</summary>
+    internal byte[]? Receipts
+    {
+        get => _receipts;
+        init => _receipts = value;
+    }
 
     /// <summary>True when nothing is known of the key.</summary>
     public bool IsNothing => Siblings.IsEmpty && Context.IsEmpty;

@@ -84,13 +84,16 @@ public sealed partial class CoordinatorGrain : IBulkGrain
         }
     }
 
-    /// <summary>Null for an invalid put. The usual way then says what is wrong.</summary>
+    /// <summary>Null for an invalid put, or one that may be a retry. The usual way says what is wrong, or looks for the first.</summary>
     private WriteIntent? IntentOf(PutRequest put, DataTarget target)
     {
         var context = CausalContext.Empty;
         if ((RequestRules.Check(put.Key) ?? RequestRules.CheckContent(put, _peers.Options)) is not null) return null;
         if (put.Ttl == KeptTtl.Value) return null;
         if (put.Context is { } token && !_tokens.TryDecode(put.Key, token, out context, out _)) return null;
-        return new(ValueChecksum.Create(put.Value, put.ContentType, ExpiryOf(put.Ttl ?? target.Bucket.Ttl)), context, put.Precondition);
+        var id = WriteIds.Of(_peers, put, isDelete: false);
+        if (id is not null && put.MayBeRetry) return null;
+        var content = ValueChecksum.Create(put.Value, put.ContentType, ExpiryOf(put.Ttl ?? target.Bucket.Ttl));
+        return new(content, context, put.Precondition, Id: id);
     }
 }

@@ -32,24 +32,36 @@ public sealed partial class CoordinatorGrain
             return Refused(RequestRules.Invalid($"The values of the bucket are of the type '{EnumText.Of(type)}', which takes no touch."));
         if (target.Bucket.Conflict != ConflictPolicy.LastWriteWins) return Refused(RequestRules.Invalid(AmongSiblings));
 
+        var id = WriteIds.Of(_peers, request);
         while (true)
         {
             var (error, known) = await _reader.ReadAsync(target);
             if (error is not null) return Refused(error);
             var now = _peers.Time.GetUtcNow();
+            if (id is not null && WriteReceipts.Find(known!, id, now) is { } first)
+                return first.IsSame ? await RepeatTouchAsync(target, known!, id) : Refused(RequestRules.KeyReused);
             if (known?.Live(now) is not [var value]) return new PutResult(null, null, null) { RingVersion = RingVersion };
             var tag = VersionSetTag.Of(known, now)!;
             if (LivesAsLong(value.Content, request.Ttl, now))
                 return new PutResult(null, _tokens.Encode(target.Key, known.Context, known.Siblings), tag) { RingVersion = RingVersion };
 
-            var outcome = await RewriteAsync(target, value.Content, request.Ttl, tag, known);
+            var outcome = await RewriteAsync(target, value.Content, request.Ttl, tag, known, id);
             if (outcome.Error is null) return Written(target.Key, CausalContext.Empty, outcome.Set!, outcome.Dot);
             // Somebody else was faster: what there is now may live long enough, or be gone.
             if (outcome.Error.Code != KvErrorCode.PreconditionFailed) return Refused(outcome.Error);
         }
     }
 
-    private async Task<WriteOutcome> RewriteAsync(DataTarget target, ValueContent content, TimeSpan ttl, string tag, VersionSet known)
+    /// <summary>Makes the first attempt durable. No entity tag is empty, so nothing is written if the receipt has gone by now.</summary>
+    private async Task<PutResult> RepeatTouchAsync(DataTarget target, VersionSet known, WriteId id)
+    {
+        var never = new Precondition(MustBeAbsent: false, [""]);
+        var outcome = await _writer.WriteAsync(target, new(ValueChecksum.CreateTombstone(), CausalContext.Empty, never, known, Id: id));
+        return outcome.Error is { } error ? Refused(error) : Written(target.Key, CausalContext.Empty, outcome.Set!, outcome.Dot);
+    }
+
+    private async Task<WriteOutcome> RewriteAsync(
+        DataTarget target, ValueContent content, TimeSpan ttl, string tag, VersionSet known, WriteId? id)
     {
         var bytes = content.Value.Length;
         if (!_requests.TryHold(bytes)) return new WriteOutcome(_runner.TooManyBytes());
@@ -57,7 +69,7 @@ public sealed partial class CoordinatorGrain
         {
             var renewed = ValueChecksum.Create(content.Value, content.ContentType, ExpiryOf(ttl + (ttl / Spare)));
             return await _writer.WriteAsync(
-                target, new(renewed, CausalContext.Empty, new Precondition(MustBeAbsent: false, [tag]), known, IsTouch: true));
+                target, new(renewed, CausalContext.Empty, new Precondition(MustBeAbsent: false, [tag]), known, IsTouch: true, Id: id));
         }
         finally
         {

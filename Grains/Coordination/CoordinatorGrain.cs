@@ -106,7 +106,8 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     {
         var (key, context, precondition, w, timeout, sloppy, notAfter) = request;
         var put = new PutRequest(key, [], null, context, precondition, w, timeout, sloppy, Ttl: null, notAfter);
-        return WriteAsync(put with { IdempotencyKey = request.IdempotencyKey, IsRepeat = request.IsRepeat }, isDelete: true);
+        put = put with { IdempotencyKey = request.IdempotencyKey, IsKeyNew = request.IsKeyNew, GeneratedKey = request.GeneratedKey };
+        return WriteAsync(put with { IsRepeat = request.IsRepeat }, isDelete: true);
     }
 
     private async Task<PutResult> WriteAsync(PutRequest request, bool isDelete, bool checksQuota = false)
@@ -118,8 +119,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         using var room = target!.Room;
         var bucket = target.Bucket;
         if (target.IsLinearizable) return await _linearizable.WriteAsync(target, request, isDelete);
-        if (bucket.Type is not null)
-            return await WriteDataAsync(target, isPut: !isDelete, isConditional: token is not null || precondition is not null);
+        if (bucket.Type is not null) return await WriteDataAsync(target, request, isDelete);
         var keepsExpiry = request.Ttl == KeptTtl.Value;
         if (keepsExpiry && precondition?.ETags is null or { IsDefaultOrEmpty: true } or ["*"]) return Refused(RequestRules.TtlNotKept);
         var context = CausalContext.Empty;
@@ -129,6 +129,8 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
         if (precondition is null) target = target.WithReadsOfWrite();
         if (precondition is { MustBeAbsent: true }) target = target with { IsCreate = true };
         VersionSet? known = null;
+        var (id, seen) = (WriteIds.Of(_peers, request, isDelete), context);
+        var mayBeRetry = id is not null && request.MayBeRetry;
         var started = _peers.Time.GetTimestamp();
         var content = isDelete
             ? ValueChecksum.CreateTombstone()
@@ -139,7 +141,7 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
             // Nobody knows the versions of a lost key, and the tombstone takes the place of its damaged records.
             var deletesLost = error is { IsLost: true } && precondition is null;
             if (error is not null && !deletesLost) return await RetryIfOutdatedAsync(request, isDelete, target, error);
-            if (keepsExpiry)
+            if (keepsExpiry && !id.IsIn(known, _peers))
             {
                 // The replica checks the condition again. This check makes sure that the expiry is that of the replaced versions.
                 var now = _peers.Time.GetUtcNow();
@@ -150,17 +152,23 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
             }
             if (isDelete && token is null && !deletesLost)
             {
-                if (known!.Siblings.IsEmpty && precondition is null) return new PutResult(null, null, null) { RingVersion = RingVersion };
+                // A delete that may be sent again needs its receipt, or the retry would take a value that is written meanwhile.
+                if (known!.Siblings.IsEmpty && precondition is null && !mayBeRetry)
+                    return new PutResult(null, null, null) { RingVersion = RingVersion };
                 context = known.Context;
             }
         }
+        else if (mayBeRetry) known = await WriteIds.ReadBeforeAsync(_reader, target);
 
-        var outcome = await _writer.WriteAsync(target, new(content, context, precondition, precondition is null ? null : known));
+        if (precondition is null && !id.IsIn(known, _peers)) known = null;
+        var outcome = await _writer.WriteAsync(target, new(content, context, precondition, known, Id: id));
         if (outcome.IsStoredNowhere) return await RetryIfOutdatedAsync(request, isDelete, target, outcome.Error!);
         if (outcome.Error is not null) return Refused(outcome.Error);
         if (target.W.Count > 1) _inUse.NoteWritten(key.Bucket);
         await _siblingPace.WaitAsync(outcome.Set!, started, target.Deadline);
-        return Written(key, context, outcome.LacksDelete && !isDelete ? await ReadBackAsync(target, outcome) : outcome.Set!, outcome.Dot);
+        var set = outcome.LacksDelete && !isDelete ? await ReadBackAsync(target, outcome) : outcome.Set!;
+        // The read of a retried delete may have seen newer values, which the delete has left.
+        return Written(key, id is null ? context : seen, set, outcome.Dot, isDelete);
     }
 
     /// <summary>The replicas have told this node of the bucket's new kind. Not for a stored write: that is set aside.</summary>
@@ -193,13 +201,24 @@ public sealed partial class CoordinatorGrain(IServiceProvider services) : Grain,
     /// The writer's next context covers what it had read and what it has now written, never a sibling that it has not
     /// seen. Where its version is the only one left it has, in effect, seen all.
     /// </summary>
-    private PutResult Written(ObjectKey key, CausalContext context, VersionSet set, Dot dot)
+    private PutResult Written(ObjectKey key, CausalContext context, VersionSet set, Dot dot, bool isDelete = false)
     {
+        if (set.Find(dot) is not { } version) return Replaced(key, context, dot, isDelete);
         var next = set.Siblings.Length == 1 && set.Siblings[0].Dot == dot
             ? ContextPruning.LimitDots(set.Context, dot, _writer.Versioning.MaxSingleDots)
-            : context.ReplyContext(dot, set.Find(dot)!.Written, _writer.Versioning);
+            : context.ReplyContext(dot, version.Written, _writer.Versioning);
         var tag = VersionSetTag.Of(set, dot, _peers.Time.GetUtcNow());
+        // A retry may find its value expired.
+        if (tag is null && !isDelete) tag = VersionSetTag.OfSole(dot);
         return new PutResult(null, _tokens.Encode(key, next, set.Siblings), tag) { RingVersion = RingVersion };
+    }
+
+    /// <summary>The answer to a retry whose version has been replaced. Neither token covers what has replaced it.</summary>
+    private PutResult Replaced(ObjectKey key, CausalContext context, Dot dot, bool isDelete)
+    {
+        var next = context.ReplyContext(dot, context.LatestWrite, _writer.Versioning);
+        var tag = isDelete ? null : VersionSetTag.OfSole(dot);
+        return new PutResult(null, _tokens.Encode(key, next, []), tag) { RingVersion = RingVersion };
     }
 
     /// <summary>A value over the limit is refused for that.</summary>

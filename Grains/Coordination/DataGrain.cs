@@ -64,7 +64,7 @@ public sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataGra
         if (request.Operation is not { } operation) return Answer(RequestRules.Invalid("There is no operation."));
         if (request.Ttl is { } life && RequestRules.CheckTtl(life, _peers.Options) is { } badTtl) return Answer(badTtl.NotDone());
         if (RequestRules.CheckId(request.Id) is { } badId) return Answer(badId.NotDone());
-        var plan = _values.PlanOf(operation, request.Id);
+        var plan = _values.PlanOf(operation, request.Id, request.MayBeRetry);
         long? adds = plan.Adds ? OperationPlan.BytesOf(operation) + (plan.Writes.Count * Quotas.RecordBytes) : null;
         var (refusal, target) = await PrepareAsync(request.Key, null, request.W, request.Timeout, request.Sloppy, adds);
         if (refusal is not null) return Answer(refusal);
@@ -79,7 +79,7 @@ public sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataGra
         var ttl = request.Ttl ?? target.Bucket.Ttl;
         // An operation merges with whatever its reads have missed.
         target = target with { NeedsWitnesses = false };
-        var (error, value) = await _values.UpdateAsync(target, plan, request.WithValue, ttl);
+        var (error, value) = await _values.UpdateAsync(target, operation, plan, request.WithValue, ttl);
         return Answer(error, value);
     }
 
@@ -88,7 +88,7 @@ public sealed class DataGrain(IServiceProvider services) : WorkerGrain, IDataGra
         if (RequestRules.CheckId(request.Id) is { } badId) return Answer(badId.NotDone());
         var (refusal, target) = await PrepareAsync(request.Key, null, request.W, request.Timeout, request.Sloppy);
         if (target is { IsLinearizable: true }) return await _linearizable.DeleteCounterAsync(target, request.Id);
-        return Answer(refusal ?? await _values.DeleteAsync(target!, request.Id));
+        return Answer(refusal ?? await _values.DeleteAsync(target!, request.Id, mayBeRetry: true));
     }
 
     private async Task<DataResult> ReadCoreAsync(DataRead request)

@@ -73,16 +73,21 @@ internal sealed partial class Replica(
             // In this order: a deletion that arrives in between must not count as applied.
             var cutoff = Math.Max(node.Deletions.CutoffOf(command.Key), DeletedCounts.MarkOf(command.Key, current));
             current = node.Deletions.Apply(command.Key, current);
-            if (command.Precondition is { } precondition && !PreconditionCheck.Holds(precondition, current, node.Time.GetUtcNow()))
+            var earlier = command.WriteId is { } writeId ? WriteReceipts.Find(current, writeId, node.Time.GetUtcNow()) : null;
+            var precondition = earlier is null ? command.Precondition : null;
+            if (precondition is not null && !PreconditionCheck.Holds(precondition, current, node.Time.GetUtcNow()))
                 return Refused(WriteStatus.PreconditionFailed) with { Seen = command.AsksForSeen ? current.Context : null };
-            if (Mint(command, current, around, cutoff, out var dot, out var next) is { } reason) return Refused(reason);
+            var refusal = earlier is { } first
+                ? Repeat(command, current, first, out var dot, out var next)
+                : Mint(command, current, around, cutoff, out dot, out next);
+            if (refusal is { } reason) return Refused(reason);
             if (node.LacksSpaceFor(command.Key, current, next, mayUseReserve: false)) return Refused(WriteStatus.StoreFull);
             if (flight.IsNewKey && !node.Memory.Admits(command.Key, !current.IsNothing || !NodeMemory.AddsValue(command.Key, next)))
                 return Refused(WriteStatus.MemoryFull);
             if (flight.IsNewKey) node.Memory.Created(command.Key, command.Content);
             minted = new WriteReply(WriteStatus.Stored, next, dot);
             var storing = CommitAsync(command.Key, flight, next, command.StandIn);
-            if (!storing.IsCompleted && MayTellOf(next, command.Conflict)) early?.SetResult(minted);
+            if (!storing.IsCompleted && earlier is null && MayTellOf(next, command.Conflict)) early?.SetResult(minted);
             await storing;
             _tellsEarly = node.Store.BeginsEpochAfterCrash;
             return minted;
@@ -261,8 +266,16 @@ internal sealed partial class Replica(
         }
 
         next = VersionSets.Write(current, dot, content, context, timestamp, command.Conflict, node.Options, command.IsTouch);
+        if (command.WriteId is { } writeId) next = WriteReceipts.Add(next, writeId, dot, timestamp, command.Conflict);
         // What the write replaces may be damaged. What it leaves must not be: it would spread.
         return CarriesDamage(next, content) ? WriteStatus.StoredContentDamaged : null;
+    }
+
+    /// <summary>A retry makes no version. What is known is stored and spread: the first attempt may have missed its quorum.</summary>
+    private WriteStatus? Repeat(WriteCommand command, VersionSet current, EarlierWrite first, out Dot dot, out VersionSet next)
+    {
+        (dot, next) = (first.Dot, VersionSets.Reduce(current, command.Conflict));
+        return !first.IsSame ? WriteStatus.KeyReused : CarriesDamage(next, VersionSet.Empty) ? WriteStatus.StoredContentDamaged : null;
     }
 
     /// <summary>The answer to a merge that is stored. Only among siblings can a delete stay beside a later write.</summary>

@@ -75,12 +75,15 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
             IdempotencyKey = RequestCheck.Id(options.IdempotencyKey),
         };
 
-        // A put with a context alone is not repeated: the first try's version is not in the context, and both would stay, as siblings with the same value.
+        // A put without a condition is not repeated: a busy key forgets the first try within moments, and an older cluster never knew it.
         var call = new Call("put", name, sent.Timeout, IsWrite: true, MayRepeat: options.Condition is { EndsWithWrite: true })
         {
             IsTimed = value.Length <= SlowAddresses.LargeBytes,
         };
-        return await _runner.RunAsync(call, (address, token) => _transport.PutAsync(address, name, bytes, sent, token), static result => result.RingVersion, cancellationToken);
+        var attempts = options.IdempotencyKey is null || options.IsKeyNew ? 0 : 1;
+        return await _runner.RunAsync(
+            call, (address, token) => _transport.PutAsync(address, name, bytes, sent with { IsKeyNew = attempts++ == 0 }, token),
+            static result => result.RingVersion, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -102,7 +105,10 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
         {
             IsTimed = true,
         };
-        return await _runner.RunAsync(call, (address, token) => _transport.DeleteAsync(address, name, sent, token), static result => result.RingVersion, cancellationToken);
+        var attempts = options.IdempotencyKey is null || options.IsKeyNew ? 0 : 1;
+        return await _runner.RunAsync(
+            call, (address, token) => _transport.DeleteAsync(address, name, sent with { IsKeyNew = attempts++ == 0 }, token),
+            static result => result.RingVersion, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -141,9 +147,10 @@ public abstract partial class KvClientBase : IKvClient, IAsyncDisposable, IDispo
 
         // All tries have the same name: however many of them are carried out, one counts.
         var call = new Call("update", name, sent.Timeout, IsWrite: true, MayRepeat: true) { IsTimed = true };
+        var attempts = options.Id is null || options.IsKeyNew ? 0 : 1;
         return await _runner.RunAsync(
-            call, (address, token) => _transport.UpdateAsync(address, name, operation, sent, token), static result => result.RingVersion,
-            cancellationToken);
+            call, (address, token) => _transport.UpdateAsync(address, name, operation, sent with { IsKeyNew = attempts++ == 0 }, token),
+            static result => result.RingVersion, cancellationToken);
     }
 
     /// <inheritdoc/>

@@ -67,10 +67,13 @@ public sealed record KvPutOptions
     public TimeSpan? Ttl { get; init; }
 
     /// <summary>
-    /// 1 to 64 printable ASCII characters. In a linearizable bucket, a repeat with the same key gets the first answer and changes nothing.
-    /// Other buckets ignore it. Null: the client makes one for each call, so that its own retries count once.
+    /// 1 to 64 printable ASCII characters. A repeat with the same key succeeds and changes nothing, within the limits in
+    /// docs/develop/retries.md. Another request with it is refused. Null: the client makes one for each call.
     /// </summary>
     public string? IdempotencyKey { get; init; }
+
+    /// <summary>The key has never been sent, so the cluster need not look for an earlier attempt.</summary>
+    internal bool IsKeyNew { get; init; }
 }
 
 /// <summary>How to delete.</summary>
@@ -95,6 +98,9 @@ public sealed record KvDeleteOptions
 
     /// <inheritdoc cref="KvPutOptions.IdempotencyKey"/>
     public string? IdempotencyKey { get; init; }
+
+    /// <inheritdoc cref="KvPutOptions.IsKeyNew"/>
+    internal bool IsKeyNew { get; init; }
 }
 
 /// <summary>How to renew a value's time to live.</summary>
@@ -142,6 +148,9 @@ public sealed record KvUpdateOptions
     /// for each call, so that its own retries count once. Give one to go on safely after the call has failed, or the process has ended.
     /// </summary>
     public string? Id { get; init; }
+
+    /// <inheritdoc cref="KvPutOptions.IsKeyNew"/>
+    internal bool IsKeyNew { get; init; }
 
     /// <summary>Whether the result has the value as it is after the operation.</summary>
     public bool ReturnValue { get; init; }

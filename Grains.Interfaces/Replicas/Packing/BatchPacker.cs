@@ -50,7 +50,7 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
         BulkProbeDone done => Add(PackedKind.BulkProbeDone)
             .Add(done.Answers, static (to, each) => to.Add((long)each.Holding).Add(each.Digest)),
         BulkMintCall call => Add(PackedKind.BulkMintCall).Add(call.Bucket).Add((long)call.Conflict).Add(call.Deadline.UtcTicks)
-            .Add(call.Writes, static (to, each) => to.Add(each.Key).Add(each.Content).Add(each.Context).Add(each.IfAbsent))
+            .Add(call.Writes, static (to, each) => to.Add(each.Key).Add(each.Content).Add(each.Context).Add(each.IfAbsent, each.WriteId))
             .Add(call.KindVersion),
         BulkMintDone done => Add(PackedKind.BulkMintDone)
             .Add(done.Answers, static (to, each) => to.Add((long)each.Status).Add(each.Set).Add(each.Sibling)),
@@ -62,7 +62,11 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
 
     private BatchPacker Add(WriteCommand write) => Add(write.Key).Add(write.Content).Add(write.Context).Add((long)write.Conflict)
         .Add(write.Precondition).Add(write.Known).Add(write.RingVersion).Add(write.Deadline.UtcTicks).Add(write.StandIn)
-        .Add(write.IsTouch).Add((long?)write.KnownDigest).Add(write.KindVersion).Add(write.AsksForSeen);
+        .Add(write.IsTouch).Add((long?)write.KnownDigest).Add(write.KindVersion).Add(write.AsksForSeen, write.WriteId);
+
+    /// <summary>A second bit of the flag says that an id follows. Without one, the bytes are those of earlier releases.</summary>
+    private BatchPacker Add(bool isSet, WriteId? id) =>
+        id is null ? Add(isSet) : Add(isSet ? 3L : 2L).Add((long)id.Key).Add(id.Fingerprint);
 
     private BatchPacker Add(RegisterOperation? operation) => operation is null ? Add(false) : Add(true).Add((long)operation.Action)
         .Add(operation.Content).Add(operation.Condition).Add(operation.Ttl).Add(operation.Amount).Add((long)operation.Id)
@@ -99,7 +103,9 @@ internal sealed class BatchPacker(Serializer serializer) : IDisposable
     private BatchPacker Add(StandIn? standIn) =>
         standIn is null ? Add(false) : Add(true).Add(standIn.Targets, static (to, node) => to.Add(node)).Add(standIn.N);
 
-    private BatchPacker Add(VersionSet? set) => set is null ? Add(false) : Add(true).Add(set.Context)
+    /// <summary>Likewise, 2 in the place of the flag says that receipts follow.</summary>
+    private BatchPacker Add(VersionSet? set) => set is null ? Add(false) : (set.Receipts is null ? Add(true) : Add(2L).Add(set.Receipts))
+        .Add(set.Context)
         .Add(set.Siblings, static (to, each) => to.Add(each.Dot).Add(each.Written.Value).Add(each.Content));
 
     private BatchPacker Add(CausalContext? context) => context is null ? Add(false) : Add(true)

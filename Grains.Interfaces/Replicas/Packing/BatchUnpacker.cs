@@ -62,7 +62,8 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
         (uint?)NumberOrNull())
     {
         KindVersion = NumberOrNull(),
-        AsksForSeen = Flag(),
+        AsksForSeen = Flag(out var id),
+        WriteId = id,
     };
 
     private MergeCommand Store() => new(Key(), Set()!, (ConflictPolicy)Number(), Number(), StandIn())
@@ -139,8 +140,18 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
 
     private StandIn? StandIn() => Flag() ? new(List(static source => source.Text()), Int()) : null;
 
-    private VersionSet? Set() =>
-        Flag() ? new(Context()!, List(static source => new VersionedValue(source.Dot(), new(source.Number()), source.Content()!))) : null;
+    private VersionSet? Set() => Number() switch
+    {
+        0 => null,
+        1 => Set(receipts: null),
+        _ => Set(Bytes()),
+    };
+
+    private VersionSet Set(byte[]? receipts) =>
+        new(Context()!, List(static source => new VersionedValue(source.Dot(), new(source.Number()), source.Content()!)))
+        {
+            Receipts = receipts,
+        };
 
     private CausalContext? Context() =>
         Flag() ? new(List(static source => source.Entry()), List(static source => source.Dot()), new(Number())) : null;
@@ -150,7 +161,7 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
     private CallBatch? EncodedSet() => Flag() ? new(Value()) : null;
 
     private ImmutableArray<BulkMint> Mints() =>
-        List(static source => new BulkMint(source.BulkKey(), source.Content()!, source.Context(), source.Flag()));
+        List(static source => new BulkMint(source.BulkKey(), source.Content()!, source.Context(), source.Flag(out var id), id));
 
     private BulkMerge Merge() => new(BulkKey(), EncodedSet()!);
 
@@ -167,6 +178,13 @@ internal sealed class BatchUnpacker(ArraySegment<byte> bytes, Serializer seriali
     private DateTimeOffset Time() => new(Number(), TimeSpan.Zero);
 
     private bool Flag() => Number() != 0;
+
+    private bool Flag(out WriteId? id)
+    {
+        var bits = Number();
+        id = (bits & 2) == 0 ? null : new((ulong)Number(), (uint)Number());
+        return (bits & 1) != 0;
+    }
 
     private int Int() => (int)Number();
 

@@ -57,6 +57,7 @@ internal sealed class BulkReplicas(Peers peers)
                 new(call.Bucket, write.Key.Key), write.Content, write.Context ?? CausalContext.Empty, call.Conflict,
                 write.IfAbsent ? BulkPut.Absent : null, Known: null, write.Key.RingVersion, call.Deadline)
             {
+                WriteId = write.WriteId,
                 KindVersion = call.KindVersion,
             };
             return peers.Own(write.Key.Range).MintAsync(command, isOperation: false, early: null);
@@ -85,6 +86,8 @@ internal sealed class BulkReplicas(Peers peers)
     private static BulkMinted Encode(WriteReply reply)
     {
         if (reply.Set is not { } set) return new(reply.Status, null, 0);
+        // A retry has overtaken the write, and its version has been replaced since. The key goes alone.
+        if (set.Find(reply.Dot) is null) return new(WriteStatus.HoldsOther, null, 0);
         var sibling = 0;
         while (set.Siblings[sibling].Dot != reply.Dot) sibling++;
         return new(reply.Status, Encode(set), sibling);

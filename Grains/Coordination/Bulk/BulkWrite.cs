@@ -206,7 +206,8 @@ internal sealed class BulkWrite(QuorumWriter writer, DataTarget target, ILogger 
 
         public Route Route => route;
 
-        public BulkMint Mint => new(key, intent.Content, intent.Context.IsEmpty ? null : intent.Context, intent.Precondition is not null);
+        public BulkMint Mint =>
+            new(key, intent.Content, intent.Context.IsEmpty ? null : intent.Context, intent.Precondition is not null, intent.Id);
 
         /// <summary>What the replicas hold that hold anything. It is unusual if they differ.</summary>
         public Probed Held { get; private set; } = new(Holding.Nothing);

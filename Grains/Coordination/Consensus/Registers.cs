@@ -178,7 +178,7 @@ internal sealed class Registers(Peers peers, ConsensusCalls links)
                 new RequestError(KvErrorCode.PreconditionFailed, "The condition does not hold for the key's present version.").NotDone(),
             AnswerKind.NotANumber => RequestRules.Invalid("The value is not a whole number of 64 bits in decimal digits.").NotDone(),
             AnswerKind.Overflow => RequestRules.Invalid("The number would not fit in 64 bits.").NotDone(),
-            AnswerKind.KeyReused => RequestRules.Invalid("The idempotency key was used for a different request to this key.").NotDone(),
+            AnswerKind.KeyReused => RequestRules.KeyReused,
             AnswerKind.ReadOnly =>
                 ReplicationTable.ReadOnly with { Outcome = _mayBeDone ? FailureOutcome.Unknown : FailureOutcome.NotDone },
             AnswerKind.Lost => RequestError.Lost with { Outcome = _mayBeDone ? FailureOutcome.Unknown : FailureOutcome.NotDone },

@@ -24,6 +24,7 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
     private const int TagBytes = 12;
 
     private readonly ConcurrentDictionary<ObjectKey, bool> _full = new();
+    private readonly OperationLedger _ledger = new(reader, writer);
 
     private long Now => peers.Time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -63,18 +64,23 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
             error is null && ValueBuilder.Of(cells, field) is { } value ? value with { ExpiresAt = read.Lifetime.ExpiresAt } : null);
     }
 
-    public OperationPlan PlanOf(DataOperation operation, string? id)
+    public OperationPlan PlanOf(DataOperation operation, string? key, bool mayBeRetry)
     {
-        var plan = new OperationPlan(options, peers.Options.MaxValueBytes, IdOf(id));
+        var id = IdOf(key, operation, mayBeRetry);
+        var plan = new OperationPlan(options, peers.Options.MaxValueBytes, id.Value) { Fingerprint = id.Fingerprint };
         plan.TryAdd(operation);
         return plan;
     }
 
     /// <summary>Carries out an operation; returns the value after it where that is wanted.</summary>
     public async Task<(RequestError? Error, DataValue? Value)> UpdateAsync(
-        DataTarget target, OperationPlan plan, bool withValue, TimeSpan? ttl)
+        DataTarget target, DataOperation operation, OperationPlan plan, bool withValue, TimeSpan? ttl)
     {
         if (plan.Refusal is not null) return (plan.Refusal, null);
+        var id = new OperationId(plan.Id, plan.Fingerprint);
+        var (reused, isComplete) = id.Fingerprint == 0 ? default : await _ledger.LookUpAsync(target, operation, id);
+        if (reused is not null) return (reused, null);
+        if (isComplete) return withValue ? await ReadAfterAsync(target, written: null, CellExpiry.Never) : default;
         if (await FieldTypes.CheckAsync(reader, target, plan) is { } otherType) return (otherType, null);
         var written = withValue ? new Dictionary<string, VersionSet>(StringComparer.Ordinal) : null;
         var (error, done, window) = await WriteInWindowAsync(target, plan.Writes, ttl, written);
@@ -85,25 +91,43 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
             done += removed;
         }
 
+        if (error is null && OperationLedger.Keeps(operation)) error = await CompleteAsync(target, id, plan.Removals.Count > 0 && done > 0);
         if (error is not null) return (After(error, done), null);
-        if (!withValue) return default;
-        (error, var value) = await ReadAsync(target.WithReadsOfWrite(), written, window);
+        return withValue ? await ReadAfterAsync(target, written, window) : default;
+    }
+
+    private async Task<(RequestError? Error, DataValue? Value)> ReadAfterAsync(
+        DataTarget target, Dictionary<string, VersionSet>? written, long window)
+    {
+        var (error, value) = await ReadAsync(target.WithReadsOfWrite(), written, window);
         if (error is null) return (null, value);
         var detail = $"The change was made, but the value could not be read after it. {error.Detail}";
         return (error with { Code = KvErrorCode.PartlyDone, Detail = detail }, null);
     }
 
     /// <summary>Removes all that a read quorum knows of a value.</summary>
-    public async Task<RequestError?> DeleteAsync(DataTarget target, string? id)
+    public async Task<RequestError?> DeleteAsync(DataTarget target, string? key, bool mayBeRetry)
     {
-        var (error, done) = await RemoveAsync(target, "", IdOf(id), written: null);
+        var id = IdOf(key, operation: null, mayBeRetry);
+        var (reused, isComplete) = id.Fingerprint == 0 ? default : await _ledger.LookUpAsync(target, operation: null, id);
+        if (reused is not null || isComplete) return reused;
+        var (error, done) = await RemoveAsync(target, "", id.Value, written: null);
+        error ??= await CompleteAsync(target, id, hasRemoved: key is not null && done > 0);
         return error is null ? null : After(error, done);
     }
+
+    /// <summary>
+    /// Enters a complete operation in the ledger. A key that its sender has just made will not be reused, and the cells recognize its
+    /// retry. Only a removal of all that it finds needs the entry then.
+    /// </summary>
+    private async Task<RequestError?> CompleteAsync(DataTarget target, OperationId id, bool hasRemoved) =>
+        id.Fingerprint != 0 || (hasRemoved && WriteIds.AreHonored(peers)) ? await _ledger.AddAsync(target, id) : null;
 
     /// <summary>The failure of a request that has changed something: clients must not take it for one that has changed nothing.</summary>
     private static RequestError After(RequestError error, int changes) => changes == 0 ? error : error with
     {
         Code = error.Code is KvErrorCode.InvalidArgument or KvErrorCode.ValueTooLarge ? KvErrorCode.PartlyDone : error.Code,
+        Outcome = null,
         Detail = $"{error.Detail} A part of the value was changed before; sent again under the same id, nothing counts twice.",
     };
 
@@ -120,7 +144,14 @@ internal sealed class DataValues(Peers peers, QuorumReader reader, QuorumWriter 
         if (error is null) await WriteAsync(later, cell, new CellOperation(CellOperationKind.Join, ids.Next(), 0, []), known);
     }
 
-    private ulong IdOf(string? id) => id is null ? ids.Next() : OperationIds.Of(id);
+    private OperationId IdOf(string? key, DataOperation? operation, bool mayBeRetry)
+    {
+        if (key is null) return new(ids.Next());
+        // A coordinator of an earlier release must give a retry the same id.
+        if (!WriteIds.AreHonored(peers)) return new(OperationIds.Of(key));
+        var id = OperationId.Of(OperationIds.Of(key), operation);
+        return mayBeRetry ? id : new(id.Value);
+    }
 
     /// <summary>
     /// Removes all cells whose paths begin with a prefix, some after the others: a request that runs out of time has less to do when it is

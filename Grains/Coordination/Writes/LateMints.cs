@@ -10,7 +10,10 @@ namespace OrleansKv.Coordination;
 /// replicas are told that the version that was kept stands for both; where none was kept, that the first one stands for all. Under
 /// last-write-wins the later one wins by itself.
 /// </summary>
-/// <remarks>A replica whose answer never comes, because its node died after it had stored the write, can still leave a second sibling.</remarks>
+/// <remarks>
+/// A replica whose answer never comes, because its node died after it had stored the write, can still leave a second sibling, unless the
+/// write has an id.
+/// </remarks>
 internal sealed class LateMints(
     Peers peers, ReadRepair repairs, DataTarget target, WritePolicy policy, int range, ImmutableArray<ReplicaReference> replicas)
 {
@@ -21,6 +24,9 @@ internal sealed class LateMints(
 
     /// <summary>What stands for the write: the first version that was stored late, until one is kept.</summary>
     private WriteReply? _standing;
+
+    /// <summary>The write has an id. A join then chooses among its versions, and no other choice may be made: both could go.</summary>
+    public bool HasReceipts { get; init; }
 
     /// <summary>Takes note of a version that a replica has made.</summary>
     /// <param name="minted">Where the store did not take it, another write that was built on it may have taken it along.</param>
@@ -68,13 +74,18 @@ internal sealed class LateMints(
 
     private void Replace(WriteReply late, WriteReply kept)
     {
+        var set = HasReceipts ? VersionSets.Sync(kept.Set!, late.Set!) : Withdraw(late, kept);
+        var repair = new MergeCommand(target.Key, set, target.Bucket.Conflict, peers.Replicas.Ring.VersionOf(range));
+        foreach (var replica in replicas)
+            if (peers.StandingOf(replica.Node) < Standing.Down) repairs.Start(replica, repair, yields: false);
+    }
+
+    private static VersionSet Withdraw(WriteReply late, WriteReply kept)
+    {
         // All that the write left, as when it is spread: the version that it is to stand beside alone may be one that it replaced.
         var context = kept.Set!.Context.With(late.Dot, VersionOf(late).Written);
         var siblings = kept.Set.Siblings.RemoveAll(sibling => sibling.Dot == late.Dot);
-        var repair = new MergeCommand(
-            target.Key, new VersionSet(context, siblings), target.Bucket.Conflict, peers.Replicas.Ring.VersionOf(range));
-        foreach (var replica in replicas)
-            if (peers.StandingOf(replica.Node) < Standing.Down) repairs.Start(replica, repair, yields: false);
+        return kept.Set with { Context = context, Siblings = siblings };
     }
 
     private static VersionedValue VersionOf(WriteReply minted) => minted.Set!.Siblings.First(sibling => sibling.Dot == minted.Dot);

@@ -85,6 +85,7 @@ internal sealed class QuorumWrite
             {
                 KindVersion = _target.KindVersion,
                 AsksForSeen = _late is not null,
+                WriteId = _intent.Id,
             };
             var entrusted = _places[i].Replica.Calls.Entrusted;
             entrusted.Begin(0);
@@ -310,7 +311,10 @@ internal sealed class QuorumWrite
         else NotTaken(replica, status);
     }
 
-    private LateMints Late() => _late ??= new LateMints(_peers, _writer.Repair, _target, _policy, _range, _quorum.Homes);
+    private LateMints Late() => _late ??= new LateMints(_peers, _writer.Repair, _target, _policy, _range, _quorum.Homes)
+    {
+        HasReceipts = _intent.Id is not null,
+    };
 
     private void Spread(int minter, WriteReply minted)
     {

@@ -6,7 +6,7 @@ namespace OrleansKv.Coordination;
 /// <summary>What a client wants written. The members mean what those of <see cref="WriteCommand"/> mean.</summary>
 internal readonly record struct WriteIntent(
     ValueContent Content, CausalContext Context, Precondition? Precondition = null, VersionSet? Known = null, bool IsTouch = false,
-    uint? KnownDigest = null);
+    uint? KnownDigest = null, WriteId? Id = null);
 
 /// <summary>What became of a quorum write.</summary>
 /// <param name="Error">Why it failed; null if it did not.</param>

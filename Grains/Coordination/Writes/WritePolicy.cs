@@ -54,6 +54,7 @@ internal abstract class WritePolicy
             KvErrorCode.TooManySiblings,
             $"The key has reached the limit of {limits.MaxSiblings} siblings or {limits.MaxSiblingBytes} bytes of them: read it, resolve "
             + "them, and write with the context of that read."),
+        WriteStatus.KeyReused => RequestRules.KeyReused,
         WriteStatus.HoldsOther => new(KvErrorCode.QuorumNotMet, "A replica holds another version than those that were asked before."),
         _ => null,
     };

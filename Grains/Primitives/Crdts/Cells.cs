@@ -98,12 +98,20 @@ internal static class Cells
         var bytes = new ArrayBufferWriter<byte>(256);
         // An operation that arrives just after its window still belongs to it, and is answered with that window's value.
         clock = Math.Min(clock, (operation.ExpiresAt ?? CellExpiry.Never) - 1);
+        var id = new OperationId(operation.Id, operation.Fingerprint);
         bool isThere;
         Lifetime lifetime;
         if (CellNames.TypeOf(key.Key) == DataType.Counter)
         {
             var (counter, otherCell) = (ReadCounter(current, isRemoval).At(clock), ReadCounter(other ?? VersionSet.Empty, isRemoval));
             var first = CellNames.IsShare(key.Key) ? new CounterIds(otherCell) : null;
+            if (id.Fingerprint != 0)
+            {
+                if (counter.Knows(id.Bare) || otherCell.Knows(id.Bare)) operation = operation with { Id = id.Bare };
+                else if (counter.Conflicts(id, operation.Amount) || otherCell.Conflicts(id, operation.Amount))
+                    return (WriteStatus.KeyReused, null);
+            }
+
             if (operation.ExpiresAt is { } proposed) operation = operation with { ExpiresAt = counter.WindowFor(proposed, clock, first) };
             var status = Change(ref counter, otherCell, first, operation, dot, now.UnixMilliseconds / 1_000, remember);
             if (status != WriteStatus.Stored) return (status, null);
@@ -112,7 +120,9 @@ internal static class Cells
         }
         else
         {
-            var held = ReadHeld(current, isRemoval).At(clock).After(operation, now, remember);
+            var held = ReadHeld(current, isRemoval).At(clock);
+            if (id.Fingerprint != 0 && held.Conflicts(id)) return (WriteStatus.KeyReused, null);
+            held = held.After(held.Knows(id.Bare) ? operation with { Id = id.Bare } : operation, now, remember);
             lifetime = held.Lifetime;
             held.Write(bytes);
             isThere = held.IsThere;
@@ -190,6 +200,10 @@ internal sealed record CellOperation(CellOperationKind Kind, ulong Id, long Amou
 {
     private const byte Again = 0x80;
     private const byte HasExpiry = 0x40;
+    private const byte HasFingerprint = 0x20;
+
+    /// <inheritdoc cref="OperationId.Fingerprint"/>
+    public ushort Fingerprint { get; init; }
 
     /// <summary>When its change expires, or <see cref="CellExpiry.Never"/>. Null: the coordinator assumes a value without expiry.</summary>
     public long? ExpiresAt { get; init; }
@@ -203,10 +217,12 @@ internal sealed record CellOperation(CellOperationKind Kind, ulong Id, long Amou
     public ValueContent ToContent()
     {
         var bytes = new ArrayBufferWriter<byte>(32 + Value.Length);
-        bytes.Write([(byte)((byte)Kind | (IsAgain ? Again : 0) | (ExpiresAt is null ? 0 : HasExpiry))]);
+        var flags = (IsAgain ? Again : 0) | (ExpiresAt is null ? 0 : HasExpiry) | (Fingerprint == 0 ? 0 : HasFingerprint);
+        bytes.Write([(byte)((byte)Kind | flags)]);
         bytes.Fixed(Id);
         bytes.Signed(Amount);
         if (ExpiresAt is { } expiry) bytes.Number((ulong)expiry);
+        if (Fingerprint != 0) bytes.Number(Fingerprint);
         bytes.Write(Value.AsSpan());
         return ValueChecksum.Create([.. bytes.WrittenSpan], contentType: null);
     }
@@ -223,10 +239,11 @@ internal sealed record CellOperation(CellOperationKind Kind, ulong Id, long Amou
     {
         var bytes = content.Value.AsSpan();
         var first = CellBytes.Byte(ref bytes);
-        var kind = (CellOperationKind)(first & ~(Again | HasExpiry));
+        var kind = (CellOperationKind)(first & ~(Again | HasExpiry | HasFingerprint));
         if (kind is < CellOperationKind.Increment or > CellOperationKind.Join) throw CellBytes.Damaged();
         var (id, amount) = (CellBytes.Fixed(ref bytes), CellBytes.Signed(ref bytes));
         long? expiry = (first & HasExpiry) == 0 ? null : CellExpiry.ReadTime(ref bytes);
-        return new CellOperation(kind, id, amount, [.. bytes]) { IsAgain = (first & Again) != 0, ExpiresAt = expiry };
+        var fingerprint = (ushort)((first & HasFingerprint) == 0 ? 0 : CellBytes.Number(ref bytes));
+        return new(kind, id, amount, [.. bytes]) { IsAgain = (first & Again) != 0, ExpiresAt = expiry, Fingerprint = fingerprint };
     }
 }

@@ -106,6 +106,12 @@ internal sealed record CounterCell(ImmutableArray<CounterPart> Parts, ImmutableA
         return PastIds.Has(Past, id);
     }
 
+    /// <summary>Whether the cell knows the id's key only from another operation.</summary>
+    /// <remarks>An increment of the same amount is none: a busy cell has so many ids that two keys may look alike by chance.</remarks>
+    public bool Conflicts(OperationId id, long? amount) => !Knows(id.Value)
+        && (Parts.Any(part => part.Entries.Any(entry => entry.Amount != amount && id.ConflictsWith(entry.Id)))
+            || Past.Any(past => id.ConflictsWith(past.Id)));
+
     /// <summary>What the cell comes to.</summary>
     /// <param name="first">For a share, the ids in the counter's first cell, which do not count here; else null.</param>
     public CounterTotal Total(CounterIds? first = null)

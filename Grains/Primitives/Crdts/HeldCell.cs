@@ -67,14 +67,20 @@ internal sealed record HeldCell(ImmutableArray<HeldWrite> Present, ImmutableArra
         return new HeldCell(present.RemoveAll(write => PastIds.Has(past, write.Id)), past);
     }
 
+    /// <summary>Whether an operation has had its effect, as far as the cell remembers.</summary>
+    public bool Knows(ulong id) => PastIds.Has(Past, id) || Present.Any(write => write.Id == id);
+
+    /// <summary>Whether the cell knows the id's key only from another operation.</summary>
+    public bool Conflicts(OperationId id) =>
+        !Knows(id.Value) && (Present.Any(write => id.ConflictsWith(write.Id)) || Past.Any(past => id.ConflictsWith(past.Id)));
+
     /// <summary>The cell after an operation, which does nothing when the cell knows it.</summary>
     /// <remarks><paramref name="remember"/>: how long ids are kept.</remarks>
     public HeldCell After(CellOperation operation, HybridTimestamp now, TimeSpan remember)
     {
         var seconds = now.UnixMilliseconds / 1_000;
         var kept = Forget(seconds - (long)Math.Ceiling(remember.TotalSeconds));
-        if (operation.Kind == CellOperationKind.Join || PastIds.Has(Past, operation.Id) || Present.Any(write => write.Id == operation.Id))
-            return kept;
+        if (operation.Kind == CellOperationKind.Join || Knows(operation.Id)) return kept;
         var replaced = Present.Select(static write => write.Id);
         if (operation.Kind == CellOperationKind.Remove)
             return new HeldCell([], PastIds.Union(kept.Past, PastIds.Of(replaced.Append(operation.Id), seconds)));

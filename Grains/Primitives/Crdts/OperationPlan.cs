@@ -22,6 +22,9 @@ internal sealed class OperationPlan(DataTypeOptions options, int maxJsonBytes, u
 
     public ulong Id => id;
 
+    /// <inheritdoc cref="CellOperation.Fingerprint"/>
+    public ushort Fingerprint { get; init; }
+
     public bool Adds => Refusal is null && Writes.Exists(static write => write.Operation.Adds);
 
     /// <summary>Operations on single cells.</summary>
@@ -118,7 +121,7 @@ internal sealed class OperationPlan(DataTypeOptions options, int maxJsonBytes, u
     private bool TryWrite(string path, CellOperationKind kind, string place, long amount = 0, ImmutableArray<byte> value = default)
     {
         if (!HasRoom(place)) return false;
-        Writes.Add(new CellWrite(path, new CellOperation(kind, id, amount, value.IsDefault ? [] : value)));
+        Writes.Add(new CellWrite(path, new CellOperation(kind, id, amount, value.IsDefault ? [] : value) { Fingerprint = Fingerprint }));
         return true;
     }
 

@@ -60,6 +60,9 @@ internal static class RequestRules
         ? null
         : Invalid($"The operation's id has {id.Length} characters; it must have 1 to {MaxIdLength}.");
 
+    internal static RequestError KeyReused { get; } =
+        Invalid("The idempotency key was used for a different request to this key.").NotDone();
+
     public static RequestError Invalid(string detail) => new(KvErrorCode.InvalidArgument, detail);
 
     private static RequestError? CheckKey(string? key) =>

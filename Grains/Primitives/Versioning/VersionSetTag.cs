@@ -47,6 +47,10 @@ public static class VersionSetTag
     public static string? Of(VersionSet set, Dot seen, DateTimeOffset now) =>
         set.Siblings is [var only] && only.Dot == seen ? Of(set, now) : Of(WithoutUnseen(set, seen, now), now);
 
+    /// <summary>The tag that a key had while this version was its only one.</summary>
+    internal static string OfSole(Dot dot) =>
+        Of(VersionSet.Empty with { Siblings = [new(dot, default, new([], null, 0, false))] }, default)!;
+
     private static VersionSet WithoutUnseen(VersionSet set, Dot seen, DateTimeOffset now) =>
         set with { Siblings = [.. set.Siblings.Where(sibling => sibling.Dot == seen || !sibling.Content.IsLive(now))] };
 

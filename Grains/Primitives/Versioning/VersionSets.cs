@@ -23,11 +23,13 @@ public static class VersionSets
         if (ReferenceEquals(left, VersionSet.Empty) && !right.Siblings.IsEmpty) return right;
         var context = left.Context.Union(right.Context);
         var siblings = SameDots(left.Siblings, right.Siblings) ? left.Siblings : Survivors(left, right);
-        if (ReferenceEquals(context, left.Context) && SameDots(siblings, left.Siblings)) return left;
-        if (ReferenceEquals(context, right.Context) && SameDots(siblings, right.Siblings)) return right;
-        if (!ContextPruning.IsTooLongToStore(context)) return new VersionSet(context, siblings);
+        var receipts = WriteReceipts.Join(left.Receipts, right.Receipts, context);
+        if (receipts is not null && siblings.Length > 1) siblings = WriteReceipts.WithoutTwins(siblings, receipts, context, left, right);
+        if (Is(left, context, siblings, receipts)) return left;
+        if (Is(right, context, siblings, receipts)) return right;
+        if (!ContextPruning.IsTooLongToStore(context)) return new VersionSet(context, siblings) { Receipts = receipts };
         // Only a new set is pruned. A longer one from an earlier release is taken as it is, or the two replicas would never be equal.
-        var pruned = new VersionSet(ContextPruning.Prune(context, siblings), siblings);
+        var pruned = new VersionSet(ContextPruning.Prune(context, siblings), siblings) { Receipts = receipts };
         return AreEqual(pruned, left) ? left : AreEqual(pruned, right) ? right : pruned;
     }
 
@@ -92,7 +94,7 @@ public static class VersionSets
         var next = new HybridTimestamp(Math.Min(known.LatestWrite.Value, long.MaxValue - 1) + 1);
         var written = isTouch ? next : CausalContexts.Later(timestamp, next);
         var version = new VersionedValue(dot, written, content);
-        var siblings = policy == ConflictPolicy.LastWriteWins ? [version] : Replace(set.Siblings, context, version);
+        var siblings = policy == ConflictPolicy.LastWriteWins ? [version] : Replace(set, context, version);
         var touchedAt = timestamp.UnixMilliseconds;
         // With only its own dot, a value shows that it replaced nothing. Once it has expired, reaping need not wait for late messages.
         var seen = known.IsEmpty && content.ExpiresAt is not null ? known.With(dot, written) : known.WithAllUpTo(dot, written, touchedAt);
@@ -100,7 +102,7 @@ public static class VersionSets
             seen = ContextPruning.Refresh(seen, set.Siblings.Add(version), hasNewActor: seen.Vector.Length > known.Vector.Length);
         // The other replicas still hold the replaced siblings, and drop only those that this context covers.
         if (ContextPruning.IsTooLongToStore(seen)) seen = ContextPruning.Prune(seen, set.Siblings.Add(version));
-        return new VersionSet(seen, siblings);
+        return new VersionSet(seen, siblings) { Receipts = WriteReceipts.Join(set.Receipts, null, seen) };
     }
 
     /// <summary>
@@ -114,9 +116,13 @@ public static class VersionSets
         return set.Siblings.Select(static version => version.Dot).Any(context.Contains);
     }
 
-    /// <summary>Tells whether two sets name the same dots, seen and surviving, with the same times.</summary>
+    /// <summary>Tells whether two sets name the same dots, seen and surviving, with the same times and receipts.</summary>
     public static bool AreEqual(VersionSet left, VersionSet right) =>
-        SameDots(left.Siblings, right.Siblings) && left.Context.Equals(right.Context);
+        SameDots(left.Siblings, right.Siblings) && left.Context.Equals(right.Context)
+        && WriteReceipts.AreEqual(left.Receipts, right.Receipts);
+
+    private static bool Is(VersionSet set, CausalContext context, ImmutableArray<VersionedValue> siblings, byte[]? receipts) =>
+        ReferenceEquals(context, set.Context) && SameDots(siblings, set.Siblings) && WriteReceipts.AreEqual(receipts, set.Receipts);
 
     private static ImmutableArray<VersionedValue> Survivors(VersionSet left, VersionSet right)
     {
@@ -135,13 +141,13 @@ public static class VersionSets
         return survivors.DrainToImmutable();
     }
 
-    private static ImmutableArray<VersionedValue> Replace(ImmutableArray<VersionedValue> siblings, CausalContext context, VersionedValue version)
+    private static ImmutableArray<VersionedValue> Replace(VersionSet set, CausalContext context, VersionedValue version)
     {
-        var result = ImmutableArray.CreateBuilder<VersionedValue>(siblings.Length + 1);
+        var result = ImmutableArray.CreateBuilder<VersionedValue>(set.Siblings.Length + 1);
         var place = 0;
-        foreach (var sibling in siblings)
+        foreach (var sibling in set.Siblings)
         {
-            if (context.Contains(sibling.Dot)) continue;
+            if (context.Contains(sibling.Dot) || WriteReceipts.HasSeenTwin(set, sibling.Dot, context)) continue;
             if (sibling.Dot.CompareTo(version.Dot) < 0) place++;
             result.Add(sibling);
         }

@@ -143,7 +143,8 @@ internal sealed class BackupPages(
 
     private static BackupPage PageOf(MergedPage page, ImmutableArray<ObjectKey> unsure)
     {
-        var records = page.Records.ConvertAll(static each => new KeyVersions(each.Record.Key, each.Record.Set.WithoutIntent()));
+        var records =
+            page.Records.ConvertAll(static each => new KeyVersions(each.Record.Key, each.Record.Set.WithoutIntent().WithoutReceipts()));
         var packed = PackedRecords.Pack(records);
         if (packed.Sum(static chunk => (long)chunk.Value.Length) > MaxPageBytes)
         {

@@ -77,7 +77,8 @@ internal readonly record struct IndexedKey(ObjectKey Key, uint Digest, KeyTraits
         if (set.Siblings.Any(static each => each.Content.IsTombstone)
             || (isCell && !set.Siblings.All(static each => CellExpiry.IsIn(each.Content))))
             return traits | KeyTraits.Deleted;
-        var isFirst = !isEmpty && set.Context.Vector.IsEmpty && set.Context.Dots.Length == set.Siblings.Length;
+        // With a receipt it gets the full wait between the confirmations: a retry after reaping would bring the value back.
+        var isFirst = !isEmpty && set.Receipts is null && set.Context.Vector.IsEmpty && set.Context.Dots.Length == set.Siblings.Length;
         return isFirst ? KeyTraits.ReplacedNothing : traits;
     }
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using OrleansKv.AntiEntropy;
 using OrleansKv.Storage.Log;
+using OrleansKv.Versioning;
 
 namespace OrleansKv.Backup;
 
@@ -15,7 +16,7 @@ internal static class LooseRecords
         var start = to.Length;
         foreach (var (key, set) in sets)
         {
-            var (buffer, length) = RecordCodec.Set(range: 0, key, set, Array.MaxLength);
+            var (buffer, length) = RecordCodec.Set(range: 0, key, set.WithoutReceipts(), Array.MaxLength);
             RecordFormat.Place(buffer.AsSpan(0, length), storeId: 0, (ulong)(to.Length - start), allBeforeIsDurable: false);
             to.Write(buffer, 0, length);
             RecordBuffers.Return(buffer);
@@ -34,7 +35,7 @@ internal static class LooseRecords
                 if (!RecordFormat.TryRead(rest, storeId: 0, (ulong)at, out var head) || head.Kind != RecordKind.Set) return false;
                 if (!RecordCodec.TryReadKey(head.KeyOf(rest), out _, out var key)) return false;
                 if (!VersionSetCodec.TryRead(head.BodyOf(rest), out var set) || set.IsNothing) return false;
-                sets.Add(new KeyVersions(key, set));
+                sets.Add(new KeyVersions(key, set.WithoutReceipts()));
                 at += head.Length;
             }
         }

@@ -14,6 +14,7 @@ namespace OrleansKv.Storage.Log;
 ///   actor of the dot: 1 + its index in the context's vector, or 0, length of the node's name, the name, epoch (8 bytes)
 ///   counter of the dot, timestamp (8 bytes), checksum of the value (4 bytes), flags (1: tombstone, 2: has a media type, 4: expires),
 ///   [length of the media type, the media type], [expiry (8 bytes)], length of the value, the value
+/// the receipts, if there are any, up to the end
 /// </code>
 /// Equal sets have equal bytes.
 /// </summary>
@@ -28,7 +29,7 @@ internal static class VersionSetCodec
 
     internal static long MaxLengthOf(VersionSet set)
     {
-        long length = (2 * Varint.MaxLength) + ContextPayload.MaxLengthOf(set.Context);
+        long length = (2 * Varint.MaxLength) + ContextPayload.MaxLengthOf(set.Context) + (set.Receipts?.Length ?? 0);
         foreach (var version in set.Siblings)
         {
             length += FixedBytesPerSibling + Encoding.UTF8.GetMaxByteCount(version.Dot.Actor.Node.Length) + version.Content.Value.Length;
@@ -48,7 +49,8 @@ internal static class VersionSetCodec
         at += contextLength;
         at += Varint.Write((ulong)set.Siblings.Length, buffer[at..]);
         foreach (var version in set.Siblings) at += WriteSibling(version, set.Context.Vector.AsSpan(), buffer[at..]);
-        return at;
+        set.Receipts.AsSpan().CopyTo(buffer[at..]);
+        return at + (set.Receipts?.Length ?? 0);
     }
 
     /// <summary>Reads what <see cref="Write"/> wrote, all of the bytes.</summary>
@@ -64,8 +66,10 @@ internal static class VersionSetCodec
             siblings[i] = version!;
         }
 
-        set = new VersionSet(context, ImmutableCollectionsMarshal.AsImmutableArray(siblings));
-        return bytes.IsEmpty;
+        if (!WriteReceipts.IsWellFormed(bytes)) return false;
+        var receipts = bytes.IsEmpty ? null : bytes.ToArray();
+        set = new VersionSet(context, ImmutableCollectionsMarshal.AsImmutableArray(siblings)) { Receipts = receipts };
+        return true;
     }
 
     /// <summary>The number of siblings, without reading them; 0 where the bytes are no set.</summary>

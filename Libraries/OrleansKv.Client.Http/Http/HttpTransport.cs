@@ -19,6 +19,7 @@ internal sealed partial class HttpTransport : IKvTransport
     private const string RingVersionHeader = "X-Kv-Ring-Version";
     private const string RevisionHeader = "X-Kv-Revision";
     private const string IdHeader = "Idempotency-Key";
+    private const string FirstAttemptHeader = "X-Kv-First-Attempt";
     private const string KeyNotFound = "key-not-found";
     private static readonly Uri DefaultEndpoint = new("http://127.0.0.1:8080");
     private static readonly MediaTypeHeaderValue Json = new("application/json");
@@ -93,12 +94,14 @@ internal sealed partial class HttpTransport : IKvTransport
         message.Content = new ReadOnlyMemoryContent(value.AsMemory());
         if (options.ContentType is { } type)
             Add(message.Content.Headers, "Content-Type", type);
+        if (options.IsKeyNew) Add(message.Headers, FirstAttemptHeader, "true");
         return await WriteAsync(message, options.Context, options.Condition, options.IdempotencyKey, cancellationToken);
     }
 
     public async Task<KvWriteResult> DeleteAsync(string address, ObjectKey key, KvDeleteOptions options, CancellationToken cancellationToken)
     {
         using var message = new HttpRequestMessage(HttpMethod.Delete, TargetWriter.Object(address, key, 'w', options.W, options.Timeout, options.Sloppy));
+        if (options.IsKeyNew) Add(message.Headers, FirstAttemptHeader, "true");
         return await WriteAsync(message, options.Context, options.Condition, options.IdempotencyKey, cancellationToken);
     }
 
@@ -123,6 +126,7 @@ internal sealed partial class HttpTransport : IKvTransport
         using var message = new HttpRequestMessage(HttpMethod.Post, target);
         message.Content = new ReadOnlyMemoryContent(OperationText.Write(operation)) { Headers = { ContentType = Json } };
         Add(message.Headers, IdHeader, options.Id!);
+        if (options.IsKeyNew) Add(message.Headers, FirstAttemptHeader, "true");
         using var response = await SendAsync(message, cancellationToken);
         var ring = RingVersionOf(response);
         return response.StatusCode switch

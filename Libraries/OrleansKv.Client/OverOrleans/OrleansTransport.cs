@@ -57,6 +57,7 @@ internal sealed partial class OrleansTransport(
             options.Ttl)
         {
             IdempotencyKey = options.IdempotencyKey,
+            IsKeyNew = options.IsKeyNew,
         };
         return ResultOf(await CallAsync<ICoordinatorGrain, PutResult>(address, grain => grain.PutAsync(request, cancellationToken), cancellationToken));
     }
@@ -66,6 +67,7 @@ internal sealed partial class OrleansTransport(
         var request = new DeleteRequest(key, options.Context, PreconditionOf(options.Condition), options.W, options.Timeout, options.Sloppy)
         {
             IdempotencyKey = options.IdempotencyKey,
+            IsKeyNew = options.IsKeyNew,
         };
         return ResultOf(await CallAsync<ICoordinatorGrain, PutResult>(address, grain => grain.DeleteAsync(request, cancellationToken), cancellationToken));
     }
@@ -84,7 +86,10 @@ internal sealed partial class OrleansTransport(
         string address, ObjectKey key, KvOperation operation, KvUpdateOptions options, CancellationToken cancellationToken)
     {
         var request = new DataUpdate(
-            key, OperationOf(operation), options.Id, options.W, options.Timeout, options.Sloppy, options.ReturnValue);
+            key, OperationOf(operation), options.Id, options.W, options.Timeout, options.Sloppy, options.ReturnValue)
+        {
+            IsIdNew = options.IsKeyNew,
+        };
         var result = await CallAsync<IDataGrain, DataResult>(
             address, grain => grain.SendAsync(request with { Ttl = options.Ttl }, cancellationToken), cancellationToken);
         if (result.Error is { } error)

@@ -60,6 +60,21 @@ public sealed partial class GatewayCoordinatorsTests
         Assert.Single(_asked);
     }
 
+    [Theory]
+    [InlineData("put")]
+    [InlineData("delete")]
+    public async Task All_attempts_of_a_write_have_one_idempotency_key_and_the_next_write_has_another(string kind)
+    {
+        _isSilent = _ => _asked.Count == 1;
+        var call = SendAsync(kind);
+        _time.Advance(_options.AttemptTimeout);
+        await call.WaitAsync(Patience);
+        await SendAsync(kind);
+        var keys = Requests<PutRequest>().Select(static put => put.GeneratedKey)
+            .Concat(Requests<DeleteRequest>().Select(static delete => delete.GeneratedKey));
+        Assert.Equal([1, 2], keys.OfType<string>().CountBy(static key => key).Select(static uses => uses.Value).Order());
+    }
+
     [Fact]
     public async Task No_more_than_four_are_asked_and_the_last_has_the_rest_of_the_time()
     {

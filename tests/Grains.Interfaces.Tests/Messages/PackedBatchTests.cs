@@ -38,7 +38,7 @@ public sealed class PackedBatchTests
         var kinds = Enum.GetNames<PackedKind>()[1..]
             .SelectMany(static name => Enumerable.Repeat(Kinds.Single(kind => kind.Name == name), 10));
         using var packer = new BatchPacker(Wire);
-        var bytes = packer.Pack(BatchOf([.. kinds.Select(kind => (LinkMessage)Make(kind, random, mayBeNull: false)!)]));
+        var bytes = packer.Pack(BatchOf([.. kinds.Select(kind => (LinkMessage)Make(kind, random, false, isReleased: true)!)]));
         Assert.Equal("5ECFC139D9151BF0", Convert.ToHexString(SHA256.HashData(bytes))[..16]);
     }
 
@@ -68,14 +68,15 @@ public sealed class PackedBatchTests
     private static IEnumerable<FieldInfo> FieldsOf(Type type) =>
         type.GetFields(BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic).OrderBy(static field => field.MetadataToken);
 
-    private static object? Make(Type type, Random random, bool mayBeNull, int depth = 0)
+    private static object? Make(Type type, Random random, bool mayBeNull, int depth = 0, bool isReleased = false)
     {
         if (mayBeNull && random.Next(5) == 0) return null;
         type = Nullable.GetUnderlyingType(type) ?? type;
         var number = random.NextInt64(long.MinValue, long.MaxValue) >> random.Next(64);
-        // The pinned bytes are those of the last release, which lacks the later kinds of answer and action.
+        // The pinned bytes are those of the last release, which lacks the later kinds of answer, action and status.
         if (type == typeof(AnswerKind)) return (AnswerKind)random.Next((int)AnswerKind.Lost);
         if (type == typeof(RegisterAction)) return (RegisterAction)random.Next((int)RegisterAction.Evict);
+        if (type == typeof(WriteStatus)) return (WriteStatus)random.Next((int)WriteStatus.KeyReused);
         if (type.IsEnum) return Enum.GetValues(type).GetValue(random.Next(Enum.GetValues(type).Length));
         object[] leaves =
         [
@@ -87,16 +88,19 @@ public sealed class PackedBatchTests
         {
             // Operations and answers have lists of their own kind.
             var items = Array.CreateInstance(item, depth < 4 ? random.Next(4) : 0);
-            for (var i = 0; i < items.Length; i++) items.SetValue(Make(item, random, mayBeNull: false, depth + 1), i);
+            for (var i = 0; i < items.Length; i++) items.SetValue(Make(item, random, mayBeNull: false, depth + 1, isReleased), i);
             return items;
         }
 
         var made = RuntimeHelpers.GetUninitializedObject(type);
         // The array in an immutable array is never null.
         var isList = type.Namespace == typeof(ImmutableArray).Namespace;
-        foreach (var field in FieldsOf(type)) field.SetValue(made, Make(field.FieldType, random, !isList && !IsRequired(field), depth));
+        foreach (var field in FieldsOf(type).Where(field => !isReleased || !NeedsLevel3(field)))
+            field.SetValue(made, Make(field.FieldType, random, !isList && !IsRequired(field), depth, isReleased));
         return made;
     }
+
+    private static bool NeedsLevel3(FieldInfo field) => field.FieldType == typeof(WriteId) || field.Name == "_receipts";
 
     private static bool IsRequired(FieldInfo field) => new NullabilityInfoContext().Create(field).ReadState == NullabilityState.NotNull;
 

@@ -53,7 +53,8 @@ public sealed class DataGrainTests(DataGrainTests.ThreeNodes nodes) : IClassFixt
     {
         var key = await KeyAsync("shared", DataType.Counter);
         await UpdateAsync(key, DataOperation.Increment(1), "twice");
-        var operation = new CellOperation(CellOperationKind.Increment, OperationIds.Of("twice"), 1, []) { IsAgain = true };
+        var id = OperationId.Of(OperationIds.Of("twice"), DataOperation.Increment(1)).Value;
+        var operation = new CellOperation(CellOperationKind.Increment, id, 1, []) { IsAgain = true };
         var share = CellNames.ShareOf(new ObjectKey("$data:shared", "key\0c"), operation.Id);
         await PlaceAsync(key, share, operation);
         Assert.Null((await Data.DeleteAsync(new DataDelete(key), CancellationToken.None)).Error);
@@ -83,7 +84,7 @@ public sealed class DataGrainTests(DataGrainTests.ThreeNodes nodes) : IClassFixt
         await UpdateAsync(key, DataOperation.ChangeSet(["b"], []));
         Assert.Equal(
             ["a", "b", "c"],
-            (await UpdateAsync(key, DataOperation.ChangeSet([], ["b"]), "remove", withValue: true)).Value!.Elements.ToArray());
+            (await UpdateAsync(key, DataOperation.ChangeSet([], ["b", "never"]), "remove", withValue: true)).Value!.Elements.ToArray());
         Assert.Null((await UpdateAsync(key, DataOperation.ChangeSet([], ["a", "b", "c"]), withValue: true)).Value);
         Assert.Empty(await Kv.ValuesAsync(key));
     }
@@ -96,7 +97,8 @@ public sealed class DataGrainTests(DataGrainTests.ThreeNodes nodes) : IClassFixt
         await UpdateAsync(key, DataOperation.ChangeSet(["a"], []), "add");
         await UpdateAsync(key, DataOperation.ChangeSet([], ["a"]));
         var cell = new ObjectKey("$data:tidied", "key\0sa");
-        await PlaceAsync(key, cell, new CellOperation(CellOperationKind.Put, OperationIds.Of("add"), 0, []));
+        var id = OperationId.Of(OperationIds.Of("add"), DataOperation.ChangeSet(["a"], [])).Value;
+        await PlaceAsync(key, cell, new CellOperation(CellOperationKind.Put, id, 0, []));
 
         Assert.Null((await ReadAsync(key)).Value);
         await EndsAsync(key, cell);

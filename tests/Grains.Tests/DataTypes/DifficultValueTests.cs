@@ -95,7 +95,8 @@ public sealed class DifficultValueTests(DifficultValueTests.SmallLimits nodes) :
         await UpdateAsync(key, DataOperation.ChangeSet(["a"], []), "add");
         await UpdateAsync(key, DataOperation.ChangeSet([], ["a"]));
         await UpdateAsync(key with { Key = "there" }, DataOperation.ChangeSet(["a"], []));
-        await StoreAsync(key, "sa", Applied(key, "sa", new CellOperation(CellOperationKind.Put, OperationIds.Of("add"), 0, [])));
+        var id = OperationId.Of(OperationIds.Of("add"), DataOperation.ChangeSet(["a"], [])).Value;
+        await StoreAsync(key, "sa", Applied(key, "sa", new CellOperation(CellOperationKind.Put, id, 0, [])));
         var names = await Kv.Grains.GetGrain<IListingGrain>(0).ListKeysAsync(new KeyListRequest(key.Bucket), CancellationToken.None);
         Assert.Equal("there", Assert.Single(names.Names));
     }

@@ -38,6 +38,14 @@ internal sealed class TestReplica
         return (dot, context.ReplyContext(dot, Set.Context.LatestWrite, _options));
     }
 
+    /// <summary>Writes under an idempotency key, without looking for an earlier attempt.</summary>
+    public CausalContext Put(string value, ulong key)
+    {
+        var (dot, reply) = Write(Content(value), CausalContext.Empty);
+        Set = WriteReceipts.Add(Set, new Replicas.WriteId(key, Content(value).Checksum), dot, default, _policy);
+        return reply;
+    }
+
     public void Merge(VersionSet other)
     {
         foreach (var version in other.Siblings) _clock.Observe(version.Written);

@@ -11,9 +11,19 @@ public sealed partial class LinearizableCommandTests(LinearizableCommandTests.No
     private readonly string _name = Guid.NewGuid().ToString("N");
 
     [Fact]
+    public async Task A_plain_bucket_takes_ids_too()
+    {
+        await EndsWithAsync(0, "put", _name, "k", "1", "--id", "a");
+        await EndsWithAsync(0, "delete", _name, "k");
+        await EndsWithAsync(0, "put", _name, "k", "1", "--id", "a");
+        await EndsWithAsync(1, "put", _name, "k", "2", "--id", "a");
+        await EndsWithAsync(3, "get", _name, "k");
+    }
+
+    [Fact]
     public async Task Writes_show_revisions_and_take_conditions_and_ids()
     {
-        await EndsWithAsync(1, "put", _name, "k", "1", "--id", "a");
+        await EndsWithAsync(1, "put", _name, "k", "1", "--if-revision", "1");
         await EndsWithAsync(0, "bucket", _name, "consistency=linearizable");
         var first = await RevisionAsync("put", _name, "k", "1", "--if-absent", "--id", "a");
         var second = await RevisionAsync("put", _name, "k", "5", "--if-revision", first);

@@ -93,8 +93,8 @@ internal sealed class DataImporter(IKvClient client, bool keepsExisting)
             // Pieces that the cluster will probably refuse go first, while nothing has changed.
             foreach (var piece in OperationPieces.Of(change).OrderBy(IsWithinDefaultLimits).Select(OperationCommands.Of))
             {
-                // All tries have one id, so that the piece counts once.
-                var options = new KvUpdateOptions { Id = Guid.NewGuid().ToString("N"), Ttl = KeyImporter.TtlOf(expires) };
+                // All tries have one id, so that the piece counts once. A piece only adds, so its cells recognize a retry by themselves.
+                var options = new KvUpdateOptions { Id = Guid.NewGuid().ToString("N"), IsKeyNew = true, Ttl = KeyImporter.TtlOf(expires) };
                 await Patience.TryAsync(() => client.UpdateAsync(bucket, key, piece, options, cancellationToken), cancellationToken);
                 isBegun = true;
             }

@@ -79,6 +79,7 @@ internal static class OperationCommands
         {
             var (into, named, isJson) = (parsed.GetValue(bucket)!, parsed.GetValue(key)!, parsed.GetValue(json));
             var options = new KvUpdateOptions { ReturnValue = isShown || isJson, Ttl = parsed.GetValue(ttl) };
+            options = options with { IsKeyNew = parsed.GetValue(id) is null };
             var operation = await read(parsed, cancellationToken);
             var result = await WriteOptions.TellOutcomeAsync(
                 cluster, parsed.GetValue(id), static () => true,

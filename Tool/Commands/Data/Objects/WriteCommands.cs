@@ -30,6 +30,7 @@ internal static class PutCommand
                     ContentType = parsed.GetValue(type),
                     Ttl = parsed.GetValue(ttl),
                     Context = parsed.GetValue(context),
+                    IsKeyNew = parsed.GetValue(write.Id) is null,
                 };
                 ReadOnlyMemory<byte> bytes;
                 if (parsed.GetValue(choose) is { } id)
@@ -124,7 +125,7 @@ internal static class DeleteCommand
             async (parsed, cluster, cancellationToken) =>
         {
             var (from, name) = (parsed.GetValue(bucket)!, parsed.GetValue(key)!);
-            var options = new KvDeleteOptions { Context = parsed.GetValue(context) };
+            var options = new KvDeleteOptions { Context = parsed.GetValue(context), IsKeyNew = parsed.GetValue(write.Id) is null };
             var deleted = await write.RunAsync(
                 parsed, cluster, from, name,
                 (id, condition) =>

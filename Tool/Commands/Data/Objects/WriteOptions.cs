@@ -1,14 +1,18 @@
+using OrleansKv.Catalog;
 using OrleansKv.Client;
 using OrleansKv.Client.Buckets;
 using OrleansKv.Silo.Data.Screen;
+using OrleansKv.Silo.Data.Status;
 
 namespace OrleansKv.Silo.Data.Objects;
 
-/// <summary>The options of put, delete and touch for linearizable buckets, and how a write reports its outcome.</summary>
+/// <summary>The options of put, delete and touch, and how a write reports its outcome.</summary>
 internal sealed class WriteOptions
 {
+    private static readonly string UnsureId = $"The cluster does not show feature level {FeatureLevel.PeerProof}, so --id";
+
     public Option<string?> Id { get; } =
-        Symbols.Value<string?>("--id", "ID", "An idempotency key, in a linearizable bucket: a repeat gets the first answer.");
+        Symbols.Value<string?>("--id", "ID", "An idempotency key: a repeat changes nothing, and another write with it is refused.");
 
     public Option<long?> Revision { get; } = Symbols
         .Value<long?>("--if-revision", "REVISION", "Only if the value has this revision, in a linearizable bucket. --json shows it.")
@@ -37,8 +41,12 @@ internal sealed class WriteOptions
         CancellationToken cancellationToken)
     {
         var (id, revision) = (parsed.GetValue(Id), parsed.GetValue(Revision));
-        if (id is not null || revision is not null)
-            await BucketKinds.RequireLinearizableAsync(cluster.Client, bucket, id is null ? Revision.Name : Id.Name, cancellationToken);
+        if (revision is not null || (id is not null && !await HonorsIdsAsync(cluster, cancellationToken)))
+        {
+            var option = revision is null ? UnsureId : Revision.Name;
+            await BucketKinds.RequireLinearizableAsync(cluster.Client, bucket, option, cancellationToken);
+        }
+
         var condition = revision is { } number ? KvCondition.HasRevision(number) : null;
         try
         {
@@ -50,5 +58,14 @@ internal sealed class WriteOptions
             var reason = revision is null ? "has a value already" : $"has no value of revision {revision}";
             throw new CommandException($"{bucket}/{TerminalText.OneLine(key)} {reason}: nothing was written.", ExitCode.ConditionFailed);
         }
+    }
+
+    /// <summary>Whether all buckets honor idempotency keys. False also if the access key may not see the cluster's feature level.</summary>
+    private static async Task<bool> HonorsIdsAsync(Cluster cluster, CancellationToken cancellationToken)
+    {
+        using var response = await cluster.Http.GetAsync("v1/cluster", cancellationToken);
+        if (!response.IsSuccessStatusCode) return false;
+        var state = await response.Content.ReadAsStringAsync(cancellationToken).ReadAsync(StatusJson.Default.ClusterState);
+        return state.Catalog?.FeatureLevel >= FeatureLevel.PeerProof;
     }
 }
