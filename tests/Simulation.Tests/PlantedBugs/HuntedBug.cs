@@ -36,6 +36,7 @@ internal sealed record HuntedBug(string Name, int MaxSeeds, ImmutableArray<strin
         new(PlantedBug.AckBeforeSync, 8, ["no-acknowledged-write-lost", "strict-quorum-reads", "no-false-merge", "no-resurrection", "last-write-wins", "survivors"]),
         new(PlantedBug.CounterRestarts, 6, ["one-dot-one-value"], Faults: ["restart"]),
         new(PlantedBug.CorruptValueServed, 12, ["one-dot-one-value", "nothing-corrupt", "no-false-merge", "documented-failures", "liveness"]),
+        new(PlantedBug.ReceiptIgnored, 12, ["keyed-writes-count-once"]),
         new(PlantedBug.SyncDropsSibling, 5, ["no-false-merge", "no-acknowledged-write-lost", "survivors"]),
         new(PlantedBug.ReadRepairOverwrites, 6, ["no-false-merge", "last-write-wins", "no-false-siblings", "strict-quorum-reads"]),
         new(PlantedBug.WriteCountedTwice, 5, ["acknowledged-by-enough"]),

@@ -172,10 +172,19 @@ internal sealed class Lineage
     /// replica up asks the next, and withdraws what the slow one minted after all. What was kept may have been replaced and forgotten.
     /// </summary>
     public MintedVersion? KeptInPlaceOf(MintedVersion version, SeenVersions seen) =>
-        _withdrawnFor.TryGetValue(version.Dot, out var dot) && Find(dot) is { } kept && kept.Operation == version.Operation
+        version.Operation is { HasKey: true } ? TwinInPlaceOf(version, seen)
+        : _withdrawnFor.TryGetValue(version.Dot, out var dot) && Find(dot) is { } kept && kept.Operation == version.Operation
         && LeavesAVersion(version.Dot) && (seen.Contains(dot) || WasForgotten(dot))
             ? kept
             : null;
+
+    /// <summary>Of the versions of a write with an idempotency key, the latest stays, and none once one of them is replaced.</summary>
+    private MintedVersion? TwinInPlaceOf(MintedVersion version, SeenVersions seen)
+    {
+        var twins = Of(version.Operation!).Where(twin => twin != version && seen.Contains(twin.Dot)).ToList();
+        return twins.Find(twin => seen.PerhapsReplaced.Contains(twin.Dot) || MayHaveMadeRoom(twin) || MayHaveEnded(twin, seen))
+            ?? twins.Find(twin => CompareWritten(twin.Version, version.Version) > 0);
+    }
 
     /// <summary>False if the withdrawals that begin at a dot go round in a circle, so that nothing stands for the write.</summary>
     private bool LeavesAVersion(Dot dot)

@@ -33,6 +33,11 @@ internal sealed class Operation
 
     public ContextUse ContextUse { get; init; }
 
+    /// <summary>True for a write that has its number as its idempotency key.</summary>
+    public bool HasKey { get; init; }
+
+    public string? IdempotencyKey => HasKey ? $"{Id}" : null;
+
     /// <summary>True when fallbacks counted.</summary>
     public bool IsSloppy { get; init; }
 

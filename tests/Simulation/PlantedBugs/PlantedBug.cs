@@ -64,6 +64,9 @@ internal static partial class PlantedBug
     /// <summary>No checksum is looked at, neither the store's nor the value's own.</summary>
     public const string CorruptValueServed = "corrupt-value-served";
 
+    /// <summary>A minter does not look for the receipt of a write's first attempt.</summary>
+    public const string ReceiptIgnored = "receipt-ignored";
+
     /// <summary>The join of two sets with several siblings each loses one.</summary>
     public const string SyncDropsSibling = "sync-drops-sibling";
 

@@ -20,6 +20,7 @@ internal sealed partial class SimulatedClient
     private readonly Dictionary<ObjectKey, List<Knowledge>> _known = [];
     private readonly Random _ttls;
     private readonly double _ttlShare;
+    private readonly bool _sendsKeys;
 
     public SimulatedClient(SimulatedWorld world, string name)
     {
@@ -32,6 +33,8 @@ internal sealed partial class SimulatedClient
         Traits = ClientTraits.Create(Random);
         _ttls = Randomness.Stream(world.Plan.Seed, $"client {name} ttl");
         _ttlShare = _ttls.Pick([0, 0, 0.2, 0.6]);
+        // In a third of the runs, all clients but one.
+        _sendsKeys = Randomness.Stream(world.Plan.Seed, "idempotency keys").Chance(1.0 / 3) && name != NameOf(2);
         Buckets = [.. world.Plan.Buckets.Keys];
     }
 
@@ -89,7 +92,14 @@ internal sealed partial class SimulatedClient
             use,
             known,
             (coordinator, operation, timeout) => AskAsync(() => coordinator.PutAsync(
-                new PutRequest(key, operation.Value, null, ContextOf(use, known), ConditionOf(use, known), null, timeout, operation.IsSloppy, operation.Ttl), CancellationToken.None)),
+                new PutRequest(
+                    key, operation.Value, null, ContextOf(use, known), ConditionOf(use, known), null, timeout, operation.IsSloppy,
+                    operation.Ttl)
+                {
+                    IdempotencyKey = operation.IdempotencyKey,
+                    IsKeyNew = SaysFirstAttempt(operation),
+                },
+                CancellationToken.None)),
             bytes);
 
     public Task<Operation> DeleteAsync(ObjectKey key, ContextUse use = ContextUse.None, Knowledge? known = null) =>
@@ -100,7 +110,12 @@ internal sealed partial class SimulatedClient
             use,
             known,
             (coordinator, operation, timeout) => AskAsync(() => coordinator.DeleteAsync(
-                new DeleteRequest(key, ContextOf(use, known), ConditionOf(use, known), null, timeout, operation.IsSloppy), CancellationToken.None)));
+                new DeleteRequest(key, ContextOf(use, known), ConditionOf(use, known), null, timeout, operation.IsSloppy)
+                {
+                    IdempotencyKey = operation.IdempotencyKey,
+                    IsKeyNew = SaysFirstAttempt(operation),
+                },
+                CancellationToken.None)));
 
     /// <summary>Asks for another n of a bucket, and then for its properties.</summary>
     public async Task AskForNAsync(string bucket, int n)
@@ -126,6 +141,9 @@ internal sealed partial class SimulatedClient
                 },
                 null);
     }
+
+    /// <summary>Every other write does, as the .NET client with a key of its own making.</summary>
+    private static bool SaysFirstAttempt(Operation operation) => operation.Attempts <= 1 && operation.Id % 2 == 0;
 
     private static string? ContextOf(ContextUse use, Knowledge? known) => use is ContextUse.Tag or ContextUse.Absent ? null : known?.Context;
 
@@ -160,6 +178,7 @@ internal sealed partial class SimulatedClient
             Value = kind == OperationKind.Put ? OperationValue.Create(id, bytes ?? Random.Next(_world.Plan.MaxValueBytes), Random) : [],
             Ttl = kind == OperationKind.Put ? NextTtl() : null,
             ContextUse = use,
+            HasKey = _sendsKeys && kind != OperationKind.Get,
             IsSloppy = (isSloppy ?? Random.Chance(Traits.SloppyShare)) && bucket.Consistency != Consistency.Strong,
             Sibling = sibling,
             Context = use == ContextUse.Foreign ? CausalContext.Empty : known?.Seen ?? CausalContext.Empty,
