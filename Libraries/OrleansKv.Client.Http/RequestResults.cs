@@ -1,4 +1,5 @@
 using System.Text;
+using OrleansKv.Client.Values;
 
 namespace OrleansKv.Client;
 
@@ -124,5 +125,5 @@ public sealed class KvUpdateResult(ReadOnlyMemory<byte>? json = null)
     /// <typeparam name="T">What the JSON stands for.</typeparam>
     /// <param name="type">How it is read.</param>
     /// <exception cref="JsonException">The value is not of the type.</exception>
-    public T? Read<T>(JsonTypeInfo<T> type) => Json is { } value ? JsonSerializer.Deserialize(value.Span, type) : default;
+    public T? Read<T>(JsonTypeInfo<T> type) => Json is { } value ? ValueReader.Read(value.Span, type) : default;
 }

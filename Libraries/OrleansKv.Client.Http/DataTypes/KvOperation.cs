@@ -1,6 +1,7 @@
 using System.Text;
 using OrleansKv.Client.Http;
 using OrleansKv.Client.Http.Documents;
+using OrleansKv.Client.Values;
 using OrleansKv.DataTypes;
 
 namespace OrleansKv.Client;
@@ -44,6 +45,7 @@ public sealed class KvOperation
     /// <param name="type">How it is written as JSON.</param>
     public static KvOperation Assign<T>(T value, JsonTypeInfo<T> type)
     {
+        RoundTrip.WriteAny(value, type);
         // As the HTTP API writes it, so that a value has the same bytes whichever way it came.
         using var bytes = new MemoryStream();
         using (var json = new Utf8JsonWriter(bytes, OperationText.Options)) JsonSerializer.Serialize(json, value, type);

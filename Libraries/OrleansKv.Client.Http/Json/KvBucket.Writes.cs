@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using OrleansKv.Client.Requests;
 using OrleansKv.Client.Transport;
+using OrleansKv.Client.Values;
 using OrleansKv.Coordination;
 
 namespace OrleansKv.Client;
@@ -24,8 +25,8 @@ public sealed partial class KvBucket<T>
         SetCoreAsync(key, value, ttl, cancellationToken);
 
     /// <summary>
-    /// Replaces a value by a function of it, with compare-and-set, and returns the result. The value keeps its expiry. While nodes fail,
-    /// this is atomic only in a linearizable bucket.
+    /// Replaces a value by a function of it, with compare-and-set, and returns the result. The value keeps its expiry, and the
+    /// stored fields that the type lacks. While nodes fail, this is atomic only in a linearizable bucket.
     /// </summary>
     /// <param name="key">The key.</param>
     /// <param name="change">Gets the default for a missing key, and returns null to delete it. Runs again if another writer wins.</param>
@@ -57,6 +58,7 @@ public sealed partial class KvBucket<T>
         if (value is null) throw new ArgumentNullException(nameof(value));
         RequestCheck.Key(Name, key);
         ttl = RequestCheck.Ttl(ttl);
+        var json = RoundTrip.Write(value, _type);
         switch (await _recent.FindAsync(Name, cancellationToken))
         {
             case { Type: KvDataType.Register }:
@@ -65,11 +67,11 @@ public sealed partial class KvBucket<T>
                 await _client.AssignAsync(Name, key, value, _type, null, cancellationToken);
                 break;
             case { Conflict: KvConflict.LastWriteWins }:
-                await _client.PutJsonAsync(Name, key, value, _type, new() { Ttl = ttl }, cancellationToken);
+                await _client.PutAsync(Name, key, json, new() { ContentType = KvJsonExtensions.Json, Ttl = ttl }, cancellationToken);
                 break;
             default:
                 // With only a context, writers that race would leave siblings in a healthy cluster.
-                await ReplaceAsync(key, _ => new((value, ttl)), cancellationToken);
+                await ReplaceAsync(key, _ => new(new Replacement(value, json, ttl)), cancellationToken);
                 break;
         }
     }
@@ -80,7 +82,7 @@ public sealed partial class KvBucket<T>
         ttl = RequestCheck.Ttl(ttl);
         return await ReplaceAsync(key, ChangeAsync, cancellationToken);
 
-        async ValueTask<(T?, TimeSpan?)> ChangeAsync(KvGetResult read)
+        async ValueTask<Replacement> ChangeAsync(KvGetResult read)
         {
             var values = DistinctValues(read);
             if (values.Count > 1 && _merge is null)
@@ -89,26 +91,35 @@ public sealed partial class KvBucket<T>
                     $"The key has {values.Count} siblings, and an update of one would lose the others. Open the bucket with "
                     + "WithMerge(values => ...), or with WithMerge(values => values[^1]) to keep the latest. SetAsync replaces them all.");
             }
-            return (change(await MergeAsync(values, cancellationToken)), ttl ?? TtlToKeep(read));
+            var (old, replaced) = await ParseAsync(() => ReadForUpdate(values), cancellationToken);
+            var value = change(old);
+            return new(value, value is null ? null : UpdateWriter.Write(value, _type, replaced), ttl ?? TtlToKeep(read));
         }
     }
 
-    private Task<T?> ReplaceAsync(
-        string key, Func<KvGetResult, ValueTask<(T? Value, TimeSpan? Ttl)>> next, CancellationToken cancellationToken) =>
+    private (T? Value, List<Original> Replaced) ReadForUpdate(List<ReadOnlyMemory<byte>> values)
+    {
+        var read = values.ConvertAll(json => Original.Read(json.Span, _type));
+        if (read.Count > 1) return UpdateWriter.Merge(read, _merge!, _type);
+        return (read is [var only] ? (T?)only.Value : default, read);
+    }
+
+    private Task<T?> ReplaceAsync(string key, Func<KvGetResult, ValueTask<Replacement>> next, CancellationToken cancellationToken) =>
         _queues.RunAsync(Name, key, () => CompareAndSetAsync(key, next, cancellationToken), cancellationToken);
 
     private async Task<T?> CompareAndSetAsync(
-        string key, Func<KvGetResult, ValueTask<(T? Value, TimeSpan? Ttl)>> next, CancellationToken cancellationToken)
+        string key, Func<KvGetResult, ValueTask<Replacement>> next, CancellationToken cancellationToken)
     {
         for (var conflicts = 0; ; conflicts++)
         {
             var read = await ReadForWriteAsync(key, cancellationToken);
-            var (value, ttl) = await next(read);
+            var (value, json, ttl) = await next(read);
             var unchanged = KvCondition.Unchanged(read.ETag);
+            var put = new KvPutOptions { ContentType = KvJsonExtensions.Json, Condition = unchanged, Ttl = ttl };
             try
             {
-                if (value is not null)
-                    await _client.PutJsonAsync(Name, key, value, _type, new() { Condition = unchanged, Ttl = ttl }, cancellationToken);
+                if (json is not null)
+                    await _client.PutAsync(Name, key, json, put, cancellationToken);
                 else if (read.IsFound)
                     await _client.DeleteAsync(Name, key, new() { Condition = unchanged }, cancellationToken);
                 return value;
@@ -131,4 +142,7 @@ public sealed partial class KvBucket<T>
             throw failure.Restate($"The write was not done, because its read failed with {failure.Code}.", isUndone: true);
         }
     }
+
+    /// <summary>Without JSON, the key is deleted.</summary>
+    private readonly record struct Replacement(T? Value, byte[]? Json, TimeSpan? Ttl);
 }

@@ -1,12 +1,13 @@
 using OrleansKv.Client.Buckets;
 using OrleansKv.Client.Requests;
+using OrleansKv.Client.Values;
 
 namespace OrleansKv.Client;
 
 /// <summary>
 /// A bucket of JSON values of one type: <c>client.Bucket&lt;Cart&gt;("carts")</c>. It is thread-safe, and never changes the bucket's
 /// properties. Calls throw <see cref="KvException"/> if a request is refused or fails, and <see cref="JsonException"/> if a stored value
-/// is not of the type.
+/// is not of the type. A write throws <see cref="InvalidOperationException"/> if the value would not survive a read.
 /// </summary>
 /// <typeparam name="T">The type of the values.</typeparam>
 public sealed partial class KvBucket<T>
@@ -29,6 +30,8 @@ public sealed partial class KvBucket<T>
 
     /// <summary>The bucket's name.</summary>
     public string Name { get; }
+
+    internal JsonTypeInfo<T> Type => _type;
 
     /// <summary>
     /// Returns this bucket with a function that merges siblings, which writes on both sides of a partition leave. Without one, a read
@@ -77,9 +80,7 @@ public sealed partial class KvBucket<T>
     /// <summary>A wrapper does not tell which client it wraps.</summary>
     internal bool MayBelongTo(KvClientBase client) => _client == client || _client is not KvClientBase;
 
-    internal T Parse(ReadOnlyMemory<byte> json) => JsonSerializer.Deserialize(json.Span, _type)!;
-
-    internal byte[] Serialize(T value) => JsonSerializer.SerializeToUtf8Bytes(value, _type);
+    private T Parse(ReadOnlyMemory<byte> json) => ValueReader.Read(json.Span, _type)!;
 
     /// <summary>Oldest first. A write that was retried can leave equal siblings, which are no conflict.</summary>
     private static List<ReadOnlyMemory<byte>> DistinctValues(KvGetResult read)
@@ -109,12 +110,14 @@ public sealed partial class KvBucket<T>
         }
     }
 
-    private async ValueTask<T?> MergeAsync(List<ReadOnlyMemory<byte>> values, CancellationToken cancellationToken)
+    private ValueTask<T> MergeAsync(List<ReadOnlyMemory<byte>> values, CancellationToken cancellationToken) => ParseAsync(
+        () => values.Count == 1 || _merge is null ? Parse(values[^1]) : _merge(values.ConvertAll(Parse)), cancellationToken);
+
+    private async ValueTask<TResult> ParseAsync<TResult>(Func<TResult> parse, CancellationToken cancellationToken)
     {
         try
         {
-            if (values.Count == 0) return default;
-            return values.Count == 1 || _merge is null ? Parse(values[^1]) : _merge(values.ConvertAll(Parse));
+            return parse();
         }
         catch (JsonException exception)
         {

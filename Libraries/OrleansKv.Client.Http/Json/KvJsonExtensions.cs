@@ -1,12 +1,13 @@
 using System.Text;
 using OrleansKv.Client.Buckets;
+using OrleansKv.Client.Values;
 
 namespace OrleansKv.Client;
 
 /// <summary>Typed reads and writes: values as JSON, with the media type <c>application/json</c>.</summary>
 public static class KvJsonExtensions
 {
-    private const string Json = "application/json";
+    internal const string Json = "application/json";
 
     /// <summary>Writes a value as JSON. Without a context it may become a sibling; <see cref="KvBucket{T}"/> replaces values.</summary>
     /// <typeparam name="T">What is written.</typeparam>
@@ -18,11 +19,12 @@ public static class KvJsonExtensions
     /// <param name="options">How to write; its content type is not used.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
     /// <exception cref="KvException">The write was refused or failed.</exception>
+    /// <exception cref="InvalidOperationException">A read would return another value.</exception>
     public static Task<KvWriteResult> PutJsonAsync<T>(
         this IKvClient client, string bucket, string key, T value, JsonTypeInfo<T> type, KvPutOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
-        var json = JsonSerializer.SerializeToUtf8Bytes(value, type);
+        var json = RoundTrip.WriteAny(value, type);
         return client.PutAsync(bucket, key, json, (options ?? new KvPutOptions()) with { ContentType = Json }, cancellationToken);
     }
 
@@ -44,12 +46,15 @@ public static class KvJsonExtensions
         ArgumentNullException.ThrowIfNull(client);
         if (merge is not null)
         {
-            options = (options ?? new KvGetOptions()) with
+            options ??= new KvGetOptions();
+            var writesBack = options.WriteBack;
+            options = options with
             {
                 Resolver = (_, read, _) =>
                 {
-                    var merged = merge([.. read.Siblings.Select(sibling => JsonSerializer.Deserialize(sibling.Bytes.Span, type))]);
-                    return new(new KvResolution(JsonSerializer.SerializeToUtf8Bytes(merged, type), Json));
+                    List<Original> siblings = [.. read.Siblings.Select(sibling => Original.Read(sibling.Bytes.Span, type))];
+                    var (merged, replaced) = UpdateWriter.Merge(siblings, merge, type);
+                    return new(new KvResolution(UpdateWriter.Write(merged, type, writesBack ? replaced : []), Json));
                 },
             };
         }
@@ -57,7 +62,7 @@ public static class KvJsonExtensions
         if (result.Value is not { } value) return new(false, default, result.Context, result.ETag);
         try
         {
-            return new(true, JsonSerializer.Deserialize(value.Bytes.Span, type), result.Context, result.ETag)
+            return new(true, ValueReader.Read(value.Bytes.Span, type), result.Context, result.ETag)
             {
                 Revision = result.Revision,
             };

@@ -1,5 +1,6 @@
 using OrleansKv.Client.Buckets;
 using OrleansKv.Client.Transport;
+using OrleansKv.Client.Values;
 using OrleansKv.Coordination;
 
 namespace OrleansKv.Client;
@@ -74,8 +75,9 @@ public static class KvUpdateExtensions
 
         byte[]? Change(byte[]? old)
         {
-            value = change(old is null ? default : JsonSerializer.Deserialize(old, type));
-            return value is null ? null : JsonSerializer.SerializeToUtf8Bytes(value, type);
+            var read = old is null ? null : Original.Read(old, type);
+            value = change(read is null ? default : (T?)read.Value);
+            return value is null ? null : UpdateWriter.Write(value, type, read is null ? [] : [read]);
         }
     }
 

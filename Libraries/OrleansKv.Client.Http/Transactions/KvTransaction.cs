@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using OrleansKv.Client.Requests;
 using OrleansKv.Client.Transactions;
 using OrleansKv.Client.Transport;
+using OrleansKv.Client.Values;
 using OrleansKv.Replicas;
 
 namespace OrleansKv.Client;
@@ -18,6 +19,7 @@ public sealed class KvTransaction
     private readonly KvClientBase _client;
     private readonly OptimisticAttempt _attempt;
     private readonly int _maxValueBytes;
+    private readonly TransactionReads _reads = new();
 
     internal KvTransaction(KvClientBase client, OptimisticAttempt attempt, int maxValueBytes) =>
         (_client, _attempt, _maxValueBytes) = (client, attempt, maxValueBytes);
@@ -29,7 +31,9 @@ public sealed class KvTransaction
     /// <summary>Reads a value, and tells a missing key from a default value such as 0.</summary>
     /// <exception cref="JsonException">The stored value is not of the type.</exception>
     public async Task<(bool IsFound, T? Value)> FindAsync<T>(KvBucket<T> bucket, string key) =>
-        await GetAsync(NameOf(bucket), key) is { } value ? (true, bucket.Parse(value.Bytes)) : default;
+        await GetAsync(NameOf(bucket), key) is { } value
+            ? (true, _reads.Read(new(bucket.Name, key), value.Bytes.Span, bucket.Type))
+            : default;
 
     /// <summary>Reads values in one request, and returns them in the order of the keys. A missing one is the type's default.</summary>
     /// <exception cref="JsonException">A stored value is not of the type.</exception>
@@ -37,8 +41,9 @@ public sealed class KvTransaction
     {
         ArgumentNullException.ThrowIfNull(keys);
         var name = NameOf(bucket);
-        var values = await GetManyAsync(keys.Select(key => new ObjectKey(name, key)));
-        return [.. values.Select(value => value is null ? default : bucket.Parse(value.Bytes))];
+        ObjectKey[] names = [.. keys.Select(key => new ObjectKey(name, key))];
+        var values = await GetManyAsync(names);
+        return [.. values.Select((value, i) => value is null ? default : _reads.Read(names[i], value.Bytes.Span, bucket.Type))];
     }
 
     /// <summary>Reads bytes. Returns null if the key has no value.</summary>
@@ -51,13 +56,17 @@ public sealed class KvTransaction
         return [.. await _attempt.ReadAsync([.. keys.Select(static key => RequestCheck.Key(key.Bucket, key.Key))])];
     }
 
-    /// <summary>Replaces a key's value and its expiry.</summary>
+    /// <summary>Replaces a key's value and its expiry. After a typed read of the key, stored fields that the type lacks stay.</summary>
     /// <param name="bucket">The bucket.</param>
     /// <param name="key">The key.</param>
     /// <param name="value">The value; not null. Later changes to the object are not stored.</param>
     /// <param name="ttl">How long it lives, at least 1 s. Zero: for ever. Null: as the bucket says.</param>
-    public void Set<T>(KvBucket<T> bucket, string key, T value, TimeSpan? ttl = null) =>
-        Put(NameOf(bucket), key, bucket.Serialize(value ?? throw new ArgumentNullException(nameof(value))), BufferedWrites.Json, ttl);
+    /// <exception cref="InvalidOperationException">The value, or a field that its type lacks, would be lost.</exception>
+    public void Set<T>(KvBucket<T> bucket, string key, T value, TimeSpan? ttl = null)
+    {
+        var name = RequestCheck.Key(NameOf(bucket), key);
+        Write(name, _reads.Write(name, value ?? throw new ArgumentNullException(nameof(value)), bucket.Type), BufferedWrites.Json, ttl);
+    }
 
     /// <summary>Replaces a key's bytes, media type and expiry.</summary>
     /// <param name="bucket">The bucket.</param>
@@ -67,20 +76,19 @@ public sealed class KvTransaction
     /// <param name="ttl">How long they live, at least 1 s. Zero: for ever. Null: as the bucket says.</param>
     public void Put(string bucket, string key, ReadOnlyMemory<byte> value, string? contentType = null, TimeSpan? ttl = null)
     {
-        RequestCheck.Value(value, _maxValueBytes);
-        _attempt.Write(new(StepAction.Put, RequestCheck.Key(bucket, key))
-        {
-            Value = ImmutableArray.Create(value.Span),
-            ContentType = RequestCheck.ContentType(contentType),
-            Ttl = RequestCheck.Ttl(ttl),
-        });
+        Write(RequestCheck.Key(bucket, key), value, contentType, ttl);
+        _reads.Forget(new(bucket, key));
     }
 
     /// <inheritdoc cref="Delete(string, string)"/>
     public void Delete<T>(KvBucket<T> bucket, string key) => Delete(NameOf(bucket), key);
 
     /// <summary>Deletes a key. A missing key is no error.</summary>
-    public void Delete(string bucket, string key) => _attempt.Write(new(StepAction.Delete, RequestCheck.Key(bucket, key)));
+    public void Delete(string bucket, string key)
+    {
+        _attempt.Write(new(StepAction.Delete, RequestCheck.Key(bucket, key)));
+        _reads.Forget(new(bucket, key));
+    }
 
     /// <inheritdoc cref="Increment(string, string, long, TimeSpan?)"/>
     public void Increment<T>(KvBucket<T> bucket, string key, long amount = 1, TimeSpan? ttl = null) =>
@@ -103,6 +111,17 @@ public sealed class KvTransaction
             await body(transaction);
             return true;
         };
+    }
+
+    private void Write(ObjectKey key, ReadOnlyMemory<byte> value, string? contentType, TimeSpan? ttl)
+    {
+        RequestCheck.Value(value, _maxValueBytes);
+        _attempt.Write(new(StepAction.Put, key)
+        {
+            Value = ImmutableArray.Create(value.Span),
+            ContentType = RequestCheck.ContentType(contentType),
+            Ttl = RequestCheck.Ttl(ttl),
+        });
     }
 
     private string NameOf<T>(KvBucket<T> bucket)

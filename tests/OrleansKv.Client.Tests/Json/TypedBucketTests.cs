@@ -198,6 +198,63 @@ public sealed class TypedBucketTests(ClientCluster cluster) : IClassFixture<Clie
         Assert.Throws<KvException>(() => client.Bucket<Cart>("a b"));
     }
 
+    [Theory]
+    [MemberData(nameof(Kinds), "new lww linearizable")]
+    public async Task Updates_keep_the_items_of_a_get_only_list_and_unknown_fields_and_a_set_replaces_all(Way way, string kind)
+    {
+        await using var client = await OpenAsync(way, kind);
+        var baskets = client.Bucket<Basket>(_bucket);
+        await client.PutAsync(_bucket, "k", """{"Items":[],"Coupon":7}"""u8.ToArray());
+        foreach (var item in new[] { "a", "b", "c" }) await baskets.UpdateAsync("k", basket => basket!.With(item));
+        Assert.Equal("""{"Items":["a","b","c"],"Coupon":7}""", await StoredAsync(client));
+        Assert.Equal(["a", "b", "c"], (await baskets.ListAsync().SingleAsync()).Value.Items);
+
+        await SaysAsync<InvalidOperationException>("JsonDerivedType", () => baskets.SetAsync("k", new GiftBasket()));
+        await SaysAsync<InvalidOperationException>("JsonDerivedType", () => baskets.UpdateAsync("k", static _ => new GiftBasket()));
+        await baskets.SetAsync("k", (await baskets.GetAsync("k"))!);
+        Assert.Equal("""{"Items":["a","b","c"]}""", await StoredAsync(client));
+    }
+
+    [Fact]
+    public async Task A_transaction_and_a_json_update_keep_unknown_fields_of_what_they_read()
+    {
+        await using var client = await OpenAsync(Way.Http, "linearizable");
+        var baskets = client.Bucket<Basket>(_bucket);
+        await client.PutAsync(_bucket, "old", """{"Items":["a"],"Coupon":7}"""u8.ToArray());
+        await client.UpdateJsonAsync(_bucket, "old", static basket => basket!.With("b"), baskets.Type);
+        await client.TransactAsync(async tx =>
+        {
+            tx.Set(baskets, "k", (await tx.GetAsync(baskets, "old"))!.With("c"));
+            tx.Set(baskets, "k", new Basket().With($"{(await tx.GetManyAsync(baskets, ["k"]))[0]!.Items.Count}"));
+        });
+        Assert.Equal("""{"Items":["3"],"Coupon":7}""", await StoredAsync(client));
+        await client.TransactAsync(async tx =>
+        {
+            await tx.GetAsync(baskets, "k");
+            tx.Delete(baskets, "k");
+            tx.Set(baskets, "k", new Basket());
+        });
+        Assert.Equal("""{"Items":[]}""", await StoredAsync(client));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_merge_keeps_the_unknown_fields_of_all_siblings(bool isResolver)
+    {
+        await using var client = cluster.Client(Way.Http);
+        var baskets = client.Bucket<Basket>(_bucket).WithMerge(Join);
+        await client.PutAsync(_bucket, "k", """{"Items":["a"],"Coupon":7}"""u8.ToArray());
+        await client.PutAsync(_bucket, "k", """{"Items":["b"],"Note":8}"""u8.ToArray());
+        if (isResolver) await client.GetJsonAsync(_bucket, "k", baskets.Type, Join);
+        else await baskets.UpdateAsync("k", static basket => basket);
+        var expected = JsonElement.Parse("""{"Items":["a","b"],"Coupon":7,"Note":8}""");
+        Assert.True(JsonElement.DeepEquals(expected, JsonElement.Parse(await StoredAsync(client))));
+
+        static Basket Join(IReadOnlyList<Basket?> all) =>
+            all.SelectMany(static basket => basket!.Items).Order().Aggregate(new Basket(), static (basket, item) => basket.With(item));
+    }
+
     [Fact]
     public async Task Properties_are_read_every_five_seconds_and_a_set_can_do_without_them()
     {
@@ -257,4 +314,17 @@ public sealed class TypedBucketTests(ClientCluster cluster) : IClassFixture<Clie
     }
 
     private sealed record Cart(string Item);
+
+    private class Basket
+    {
+        public List<string> Items { get; } = [];
+
+        public Basket With(string item)
+        {
+            Items.Add(item);
+            return this;
+        }
+    }
+
+    private sealed class GiftBasket : Basket;
 }
