@@ -11,12 +11,14 @@ using OrleansKv.Coordination;
 namespace OrleansKv.Caching;
 
 /// <summary>
-/// The entries of one cache in the cluster. A call waits only so long, and a cluster that is away is no failure of the application, unless
-/// the options say so.
+/// The entries of one cache in the cluster. A call waits only so long. It uses home replicas alone, so that a read finds each set and
+/// removal that has succeeded.
 /// </summary>
 internal sealed class CacheEntries(
     IKvClient client, KvCacheOptions options, ILogger<CacheEntries> logger, TimeProvider time, bool readsQuorum = false)
 {
+    private static readonly KvTouchOptions Strict = new() { Sloppy = false };
+
     private readonly EntryNames _names = new(options.KeyPrefix);
 
     private readonly PackageBucket _bucket = new(client, options.Bucket, options.Fit);
@@ -24,7 +26,12 @@ internal sealed class CacheEntries(
     private readonly CacheFailures _failures = new(logger, time);
 
     /// <summary>So short that a read still goes to another front door in time when the first one hangs.</summary>
-    private readonly KvGetOptions _quick = new() { Timeout = options.Timeout / 3, R = readsQuorum ? KvQuorum.Majority : (QuorumSize?)null };
+    private readonly KvGetOptions _quick = new()
+    {
+        Timeout = options.Timeout / 3,
+        R = readsQuorum ? KvQuorum.Majority : (QuorumSize?)null,
+        Sloppy = false,
+    };
 
     /// <summary>The value of a key that was found. It has siblings only if the bucket lacks <c>lww</c>, as after a drop.</summary>
     public static KvValue Latest(KvGetResult read) =>
@@ -50,6 +57,7 @@ internal sealed class CacheEntries(
     public Task WriteAsync(string key, ReadOnlyMemory<byte> value, KvPutOptions put, CancellationToken token, bool mustSucceed = false)
     {
         var name = _names.Of(key);
+        put = put with { Sloppy = false };
         return RunAsync(
             "set",
             end => _bucket.IsPrepared
@@ -60,16 +68,17 @@ internal sealed class CacheEntries(
     }
 
     /// <summary>
-    /// Has an entry live on, if it is still there. A failure is never thrown: whoever reads an entry has it, however long it lives.
+    /// Has an entry live on, if it is still there. Only a refresh fails with it: whoever reads an entry has it, however long it lives.
     /// </summary>
-    public async Task RenewAsync(string key, TimeSpan ttl, CancellationToken token)
+    public async Task RenewAsync(string key, TimeSpan ttl, bool isRefresh, CancellationToken token)
     {
         var name = _names.Of(key);
         try
         {
-            await RunAsync("touch", end => client.TouchAsync(options.Bucket, name, ttl, null, end), token, mustSucceed: true);
+            await RunAsync("touch", end => client.TouchAsync(options.Bucket, name, ttl, Strict, end), token, mustSucceed: true);
         }
-        catch (Exception exception) when (exception is KvException or TimeoutException or NotSupportedException)
+        catch (Exception exception) when (
+            exception is NotSupportedException || (exception is KvException or TimeoutException && !(isRefresh && options.ThrowOnFailure)))
         {
             _failures.Note("touch", exception);
         }
@@ -78,7 +87,7 @@ internal sealed class CacheEntries(
     public Task RemoveAsync(string key, CancellationToken token)
     {
         var name = _names.Of(key);
-        return RunAsync("remove", end => client.DeleteAsync(options.Bucket, name, null, end), token);
+        return RunAsync("remove", end => client.DeleteAsync(options.Bucket, name, new() { Sloppy = false }, end), token);
     }
 
     /// <summary>What the cluster refuses is the application's own doing, and thrown.</summary>

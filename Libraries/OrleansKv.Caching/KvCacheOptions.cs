@@ -28,10 +28,10 @@ public sealed record KvCacheOptions : KvCacheOptionsBase
     public new TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// Whether a failure of the cluster throws. If false, reads miss, writes are skipped, and a warning is logged once a minute. Set it for
-    /// sessions: ASP.NET replaces a session that it does not find. Default false.
+    /// Whether a failure of the cluster throws. If false, reads miss, writes are skipped, and a warning is logged once a minute. That loses
+    /// sessions and logouts. Default true; for output caching false, where a miss is harmless and an eviction always throws.
     /// </summary>
-    public new bool ThrowOnFailure { get; set; }
+    public new bool ThrowOnFailure { get; set; } = true;
 
     /// <summary>The service key of the <see cref="IKvClient"/> to use. Default the unnamed client.</summary>
     public new string? Client { get; set; }

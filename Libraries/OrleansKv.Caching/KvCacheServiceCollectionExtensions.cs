@@ -1,10 +1,12 @@
 using Microsoft.AspNetCore.OutputCaching;
+using Microsoft.AspNetCore.Session;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Caching.Hybrid;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using OrleansKv.Caching;
 using OrleansKv.Caching.Hybrid;
+using OrleansKv.Caching.Sessions;
 using OrleansKv.Client;
 using OrleansKv.Client.Hosting;
 
@@ -18,7 +20,7 @@ public static class KvCacheServiceCollectionExtensions
 {
     /// <summary>
     /// Adds <see cref="IDistributedCache"/>, which <c>HybridCache</c> and sessions use too. It takes the place of one that was added
-    /// before.
+    /// before. A failure of the cluster throws, and fails a request that needs its session.
     /// </summary>
     /// <param name="services">The application's services.</param>
     /// <param name="configure">Changes the default settings: <c>options => options with { ... }</c>; null: they stay.</param>
@@ -29,6 +31,7 @@ public static class KvCacheServiceCollectionExtensions
         Prepare(services, "", new KvCacheOptions(), configure);
         services.AddSingleton(static provider =>
             EntriesOf(provider, "").CreateCheck("The cache", deletes: true, provider.GetService<CacheInvalidation>()?.Prepared));
+        AddSessionStore(services);
         return services.AddSingleton<IDistributedCache>(
             provider => new KvDistributedCache(EntriesOf(provider, ""), provider.GetRequiredService<TimeProvider>()));
     }
@@ -43,7 +46,7 @@ public static class KvCacheServiceCollectionExtensions
     public static IServiceCollection AddOrleansKvOutputCache(
         this IServiceCollection services, Func<KvCacheOptions, KvCacheOptions>? configure = null)
     {
-        Prepare(services, KvCacheOptions.OutputCacheName, new KvCacheOptions { Bucket = "output-cache" }, configure);
+        Prepare(services, KvCacheOptions.OutputCacheName, new() { Bucket = "output-cache", ThrowOnFailure = false }, configure);
         services.AddSingleton(
             static provider => EntriesOf(provider, KvCacheOptions.OutputCacheName).CreateCheck("The output cache", deletes: false));
         return services.AddSingleton<IOutputCacheStore>(
@@ -74,6 +77,16 @@ public static class KvCacheServiceCollectionExtensions
         });
         services.AddSingleton(static provider => provider.GetRequiredService<CacheInvalidation>().Check);
         return services.AddSingleton(static provider => provider.GetRequiredService<CacheInvalidation>().Cache);
+    }
+
+    /// <summary><c>AddSession</c> may come before or after, and adds its store only if there is none. An application's own stays.</summary>
+    private static void AddSessionStore(IServiceCollection services)
+    {
+        var present = services.LastOrDefault(static service => service.ServiceType == typeof(ISessionStore) && !service.IsKeyedService);
+        if (present is not null && present.ImplementationType != typeof(DistributedSessionStore)) return;
+        services.AddHttpContextAccessor().AddTransient<ISessionStore>(static provider =>
+            ActivatorUtilities.CreateInstance<CheckedSessionStore>(
+                provider, ActivatorUtilities.CreateInstance<DistributedSessionStore>(provider)));
     }
 
     private static void Prepare(

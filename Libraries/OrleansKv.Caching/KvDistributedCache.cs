@@ -39,7 +39,7 @@ internal sealed class KvDistributedCache(CacheEntries entries, TimeProvider time
     }
 
     /// <summary>A read of the whole value: how long it is to live stands there.</summary>
-    public Task RefreshAsync(string key, CancellationToken token = default) => FindAsync(key, token);
+    public Task RefreshAsync(string key, CancellationToken token = default) => FindAsync(key, token, isRefresh: true);
 
     public Task RemoveAsync(string key, CancellationToken token = default) => entries.RemoveAsync(key, token);
 
@@ -57,7 +57,7 @@ internal sealed class KvDistributedCache(CacheEntries entries, TimeProvider time
     public void Remove(string key) => Wait(() => RemoveAsync(key));
 
     /// <summary>The value of a key, which lives on for having been used; null when there is none.</summary>
-    private async Task<KvValue?> FindAsync(string key, CancellationToken token)
+    private async Task<KvValue?> FindAsync(string key, CancellationToken token, bool isRefresh = false)
     {
         if (await entries.ReadAsync(key, token) is not { IsFound: true } read)
             return null;
@@ -66,7 +66,7 @@ internal sealed class KvDistributedCache(CacheEntries entries, TimeProvider time
             return value;
         if (renewal == TimeSpan.Zero)
             return null;
-        await entries.RenewAsync(key, renewal, token);
+        await entries.RenewAsync(key, renewal, isRefresh, token);
         return value;
     }
 

@@ -23,9 +23,9 @@ public sealed class FailureTests
     private IEnumerable<string> Warnings => _log.Entries.Where(static entry => entry.Event.Id == 6100).Select(static entry => entry.Message);
 
     [Fact]
-    public async Task A_cluster_that_cannot_be_reached_has_no_entries_and_no_errors()
+    public async Task With_tolerance_a_cluster_that_cannot_be_reached_has_no_entries_and_no_errors()
     {
-        var cache = Cache();
+        var cache = Cache(Tolerant);
         Assert.Null(await cache.GetAsync("k"));
         Assert.Null(cache.Get("k"));
         await cache.SetAsync("k", [1], Forever);
@@ -36,7 +36,7 @@ public sealed class FailureTests
     [Fact]
     public async Task The_trouble_is_logged_once_and_then_counted()
     {
-        var cache = Cache();
+        var cache = Cache(Tolerant);
         for (var i = 0; i < 5; i++)
             await cache.GetAsync("k");
         Assert.EndsWith(": 1", Assert.Single(Warnings), StringComparison.Ordinal);
@@ -54,7 +54,7 @@ public sealed class FailureTests
     {
         var never = new TaskCompletionSource<HttpResponseMessage>();
         _answer = () => never.Task;
-        var call = Cache(static options => options with { Timeout = TimeSpan.FromSeconds(2) }).GetAsync("k");
+        var call = Cache(static options => Tolerant(options) with { Timeout = TimeSpan.FromSeconds(2) }).GetAsync("k");
         _time.Advance(TimeSpan.FromSeconds(2) - TimeSpan.FromTicks(1));
         Assert.False(call.IsCompleted);
         _time.Advance(TimeSpan.FromTicks(1));
@@ -62,9 +62,9 @@ public sealed class FailureTests
     }
 
     [Fact]
-    public async Task Who_asks_for_failures_gets_them()
+    public async Task Failures_are_thrown_by_default()
     {
-        var cache = Cache(static options => options with { ThrowOnFailure = true });
+        var cache = Cache();
         Assert.Equal(KvCodes.ClusterUnavailable, (await Assert.ThrowsAsync<KvException>(() => cache.GetAsync("k"))).Code);
         await Assert.ThrowsAsync<KvException>(() => cache.SetAsync("k", [1], Forever));
         Assert.Throws<KvException>(() => cache.Remove("k"));
@@ -81,7 +81,7 @@ public sealed class FailureTests
     {
         var never = new TaskCompletionSource<HttpResponseMessage>();
         _answer = () => never.Task;
-        var call = Cache().SetAsync("k", [1], Forever);
+        var call = Cache(Tolerant).SetAsync("k", [1], Forever);
         _time.Advance(TimeSpan.FromSeconds(3));
         await call;
         await _givenUp.Task.WaitAsync(TimeSpan.FromSeconds(10));
@@ -133,6 +133,8 @@ public sealed class FailureTests
                 Assert.StartsWith(wrong, Assert.IsType<ArgumentException>(thrown).Message, StringComparison.Ordinal);
         }
     }
+
+    private static KvCacheOptions Tolerant(KvCacheOptions options) => options with { ThrowOnFailure = false };
 
     private IDistributedCache Cache(Func<KvCacheOptions, KvCacheOptions>? configure = null, HttpStatusCode? answer = null)
     {

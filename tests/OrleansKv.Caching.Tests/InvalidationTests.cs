@@ -128,14 +128,14 @@ public sealed class InvalidationTests : IDisposable
     }
 
     [Fact]
-    public async Task A_writer_that_was_cut_off_invalidates_when_it_is_back()
+    public async Task A_writer_that_was_cut_off_is_told_and_invalidates_when_it_is_back()
     {
         string[] keys = ["set", "removed", "tagged"];
         foreach (var key in keys) await ShareAsync(key, "old", key);
         _a.IsCut = true;
-        await _a.Cache.SetAsync("set", "new");
-        await _a.Cache.RemoveAsync("removed");
-        await _a.Cache.RemoveByTagAsync("tagged");
+        await Assert.ThrowsAsync<KvException>(async () => await _a.Cache.SetAsync("set", "new"));
+        await Assert.ThrowsAsync<KvException>(async () => await _a.Cache.RemoveAsync("removed"));
+        await Assert.ThrowsAsync<KvException>(async () => await _a.Cache.RemoveByTagAsync("tagged"));
         _a.IsCut = false;
         foreach (var key in keys) await _b.SeesAsync(key, null);
     }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Caching.Memory;
 using Microsoft.Extensions.Primitives;
 
@@ -102,6 +103,9 @@ internal sealed class Copy(string key, bool isSet) : IChangeToken
 
     /// <summary>True if the application sets the value; false if it fills a miss.</summary>
     public bool IsSet => isSet;
+
+    /// <summary>Why the set did not reach the store. <c>HybridCache</c> only logs that.</summary>
+    public ExceptionDispatchInfo? Failure { get; set; }
 
     public List<Source> Sources { get; } = new(2);
 

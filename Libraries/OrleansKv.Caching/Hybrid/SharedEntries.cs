@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Collections.Concurrent;
+using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Caching.Distributed;
 using OrleansKv.Client;
 
@@ -129,7 +130,11 @@ internal sealed class SharedEntries(
         catch (Exception exception)
         {
             if (later is not null && _owed.Count < MaxOwed) _owed[key] = later;
-            if (!IsHidden(exception)) throw;
+            if (!IsHidden(exception))
+            {
+                if (options.ThrowOnFailure && copies.Current is { IsSet: true } set) set.Failure = ExceptionDispatchInfo.Capture(exception);
+                throw;
+            }
             failures.Note("write", exception);
         }
     }

@@ -24,8 +24,11 @@ internal class WatchedHybridCache(HybridCache inner, LocalCopies copies) : Hybri
     {
         // A read in flight must not put the old value back.
         copies.EvictKey(key);
-        copies.BeginOwn(key, tags, isSet: true);
+        var copy = copies.BeginOwn(key, tags, isSet: true);
         await inner.SetAsync(key, value, options, tags, cancellationToken);
+        if (copy.Failure is not { } failure) return;
+        copies.EvictKey(key);
+        failure.Throw();
     }
 
     public override ValueTask RemoveAsync(string key, CancellationToken cancellationToken = default) =>
