@@ -39,7 +39,7 @@ internal class KvGrainStorage(
     public virtual async Task WriteStateAsync<T>(
         string stateName, GrainId grainId, IGrainState<T> grainState, CancellationToken cancellationToken)
     {
-        var bytes = serializer.Serialize(grainState.State).ToMemory();
+        var bytes = StateRoundTrip.Serialize(serializer, grainState.State);
         await ReplaceAsync(stateName, grainId, grainState, bytes, isClear: false, cancellationToken);
         grainState.RecordExists = true;
     }

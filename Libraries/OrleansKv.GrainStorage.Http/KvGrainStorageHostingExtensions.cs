@@ -70,6 +70,7 @@ public static class KvGrainStorageHostingExtensions
         services.Configure<ExceptionSerializationOptions>(
             static options => options.SupportedNamespacePrefixes.Add(typeof(KvException).Namespace!));
         services.AddTransient<IConfigurationValidator>(provider => new Check(provider, name));
+        services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(provider => new Check(provider, name));
         // Under its own type too, because the application may wrap the IGrainStorage.
         services.AddKeyedSingleton(name, (provider, _) => Create(provider, name));
         services.AddSingleton(provider => provider.GetRequiredKeyedService<KvGrainStorage>(name).States.CreateCheck(name));
@@ -112,8 +113,17 @@ public static class KvGrainStorageHostingExtensions
     /// <summary>
     /// Makes the storage when the silo starts, so that what is wrong with it is told then and not when a grain is first used.
     /// </summary>
-    private sealed class Check(IServiceProvider provider, string name) : IConfigurationValidator
+    private sealed class Check(IServiceProvider provider, string name) : IConfigurationValidator, ILifecycleParticipant<ISiloLifecycle>
     {
         public void ValidateConfiguration() => provider.GetRequiredKeyedService<IGrainStorage>(name);
+
+        public void Participate(ISiloLifecycle lifecycle)
+        {
+            // A node has to run, or nobody could mend the bucket. Its storage refuses each use instead.
+            if (NodeOptions is not null && provider.GetService(NodeOptions) is not null) return;
+            lifecycle.Subscribe($"{nameof(KvGrainStorage)}-{name}", ServiceLifecycleStage.RuntimeStorageServices, token =>
+                provider.GetRequiredKeyedService<KvGrainStorage>(name).States.Bucket
+                    .CheckAtStartAsync(provider.GetRequiredService<TimeProvider>(), token));
+        }
     }
 }

@@ -75,6 +75,16 @@ public sealed class ConfigurationTests(StorageCluster cluster) : IClassFixture<S
         Assert.True((await cluster.Kv.Client.GetAsync("configured", $"app/stock/{grain}")).IsFound);
     }
 
+    [Fact]
+    public async Task A_silo_does_not_start_on_a_bucket_that_has_keys_and_weaker_promises()
+    {
+        await cluster.Kv.Client.PutAsync("used", "imported", default);
+        var failure = await FailureAsync(silo => silo
+            .AddOrleansKvGrainStorageAsDefault(static options => options.Bucket = "used")
+            .Services.AddSingleton(cluster.Kv.Client).AddSingleton<TimeProvider>(new ManualTime()));
+        Assert.Contains("kv migrate-grain-state used", failure.Message, StringComparison.Ordinal);
+    }
+
     private static void Check(KvGrainStorageOptions options, bool isValid)
     {
         if (isValid)

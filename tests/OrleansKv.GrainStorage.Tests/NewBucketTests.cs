@@ -33,25 +33,46 @@ public sealed class NewBucketTests(StorageCluster cluster) : IClassFixture<Stora
     }
 
     [Fact]
-    public async Task A_bucket_with_keys_becomes_strong_with_a_warning_and_stays_so_without_one()
+    public async Task A_bucket_with_keys_is_refused_until_it_is_made_strong_by_name()
     {
         await Client.PutAsync(_name, "imported", default);
-        for (var i = 0; i < 2; i++) Assert.False(await new StateBucket(Client, _name, _log).PrepareAsync(default));
-        Assert.Equal(Consistency.Strong, (await Client.GetBucketAsync(_name)).Consistency);
-        Assert.Equal([LogLevel.Warning, LogLevel.Information], _log.Entries.Select(static entry => entry.Level));
+        var bucket = new StateBucket(Client, _name, _log);
+        var refusal = await Assert.ThrowsAsync<OrleansConfigurationException>(() => bucket.PrepareAsync(default));
+        Assert.Contains($"kv bucket {_name} consistency=strong", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(Consistency.Eventual, (await Client.GetBucketAsync(_name)).Consistency);
+        await Client.UpdateBucketAsync(_name, static found => found with { Consistency = Consistency.Strong });
+        Assert.False(await bucket.PrepareAsync(default));
+        Assert.Equal(LogLevel.Information, Assert.Single(_log.Entries).Level);
     }
 
     [Theory]
-    [InlineData(HttpStatusCode.BadRequest, Consistency.Strong)]
-    [InlineData(HttpStatusCode.Forbidden, Consistency.Eventual)]
-    public async Task An_older_cluster_gets_a_strong_bucket_and_a_missing_right_changes_nothing(HttpStatusCode status, Consistency expected)
+    [InlineData(HttpStatusCode.BadRequest, "consistency=strong")]
+    [InlineData(HttpStatusCode.Forbidden, "consistency=linearizable")]
+    public async Task An_older_cluster_or_a_missing_right_changes_nothing(HttpStatusCode status, string advice)
     {
         await using var client = new KvClient(
             new() { Endpoints = [cluster.Kv.Urls["node-1"]], CreateHttpHandler = () => new Refuses(status) });
         var failure = await Record.ExceptionAsync(() => new StateBucket(client, _name, _log).PrepareAsync(default));
-        Assert.Equal(expected, (await Client.GetBucketAsync(_name)).Consistency);
-        if (expected == Consistency.Strong) Assert.Equal((null, LogLevel.Warning), (failure, Assert.Single(_log.Entries).Level));
-        else Assert.Contains($"kv bucket {_name} consistency=linearizable", failure.Message, StringComparison.Ordinal);
+        Assert.Equal(Consistency.Eventual, (await Client.GetBucketAsync(_name)).Consistency);
+        Assert.Contains($"kv bucket {_name} {advice}", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_state_that_would_not_survive_a_read_is_refused_and_computed_properties_are_fine()
+    {
+        var (grain, storage) = (GrainId.Create("inventory", _name), cluster.StorageOf("node-1", StorageCluster.New));
+        await RefusesAsync(new Lossy().Count(), nameof(Lossy.Counted));
+        await RefusesAsync(new Lossy { IsOn = false }, nameof(Lossy.IsOn));
+        await RefusesAsync(new Doubling(), nameof(Doubling.Items));
+        Assert.False((await Client.GetAsync(StorageCluster.New, $"{cluster.ServiceId}/stock/{grain}")).IsFound);
+        await storage.WriteStateAsync("stock", grain, new GrainState<Lossy>(new() { Items = { 1 }, Bag = { 1, 2, 3 } }));
+
+        async Task RefusesAsync<T>(T state, string member)
+        {
+            var refusal = await Assert.ThrowsAsync<InvalidOperationException>(
+                () => storage.WriteStateAsync("stock", grain, new GrainState<T>(state)));
+            Assert.Contains($"'{member}'", refusal.Message, StringComparison.Ordinal);
+        }
     }
 
     [Fact]

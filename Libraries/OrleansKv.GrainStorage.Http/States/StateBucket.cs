@@ -6,9 +6,11 @@ using OrleansKv.Versioning;
 
 namespace OrleansKv.GrainStorage.States;
 
-/// <summary>Makes a new bucket linearizable, and leaves an existing one strong. Event ids 6300 to 6399.</summary>
+/// <summary>Makes a new bucket linearizable, uses a strong one, and refuses others. Event ids 6300 to 6399.</summary>
 internal sealed partial class StateBucket(IKvClient client, string name, ILogger logger)
 {
+    private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(5);
+
     private readonly Lock _lock = new();
     private Task<bool>? _prepared;
 
@@ -23,35 +25,60 @@ internal sealed partial class StateBucket(IKvClient client, string name, ILogger
         }
     }
 
+    /// <summary>
+    /// Stops the start of a silo whose bucket is of no use. It makes no bucket, which an application without state would never need.
+    /// </summary>
+    public async Task CheckAtStartAsync(TimeProvider time, CancellationToken cancellationToken)
+    {
+        using var patience = new CancellationTokenSource(StartPatience, time);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
+        try
+        {
+            if (await client.GetBucketAsync(name, end.Token) is { Consistency: Consistency.Eventual, Type: null }
+                && await client.ListKeysAsync(name, new() { PageSize = 1 }, end.Token).AnyAsync(end.Token))
+            {
+                await PrepareAsync(end.Token);
+            }
+        }
+        catch (Exception failure) when (
+            failure is KvException || (failure is OperationCanceledException && patience.IsCancellationRequested))
+        {
+            // A silo may start before the store, or lack the right to list. The first use then makes the same check.
+            NotChecked(logger, name, failure);
+        }
+    }
+
     private async Task<bool> ChooseAsync()
     {
         var found = BucketKinds.RequireKept(await client.GetBucketAsync(name), name, "grain state");
         if (found.Consistency == Consistency.Linearizable) return true;
         // A strong bucket stays strong even if it is empty: silos of an earlier release may use it.
-        var isNew = found is { Consistency: Consistency.Eventual, Type: null };
-        var refusal = isNew ? await TryCreateAsync() : null;
-        if (isNew && refusal is null) return true;
+        if (found is { Consistency: Consistency.Eventual, Type: null } && await CreateAsync()) return true;
 
         var strong = new PackageBucket(
             client, name, static found => found with { Consistency = Consistency.Strong, Conflict = ConflictPolicy.Siblings });
         await strong.PrepareAsync(CancellationToken.None);
         if (strong.IsLinearizable) return true;
-        if (refusal is null) StaysStrong(logger, name);
-        else MadeStrong(logger, name, refusal);
+        StaysStrong(logger, name);
         return false;
     }
 
-    /// <summary>Returns the reason if the bucket has keys, or the cluster does not know linearizable buckets.</summary>
-    private async Task<string?> TryCreateAsync()
+    /// <summary>Returns false if somebody else has chosen the bucket's consistency meanwhile.</summary>
+    private async Task<bool> CreateAsync()
     {
         try
         {
             await client.UpdateBucketAsync(name, BucketKinds.AsLinearizable);
-            return null;
+            return true;
         }
         catch (KvException refusal) when (refusal.Code is KvCodes.BucketInUse or KvCodes.InvalidArgument)
         {
-            return refusal.Message;
+            // It has keys, or the cluster does not know linearizable buckets.
+            if (await client.GetBucketAsync(name) is { Consistency: not Consistency.Eventual }) return false;
+            throw new OrleansConfigurationException(
+                $"The grain storage cannot make the bucket '{name}' linearizable, and changed nothing. {refusal.Message} Set the option "
+                + $"Bucket to a new name. If the keys are states, copy them first: kv migrate-grain-state {name} NEW. Or accept that a "
+                + $"write which succeeded can be lost while nodes fail: kv bucket {name} consistency=strong");
         }
         catch (KvException failure)
         {
@@ -63,11 +90,10 @@ internal sealed partial class StateBucket(IKvClient client, string name, ILogger
         }
     }
 
-    [LoggerMessage(6300, LogLevel.Warning, "The bucket '{Bucket}' could not be made linearizable, and is strong: a write of a duplicate "
-        + "activation can be lost. The cluster said: {Reason}")]
-    private static partial void MadeStrong(ILogger logger, string bucket, string reason);
-
     [LoggerMessage(6301, LogLevel.Information, "The bucket '{Bucket}' is strong: a write of a duplicate activation can be lost. "
         + "'kv migrate-grain-state' copies it to a linearizable bucket.")]
     private static partial void StaysStrong(ILogger logger, string bucket);
+
+    [LoggerMessage(6302, LogLevel.Debug, "The bucket '{Bucket}' could not be checked at the start, and is checked at its first use.")]
+    private static partial void NotChecked(ILogger logger, string bucket, Exception exception);
 }

@@ -21,6 +21,8 @@ internal sealed class StateStore(IKvClient client, string bucket, string service
 
     private readonly StateBucket _bucket = new(client, bucket, logger);
 
+    public StateBucket Bucket => _bucket;
+
     public FeatureCheck CreateCheck(string storage) => new($"The grain storage '{storage}'", client, async token =>
     {
         await _bucket.PrepareAsync(token);
