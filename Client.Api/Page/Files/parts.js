@@ -73,3 +73,14 @@ export const way = (...steps) =>
 
 /** How much of something is done. */
 export const progress = (label, done, all) => el('progress', { 'aria-label': label, max: Math.max(1, all), value: done });
+
+/** Asks within a form before it erases something. Sending the form again does not answer. `confirm` gets the form. */
+export const question = (text, answer, confirm, cancel) => [
+  el('p', { class: 'note bad', role: 'alert' }, text, ' This cannot be undone.'),
+  el(
+    'div',
+    { class: 'actions' },
+    el('button', { type: 'button', onclick: event => confirm(event.target.form) }, answer),
+    el('button', { type: 'button', onclick: cancel }, 'Go back'),
+  ),
+];

@@ -2,7 +2,7 @@
 
 import { Problem, ask, bodyOf, bucketPath } from './api.js';
 import { el } from './dom.js';
-import { problemText } from './parts.js';
+import { problemText, question } from './parts.js';
 
 const FIELDS = { r: 'Reads wait for', w: 'Writes wait for', ttl: 'Time to live, such as 30m', quota: 'Quota, such as 10GB' };
 
@@ -12,9 +12,10 @@ export function propertiesOf(bucket, signal, draw, reload) {
   let tag = null;
   let edits = {};
   let problem = null;
+  let isAsking = false;
 
   async function run(work) {
-    problem = null;
+    [problem, isAsking] = [null, false];
     try {
       await work();
     } catch (error) {
@@ -52,7 +53,14 @@ export function propertiesOf(bucket, signal, draw, reload) {
 
   function submit(event) {
     event.preventDefault();
-    run(save);
+    const evicts = String(edits.evict ?? found.evict) === 'true';
+    if (evicts && ('evict' in edits || 'quota' in edits)) setAsking(true);
+    else run(save);
+  }
+
+  function setAsking(asks) {
+    isAsking = asks;
+    draw();
   }
 
   const bound = (name, none) => ({ name, value: edits[name] ?? found[name] ?? none, oninput: event => (edits[name] = event.target.value) });
@@ -76,6 +84,7 @@ export function propertiesOf(bucket, signal, draw, reload) {
       ),
       el('button', null, 'Save'),
       el('button', { type: 'button', onclick: () => run(close) }, 'Cancel'),
+      isAsking && question('Erase the values that exceed the quota?', 'Save and evict', () => run(save), () => setAsking(false)),
     );
 
   return () =>

@@ -2,7 +2,7 @@
 
 import { Problem } from './api.js';
 import { el, show, their } from './dom.js';
-import { facts, link, problemText, table, way } from './parts.js';
+import { facts, link, problemText, question, table, way } from './parts.js';
 import { badge } from './states.js';
 import { MOST_BYTES, locate, readVersions, replaceVersions, textOf } from './versions.js';
 import { bytes, count, many, moment } from './words.js';
@@ -11,7 +11,7 @@ import { bytes, count, many, moment } from './words.js';
 const FIRST_BYTES = 512;
 
 export async function openValue(main, bucket, key, signal) {
-  const state = { read: null, replicas: null, problem: null, done: null, isBusy: false };
+  const state = { read: null, replicas: null, problem: null, done: null, isBusy: false, isAsking: false };
   const draw = () =>
     signal.aborted ||
     show(
@@ -20,7 +20,7 @@ export async function openValue(main, bucket, key, signal) {
       el('h1', null, their(key)),
       problemText(state.problem),
       state.done && el('p', { class: 'note good', role: 'status' }, state.done),
-      state.read ? content(state, keep) : !state.problem && el('p', { class: 'quiet' }, 'Reading …'),
+      state.read ? content(state, keep, ask) : !state.problem && el('p', { class: 'quiet' }, 'Reading …'),
       state.replicas && replicas(state.replicas),
       el('p', null, el('button', { type: 'button', disabled: state.isBusy, onclick: () => run(read) }, 'Read again')),
     );
@@ -41,8 +41,13 @@ export async function openValue(main, bucket, key, signal) {
           : 'Saved. Somebody else has written meanwhile: there are siblings again.';
     });
 
+  function ask(isAsking) {
+    state.isAsking = isAsking;
+    draw();
+  }
+
   async function run(work) {
-    Object.assign(state, { isBusy: true, problem: null, done: null });
+    Object.assign(state, { isBusy: true, isAsking: false, problem: null, done: null });
     draw();
     try {
       await work();
@@ -58,11 +63,16 @@ export async function openValue(main, bucket, key, signal) {
   await run(read);
 }
 
-function content({ read, isBusy }, keep) {
+function content({ read, isBusy, isAsking }, keep, ask) {
   const { versions } = read;
   if (versions.length === 0)
     return el('p', { class: 'empty' }, 'This key has no value: it was never written, was deleted, or has expired.');
   if (versions.length === 1) return version(versions[0], 'Value');
+  const save = ({ elements: { text, type } }) => keep(new TextEncoder().encode(text.value), type.value);
+  const copy = each => {
+    ask(false);
+    edit(each);
+  };
   return [
     el(
       'p',
@@ -75,7 +85,7 @@ function content({ read, isBusy }, keep) {
       versions.map((each, place) =>
         version(each, `Value ${place + 1}`, [
           el('button', { type: 'button', disabled: isBusy, onclick: () => keep(each.bytes, each.contentType) }, 'Keep this one'),
-          textOf(each.bytes) !== null && el('button', { type: 'button', onclick: () => edit(each) }, 'Edit a copy'),
+          textOf(each.bytes) !== null && el('button', { type: 'button', onclick: () => copy(each) }, 'Edit a copy'),
         ]),
       ),
     ),
@@ -85,14 +95,17 @@ function content({ read, isBusy }, keep) {
         id: 'merge',
         onsubmit: event => {
           event.preventDefault();
-          const { text, type } = event.target.elements;
-          keep(new TextEncoder().encode(text.value), type.value);
+          if (event.target.elements.text.value.trim() === '') ask(true);
+          else save(event.target);
         },
+        oninput: () => ask(false),
       },
       el('h2', null, 'One value for all'),
       el('label', null, 'Value', el('textarea', { name: 'text', rows: 5, spellcheck: 'false' })),
       el('label', null, 'Media type', el('input', { name: 'type', autocomplete: 'off', pattern: '[ -~]*', spellcheck: 'false' })),
       el('div', { class: 'actions' }, el('button', { class: 'main', disabled: isBusy }, 'Save it in their place')),
+      isAsking &&
+        question(`The value is empty. Erase all ${count(versions.length)} values?`, 'Erase them', save, () => ask(false)),
     ),
   ];
 }

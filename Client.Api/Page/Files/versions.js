@@ -21,6 +21,8 @@ export async function readVersions(bucket, key, signal) {
     const { siblings } = await bodyOf(response, 'json');
     return {
       context,
+      // The browser's clock may be far ahead, which would end the value's life at once.
+      clockOffset: Date.parse(response.headers.get('Date')) - Date.now() || 0,
       versions: siblings.map(({ value, ...sibling }) => ({ ...sibling, bytes: Uint8Array.from(atob(value), each => each.charCodeAt(0)) })),
     };
   }
@@ -49,9 +51,9 @@ export async function readVersions(bucket, key, signal) {
 export const locate = (bucket, key, signal) => json(`v1/cluster/locate/${encodeURIComponent(bucket)}/${keySegment(key)}`, { signal });
 
 /** Puts one value in the place of the versions that a read has shown. It lives as long as the one of them that lives longest. */
-export async function replaceVersions(bucket, key, { versions, context }, bytes, contentType) {
+export async function replaceVersions(bucket, key, { versions, context, clockOffset }, bytes, contentType) {
   const ends = versions.map(version => (version.expires ? Date.parse(version.expires) : Infinity));
-  const left = Math.max(...ends) - Date.now();
+  const left = Math.max(...ends) - (Date.now() + clockOffset);
   const ttl = left === Infinity ? 'none' : `${Math.max(1000, Math.round(left))}ms`;
   await ask(`${pathOf(bucket, key)}?ttl=${ttl}`, {
     method: 'PUT',

@@ -37,6 +37,9 @@ public sealed class LivePageTests(PageBrowser browser) : IClassFixture<PageBrows
         var text = await tab.TextAsync();
         Assert.Contains("milk", text);
         Assert.Contains("bread", text);
+        for (var i = 0; i < 2; i++) await tab.ClickAsync("Save it in their place");
+        await tab.SeeAsync("The value is empty. Erase all 2 values?");
+        Assert.Equal(HttpStatusCode.MultipleChoices, (await browser.Http.GetAsync(path)).StatusCode);
         await tab.TypeAsync("Value", "milk, bread");
         await tab.TypeAsync("Media type", "text/plain");
         await tab.ClickAsync("Save it in their place");
@@ -51,6 +54,32 @@ public sealed class LivePageTests(PageBrowser browser) : IClassFixture<PageBrows
             },
             "the page shows three equal replicas");
         Assert.Equal("milk, bread", await browser.Http.GetStringAsync(path));
+    }
+
+    [Fact]
+    public async Task An_empty_value_and_eviction_are_saved_once_they_are_confirmed()
+    {
+        const string bucket = "/v1/buckets/erased", path = $"{bucket}/keys/cart";
+        await browser.PutAsync(bucket, """{"conflict":"siblings"}"""u8.ToArray(), "application/json");
+        foreach (var item in new byte[] { 65, 66 }) await browser.PutAsync(path, [item], "text/plain");
+        await using (var tab = await browser.OpenAsync("data/erased/cart"))
+        {
+            await tab.ClickAsync("Save it in their place");
+            await tab.ClickAsync("Erase them");
+            await tab.SeeAsync("The key has one value now.");
+            Assert.Empty(await browser.Http.GetStringAsync(path));
+        }
+
+        await browser.PutAsync("/v1/buckets/evicting", """{"conflict":"lww"}"""u8.ToArray(), "application/json");
+        await using var editor = await browser.OpenAsync("data/evicting");
+        await editor.ClickAsync("Change properties");
+        await editor.TypeAsync("Quota, such as 10GB", "1MB");
+        await editor.ChooseAsync("At the quota", "true");
+        await editor.ClickAsync("Save");
+        await editor.SeeAsync("Erase the values that exceed the quota?");
+        await editor.ClickAsync("Save and evict");
+        await editor.SeeAsync("Change properties");
+        Assert.Contains("\"evict\":true", await browser.Http.GetStringAsync("/v1/buckets/evicting"), StringComparison.Ordinal);
     }
 
     [Fact]
