@@ -36,6 +36,10 @@ internal sealed record ClusterDocument(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public Traffic.OverloadReport? FrontDoorOverload { get; init; }
 
+    /// <inheritdoc cref="FrontDoorOverload"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<NodeTrouble>? FrontDoorTroubles { get; init; }
+
     public static ClusterDocument Of(ClusterView view) => new(
         view.Name, view.AnsweredBy, view.Version, view.KeyRanges, view.RingVersion, BucketDocument.Of(view.Defaults), view.MaxValueBytes,
         new NodeReports(view.Nodes).Summarize(), [.. view.Nodes.Select(NodeDocument.Of)])
@@ -65,6 +69,9 @@ internal sealed record ClusterSummary(
 
     /// <summary>Nodes that count as up, and are drained.</summary>
     public int Drained { get; init; }
+
+    /// <summary>Nodes, up or down, that have a full disk, full memory or an expired certificate.</summary>
+    public int Troubled { get; init; }
 }
 
 /// <summary>The nodes as the API shows them.</summary>
@@ -90,6 +97,9 @@ internal sealed record NodeDocument(string Node, string Zone, int Weight, NodeRo
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public ConditionDocument? Condition { get; init; }
+
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public ImmutableArray<NodeTrouble>? Troubles { get; init; }
 
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public Traffic.OverloadReport? Overload { get; init; }
@@ -133,6 +143,7 @@ internal sealed record NodeDocument(string Node, string Zone, int Weight, NodeRo
     {
         Belief = node.Belief,
         Condition = node.Condition is { } condition ? ConditionDocument.Of(condition) : null,
+        Troubles = node.Troubles?.AddRange(node.Report?.Troubles ?? []) ?? node.Report?.Troubles,
         Overload = node.Report?.Overload,
     };
 
@@ -211,6 +222,7 @@ internal sealed class NodeReports(ImmutableArray<NodeView> nodes)
         {
             Sick = up.Count(static node => node.Condition is { Cause: not Ailment.None }),
             Drained = up.Count(static node => node.Condition is { IsDrained: true }),
+            Troubled = nodes.Count(static node => (node.Troubles ?? node.Report?.Troubles) is not null),
         };
     }
 }

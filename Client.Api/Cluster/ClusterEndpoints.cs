@@ -13,13 +13,20 @@ namespace OrleansKv.Client.Api.Cluster;
 
 /// <summary>Answers questions about the cluster.</summary>
 internal sealed class ClusterEndpoints(
-    ICoordinators coordinators, ProblemWriter problems, Traffic.RecentOverload overload, ILocalSiloDetails? silo = null)
+    ICoordinators coordinators, ProblemWriter problems, Traffic.RecentOverload overload, IEnumerable<IShownCertificate> certificates,
+    TimeProvider time, ILocalSiloDetails? silo = null)
 {
     /// <summary>The cluster as the answering node sees it, and what all nodes say in a few numbers.</summary>
     public async Task GetClusterAsync(HttpContext context)
     {
         var view = await coordinators.AskAsync((IClusterGrain cluster, CancellationToken _) => cluster.GetNodesAsync(), context.RequestAborted);
-        var document = ClusterDocument.Of(view) with { FrontDoorOverload = silo is null ? overload.Report() : null };
+        var document = ClusterDocument.Of(view);
+        if (silo is null)
+        {
+            var troubles = CertificateEnds.Of(certificates)?.TroublesAt(time.GetUtcNow());
+            document = document with { FrontDoorOverload = overload.Report(), FrontDoorTroubles = troubles };
+        }
+
         await JsonText.WriteAsync(context, document, ApiJson.Default.ClusterDocument);
     }
 

@@ -8,6 +8,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using OrleansKv.Client.Api.Problems;
+using OrleansKv.Membership;
 using OrleansKv.Security;
 
 namespace OrleansKv.Client.Api.Hosting;
@@ -53,7 +54,9 @@ internal static class DoorHttps
         if (ReaderOf(builder.Configuration.GetSection(Section), builder.Environment.ContentRootPath) is not { } read) return false;
         read();
         builder.Services.TryAddSingleton(provider => new RenewedCertificate(
-            "https", read, provider.GetRequiredService<ILogger<RenewedCertificate>>(), provider.GetRequiredService<TimeProvider>()));
+            IShownCertificate.Https, read, provider.GetRequiredService<ILogger<RenewedCertificate>>(),
+            provider.GetRequiredService<TimeProvider>()));
+        builder.Services.AddSingleton<IShownCertificate>(static provider => provider.GetRequiredService<RenewedCertificate>());
         return true;
     }
 

@@ -140,6 +140,7 @@ internal static class DocumentSchemas
         schema.Properties!["catalog"].Required!.ExceptWith(["doubt", "peerProof", "configuredKeys"]);
         // Only from a front door outside a node, if it was overloaded lately.
         schema.Properties["frontDoorOverload"] = Reference("Overload", document);
+        schema.Properties["frontDoorTroubles"] = Array(Reference("Trouble", document));
         schema.Properties["raising"] = Array(Object(("bucket", Text("A bucket whose n rises.")), ("n", Whole("Its new n."))));
         return schema;
     }

@@ -14,6 +14,9 @@ internal static class NodeSchemas
         ("Node", Node(document)),
         ("Belief", Belief()),
         ("NodeCondition", Condition()),
+        ("Trouble", Object(
+            ("cause", Choice("What an operator has to mend.", "disk-full", "memory-full", "certificate-expired")),
+            ("detail", Text("The same in words.")))),
         ("Overload", Object(
             ("refusedRequests", Whole("Requests and connections that were refused at a limit in the last five minutes.")),
             ("endedUploads", Whole("Unfinished uploads that were ended to make room in that time.")),
@@ -60,6 +63,8 @@ internal static class NodeSchemas
         schema.Properties!["belief"] = Reference("Belief", document);
         // Only of a node that is up, and sick or drained.
         schema.Properties["condition"] = Reference("NodeCondition", document);
+        // Only of a node that has any.
+        schema.Properties["troubles"] = Array(Reference("Trouble", document));
         // Only of a node that was overloaded lately.
         schema.Properties["overload"] = Reference("Overload", document);
         // Only in the list of nodes.
@@ -144,6 +149,7 @@ internal static class NodeSchemas
         ("up", Whole("Nodes that are active and that the answering node has alive.")),
         ("sick", Whole("Those of them that are sick.")),
         ("drained", Whole("Those of them that are drained.")),
+        ("troubled", Whole("Nodes, up or down, that have a full disk, full memory or an expired certificate.")),
         ("suspected", Whole("Active nodes that it suspects.")),
         ("down", Whole("All other nodes.")),
         ("unanswered", Array(Text("A node that did not answer: the following numbers lack what it would add."))),

@@ -114,6 +114,10 @@ public sealed record NodeView(
     /// <summary>Why it leaves its roles to others; null if it is well and not drained, or is down.</summary>
     [Id(8)]
     internal NodeCondition? Condition { get; init; }
+
+    /// <summary>Its expired certificates, by what it said last; null if there are none.</summary>
+    [Id(20)]
+    internal ImmutableArray<NodeTrouble>? Troubles { get; init; }
 }
 
 /// <summary>A node's standing.</summary>
@@ -213,6 +217,10 @@ public sealed record NodeReport(
     /// <summary>What it has lately refused or ended for lack of room; null if nothing.</summary>
     [Id(14)]
     internal Traffic.OverloadReport? Overload { get; init; }
+
+    /// <summary>What it lacks room for; null if nothing.</summary>
+    [Id(20)]
+    internal ImmutableArray<NodeTrouble>? Troubles { get; init; }
 }
 
 /// <summary>What a node has to do, and what it holds.</summary>

@@ -154,6 +154,10 @@ public sealed record MemberFacts(
     /// <summary>The change of the ring that it waits for; null if none.</summary>
     [Id(11)]
     internal RingChange? Wish { get; init; }
+
+    /// <summary>Null if it has no certificate.</summary>
+    [Id(20)]
+    internal CertificateEnds? Certificates { get; init; }
 }
 
 /// <summary>A node's opinion that another one may be down.</summary>

@@ -109,6 +109,9 @@ internal sealed class HeldCertificate(
 
     public DateTimeOffset Expires { get; } = new(certificate.NotAfter);
 
+    /// <summary>When the first of it and its authorities expires; null if its chain was not built.</summary>
+    public DateTimeOffset? ChainExpires { get; init; }
+
     /// <summary>What connections are given. One for all of them, so that clients can take up their last session.</summary>
     public SslStreamCertificateContext Context => field ??= SslStreamCertificateContext.Create(certificate, chain, offline: true);
 

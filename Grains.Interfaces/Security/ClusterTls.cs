@@ -10,6 +10,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Orleans.Configuration;
 using Orleans.Connections.Security;
 using OrleansKv.Logging;
+using OrleansKv.Membership;
 
 namespace OrleansKv.Security;
 
@@ -40,7 +41,7 @@ internal sealed class ClusterTls : IDisposable
     /// <exception cref="ArgumentException">A setting cannot be used; the message names it.</exception>
     public ClusterTls(KvTlsOptions options, ILogger logger, TimeProvider time)
     {
-        _certificate = new RenewedCertificate("cluster", () => Read(options), logger, time);
+        _certificate = new RenewedCertificate(IShownCertificate.Cluster, () => Read(options), logger, time);
         (_logger, _name) = (logger, options.Name);
         _options = new TlsOptions
         {
@@ -71,6 +72,8 @@ internal sealed class ClusterTls : IDisposable
         };
     }
 
+    public IShownCertificate Certificate => _certificate;
+
     /// <summary>Reads what the settings name, and sees whether others would take it.</summary>
     /// <exception cref="ArgumentException">A setting cannot be used; the message names it.</exception>
     public static HeldCertificate Read(KvTlsOptions options)
@@ -85,8 +88,9 @@ internal sealed class ClusterTls : IDisposable
         chain.ChainPolicy.ApplicationPolicy.Add(new Oid(ForServers));
         chain.ChainPolicy.ApplicationPolicy.Add(new Oid(ForClients));
         chain.Build(own.Certificate);
+        var end = chain.ChainElements.Min(static each => (DateTimeOffset?)each.Certificate.NotAfter);
         return ProblemOf(own.Certificate, chain, options.Name) is not { } problem
-            ? new HeldCertificate(own.Certificate, own.Chain, authorities)
+            ? new HeldCertificate(own.Certificate, own.Chain, authorities) { ChainExpires = end }
             : throw new ArgumentException($"Kv:Tls:Certificate names '{options.Certificate}', which others would refuse: {problem}");
     }
 
@@ -230,6 +234,7 @@ public static class KvTlsExtensions
             logger ??= new SparingLogger<ClusterTls>(provider.GetRequiredService<ILogger<ClusterTls>>(), time);
             return new ClusterTls(options, logger, time);
         });
+        services.AddSingleton(static provider => provider.GetRequiredService<ClusterTls>().Certificate);
     }
 
     private static ClusterTls TlsOf(IConnectionBuilder builder) => builder.ApplicationServices.GetRequiredService<ClusterTls>();

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using System.Security.Cryptography;
 using OrleansKv.Logging;
+using OrleansKv.Membership;
 
 namespace OrleansKv.Security;
 
@@ -8,7 +9,7 @@ namespace OrleansKv.Security;
 /// A certificate that is read again every few seconds: files in a mounted volume, and those behind links, change without telling. New
 /// connections get the new one. What cannot be used leaves the old one in its place.
 /// </summary>
-internal sealed class RenewedCertificate : IDisposable
+internal sealed class RenewedCertificate : IShownCertificate, IDisposable
 {
     /// <summary>How soon a change is seen.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
@@ -40,6 +41,10 @@ internal sealed class RenewedCertificate : IDisposable
 
     /// <summary>The one that new connections get.</summary>
     public HeldCertificate Current => _current;
+
+    public string Use => _use;
+
+    public DateTimeOffset ValidUntil => _current.ChainExpires ?? _current.Expires;
 
     public void Dispose()
     {

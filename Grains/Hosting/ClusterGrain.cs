@@ -67,6 +67,8 @@ internal sealed class ClusterGrain(
                 Role = node.Role,
                 // What a node said before it went down says nothing of it now.
                 Condition = address is null ? null : beliefs.Find(node.Node)?.Record.Facts.Condition,
+                // But an expired certificate may be why it seems down.
+                Troubles = beliefs.Find(node.Node)?.Record.Facts.Certificates?.TroublesAt(peers.Time.GetUtcNow()),
             };
         });
         var view = new ClusterView(

@@ -12,6 +12,7 @@ using OrleansKv.Identity;
 using OrleansKv.Membership;
 using OrleansKv.Pinning;
 using OrleansKv.Reaping;
+using OrleansKv.Replicas;
 using OrleansKv.Storage;
 using OrleansKv.Storage.States;
 using OrleansKv.Time;
@@ -27,7 +28,7 @@ internal sealed partial class RingGrain(
     BucketChanges buckets, StrayWrites strays, ReadRepair readRepair, WorkUnderWay requests, NodeJournals journals,
     FoundingSettings settings, Handshakes handshakes, CatalogImport import, Scrub.ScrubProgress scrub, AutoJoin autoJoin,
     AutomaticPlans automaticPlans, MemberReview review, NodeKeys keys, IOptions<ClusterOptions> cluster, Traffic.RecentOverload overload,
-    ILogger<RingGrain> logger, NodeRemoval removal, Traffic.IRefusedCommands? redis = null)
+    ILogger<RingGrain> logger, NodeRemoval removal, NodeMemory memory, Traffic.IRefusedCommands? redis = null)
     : PinnedGrain, IRingGrain, IRingAgreementGrain
 {
     private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(100);
@@ -162,7 +163,16 @@ internal sealed partial class RingGrain(
             Scrub = scrub.Status,
             RefusedCommands = redis?.Report() is { IsEmpty: false } refused ? refused : null,
             Overload = overload.Report(),
+            Troubles = FindLacks().ToImmutableArray() is { IsEmpty: false } lacks ? lacks : null,
         };
+    }
+
+    private IEnumerable<NodeTrouble> FindLacks()
+    {
+        if (store.Disk is { Level: not DiskLevel.Normal } disk)
+            yield return new(NodeTrouble.DiskFull, $"its disk is full: only {disk.FreeBytes >> 20} MiB of its reserve are free");
+        else if (store.Meter is { WasFull: true }) yield return new(NodeTrouble.DiskFull, "its disk is full: a write has just failed");
+        if (memory.Level != MemoryLevel.Normal) yield return new(NodeTrouble.MemoryFull, "its memory is full: it refuses new keys");
     }
 
     /// <summary>A node whose store is new asks until it has the catalog. Then it records its settings.</summary>

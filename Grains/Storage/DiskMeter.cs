@@ -18,11 +18,18 @@ internal sealed class DiskMeter(string node, TimeProvider time, Func<Task> probe
 
     private static readonly TimeSpan BacklogMemory = TimeSpan.FromMilliseconds(200);
 
+    /// <summary>Small writes may still fit between those that fail, so one success does not show that there is space.</summary>
+    private static readonly TimeSpan FullMemory = TimeSpan.FromSeconds(30);
+
+    private long? _fullAt;
     private TimeSpan _smallBatch;
     private (TimeSpan Length, long At) _backlog;
 
     /// <summary>How much longer than small ones the latest large batch took. Less work at once would save that time.</summary>
     public TimeSpan Backlog => time.GetElapsedTime(_backlog.At) < BacklogMemory ? _backlog.Length : TimeSpan.Zero;
+
+    /// <summary>Whether a batch has lately failed for lack of space. A database or a quota gives no other sign of that.</summary>
+    public bool WasFull => _fullAt is { } at && time.GetElapsedTime(at) < FullMemory;
 
     public CallTimes Writes { get; } = new(time);
 
@@ -31,6 +38,8 @@ internal sealed class DiskMeter(string node, TimeProvider time, Func<Task> probe
 
     /// <exception cref="IOException">The read failed.</exception>
     public Task ProbeReadAsync() => probeRead();
+
+    public void NoteFull() => _fullAt = time.GetTimestamp();
 
     public void EndBatch(long began, long bytes)
     {

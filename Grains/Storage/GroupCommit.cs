@@ -125,6 +125,7 @@ internal sealed class GroupCommit<TWrite>(
             failure = exception is StoreFullException or StoreUnavailableException ? exception : Fail(exception);
         }
 
+        if (failure is StoreFullException) meter?.NoteFull();
         meter?.EndBatch(began, bytes);
         Release(batch, failure);
         foreach (var append in batch)

@@ -17,7 +17,7 @@ internal sealed class GossipGrain(
     GossipOptions options, CoordinationOptions coordination, OwnZone own, AdvertisedUrl url, AutoJoin autoJoin,
     CurrentRing ring, ActiveNodes nodes, RangeCompleteness completeness, MemberStates beliefs, NodeCatalog catalog,
     NodeStates states, ILocalSiloDetails silo, TimeProvider time, ClockSync clocks, NodeMarks marks, MarkExchange exchange,
-    Random random, ILogger<GossipGrain> logger)
+    IEnumerable<IShownCertificate> certificates, Random random, ILogger<GossipGrain> logger)
     : PinnedGrain, IGossipGrain, IGossipNewsGrain, IDisposable
 {
     private readonly int _n = coordination.DefaultBucketAmong(ring.Snapshot.Ring.Members.Length).N;
@@ -111,6 +111,7 @@ internal sealed class GossipGrain(
         _timer!.Change(options.Round * (1 + jitter), options.Round);
         TellOfRing();
         _state.TellUrl(url.Text);
+        _state.TellCertificates(CertificateEnds.Of(certificates));
         _state.Tick(Now);
         clocks.Tick();
         foreach (var peer in _state.ChoosePeers(IsCallable)) _ = ExchangeAsync(peer);

@@ -86,6 +86,13 @@ public sealed partial class GossipState
         if (url != Own.Facts.Url) _self.Record = Own with { Facts = Own.Facts with { Url = url, Version = Own.Facts.Version + 1 } };
     }
 
+    /// <summary>States when the node's certificates expire.</summary>
+    internal void TellCertificates(CertificateEnds? ends)
+    {
+        var facts = Own.Facts;
+        if (ends != facts.Certificates) _self.Record = Own with { Facts = facts with { Certificates = ends, Version = facts.Version + 1 } };
+    }
+
     /// <summary>States the change of the ring that the node waits for.</summary>
     internal void TellWish(RingChange? wish)
     {

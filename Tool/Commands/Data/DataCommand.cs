@@ -79,6 +79,8 @@ internal static class DataCommand
         {
             CommandException failed => (failed.Message, failed.ExitCode),
             KvException refused => (Failures.TextOf(refused, door), Failures.ExitCodeOf(refused.Status)),
+            HttpRequestException when ExpiredCertificateException.In(exception) is { } expired =>
+                ($"The front door at {door.Url} cannot be trusted. {expired.Message}", ExitCode.Unavailable),
             HttpRequestException => (Failures.Unreachable(door, Failures.ReasonOf(exception)), ExitCode.Unavailable),
             OperationCanceledException when !cancellationToken.IsCancellationRequested =>
                 (Failures.Unreachable(door, "the request was accepted, but not answered in time."), ExitCode.Unavailable),
@@ -113,6 +115,7 @@ internal static class Failures
     /// <summary>Why there was no answer: the certificate, where that was not taken.</summary>
     public static string ReasonOf(Exception exception)
     {
+        if (ExpiredCertificateException.In(exception) is { } expired) return expired.Message;
         for (var inner = exception; inner is not null; inner = inner.InnerException)
         {
             if (inner is not AuthenticationException) continue;

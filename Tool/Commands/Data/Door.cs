@@ -61,8 +61,8 @@ internal sealed record Door(Uri Url, string? Authority = null, string? Key = nul
     }
 
     /// <summary>Makes a handler that trusts the authority, and waits out a rate limit.</summary>
-    public HttpMessageHandler CreateHandler() =>
-        new RateLimitHandler(Route.Apply(new SocketsHttpHandler { SslOptions = AuthorityFile.ForHttps(Authority, "--ca") }));
+    public HttpMessageHandler CreateHandler() => new RateLimitHandler(
+        Route.Apply(new SocketsHttpHandler { SslOptions = ExpiredCertificateException.AddTo(AuthorityFile.ForHttps(Authority, "--ca")) }));
 
     /// <summary>Without the key.</summary>
     public override string ToString() => Place;

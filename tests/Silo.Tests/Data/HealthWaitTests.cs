@@ -23,6 +23,8 @@ public sealed class HealthWaitTests
         ["n1 is sick: its disk hangs"] = Well with { Condition = new("disk-writes", false, true, default, Detail: "its disk hangs") },
         ["n1 is sick: it pauses"] = Well with { AntiEntropy = null, Condition = new("stalls", true, true, default, Detail: "it pauses") },
         ["not all nodes see"] = Well with { SeenBy = new() { ["n0"] = "suspect" } },
+        ["n1: its disk is full"] = Well with { Troubles = [new("disk-full", "its disk is full")] },
+        ["n1: it has expired"] = Well with { Status = "down", Troubles = [new("certificate-expired", "it has expired")] },
         ["paused"] = Well with { AntiEntropy = new(true, 0, 0.5) },
         ["leaving"] = Well with { Role = "leaving" },
         ["ring is changing"] = Well with { Belief = new("alive", 1, 2) },
@@ -33,7 +35,7 @@ public sealed class HealthWaitTests
         ["being compared"] = Well with { AntiEntropy = new(false, 0, 30) },
     };
 
-    private readonly HealthWait _wait = new();
+    private readonly HealthWait _wait = new() { WaitsForOperator = true };
     private TimeSpan _now;
 
     public static TheoryData<string> Reasons => [.. Troubles.Keys];

@@ -6,6 +6,7 @@ using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
 using OrleansKv.Client;
 using OrleansKv.Security;
+using OrleansKv.Silo.Data;
 using OrleansKv.Silo.Export;
 using OrleansKv.Silo.Up;
 
@@ -77,6 +78,50 @@ public sealed class ClusterTlsTests : IDisposable
             Assert.True(await IsEndedAsync(bad).WaitAsync(Eventually.Patience));
             Assert.False(isGoodEnded.IsCompleted && await isGoodEnded);
         }
+    }
+
+    [Fact]
+    public async Task The_status_names_an_expired_certificate_also_of_a_node_that_is_gone()
+    {
+        _certificates.Run("--nodes", "node-2");
+        _certificates.WriteExpired("old");
+        var ports = Enumerable.Range(0, 2).Select(static _ => TestPorts.Free(4)).Select(static at => new NodePorts(at, at + 1)).ToArray();
+        var (url, expired) = ($"http://127.0.0.1:{ports[0].Gateway + 1}", $"https://localhost:{ports[1].Gateway + 2}");
+        string[] https = [$"--urls=http://127.0.0.1:{ports[1].Gateway + 1};{expired}", .. _certificates.DoorSettings("old")];
+        await using var first = Serve("node-1", ports[0], _certificates.ClusterSettings("node-1"));
+        await using (var second = Serve("node-2", ports[1], [.. _certificates.ClusterSettings("node-2"), .. https]))
+        {
+            await ReadyAsync(first, ports[0], 2);
+            await ShowsAsync("trouble: node-2: its https certificate has expired");
+            var waited = await StatusAsync(url, "--wait-healthy", "--timeout", "1");
+            Assert.Equal(6, waited.Code);
+            var own = await StatusAsync(expired, "--json", "--ca", _certificates.Authority);
+            Assert.Equal((6, true), (own.Code, own.Error.Contains("old: its https certificate has expired")));
+            Assert.Contains("certificate-expired", own.Text);
+
+            // A node does not start with an expired one, but takes a new one whenever it is still valid.
+            await Eventually.TrueAsync(
+                () =>
+                {
+                    _certificates.WriteShortLived("node-2", TimeSpan.FromSeconds(5));
+                    return Task.FromResult(second.Said.Contains("certificate for cluster was renewed", StringComparison.Ordinal));
+                },
+                () => second.Said);
+            await ShowsAsync("trouble: node-2: its cluster certificate has expired");
+        }
+
+        await ShowsAsync("2 down", "trouble: node-2: its cluster certificate has expired");
+        Assert.Matches(@"""troubled"": ?1", (await StatusAsync(url, "--json")).Text);
+
+        Task ShowsAsync(params string[] words)
+        {
+            CommandRun.Result? status = null;
+            return Eventually.TrueAsync(
+                async () => words.All((status = await StatusAsync(url)).Text.Contains), () => $"{status?.Text}{status?.Error}");
+        }
+
+        static Task<CommandRun.Result> StatusAsync(string door, params string[] options) =>
+            CommandRun.RunAsync(door, [], isTerminal: false, ["status", .. options]);
     }
 
     [Fact]

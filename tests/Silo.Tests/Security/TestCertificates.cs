@@ -31,6 +31,9 @@ internal sealed class TestCertificates : IDisposable
     /// <summary>Writes a certificate of this authority that has just expired, in the place of a node's.</summary>
     public void WriteExpired(string node) => Write(node, DateTimeOffset.UtcNow, -TimeSpan.FromMinutes(1));
 
+    /// <summary>Writes one that expires soon.</summary>
+    public void WriteShortLived(string node, TimeSpan lifetime) => Write(node, DateTimeOffset.UtcNow, lifetime);
+
     /// <summary>Writes one that will be valid in two days.</summary>
     public void WriteEarly(string node) => Write(node, DateTimeOffset.UtcNow.AddDays(2), TimeSpan.FromDays(1));
 

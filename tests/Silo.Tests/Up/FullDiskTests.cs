@@ -27,6 +27,7 @@ public sealed class FullDiskTests
         // Another program takes the last byte, the node's reserve included.
         await keys.ChangeAsync(3_000, FillAsync);
         await PutUntilFullAsync();
+        await StatusSaysAsync(isFull: true);
         await RestartAsync();
         await node.KillAsync();
         await new ChildProgram([.. enter, "rm", "-rf", Path.Combine(store, "index")]).SucceedAsync();
@@ -35,12 +36,17 @@ public sealed class FullDiskTests
         await new ChildProgram([.. enter, "rm", filler]).SucceedAsync();
         await keys.ChangeAsync(1_000);
         await RestartAsync();
+        await StatusSaysAsync(isFull: false);
 
         // The node's own data fills the disk. Deletes and compaction must still find room.
         var written = await PutUntilFullAsync();
         await keys.EachAsync(Enumerable.Range(0, written).Where(static key => key % 4 != 0), keys.DeleteAsync);
         await keys.EachAsync(Enumerable.Range(0, written / 4), key => keys.PutAsync(key, ValueBytes));
         await RestartAsync();
+
+        Task StatusSaysAsync(bool isFull) => node.UntilAsync($"the status says that the disk is full: {isFull}", async () =>
+            await Data.CommandRun.RunAsync($"{node.Http.BaseAddress}", [], isTerminal: false, "status") is { Code: 0 } status
+            && status.Text.Contains("trouble: node-1: its disk is full", StringComparison.Ordinal) == isFull);
 
         async Task FillAsync()
         {

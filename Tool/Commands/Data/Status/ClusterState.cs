@@ -18,6 +18,12 @@ internal sealed record ClusterState(string Name, string AnsweredBy, string Versi
 
     /// <summary>Null unless the answering front door runs outside a node, and was overloaded lately.</summary>
     public Traffic.OverloadReport? FrontDoorOverload { get; init; }
+
+    /// <summary>Null unless the answering front door runs outside a node, and its certificate has expired.</summary>
+    public ImmutableArray<Membership.NodeTrouble>? FrontDoorTroubles { get; init; }
+
+    /// <summary>Without the details of what they say; null from a document that has none.</summary>
+    public ImmutableArray<NodeState>? Nodes { get; init; }
 }
 
 /// <summary>Its nodes, with what they say of themselves.</summary>
@@ -31,6 +37,9 @@ internal sealed record NodeState(string Node, string Zone, string Role, string S
 
     /// <summary>Null unless it is sick or drained.</summary>
     public ConditionDocument? Condition { get; init; }
+
+    /// <summary>Null unless its disk or memory is full, or its certificate has expired.</summary>
+    public ImmutableArray<Membership.NodeTrouble>? Troubles { get; init; }
 
     /// <summary>Its requests and its data; null when it did not answer.</summary>
     public Membership.NodeLoad? Load { get; init; }

@@ -24,6 +24,9 @@ internal sealed class HealthWait
     private int _passes;
     private bool _mayRepair = true;
 
+    /// <summary>Whether full disks, full memory and expired certificates count. A pod's restart may be what mends those.</summary>
+    public bool WaitsForOperator { get; init; }
+
     /// <summary>Whether a repair round would shorten the wait. A round under way, perhaps another caller's, is left to finish.</summary>
     public bool NeedsRound { get; private set; }
 
@@ -32,7 +35,7 @@ internal sealed class HealthWait
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(TimeSpan.FromSeconds(seconds));
-        var (wait, obstacle, said, sayAt) = (new HealthWait(), "the cluster does not answer", "", Now);
+        var (wait, obstacle, said, sayAt) = (new HealthWait { WaitsForOperator = true }, "the cluster does not answer", "", Now);
         try
         {
             while (await wait.LookAsync(http, deadline.Token) is { } found)
@@ -57,7 +60,7 @@ internal sealed class HealthWait
     public string? Judge(ImmutableArray<NodeState> all, bool isRingChanging, TimeSpan asked, TimeSpan answered)
     {
         var nodes = all.RemoveAll(static node => node.Role == "spare");
-        var trouble = FirstTroubleOf(nodes);
+        var trouble = (WaitsForOperator ? nodes.SelectMany(TroubleText.SentencesOf).FirstOrDefault() : null) ?? FirstTroubleOf(nodes);
         if (isRingChanging || nodes.DistinctBy(static node => node.Belief?.RingVersion).Count() != 1) trouble ??= "the ring is changing";
         if (trouble is not null)
         {

@@ -58,7 +58,21 @@ internal static class StatusCommand
 
     private static async Task WriteJsonAsync(HttpClient http, DataConsole console, CancellationToken cancellationToken)
     {
-        var (answers, links) = await AskAsync(http, JsonPaths, cancellationToken);
+        Dictionary<string, Task<string>> answers;
+        JsonNode? links;
+        try
+        {
+            (answers, links) = await AskAsync(http, JsonPaths, cancellationToken);
+        }
+        catch (HttpRequestException failure) when (ExpiredCertificateException.In(failure) is { } expired)
+        {
+            // Nothing else can be learned through this front door.
+            var trouble = new JsonObject { ["cause"] = expired.Trouble.Cause, ["detail"] = expired.Trouble.Detail };
+            var node = new JsonObject { ["node"] = expired.Owner, ["troubles"] = new JsonArray(trouble) };
+            await console.WriteJsonAsync(json => new JsonObject { ["nodes"] = new JsonArray(node) }.WriteTo(json), cancellationToken);
+            throw;
+        }
+
         var cluster = JsonNode.Parse(await answers["v1/cluster"])!;
         foreach (var part in new[] { "nodes", "plans" })
             cluster[part] = JsonNode.Parse(await answers[$"v1/cluster/{part}"])![part]!.DeepClone();
@@ -78,8 +92,19 @@ internal static class StatusCommand
         answers.AddRange(paths.Skip(1).Select(path => GetAsync(http, path, cancellationToken)));
         var links = FindLinksAsync(http, cancellationToken);
         await Task.WhenAll(answers.Append<Task>(links)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        // In order, so that the same trouble always gives the same message.
-        foreach (var answer in answers) await answer;
+        try
+        {
+            // In order, so that the same trouble always gives the same message.
+            foreach (var answer in answers) await answer;
+        }
+        catch (CommandException failure)
+        {
+            // The first answer may have the cause.
+            var cluster = await answers[0].ReadAsync(StatusJson.Default.ClusterState);
+            var causes = TroubleText.SentencesOf(cluster, cluster.Nodes ?? []).Select(static each => $"\n{TerminalText.OneLine(each)}.");
+            throw new CommandException(failure.Message + string.Concat(causes), failure.ExitCode);
+        }
+
         return (paths.Zip(answers).ToDictionary(), await links);
     }
 
@@ -115,10 +140,11 @@ internal static class StatusText
         var isLarge = nodes.Length > MostNodes;
         var shown = isLarge ? [.. nodes.Where(IsOfNote).Take(MostNodes)] : nodes;
         if (shown.Length > 0) screen.Write(TableOf(shown, ring));
-        const string ofNote = "those that are not up, are sick or drained, or keep hints";
+        const string ofNote = "those that are not up, are in trouble, sick or drained, or keep hints";
         if (isLarge) screen.WriteLine(Invariant($"{shown.Length} of {nodes.Length} nodes are shown: {ofNote}"));
         if (shown.Length > 0 || isLarge) screen.WriteLine();
 
+        foreach (var each in TroubleText.SentencesOf(cluster, nodes)) screen.WriteLine(TerminalText.OneLine($"trouble: {each}"));
         foreach (var line in nodes.Where(static node => node.Condition is not null).Take(MostNodes).SelectMany(ConditionText.LinesOf))
             screen.WriteLine(TerminalText.OneLine(line));
         foreach (var line in OverloadText.LinesOf(cluster, nodes).Take(MostNodes)) screen.WriteLine(TerminalText.OneLine(line));
@@ -198,12 +224,13 @@ internal static class StatusText
 
     private static bool IsUp(NodeState node) => node is { Status: "up", Belief: null or { Status: "alive" } };
 
-    private static Color? ColorOf(NodeState node) => !IsUp(node) ? Color.Red : node.Condition is null ? null : Color.Yellow;
+    private static Color? ColorOf(NodeState node) =>
+        !IsUp(node) || node.Troubles is not null ? Color.Red : node.Condition is null ? null : Color.Yellow;
 
     private static bool IsOfNote(NodeState node) =>
-        !IsUp(node) || node.Condition is not null || node.Hints?.Any(static hints => hints.Count > 0) == true;
+        !IsUp(node) || node.Troubles is not null || node.Condition is not null || node.Hints?.Any(static hints => hints.Count > 0) == true;
 
     private static string StatusOf(NodeState node) =>
         (node.Status == "up" && !IsUp(node) ? node.Belief!.Status : node.Status) + (node.Role == "member" ? "" : $", {node.Role}")
-        + ConditionText.Suffix(node);
+        + ConditionText.Suffix(node) + TroubleText.Suffix(node);
 }
